@@ -109,15 +109,7 @@ func (a *agent) run(ctx context.Context, child *process) (status int) {
 		_ = syncutil.Sleep(draining, c.StopTimeout) // the drain ends either way
 		endDrain()
 	})
-	tasks.Go(func() {
-		for _, step := range []func(){stop, endDrain, child.kill} {
-			select {
-			case <-c.Stops:
-				step()
-			case <-alive.Done():
-			}
-		}
-	})
+	tasks.Go(func() { a.followSignals(alive, stop, endDrain, child.kill) })
 
 	if runtime.GOOS == "windows" { // a service cannot be stopped before it is running
 		c.Supervisor.Tell("READY=1")
@@ -146,6 +138,27 @@ func (a *agent) run(ctx context.Context, child *process) (status int) {
 		}
 	}
 	return child.wait()
+}
+
+// duplicateWindow is the time after a stop signal in which another one belongs to the same request. A
+// wrapper such as npm or timeout passes on a signal that its whole process group also receives.
+const duplicateWindow = time.Second
+
+// followSignals takes the next of the steps for each stop request, until ctx is done.
+func (a *agent) followSignals(ctx context.Context, steps ...func()) {
+	var last time.Time
+	for len(steps) > 0 {
+		select {
+		case <-a.Stops:
+		case <-ctx.Done():
+			return
+		}
+		if time.Since(last) >= duplicateWindow {
+			last = time.Now()
+			steps[0]()
+			steps = steps[1:]
+		}
+	}
 }
 
 // After a failure, the agent retries quickly a few times, because the cause is usually an election

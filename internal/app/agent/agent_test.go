@@ -140,24 +140,36 @@ func TestSecondSignalSkipsTheDrain(t *testing.T) {
 		removal  http.HandlerFunc
 		want     string
 	}{
-		{"time for the removal", lastTimeout + 1, nil, "50ms REMOVE, 50ms SIGTERM"},
-		{"no time for the removal", lastTimeout, nil, "50ms SIGTERM, 50ms REMOVE"},
-		{"rejected removal", time.Minute, noLeader, "50ms REMOVE, 50ms SIGTERM, 50ms REMOVE"},
+		{"time for the removal", lastTimeout + 1, nil, "1s REMOVE, 1s SIGTERM"},
+		{"no time for the removal", lastTimeout, nil, "1s SIGTERM, 1s REMOVE"},
+		{"rejected removal", time.Minute, noLeader, "1s REMOVE, 1s SIGTERM, 1s REMOVE"},
 	} {
 		runCase(t, c.name, 1, func(f *fixture) {
-			f.cfg.StopTimeout = 50*time.Millisecond + c.timeLeft
+			f.cfg.StopTimeout = duplicateWindow + c.timeLeft
 			r := f.start(f.newCommand())
-			f.replicas[0].always(stopApp, inFlight(1))
+			f.replicas[0].always(stopApp, hang)
 			f.replicas[0].script("REMOVE-APP", c.removal)
 			f.signal()
-			f.pass(50 * time.Millisecond)
+			f.pass(duplicateWindow)
 			f.signal()
 			r.wantExit(143)
 			f.wantStop("0s DISABLE, 0s STOP, " + c.want)
-			f.wantLog("msg=unregistered", "50ms")
+			f.wantLog("msg=unregistered", "1s")
 			f.wantNoWarning()
 		})
 	}
+}
+
+func TestDuplicateSignalDoesNotSkipTheDrain(t *testing.T) {
+	withFixture(t, 1, func(f *fixture) {
+		r := f.start(f.newCommand())
+		for range 3 {
+			f.signal()
+			f.pass(50 * time.Millisecond)
+		}
+		r.wantExit(143)
+		f.wantStop("0s DISABLE, 0s STOP, 100ms STOP, 200ms REMOVE, 200ms SIGTERM")
+	})
 }
 
 func TestThirdSignalKillsTheCommand(t *testing.T) {
