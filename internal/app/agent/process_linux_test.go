@@ -3,8 +3,11 @@ package agent
 import (
 	"crypto/rand"
 	"net"
+	"os"
+	"os/exec"
 	"runtime"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -31,6 +34,33 @@ func TestCPUUseIncludesTheChildrenOfTheCommand(t *testing.T) {
 	_, _, err := p.cpuUse()
 	if err == nil {
 		t.Error("no error after the command has exited")
+	}
+}
+
+func TestChildrenOfEveryThreadAreFound(t *testing.T) {
+	// The goroutines hold different threads, so at most one runs on the first.
+	started := make(chan int)
+	var threads sync.WaitGroup
+	t.Cleanup(threads.Wait)
+	for range 2 {
+		threads.Go(func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			child := exec.CommandContext(t.Context(), "sleep", "600")
+			err := child.Start()
+			if err != nil {
+				t.Error(err)
+				started <- 0
+				return
+			}
+			started <- child.Process.Pid
+			child.Wait()
+		})
+	}
+	for _, pid := range []int{<-started, <-started} {
+		if got := childrenOf(os.Getpid()); !slices.Contains(got, pid) {
+			t.Errorf("%v lacks %d", got, pid)
+		}
 	}
 }
 

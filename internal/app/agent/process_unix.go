@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
@@ -84,11 +85,20 @@ func (g *group) cpuUse() (used time.Duration, cpus float64, err error) {
 			return 0, 0, err
 		}
 		used += s.CPU
-		children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pids[0])) // the process may have exited
+		pids = append(pids, childrenOf(pids[0])...)
+	}
+	return used, min(float64(runtime.NumCPU()), cgroupCPUs(os.DirFS("/"))), nil
+}
+
+// childrenOf returns the children of a process. Linux lists each under the thread that has started it.
+func childrenOf(parent int) (pids []int) {
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent)) // the pattern is valid
+	for _, file := range files {
+		children, _ := os.ReadFile(file) // the thread may have exited
 		for word := range strings.FieldsSeq(string(children)) {
 			pid, _ := strconv.Atoi(word)
 			pids = append(pids, pid)
 		}
 	}
-	return used, min(float64(runtime.NumCPU()), cgroupCPUs(os.DirFS("/"))), nil
+	return pids
 }
