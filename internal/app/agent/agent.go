@@ -49,6 +49,7 @@ type agent struct {
 	Config
 	*registration
 	ready        atomic.Bool
+	slow         atomic.Bool // ready, but the readiness page times out
 	readyChanged chan struct{}
 	load         atomic.Int32
 	dialApp      dialFunc        // connects to the application
@@ -187,7 +188,7 @@ func (a *agent) serve(ctx context.Context, stopping, exited <-chan struct{}) {
 			continue
 		}
 		next := a.StatusInterval
-		if r := a.sync(ctx, method, int(a.load.Load())); !r.failed {
+		if r := a.sync(ctx, method, a.loadFactor()); !r.failed {
 			failures = 0
 		} else if failures++; failures <= quickRetries {
 			next = min(next, retryDelay)
@@ -219,7 +220,7 @@ func (a *agent) drain(ctx context.Context, deadline time.Time) {
 	// A count of 0 is repeated, because a replica can apply STOP-APP shortly after another has responded.
 	confirmed, requests := time.Now(), 0
 	for zeros := 0; zeros < 2 && a.registered; {
-		r := a.sync(ctx, stopApp, int(a.load.Load()))
+		r := a.sync(ctx, stopApp, a.loadFactor())
 		switch {
 		case r.confirmed && r.requests == 0:
 			confirmed, requests, zeros = time.Now(), 0, zeros+1
@@ -243,7 +244,7 @@ func (a *agent) drain(ctx context.Context, deadline time.Time) {
 func (a *agent) awaitIdle(ctx context.Context, deadline time.Time) {
 	active := time.Now()
 	for first := true; a.ready.Load() && a.registered; first = false {
-		r := a.sync(ctx, disableApp, int(a.load.Load()))
+		r := a.sync(ctx, disableApp, a.loadFactor())
 		if r.idleKnown {
 			active = time.Now().Add(-r.idle)
 		} else if r.failed { // without a quorum, the replicas still serve the sessions

@@ -54,6 +54,28 @@ func TestChangeOfReadinessIsReportedImmediately(t *testing.T) {
 	})
 }
 
+func TestSlowReadinessPageMakesTheWorkerAStandby(t *testing.T) {
+	withFixture(t, 1, func(f *fixture) {
+		f.start(nil)
+		f.app.always(anyRequest, hang)
+		f.pass(15 * time.Second)
+		f.app.always(anyRequest, nil)
+		f.pass(10 * time.Second)
+		f.wantTimes(stopApp, "")
+		reports := f.eventsNamed("STATUS")
+		if first, last := reports[0].body, reports[len(reports)-1].body; first != "JVMRoute=w1&Load=0" || last != "JVMRoute=w1&Load=70" {
+			f.Errorf("reported %s, and finally %s", first, last)
+		}
+
+		f.app.script("/shop/ready", hang, hang, hang)
+		f.app.always(anyRequest, replyWith(503, ""))
+		f.pass(20 * time.Second)
+		if len(f.eventsNamed(stopApp)) == 0 {
+			f.Error("an error after the timeouts does not withdraw the worker")
+		}
+	})
+}
+
 func TestFailedReportIsRetriedQuicklyFiveTimes(t *testing.T) {
 	withFixture(t, 1, func(f *fixture) {
 		f.start(nil)

@@ -44,6 +44,14 @@ func (a *agent) startLoadMeter(ctx context.Context, child *process, tasks *sync.
 	})
 }
 
+// loadFactor returns the load factor to report. 0 makes the worker a standby.
+func (a *agent) loadFactor() int {
+	if a.slow.Load() {
+		return 0
+	}
+	return int(a.load.Load())
+}
+
 // smooth adds a sample to an average, which is 0 at first. As with mod_cluster's default decay
 // factor, each sample weighs twice as much as the one before.
 func smooth(average, sample float64) float64 { return (cmp.Or(average, sample) + sample) / 2 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -37,22 +36,30 @@ func (a *agent) watchReadiness(ctx context.Context) {
 	}
 	a.setReady(true)
 	a.checkContexts(ctx)
-	contrary := 0 // number of consecutive results that contradict a.ready
+	failures, successes := 0, 0 // numbers of consecutive results
 	for range syncutil.Every(ctx, a.CheckInterval) {
 		err := a.check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		switch contrary++; {
-		case a.ready.Load() == (err == nil):
-			contrary = 0
-		case err != nil && contrary == fall:
-			a.Log.Warn("the application is not ready, and receives no requests", "error", err)
-			contrary = 0
-			a.setReady(false)
-		case err == nil && contrary == rise:
-			contrary = 0
+		if err == nil {
+			failures, successes = 0, successes+1
+		} else {
+			failures, successes = failures+1, 0
+		}
+		switch {
+		case successes >= rise && (!a.ready.Load() || a.slow.Load()):
 			a.setReady(true)
+		case failures < fall || !a.ready.Load():
+		case !errors.As(err, new(timeoutError)):
+			a.Log.Warn("the application is not ready, and receives no requests", "error", err)
+			a.setReady(false)
+		case !a.slow.Load():
+			// The cause can be a dependency that delays this page on all workers, while their other
+			// pages work. Standby workers still serve if there is no other.
+			a.Log.Warn("the readiness check times out, so the worker receives new sessions only if no other is ready", "error", err)
+			a.slow.Store(true)
+			notify(a.readyChanged)
 		}
 	}
 }
@@ -60,6 +67,7 @@ func (a *agent) watchReadiness(ctx context.Context) {
 func (a *agent) setReady(ready bool) {
 	if ready {
 		a.Log.Info("the application is ready")
+		a.slow.Store(false)
 	}
 	a.ready.Store(ready)
 	notify(a.readyChanged)
@@ -113,7 +121,11 @@ func (a *agent) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, a.checkTimeout())
 	defer cancel()
 	if service, ok := strings.CutPrefix(a.Ready, ReadyByGRPC); ok {
-		return grpcwire.CheckHealth(ctx, a.calls, a.Scheme+"://"+a.checkAddress(), cmp.Or(service, grpcwire.WholeServer), http.Header{"User-Agent": {userAgent}})
+		err := grpcwire.CheckHealth(ctx, a.calls, a.Scheme+"://"+a.checkAddress(), cmp.Or(service, grpcwire.WholeServer), http.Header{"User-Agent": {userAgent}})
+		if err != nil && ctx.Err() == context.DeadlineExceeded {
+			return timeoutError(a.checkTimeout())
+		}
+		return err
 	} else if a.Ready != "" {
 		_, err := a.get(ctx, a.Ready)
 		return err
@@ -143,6 +155,11 @@ type statusError int
 
 func (e statusError) Error() string { return "status " + strconv.Itoa(int(e)) }
 
+// A timeoutError is a request to the application that got no response within this time.
+type timeoutError time.Duration
+
+func (e timeoutError) Error() string { return "no response within " + time.Duration(e).String() }
+
 // get returns the start of the page at a path or URL. It does not follow redirects.
 func (a *agent) get(ctx context.Context, page string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.checkTimeout())
@@ -154,7 +171,7 @@ func (a *agent) get(ctx context.Context, page string) (string, error) {
 	req.Header.Set("User-Agent", userAgent)
 	resp, err := a.pages.RoundTrip(req)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "", fmt.Errorf("no response within %s", a.checkTimeout())
+		return "", timeoutError(a.checkTimeout())
 	} else if err != nil {
 		return "", err
 	}
