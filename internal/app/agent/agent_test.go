@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // wantStop checks the order and the times of the steps of a stop.
@@ -73,6 +75,28 @@ func TestSlowReadinessPageMakesTheWorkerAStandby(t *testing.T) {
 		if len(f.eventsNamed(stopApp)) == 0 {
 			f.Error("an error after the timeouts does not withdraw the worker")
 		}
+	})
+}
+
+func TestEnableIsRepeatedOnlyToAReplicaWithAnotherView(t *testing.T) {
+	view := func(status client.Status) http.HandlerFunc {
+		contexts := []client.InfoContext{{Path: "/shop", Status: status}}
+		return listing("127.0.0.1", "8080", client.InfoVHost{ID: "1", Aliases: []string{"localhost"}, Contexts: contexts})
+	}
+	withFixture(t, 1, func(f *fixture) {
+		r := f.replicas[0]
+		r.always("INFO", view(client.Enabled)) // left by the previous version
+		f.launch(nil)
+		f.pass(15 * time.Second)
+		r.script("INFO", disconnect) // the replica restarts
+		f.pass(time.Minute)
+		f.wantTimes("CONFIG", "0s 20.2s")
+		f.wantTimes(enableApp, "0s")
+
+		f.forget()
+		r.script("INFO", view(client.Stopped))
+		f.pass(time.Minute)
+		f.wantTimes(enableApp, "5.2s")
 	})
 }
 

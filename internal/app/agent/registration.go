@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // The methods that set the status of the contexts.
@@ -29,6 +30,9 @@ const (
 // The messages go out in rounds, and a round ends only when all replicas have responded or timed out, so
 // the log has the changes in order. A replica that fails leaves the rounds, and receives only PING until it
 // responds. Each round repeats the complete state, which repairs a lost or late message.
+//
+// ENABLE-APP is the exception: a rollout takes it for a new deployment, and ends the drain of a version that
+// has lost. It is therefore repeated only to a replica whose INFO does not list the contexts as enabled.
 type registration struct {
 	cfg *Config
 	warnings
@@ -39,6 +43,7 @@ type registration struct {
 	links      []*link
 	host       string
 	registered bool // the route belongs to this agent
+	enabled    bool // a replica has accepted ENABLE-APP, and no other status has been sent since
 }
 
 const relinkInterval = 2 * time.Second
@@ -188,6 +193,7 @@ func (r *registration) sync(ctx context.Context, method string, load int) (all o
 	if all.accepted && !r.registered {
 		r.cfg.Log.Info("registered", "address", r.address(), "contexts", strings.Join(r.cfg.Contexts, ","))
 	}
+	r.enabled = method == enableApp && (r.enabled || all.confirmed)
 	stillRegistered := r.registered && !slices.ContainsFunc(errs, isConflict)
 	r.registered = all.accepted || stillRegistered
 	if !r.registered {
@@ -215,21 +221,23 @@ func (r *registration) address() string {
 func (r *registration) syncLink(ctx context.Context, l *link, method string, load int) (o outcome, err error) {
 	defer func() { l.configured = err == nil }()
 	statusDue := method == enableApp || !l.configured || time.Since(l.lastStatus) >= r.cfg.StatusInterval/2
+	var node client.InfoNode
 	if l.configured && statusDue { // another worker can take over the route of an unreachable one
-		node, err := l.info(ctx)
+		node, err = l.info(ctx)
 		if err != nil {
 			return o, err
 		}
 		l.configured = node.Field("Port") == strconv.Itoa(r.cfg.Port) && (r.host == "" || strings.Trim(node.Field("Host"), "[]") == r.host)
 	}
 	if !l.configured {
-		err = r.configure(ctx, l)
+		node, err = r.configure(ctx, l)
 		// Without a quorum, a replica still withdraws the contexts of a worker that it knows.
 		if o.accepted = err == nil; err != nil && (!r.registered || !isRejection(err) || isConflict(err)) {
 			return o, err
 		}
 	}
-	for i := range r.cfg.Contexts { // STOP-APP counts the requests of only its first context
+	isKnown := method == enableApp && r.enabled && r.isEnabledIn(node)
+	for i := 0; i < len(r.cfg.Contexts) && !isKnown; i++ { // STOP-APP counts the requests of only its first context
 		fields := appFields(r.cfg.Aliases, r.cfg.Contexts[i:])
 		if method == disableApp && r.cfg.Idle > 0 {
 			fields.Set("ReportIdle", "yes")
@@ -262,12 +270,28 @@ func (r *registration) syncLink(ctx context.Context, l *link, method string, loa
 	return o, err
 }
 
+// isEnabledIn reports whether a replica's view of the worker has all contexts enabled under all aliases.
+func (r *registration) isEnabledIn(node client.InfoNode) bool {
+	for _, alias := range r.cfg.Aliases {
+		i := slices.IndexFunc(node.VHosts, func(v client.InfoVHost) bool {
+			return slices.ContainsFunc(v.Aliases, func(listed string) bool { return strings.EqualFold(listed, alias) })
+		})
+		for _, path := range r.cfg.Contexts {
+			if i < 0 || !slices.Contains(node.VHosts[i].Contexts, client.InfoContext{Path: path, Status: client.Enabled}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 func appFields(aliases, contexts []string) url.Values {
 	return url.Values{"Alias": {strings.Join(aliases, ",")}, "Context": {strings.Join(contexts, ",")}}
 }
 
 // configure sends CONFIG, and removes the contexts that remain of an earlier registration with other flags.
-func (r *registration) configure(ctx context.Context, l *link) error {
+// It returns the replica's view of the worker, which is empty after an error or a removal.
+func (r *registration) configure(ctx context.Context, l *link) (client.InfoNode, error) {
 	c := r.cfg
 	fields := url.Values{"Host": {cmp.Or(r.host, "0.0.0.0")}, "Port": {strconv.Itoa(c.Port)}, "Type": {c.Scheme}, "Balancer": {c.Balancer}, "Domain": {c.Domain},
 		"StickySessionForce": {"no"}, "KeepBalancer": {"yes"}}
@@ -277,7 +301,7 @@ func (r *registration) configure(ctx context.Context, l *link) error {
 			// The replica checks the route's previous address. If that fails, the next CONFIG replaces it.
 			_, _ = l.send(ctx, "PING", "/", url.Values{})
 		}
-		return err
+		return client.InfoNode{}, err
 	}
 	node, err := l.info(ctx)
 	for _, v := range node.VHosts {
@@ -285,10 +309,11 @@ func (r *registration) configure(ctx context.Context, l *link) error {
 		for _, x := range v.Contexts {
 			if err == nil && (otherHost || !slices.Contains(c.Contexts, x.Path)) {
 				_, err = l.send(ctx, "REMOVE-APP", "/", appFields(v.Aliases, []string{x.Path}))
+				node = client.InfoNode{}
 			}
 		}
 	}
-	return err
+	return node, err
 }
 
 const lastTimeout = 2 * time.Second
