@@ -144,3 +144,14 @@ func TestKeepProtectsTheLastOldWorkerFromSchema6(t *testing.T) {
 		}
 	}
 }
+
+func TestAgentsRepeatedMessageIsNoDeployment(t *testing.T) {
+	agent := deployCommands("blue1")
+	agent[0].Config.KeepsBalancer = true
+	s := release(t, mustAccept(t, raisedState(t, 6), agent...), "green1")
+	s = mustAccept(t, s, append([]Command{startCommand("blue")}, agent...)...)
+	wantDrained(t, s, "blue1")
+	stop := agent[1]
+	stop.Op = OpStop
+	wantDrained(t, mustAccept(t, s, stop, agent[1]))
+}

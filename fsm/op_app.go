@@ -100,7 +100,7 @@ func (t applier) applyApp() {
 		t.setListedStatuses(n)
 	}
 	if t.c.Op == OpEnable {
-		t.updateRolloutHolds()
+		t.updateRolloutHolds(n)
 	}
 	t.endServedOutages(t.liveNode())
 }

@@ -83,9 +83,9 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	}
 }
 
-// updateRolloutHolds is called after a worker has enabled contexts. Each then belongs to the new version
-// of a rollout, or possibly to a version that has lost.
-func (t applier) updateRolloutHolds() {
+// updateRolloutHolds is called after a worker has enabled contexts, with its earlier record. Each context
+// then belongs to the new version of a rollout, or possibly to a version that has lost.
+func (t applier) updateRolloutHolds(old *Node) {
 	n := t.liveNode()
 	if n == nil || t.Schema() < versionsSchema || len(t.rollouts)+len(t.lostDomains) == 0 {
 		return
@@ -102,11 +102,20 @@ func (t applier) updateRolloutHolds() {
 			r := t.RolloutOn(n, v.Aliases, c.Path)
 			if r == nil || r.State == RolloutRolledBack || r.VersionOf(n) != NewVersion {
 				t.holdIfInLostDomain(n, v.Aliases, c.Path)
-			} else if t.c.Origin != FromOperator || r.ReusesWorkers { // a restore or a static worker deploys nothing
+			} else if r.ReusesWorkers || t.isDeployment(old, r) {
 				t.releaseRolloutHolds(r, n.Route)
 			}
 		}
 	}
+}
+
+// isDeployment reports whether the command shows that a worker, whose earlier record is old, has started
+// the application of r. After a crash, an application server enables contexts that still count as enabled.
+// The agent, which alone sets KeepsBalancer, first stops them, and in release 0.4.0 repeats the message.
+func (t applier) isDeployment(old *Node, r *Rollout) bool {
+	was := r.ContextOn(old)
+	isRepetition := old.Config.KeepsBalancer && was != nil && was.Status == Enabled
+	return t.c.Origin != FromOperator && !isRepetition // a restore or a static worker deploys nothing
 }
 
 // releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the

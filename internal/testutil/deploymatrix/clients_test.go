@@ -177,7 +177,7 @@ func (w *world) complete(r *request, status int) {
 	}
 	isGateway := w.oneAddress && w.sessions == noSession
 	if status != connectionLost && status != clientGaveUp && !isGateway {
-		for line := range strings.Lines(string(d.AppendCookies(nil, &r.facts))) {
+		for line := range strings.Lines(string(d.ReviseCookies(nil, &r.facts, status >= 500, false))) {
 			cookie, _, _ := strings.Cut(line, ";")
 			c.setCookie(strings.TrimSpace(cookie))
 		}
