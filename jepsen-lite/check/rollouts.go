@@ -54,3 +54,19 @@ func checkRollouts(f *analysis) Verdict {
 	}
 	return newVerdict(checked, "transitions of rollouts", findings).orLeftOut("there was no rollout")
 }
+
+// checkBadVersions verifies that each deployment of a harmful version stopped early, and reported that.
+func checkBadVersions(f *analysis) Verdict {
+	checked := 0
+	var findings []string
+	for o := range f.operationsOf(history.BadDeployment) {
+		checked++
+		if o.Outcome == history.OK {
+			findings = append(findings, fmt.Sprintf("the command exited with 0: %s", o))
+		}
+		if o.Saw != o.Want {
+			findings = append(findings, fmt.Sprintf("the command updated %s instead of only %s: %s", o.Saw, o.Want, o))
+		}
+	}
+	return newVerdict(checked, "deployments of a bad version", findings).orLeftOut("no command deployed a bad version")
+}

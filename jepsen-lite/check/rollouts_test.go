@@ -35,3 +35,19 @@ func TestRolloutTransitions(t *testing.T) {
 	}
 	expectOnEmptyRun(t, checkRollouts, LeftOut)
 }
+
+func TestBadVersionMustStopItsDeployment(t *testing.T) {
+	ended := func(outcome history.Outcome, updated string) func(*runBuilder) {
+		return func(s *runBuilder) {
+			s.add(history.Operation{Kind: history.BadDeployment, Who: "operator", Outcome: outcome, Saw: updated, Want: "w1"})
+		}
+	}
+	for _, x := range []checkerCase{
+		{"stopped", "", ended(history.Refused, "w1"), nil},
+		{"reported success", "exited with 0", ended(history.OK, "w1"), nil},
+		{"stopped late", "updated w1 w2 instead of only w1", ended(history.Refused, "w1 w2"), nil},
+	} {
+		x.run(t, checkBadVersions)
+	}
+	expectOnEmptyRun(t, checkBadVersions, LeftOut)
+}

@@ -10,7 +10,7 @@ import (
 )
 
 // checkSites verifies that no worker received a request for the host name of a stopped site, and that
-// the rollout of a site did not affect another at the same path.
+// the new sessions of a site went to the version that its own rollouts had selected.
 func checkSites(f *analysis) Verdict {
 	checked := 0
 	var findings []string

@@ -78,9 +78,12 @@ const (
 	// StoppedSite is a request to the replica o.Via for a host name whose last worker has stopped.
 	// o.Worker is the worker that responded, and must be empty.
 	StoppedSite Kind = "stopped site"
-	// RunningSite is a request to the replica o.Via for a site that shares its path with another.
+	// RunningSite is a request to the replica o.Via for a site whose rollouts determine its workers.
 	// o.Worker is the worker that responded, and must be among the space-separated names in o.Want.
 	RunningSite Kind = "running site"
+	// BadDeployment is a command that has deployed a harmful version to the workers in o.Saw. It must stop
+	// after those in o.Want, and fail. The outcome is OK if it has exited with 0.
+	BadDeployment Kind = "bad deployment"
 	// LocalSession is like Request, for a session whose client, replica and worker are in one site
 	// while sites are partitioned. No operator or deployment affects the session.
 	LocalSession Kind = "local session"
@@ -194,7 +197,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, LocalSession, Belief, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, BadDeployment, LocalSession, Belief, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

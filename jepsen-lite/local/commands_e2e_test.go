@@ -37,7 +37,7 @@ func TestWorkloadHasEveryStateMachineCommand(t *testing.T) {
 		for _, a := range operatorActions {
 			a.do(l, ctx, l.rng)
 		}
-		for _, name := range []string{"restart-worker", "lose-application", "stop-site", "rollout", "undo", "join"} {
+		for _, name := range []string{"restart-worker", "lose-application", "stop-site", "roll", "next-release", "undo", "join"} {
 			if err := l.runFault(ctx, name); err != nil {
 				return err
 			}

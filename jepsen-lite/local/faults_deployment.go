@@ -26,10 +26,18 @@ var deploymentFaults = []Fault{
 	{Name: "two-rollouts", Text: "two sites at one path are rolled out at once, and one is rolled back while leaders are killed",
 		inject: (*localRunner).rollOutTwoSites, unsupported: requireOneVersion},
 	{Name: "roll", Text: "quorate workers roll restarts three workers, and the leader is killed meanwhile", inject: (*localRunner).rollWorkers,
-		unsupported: func(c Config) error {
-			_, err := exec.LookPath("sh")
-			return cmp.Or(err, requireFeature(feature.Rollouts)(c))
-		}},
+		unsupported: func(c Config) error { return cmp.Or(requireShell(), requireFeature(feature.Rollouts)(c)) }},
+	{Name: "bad-roll", Text: "quorate workers roll deploys a version that fails or hangs, and the leader is killed meanwhile",
+		inject: (*localRunner).rollBadVersion, unsupported: func(c Config) error { return cmp.Or(requireShell(), requireOneVersion(c)) }},
+	{Name: "bad-rollout", Text: "quorate rollout start deploys a version that fails or hangs, and the leader is killed meanwhile",
+		inject: (*localRunner).rollOutBadRelease, unsupported: requireOneVersion},
+	{Name: "next-release", Text: "a version loses a rollout, and keeps running through a restore, a leader's crash and the next rollout to its domain",
+		inject: (*localRunner).releaseTwice, unsupported: requireOneVersion},
+}
+
+func requireShell() error {
+	_, err := exec.LookPath("sh")
+	return err
 }
 
 // rolloutOrder returns the order for an action on the rollout of feature.Shop.

@@ -49,7 +49,12 @@ func (l *localRunner) forgetAndRestoreHost(ctx context.Context) error {
 	if err := restore(); err != nil {
 		return err
 	}
-	return localcluster.Wait(ctx, "all replicas to apply the restore", runner.CaughtUp(l.cluster.Running, stateReader(ctx)))
+	return l.awaitCaughtUp(ctx)
+}
+
+// awaitCaughtUp waits until all running replicas have applied the changes so far.
+func (l *localRunner) awaitCaughtUp(ctx context.Context) error {
+	return localcluster.Wait(ctx, "all replicas to apply the change", runner.CaughtUp(l.cluster.Running, stateReader(ctx)))
 }
 
 // visitStoppedSite asks each running replica for another site's path under the stopped site's name.
@@ -65,6 +70,8 @@ func (l *localRunner) visitStoppedSite(ctx context.Context) {
 // requestSite sends one request without a session, and returns an operation without a kind.
 func requestSite(ctx context.Context, r *localcluster.Replica, host, app string) history.Operation {
 	o := history.Operation{Who: "visitor", What: "GET " + host + app + "/", Via: r.Name, Began: time.Now(), Outcome: history.OK}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
 	worker, err := findResponder(ctx, "http://"+r.Traffic+app+"/", host)
 	if err != nil {
 		o.Outcome, o.Note = history.Unknown, err.Error()
@@ -80,7 +87,7 @@ func findResponder(ctx context.Context, url, host string) (worker string, err er
 		return "", err
 	}
 	request.Host, request.Close = host, true
-	client := http.Client{CheckRedirect: keepRedirect, Timeout: 5 * time.Second}
+	client := http.Client{CheckRedirect: keepRedirect}
 	response, err := client.Do(request)
 	if err != nil {
 		return "", err

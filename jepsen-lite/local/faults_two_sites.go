@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
-	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
 // portalPath is the context path of both portals.
@@ -71,8 +70,7 @@ func (l *localRunner) rollOutTwoSites(ctx context.Context) (who string, err erro
 
 // awaitFirstSteps waits until all rollouts have begun their first step, and all replicas have applied that.
 func (l *localRunner) awaitFirstSteps(ctx context.Context) error {
-	caughtUp := runner.CaughtUp(l.cluster.Running, stateReader(ctx))
-	if err := localcluster.Wait(ctx, "all replicas to apply the change", caughtUp); err != nil {
+	if err := l.awaitCaughtUp(ctx); err != nil {
 		return err
 	}
 	return localcluster.Wait(ctx, "the first step of each rollout", func() error {

@@ -37,6 +37,7 @@ type worker struct {
 
 	unready atomic.Bool // the health page fails
 	failing atomic.Bool // all other pages fail
+	hanging atomic.Bool // all other pages never respond
 
 	stopAgent func(drain bool) // nil unless an agent has registered the worker
 
@@ -207,6 +208,8 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 		}
 	case w.failing.Load():
 		http.Error(rw, "the application has failed", http.StatusInternalServerError)
+	case w.hanging.Load():
+		<-r.Context().Done()
 	case page == "order":
 		if syncutil.Sleep(r.Context(), orderTime) == nil {
 			http.Redirect(rw, r, "http://"+r.Host+w.spec.App+"/orders/1", http.StatusSeeOther)

@@ -1,0 +1,273 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// The application that runs only during the faults of this file.
+const (
+	newsHost = "news.test"
+	newsPath = "/news"
+	newsApp  = newsHost + newsPath
+)
+
+// A version is the behavior of all pages apart from the health page.
+type version string
+
+const (
+	goodVersion    version = "good"
+	failingVersion version = "failing"
+	hangingVersion version = "hanging"
+)
+
+// newsSite holds the running workers of newsApp. The domain of each is its name without "news-" and the digit.
+type newsSite struct {
+	*localRunner
+	running map[string]*worker
+}
+
+// withNewsSite pauses the operator, starts workers with a good version, and calls f. It then removes the site.
+func (l *localRunner) withNewsSite(ctx context.Context, names []string, f func(newsSite) error) (err error) {
+	defer l.pauseOperator(ctx)()
+	s := newsSite{l, map[string]*worker{}}
+	defer func() { err = errors.Join(err, s.remove(ctx)) }()
+	if err := s.deploy(ctx, goodVersion, names...); err != nil {
+		return err
+	}
+	return f(s)
+}
+
+// deploy starts or restarts workers, and waits until they have registered.
+func (s newsSite) deploy(ctx context.Context, v version, names ...string) error {
+	for _, name := range names {
+		began, old := time.Now(), s.running[name]
+		if old != nil {
+			shutDown(ctx, old)
+		}
+		domain := strings.TrimPrefix(name[:len(name)-1], "news-")
+		w, err := s.newWorker(feature.Worker{Name: name, App: newsPath, Host: newsHost, Domain: domain}, false, workerStart{})
+		if err != nil {
+			return err
+		}
+		w.failing.Store(v == failingVersion)
+		w.hanging.Store(v == hangingVersion)
+		w.Register()
+		s.running[name] = w
+		err = s.awaitRoutable(ctx, w)
+		if old != nil {
+			s.record.Add(history.Operation{Kind: history.Down, Who: name, Began: began, Ended: time.Now()})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// remove returns the losing versions to service, so that the cluster forgets them, and stops the workers.
+func (s newsSite) remove(ctx context.Context) (err error) {
+	workers := slices.Collect(maps.Values(s.running))
+	for _, w := range workers {
+		err = errors.Join(err, s.insist(ctx, s.rng, intentOrder("release", w.Name, newsPath)))
+	}
+	return errors.Join(err, s.removePortals(ctx, workers))
+}
+
+var finishNewsRollout = order{"finish " + newsApp, admin.FinishRollout.Request(admin.RolloutActionRequest{Context: newsApp})}
+
+// rollBadVersion runs a roll that must stop at its first worker.
+func (l *localRunner) rollBadVersion(ctx context.Context) (string, error) {
+	names, v, via := []string{"news-blue1", "news-blue2", "news-blue3"}, l.randomBadVersion(), l.randomReplica()
+	return newsApp + " " + string(v), l.withNewsSite(ctx, names, func(s newsSite) error {
+		err := s.deployBadVersion(ctx, "roll", v, names[0], func(deploy func(name string) error) (result commandResult) {
+			err := localcluster.Deploy(func(script []string) {
+				result = runCommand(via, slices.Concat([]string{"workers", "roll", "--context", newsApp, "--idle", "0s", "--settle", "1s",
+					"--observe", "1m", "--deadline", "90s", "--"}, script)...)
+			}, deploy)
+			result.err = errors.Join(result.err, err)
+			return result
+		})
+		return errors.Join(err, runCommand(via, "workers", "roll", "--context", newsApp, "--abandon").err)
+	})
+}
+
+// rollOutBadRelease runs a rollout that must be rolled back.
+func (l *localRunner) rollOutBadRelease(ctx context.Context) (string, error) {
+	const old, canary = "news-blue1", "news-green1"
+	v, via := l.randomBadVersion(), l.randomReplica()
+	return newsApp + " " + string(v), l.withNewsSite(ctx, []string{old}, func(s newsSite) error {
+		err := s.deployBadVersion(ctx, "rollout", v, canary, func(deploy func(name string) error) commandResult {
+			if err := deploy(canary); err != nil {
+				return commandResult{err: err}
+			}
+			return runCommand(via, "rollout", "start", newsApp, "--to", "green", "--steps", "50,100", "--interval", "1s", "--min-requests", "20", "--deadline", "90s")
+		})
+		if err == nil {
+			err = s.expectServer(ctx, old)
+		}
+		return errors.Join(err, s.abortRollout(ctx))
+	})
+}
+
+func (l *localRunner) randomBadVersion() version {
+	return []version{failingVersion, hangingVersion}[l.rng.IntN(2)]
+}
+
+// A commandResult is the end of a quorate command. The error is set if it could not run.
+type commandResult struct {
+	code   int
+	output string
+	err    error
+}
+
+func runCommand(via *localcluster.Replica, args ...string) commandResult {
+	code, stdout, stderr, err := via.Run(args...)
+	return commandResult{code, stdout + stderr, err}
+}
+
+// deployBadVersion calls run while visitors arrive, and kills the leader soon after the first worker has the
+// version. It records the result, in which only that worker may have the version.
+func (s newsSite) deployBadVersion(ctx context.Context, method string, v version, first string, run func(deploy func(name string) error) commandResult) error {
+	defer s.startVisitors(ctx)()
+	o := history.Operation{Kind: history.BadDeployment, Who: "operator", What: method + " of a " + string(v) + " version", Want: first, Began: time.Now()}
+	var updated []string
+	var result commandResult
+	deployed, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		result = run(func(name string) error {
+			updated = append(updated, name)
+			if len(updated) == 1 {
+				defer close(deployed)
+			}
+			return s.deploy(ctx, v, name)
+		})
+	}()
+	var killErr error
+	select {
+	case <-deployed:
+		syncutil.Sleep(ctx, time.Duration(500+s.rng.IntN(2500))*time.Millisecond)
+		_, killErr = s.killLeader(ctx)
+	case <-ended:
+	}
+	<-ended // the command has a deadline
+	if result.err != nil || updated == nil {
+		return errors.Join(result.err, errors.New("nothing was deployed: "+result.output))
+	}
+	o.Saw, o.Ended, o.Outcome = strings.Join(updated, " "), time.Now(), history.OK
+	if result.code != 0 {
+		o.Outcome, o.Note = history.Refused, result.output
+	}
+	s.record.Add(o)
+	if result.code != 0 && !strings.Contains(result.output, "among comparable requests") {
+		return errors.Join(killErr, errors.New("the command has failed for another reason than its version: "+result.output))
+	}
+	return killErr
+}
+
+// startVisitors starts 25 sessions per second, which wait for their responses until stop is called.
+func (s newsSite) startVisitors(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var visitors sync.WaitGroup
+	visitors.Go(func() {
+		n := 0
+		for range syncutil.Every(ctx, 40*time.Millisecond) {
+			n++
+			url := "http://" + s.replicas[n%len(s.replicas)].Traffic + newsPath + "/"
+			visitors.Go(func() { findResponder(ctx, url, newsHost) }) // only the replicas judge the responses
+		}
+	})
+	return func() {
+		cancel()
+		visitors.Wait()
+	}
+}
+
+// releaseTwice rolls out to green and then to blue. In between, the first version must get no session,
+// whether it runs on an old or a new worker.
+func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
+	const blue1, blue2, green1 = "news-blue1", "news-blue2", "news-green1"
+	return newsApp, l.withNewsSite(ctx, []string{blue1, green1}, func(s newsSite) error {
+		start := func(domain string) error {
+			return s.insist(ctx, s.rng, order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain,
+				RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})})
+		}
+		finish := func() error { return s.insist(ctx, s.rng, finishNewsRollout) }
+		killAt := s.rng.IntN(6)
+		for i, step := range []struct {
+			do   func() error
+			want string // the only worker that may get new sessions afterwards
+		}{
+			{func() error { return errors.Join(start("green"), s.awaitFirstSteps(ctx)) }, green1},
+			{finish, green1},
+			{func() error { return s.releaseAndRestore(ctx, blue1) }, green1},
+			{func() error { return s.deploy(ctx, goodVersion, blue2) }, green1}, // with the first version
+			{func() error { return start("blue") }, green1},
+			{func() error { return errors.Join(s.deploy(ctx, goodVersion, blue2), s.awaitFirstSteps(ctx)) }, blue2},
+			{finish, blue2},
+		} {
+			err := step.do()
+			if err == nil && i == killAt {
+				_, err = s.killLeader(ctx)
+			}
+			if err == nil {
+				err = s.expectServer(ctx, step.want)
+			}
+			if err != nil {
+				return errors.Join(fmt.Errorf("step %d: %w", i+1, err), s.abortRollout(ctx))
+			}
+		}
+		return nil
+	})
+}
+
+// abortRollout ends the site's rollout, if there is one, so that later faults do not find it.
+func (s newsSite) abortRollout(ctx context.Context) error {
+	list, _, err := admin.ListRollouts.Call(ctx, s.replicas[0], endpoint.None{})
+	if err != nil || len(list.Rollouts) == 0 {
+		return err
+	}
+	s.sendOrder(ctx, s.rng, order{"abort " + newsApp, admin.RollBackRollout.Request(admin.RolloutActionRequest{Context: newsApp})})
+	return s.insist(ctx, s.rng, finishNewsRollout)
+}
+
+// releaseAndRestore returns the losing version to service, and undoes that with a backup.
+func (s newsSite) releaseAndRestore(ctx context.Context, loser string) error {
+	restore, err := s.backUp(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.insist(ctx, s.rng, intentOrder("release", loser, newsPath)); err != nil {
+		return err
+	}
+	return restore()
+}
+
+// expectServer starts sessions at each replica once all have caught up. Only the named worker may serve them.
+func (s newsSite) expectServer(ctx context.Context, want string) error {
+	if err := s.awaitCaughtUp(ctx); err != nil {
+		return err
+	}
+	for _, r := range s.cluster.Running() {
+		for range 2 * len(s.running) {
+			o := requestSite(ctx, r, newsHost, newsPath)
+			o.Kind, o.Want = history.RunningSite, want
+			s.record.Add(o)
+		}
+	}
+	return nil
+}
