@@ -28,10 +28,23 @@ public class Shop {
     /** Returns the worker's name and the number of requests in this session. */
     @RequestMapping("/visit")
     String visit(HttpSession session) throws InterruptedException {
+        return System.getenv("QUORATE_AGENT_NAME") + " " + countVisit(session);
+    }
+
+    /** The page that package releasetest describes. */
+    @RequestMapping("/release")
+    String release(HttpSession session) throws InterruptedException {
+        if (Boolean.getBoolean("hangs")) {
+            Thread.sleep(Long.MAX_VALUE);
+        }
+        return System.getProperty("release") + " " + countVisit(session);
+    }
+
+    private static int countVisit(HttpSession session) throws InterruptedException {
         // Spring Session saves its copy again after the response, which could undo the next request's value.
         AtomicInteger visits = session.getAttribute("visits") instanceof AtomicInteger known ? known : new AtomicInteger();
         session.setAttribute("visits", visits);
         Thread.sleep(20);
-        return System.getenv("QUORATE_AGENT_NAME") + " " + visits.incrementAndGet();
+        return visits.incrementAndGet();
     }
 }

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
@@ -35,7 +36,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * One Tomcat worker. Arguments: ROUTE PERIOD_MS PROXY,PROXY,… CONTEXT,CONTEXT,…
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
- * domain, failEvery (respond to every Nth request with 500), drainingValve.
+ * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
  * "repair /shop". The answer to each is "done LINE".
@@ -179,7 +180,7 @@ public final class Worker {
         context.tomcat.removeLifecycleListener(listener);
     }
 
-    /** Answers with what it saw: session, slow, drip, echo, once, headers. */
+    /** Answers with what it saw: session, release, slow, drip, echo, once, headers. */
     private static final class App extends HttpServlet {
         private final String route;
         private final ConcurrentHashMap<String, Integer> arrived = new ConcurrentHashMap<>();
@@ -200,6 +201,14 @@ public final class Worker {
                 Integer count = (Integer) session.getAttribute("count");
                 session.setAttribute("count", count == null ? 1 : count + 1);
                 response.getWriter().printf("session %s count %s%n", session.getId(), session.getAttribute("count"));
+            } else if (path.startsWith("/release")) {
+                while (Boolean.getBoolean("hangs") && !Thread.interrupted()) {
+                    LockSupport.park();
+                }
+                HttpSession session = request.getSession(true);
+                int visits = session.getAttribute("visits") instanceof Integer earlier ? earlier + 1 : 1;
+                session.setAttribute("visits", visits);
+                response.getWriter().print(System.getProperty("release") + " " + visits);
             } else if (path.startsWith("/slow")) {
                 try {
                     TimeUnit.MILLISECONDS.sleep(Long.parseLong(request.getParameter("ms")));
