@@ -68,6 +68,9 @@ func (d *Decision) record(failed, isClientError bool) {
 	if d.assignment.trial != nil {
 		d.assignment.record(failed, isClientError)
 	}
+	if d.inRoll.trial != nil {
+		d.inRoll.record(failed, isClientError)
+	}
 	if d.recorded = true; d.group != nil {
 		d.group.Finish(failed)
 	}

@@ -40,10 +40,11 @@ type Decision struct {
 	// client cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
 	newSession bool
 	hasSession bool
-	recorded   bool // Record has been called
-	disabled   bool // the context accepts only existing sessions
-	byRoute    bool // the route in the session ID selected Node
-	assignment assignment
+	recorded   bool           // Record has been called
+	disabled   bool           // the context accepts only existing sessions
+	byRoute    bool           // the route in the session ID selected Node
+	assignment assignment     // in a rollout
+	inRoll     assignment     // in a rolling deployment, which can run beside a rollout
 	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
 
 	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
@@ -68,6 +69,9 @@ func (d *Decision) Begin() {
 	if d.assignment.trial != nil {
 		d.assignment.begin(d.Node)
 	}
+	if d.inRoll.trial != nil {
+		d.inRoll.begin(d.Node)
+	}
 }
 
 // End reverses the in-flight counts of Begin. Call it when the exchange is complete, or before
@@ -78,9 +82,8 @@ func (d *Decision) End() {
 	if d.group != nil && !d.recorded {
 		d.group.Abandon()
 	}
-	if a := &d.assignment; a.watchSlot != 0 {
-		a.trial.watch.stop(&a.watchSlot, false)
-	}
+	d.assignment.end()
+	d.inRoll.end()
 }
 
 // SessionCookie returns the name of the session cookie at the time of the decision, even if the
@@ -235,7 +238,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	d.hasSession = e.session.id != "" && !e.foreign || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
-	if t.trials.byPath != nil && d.assignment.trial == nil {
+	if t.trials.byPath != nil {
 		d.joinRoll(&e, f)
 	}
 }

@@ -130,8 +130,8 @@ func (d *Decision) joinRoll(e *selection, f *Request) {
 		}
 		w := t.roll.Worker(fsm.JVMRoute(d.Node.Route))
 		if w.Version() != fsm.NoVersion && (w.Alias == "" || e.hasAlias(w.Alias)) {
-			d.assignment.join(t, e, f)
-			d.assignment.drawn = d.newSession && t.isSplit
+			d.inRoll.join(t, e, f)
+			d.inRoll.drawn = d.newSession && t.isSplit
 			return
 		}
 	}

@@ -95,11 +95,23 @@ func (a *assignment) record(failed, isClientError bool) {
 	}
 }
 
+// end stops timing a request that has had no outcome.
+func (a *assignment) end() {
+	if a.watchSlot != 0 {
+		a.trial.watch.stop(&a.watchSlot, false)
+	}
+}
+
 // RecordRejection counts a request for which d.Node had no free slot as a failure of that worker's
 // version, if the application is being deployed. Call it instead of Begin.
 func (d *Decision) RecordRejection() {
-	if a := &d.assignment; a.trial != nil {
-		a.version = a.trial.versionOf(d.Node)
+	d.assignment.recordRejection(d.Node)
+	d.inRoll.recordRejection(d.Node)
+}
+
+func (a *assignment) recordRejection(n *Node) {
+	if a.trial != nil {
+		a.version = a.trial.versionOf(n)
 		a.trial.counters.add(a.tallyKey, tallyRequests, tallyFailures)
 	}
 }

@@ -275,3 +275,42 @@ func TestRollCountsOutcomesByTheStageOfTheWorker(t *testing.T) {
 		t.Errorf("a stopped deployment has outcomes")
 	}
 }
+
+func TestRollBesideAnUnfinishedRolloutCountsItsOutcomes(t *testing.T) {
+	for _, isRolledBack := range []bool{false, true} {
+		w := startRollout(t, 1)
+		if isRolledBack {
+			w.act(t, fsm.RolloutRollBack)
+		}
+		r := fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "w1", Port: 1, Stage: fsm.RollUpdated}}}
+		w.apply(t, r.StartCommand(0))
+		w.complete(pathRequest("/shop", "JSESSIONID=a.w1"), true)
+		rejected := Decide(w.table, pathRequest("/shop", "JSESSIONID=a.w1"))
+		rejected.RecordRejection()
+		list := w.table.RolloutOutcomes()
+		if !slices.ContainsFunc(list, func(s errorrate.Step) bool { return s.IsRoll }) {
+			t.Fatal("the roll has no outcomes")
+		}
+		for _, s := range list {
+			if got := s.New.All(); got != (errorrate.Tally{Requests: 2, Failures: 2}) {
+				t.Errorf("rolled back: %t, roll: %t: got %+v", isRolledBack, s.IsRoll, got)
+			}
+		}
+	}
+}
+
+func TestAbandonedRequestOfARollDoesNotHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFixture()
+		w.start(t, 1, "localhost", 100, "/shop")
+		r := fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "w1", Port: 1, Stage: fsm.RollUpdated}}}
+		w.apply(t, r.StartCommand(0))
+		d := Decide(w.table, pathRequest("/shop"))
+		d.Begin()
+		d.End()
+		<-time.After(minHang)
+		if got := w.stepOutcomes(t).New.All(); got != (errorrate.Tally{}) {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
