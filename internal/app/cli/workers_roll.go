@@ -110,7 +110,7 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 }
 
 func (r *roller) run(ctx context.Context, command []string) error {
-	d := &roll.Deployment{Options: r.Options, Cluster: rollCluster{r}, Output: r}
+	d := &roll.Deployment{Options: r.Options, Cluster: newRollCluster(r), Output: r}
 	if r.abandon {
 		return r.abandonRun(ctx, d)
 	}

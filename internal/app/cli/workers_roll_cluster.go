@@ -15,7 +15,18 @@ import (
 )
 
 // rollCluster implements roll.Cluster with the admin API.
-type rollCluster struct{ *roller }
+type rollCluster struct {
+	*roller
+	// waiting is for the methods that run beside the deployment's polls. It has its own client, because a
+	// client changes its address during a request.
+	waiting *globals
+}
+
+func newRollCluster(r *roller) rollCluster {
+	waiting := *r.g
+	waiting.client = new(*r.g.client)
+	return rollCluster{r, &waiting}
+}
 
 func (r rollCluster) Workers(ctx context.Context) (admin.Workers, error) {
 	return r.g.client.workers(ctx)
@@ -148,10 +159,11 @@ func (r rollCluster) AwaitRequests(ctx context.Context, t roll.Target) error {
 }
 
 func (r rollCluster) awaitIdle(ctx context.Context, d *drainer, began time.Time) error {
+	d.g = r.waiting
 	var now admin.Drain
 	var raw []byte
 	err := r.retry(ctx, d.worker, false, func() (err error) {
-		now, raw, err = d.progress(ctx, r.g)
+		now, raw, err = d.progress(ctx, d.g)
 		return err
 	})
 	if errors.Is(err, roll.ErrAbsent) {
@@ -177,7 +189,7 @@ func (r rollCluster) Update(ctx context.Context, w admin.RollWorker) error {
 }
 
 func (r rollCluster) AwaitReady(ctx context.Context, workers []string, timeout time.Duration) (ready []string, err error) {
-	wait := readinessWait{g: r.g, path: string(r.Application.Path), ifReleased: true, settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
+	wait := readinessWait{g: r.waiting, path: string(r.Application.Path), ifReleased: true, settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
 	err = wait.run(ctx, workers, func(name string, raw []byte) error {
 		ready, r.readiness[name] = append(ready, name), raw
 		return nil

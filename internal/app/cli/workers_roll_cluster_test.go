@@ -3,14 +3,17 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/roll"
 )
 
 // releasedMarker returns the reason with which release 0.4.0 drains a worker in a roll.
@@ -74,5 +77,29 @@ func TestOnlyTheContentOfArchivesIdentifiesAVersion(t *testing.T) {
 	first := digestOf("scp", "PK\x00a")
 	if first == "" || digestOf("rsync", "PK\x00a") != first || digestOf("scp", "PK\x00b") == first || digestOf("scp", "text") != "" {
 		t.Errorf("the digest %q does not follow the archive alone", first)
+	}
+}
+
+// The deployment polls on another goroutine during a wait, so a shared client would be a data race.
+func TestWaitsOfARollDoNotChangeTheClientOfItsPolls(t *testing.T) {
+	t.Parallel()
+	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer broken.Close()
+	working := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"ready": true}`) }))
+	defer working.Close()
+	g := &globals{addr: broken.URL + "," + working.URL, stderr: io.Discard}
+	var err error
+	g.client, err = g.newClient()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster := newRollCluster(&roller{g: g, drain: drainer{g: g}, readiness: map[string][]byte{}})
+	drainErr := cluster.AwaitDrain(t.Context(), roll.Target{Worker: "w1"}, time.Time{})
+	ready, err := cluster.AwaitReady(t.Context(), []string{"w1"}, time.Minute)
+	if fmt.Sprint(drainErr) != "drain w1: released before the drain completed" || err != nil || len(ready) != 1 {
+		t.Fatalf("got %v, %v and %q", drainErr, err, ready)
+	}
+	if g.client.addr != broken.URL {
+		t.Errorf("the client of the polls has moved to %s", g.client.addr)
 	}
 }
