@@ -153,6 +153,9 @@ func (t *trial) evaluateRoll(state *fsm.State, r *fsm.Roll, o *Observation, now 
 	t.losses.observe(members, now)
 	c := criteria{maxErrorIncrease: float64(plan.MaxErrorIncrease) / 1e6, minRequests: minSample, isReplaced: isReplaced, baseline: t.whole.old.All()}
 	t.progress.Verdict = t.decide(&c, now)
+	if !o.HasLeader && t.progress.Harm == "" { // this replica may lack the outcomes of most users
+		t.progress.Doubt = noLeader
+	}
 }
 
 // planOn returns the rollout settings of a context of n, which can be nil, or else the given ones.

@@ -241,3 +241,18 @@ func TestRunProposesEverySecondAndLogsFailuresUntilItEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestRollIsInDoubtWithoutALeader(t *testing.T) {
+	s := newSimulation(t, 1)
+	r := &fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "green", Port: 8080, Stage: fsm.RollUpdated}}}
+	s.apply(r.StartCommand(0))
+	o := s.Observe()
+	s.Observe = func() Observation { return o }
+	for hasLeader, want := range map[bool]string{false: "the cluster has no leader", true: ""} {
+		o.HasLeader = hasLeader
+		s.evaluate(s.now())
+		if got := s.Verdict(r).Doubt; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -13,6 +13,8 @@ import (
 // lossDelay is how long the new version of a rollout can be without an available worker.
 const lossDelay = 5 * time.Second
 
+const noLeader = "the cluster has no leader"
+
 // A situation holds what decides the next transition of a rollout.
 type situation struct {
 	*fsm.Rollout
@@ -39,7 +41,7 @@ func (t *trial) evaluateRollout(state *fsm.State, r *fsm.Rollout, o *Observation
 	t.progress.Verdict = s.verdict
 	switch {
 	case !o.HasLeader:
-		t.progress.Waiting = "the cluster has no leader"
+		t.progress.Waiting = noLeader
 	case action == 0:
 		t.progress.Waiting = reason
 	default:
