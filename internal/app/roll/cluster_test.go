@@ -23,6 +23,7 @@ type fakeCluster struct {
 	workers  []admin.Worker
 	holds    map[string]admin.Hold
 	rolls    admin.Rolls
+	rollouts []admin.Rollout
 	verdict  admin.RollVerdict
 	onUpdate func(worker string) error // is called with the lock
 	updated  []string
@@ -110,6 +111,7 @@ func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
 		}
 		list.Workers = append(list.Workers, w)
 	}
+	list.Rollouts = c.rollouts
 	return list, nil
 }
 

@@ -144,7 +144,7 @@ func (d *Deployment) stop(ctx context.Context, failure error) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
-	if slices.ContainsFunc([]error{errHarm, errShortage, errNoProof, errDeadline}, func(kind error) bool { return errors.Is(failure, kind) }) {
+	if slices.ContainsFunc([]error{errHarm, errShortage, errNoProof, errDeadline, errRollout}, func(kind error) bool { return errors.Is(failure, kind) }) {
 		d.releaseUntouched(ctx)
 	}
 	if errors.Is(failure, errHarm) {

@@ -60,6 +60,11 @@ func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
 		"a worker leaves before its turn": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.workers = slices.Delete(c.workers, 1, 2) }) }, nil,
 			"not updated: w2", "w1 w10", ""},
 		"another run takes over": {func(c *fakeCluster) { c.after(time.Minute, func() { c.rolls.Rolls[0].Run++ }) }, nil, "taken over", "", "w1"},
+		"a rollout starts during a drain": {func(c *fakeCluster) {
+			c.afterUpdate("w1", duringNextDrain, func() {
+				c.rollouts = []admin.Rollout{{Context: "/shop", State: "running", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+			})
+		}, nil, "w2 has the old version in the rollout", "w1", ""},
 		"an outlier before the finalization": {func(c *fakeCluster) {
 			c.rolls.Recorded = false
 			c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })

@@ -24,6 +24,7 @@ var (
 	errShortage = errors.New("too few workers are available")
 	errNoProof  = errors.New("there is no evidence that the new version works")
 	errDeadline = errors.New("the deadline has passed")
+	errRollout  = errors.New("a rollout has started")
 )
 
 // errDisturbed ends a deployment without any further change to the worker.
@@ -81,6 +82,10 @@ func (d *Deployment) poll(ctx context.Context) (r report, missing string, err er
 		return r, err.Error(), nil
 	case r.Harm != "":
 		return r, "", fmt.Errorf("%w: %s", errHarm, r.Harm)
+	}
+	conflict := d.checkRollouts(r.snapshot, d.inStage(admin.RollDraining))
+	if conflict != nil {
+		return r, "", fmt.Errorf("%w: %w", errRollout, conflict)
 	}
 	// The replicas can take a moment to agree that a worker is back, so a shortage must be seen twice.
 	shortage, earlier := d.findShortage(r.snapshot), d.shortage
