@@ -314,3 +314,18 @@ func TestAbandonedRequestOfARollDoesNotHang(t *testing.T) {
 		}
 	})
 }
+
+func TestRollIgnoresAnotherSiteOfTheSameWorker(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "a.example", 100, "/shop")
+	w.apply(t, appCommand(fsm.OpEnable, "w1", "b.example", "/shop"))
+	r := fsm.Roll{Path: "/shop", Alias: "a.example", Run: 7, Workers: []fsm.RollWorker{{Route: "w1", Port: 1, Alias: "a.example", Stage: fsm.RollUpdated}}}
+	w.apply(t, r.StartCommand(0))
+	path, _ := ParsePath("/shop", PathOptions{})
+	for host, failed := range map[string]bool{"a.example": false, "b.example": true} {
+		w.complete(new(NewFacts(host, path, nil)), failed)
+	}
+	if got := w.stepOutcomes(t).New.All(); got != (errorrate.Tally{Requests: 1}) {
+		t.Errorf("got %+v", got)
+	}
+}

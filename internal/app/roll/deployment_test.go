@@ -65,6 +65,12 @@ func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
 				c.rollouts = []admin.Rollout{{Context: "/shop", State: "running", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
 			})
 		}, nil, "w2 has the old version in the rollout", "w1", ""},
+		"an operator takes over the hold during a doubt": {func(c *fakeCluster) {
+			c.afterUpdate("w1", duringNextDrain, func() {
+				c.verdict.Doubt = "who knows"
+				c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", admin.Hold{Mode: "hold", Reason: "heap dump"} })
+			})
+		}, nil, "w2: another command has changed", "w1", "w2"},
 		"an outlier before the finalization": {func(c *fakeCluster) {
 			c.rolls.Recorded = false
 			c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })

@@ -256,3 +256,20 @@ func TestRollIsInDoubtWithoutALeader(t *testing.T) {
 		}
 	}
 }
+
+func TestRollUsesTheErrorLimitOfItsApplication(t *testing.T) {
+	for limit, isHarm := range map[int]bool{20_000: true, 200_000: false} {
+		s := newSimulation(t, 1)
+		settings, plan := *s.state.Settings(), fsm.DefaultRolloutPlan()
+		plan.MaxErrorIncrease = limit
+		settings.Applications = []fsm.Application{{Context: "/shop", Rollout: plan}}
+		s.apply(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+		r := &fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "blue", Port: 8080}, {Route: "green", Port: 8080, Stage: fsm.RollUpdated}}}
+		s.apply(r.StartCommand(0))
+		s.outcomes = errorrate.Step{Context: "/shop", Rollout: 7, IsRoll: true, Old: drawn(1000, 0), New: drawn(1000, 100)}
+		s.evaluate(s.now())
+		if got := s.Verdict(r).Harm; (got != "") != isHarm {
+			t.Errorf("with a limit of %d per million: got the harm %q", limit, got)
+		}
+	}
+}
