@@ -45,7 +45,7 @@ type attempt struct {
 	repeatable bool      // the request may be resent even if the worker may have processed it
 	once       bool      // the request needs a connection that the worker is not about to close
 	needsHTTP1 bool      // the worker has responded with HTTP_1_1_REQUIRED
-	closed     int       // the number of new connections that turned out to be closed
+	closed     int16     // the number of new connections that turned out to be closed
 	since      time.Time // connections that were dialled before this time are old
 
 	dialStart    time.Time    // when the most recent dial started

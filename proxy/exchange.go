@@ -85,12 +85,12 @@ type requestState struct {
 	timing   timing
 	result   result
 	client   clientState
-	badPath  route.Reason // why the request target is refused, or route.None
-	dispatch dispatch     // the selection of workers
-	attempt  attempt      // the current attempt on a worker
-	trip     roundTrip    // that attempt's current use of a connection
+	dispatch dispatch  // the selection of workers
+	attempt  attempt   // the current attempt on a worker
+	trip     roundTrip // that attempt's current use of a connection
 	resumeAt resumePoint
-	grpc     bool // the request is a gRPC call
+	badPath  route.Reason // why the request target is refused, or route.None
+	grpc     bool         // the request is a gRPC call
 }
 
 // timing holds the times of a request.
