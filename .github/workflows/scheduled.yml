@@ -34,6 +34,7 @@ jobs:
           - check STEPS=check-packaging
           - check STEPS=check-cluster
           - check STEPS=check-latency
+          - check STEPS=check-deployments
           - test-race
           - self-test
           - soak STEPS=soak-faults
