@@ -57,7 +57,7 @@ type visitors struct {
 func startVisitors(t *testing.T, replicas []string) *visitors {
 	ctx, cancel := context.WithCancel(t.Context())
 	v := &visitors{t: t, replicas: replicas, cancel: cancel, seen: tally{sessions: map[int]int{}}}
-	v.transport.MaxIdleConnsPerHost = 50
+	v.transport.DisableKeepAlives = true // a POST fails if it coincides with the timeout of an idle connection
 	v.running.Go(func() {
 		arrivals := 0
 		for range syncutil.Every(ctx, arrivalInterval) {
@@ -74,7 +74,6 @@ func startVisitors(t *testing.T, replicas []string) *visitors {
 func (v *visitors) stop() tally {
 	v.cancel()
 	v.running.Wait()
-	v.transport.CloseIdleConnections()
 	return v.seen
 }
 
