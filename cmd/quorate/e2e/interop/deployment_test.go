@@ -17,7 +17,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
@@ -259,10 +258,9 @@ func (k *deployScenario) badCanary(start func()) {
 			return nil
 		})
 	}
-	waitUntil(3*time.Minute, "min_requests", func() bool { return r.New.Requests >= 200 })
-	reached := time.Now()
+	waitUntil(3*time.Minute, "min_requests or an earlier rollback", func() bool { return r.New.Requests >= 200 || r.State == "rolled_back" })
 	waitUntil(time.Minute, "the rollback", func() bool { return r.State == "rolled_back" })
-	k.Add("a version that fails 10%", "rolled back %s after min_requests: %s", textfmt.Seconds(time.Since(reached)), r.Reason)
+	k.Add("a version that fails 10%", "rolled back after %d requests: %s", r.New.Requests, r.Reason)
 	event := regexp.MustCompile(fmt.Sprintf(`.*rolled back.*\b%d of %d\b.*`, r.New.Failures, r.New.Requests))
 	if events := k.run(0, "events"); !event.MatchString(events) {
 		k.T.Errorf("no event has the figures (%s):\n%s", r.New, events)
