@@ -43,9 +43,13 @@ func (r rollCluster) drainerOf(t roll.Target) *drainer {
 	return &d
 }
 
-func (r rollCluster) HoldOf(ctx context.Context, t roll.Target) (*admin.Hold, error) {
-	now, _, err := r.drainerOf(t).progress(ctx, r.g)
-	return now.Hold, err
+func (r rollCluster) HoldOf(ctx context.Context, t roll.Target) (hold *admin.Hold, err error) {
+	err = r.retry(ctx, t.Worker, false, func() error {
+		now, _, err := r.drainerOf(t).progress(ctx, r.g)
+		hold = now.Hold
+		return err
+	})
+	return hold, err
 }
 
 func (r rollCluster) Change(ctx context.Context, c roll.Change) error {

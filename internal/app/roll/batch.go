@@ -15,11 +15,16 @@ import (
 )
 
 // checkUndisturbed returns an error if an operator or another run has drained, held or released the worker.
-// This run must neither update nor release it.
+// This run must neither update nor release it. The same applies if the cluster cannot tell.
 func (d *Deployment) checkUndisturbed(ctx context.Context, w *worker) error {
 	h, err := d.Cluster.HoldOf(ctx, d.targetOf(w))
-	if err != nil || h == nil && w.reason == "" || h != nil && w.reason != "" && h.Reason == w.reason {
-		return nil // the following request reports a lasting error
+	switch {
+	case errors.Is(err, ErrAbsent): // the worker is restarting
+		return nil
+	case err != nil:
+		return fmt.Errorf("%s: failed to read its drain or hold: %w", w.Route, err)
+	case h == nil && w.reason == "", h != nil && w.reason != "" && h.Reason == w.reason:
+		return nil
 	}
 	return fmt.Errorf("%s: %w", w.Route, errDisturbed)
 }

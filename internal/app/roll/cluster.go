@@ -58,7 +58,7 @@ type Change struct {
 	Patient bool // retry for a while after a refusal
 }
 
-// The errors of Cluster.Change wrap these, where they apply.
+// The errors of Cluster.Change and Cluster.HoldOf wrap these, where they apply.
 var (
 	ErrAbsent    = errors.New("the worker or its application is not registered")
 	ErrRefused   = errors.New("the cluster has refused the change")
@@ -70,7 +70,7 @@ type Cluster interface {
 	Workers(context.Context) (admin.Workers, error)
 	// Holds lists all drains and holds, including those of workers and contexts that are not registered.
 	Holds(context.Context) ([]admin.Intent, error)
-	// HoldOf returns the drain or hold of a target, or nil.
+	// HoldOf returns the drain or hold of a target, or nil. It retries after transient errors.
 	HoldOf(context.Context, Target) (*admin.Hold, error)
 	Change(context.Context, Change) error
 

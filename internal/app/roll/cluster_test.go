@@ -26,6 +26,7 @@ type fakeCluster struct {
 	rollouts []admin.Rollout
 	verdict  admin.RollVerdict
 	onUpdate func(worker string) error // is called with the lock
+	holdErr  error                     // the error of HoldOf
 	updated  []string
 	output   strings.Builder
 }
@@ -127,6 +128,9 @@ func (c *fakeCluster) Holds(context.Context) (list []admin.Intent, err error) {
 func (c *fakeCluster) HoldOf(_ context.Context, t Target) (*admin.Hold, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.holdErr != nil {
+		return nil, c.holdErr
+	}
 	if h, ok := c.holds[t.Worker]; ok {
 		return &h, nil
 	}

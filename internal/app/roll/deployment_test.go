@@ -71,6 +71,12 @@ func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
 				c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", admin.Hold{Mode: "hold", Reason: "heap dump"} })
 			})
 		}, nil, "w2: another command has changed", "w1", "w2"},
+		"an operator's hold cannot be read": {func(c *fakeCluster) {
+			c.afterUpdate("w1", 0, func() {
+				c.holds["w1"], c.holdErr = admin.Hold{Mode: "hold", Reason: "heap dump"}, errors.New("no quorum")
+			})
+		}, nil, "w1: failed to read its drain or hold: no quorum", "w1", "w1"},
+		"a worker is absent when its hold is read": {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.holdErr = ErrAbsent }) }, nil, "", "w1 w2 w10", ""},
 		"an outlier before the finalization": {func(c *fakeCluster) {
 			c.rolls.Recorded = false
 			c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })
