@@ -118,9 +118,9 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 	return slices.Compact(paths)
 }
 
-// failed lists the workers that no replica can use for an application at one of the paths, for reasons
+// failed lists the workers that no replica can use for one of the relevant deployments, for reasons
 // that the replicated state does not show. If strict is set, it adds those that some replica avoids.
-func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list []fsm.JVMRoute) {
+func (a availability) failed(isRelevant func(route.Deployment) bool, strict bool) (list []fsm.JVMRoute) {
 	failed := map[fsm.JVMRoute]bool{}
 	for r, w := range a.workers {
 		isAvoided := strict && len(w.cutOff) > 0
@@ -134,7 +134,7 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 			failsEverywhere := h.State == route.HealthFailing && !h.Available
 			isUnhealthy = isAvoided || failsEverywhere
 		}
-		if (isUnhealthy || d.Context.AwaitsCheck()) && isRelevant(d.Context.Path) {
+		if (isUnhealthy || d.Context.AwaitsCheck()) && isRelevant(d) {
 			failed[fsm.JVMRoute(d.Node.Route)] = true
 		}
 	}
@@ -144,11 +144,11 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 
 // unproven lists the workers of an application that no health check has shown to work, and those in the
 // result of failed. A failure counts as soon as one replica that reaches the worker has seen it.
-func (a availability) unproven(path fsm.Path, isUnchecked func(fsm.JVMRoute) bool) []fsm.JVMRoute {
-	list := a.failed(func(p fsm.Path) bool { return p == path }, false)
+func (a availability) unproven(isRelevant func(route.Deployment) bool, isUnchecked func(fsm.JVMRoute) bool) []fsm.JVMRoute {
+	list := a.failed(isRelevant, false)
 	for d := range a.table.Deployments() {
 		r := fsm.JVMRoute(d.Node.Route)
-		if d.Context.Path != path || a.workers[r] == nil {
+		if a.workers[r] == nil || !isRelevant(d) {
 			continue
 		}
 		reaches := func(replica string) bool { return !slices.Contains(a.workers[r].cutOff, replica) }

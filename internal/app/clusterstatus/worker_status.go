@@ -29,34 +29,61 @@ func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, 
 
 // FailedFor returns the workers that a rollout, or a drain that keeps some workers, must not count on.
 func (w View) FailedFor(c *fsm.Command) []fsm.JVMRoute {
-	if c.Rollout != nil {
-		return w.FailedByPath()(c.Rollout.Path)
+	if r := c.Rollout; r != nil {
+		// Only the command that starts a rollout has its host name.
+		if running := w.Table.State().RolloutByID(r.Path, r.ID); running != nil {
+			r = running
+		}
+		return w.FailedByApplication()(r.Path, r.ContextOn)
 	}
 	n := w.Table.State().Node(c.Route)
 	isWholeWorker := c.Context == "" && n != nil
-	isDrained := func(p fsm.Path) bool {
+	isDrained := func(d route.Deployment) bool {
 		if isWholeWorker {
-			return n.Context("", p) != nil
+			return n.Context("", d.Context.Path) != nil
 		}
-		return p == c.Context
+		return d.Context.Path == c.Context
 	}
 	return w.availability().failed(isDrained, true)
 }
 
-// FailedByPath returns a function that lists the workers that no replica can use for an application.
-func (w View) FailedByPath() func(fsm.Path) []fsm.JVMRoute {
+// A WorkerLister lists some workers of the application at a path. Several sites can have that path on one
+// worker, so contextOn returns the application's context on a worker, or nil.
+type WorkerLister = func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute
+
+// FailedByApplication returns a function that lists the workers that no replica can use for an application.
+func (w View) FailedByApplication() WorkerLister {
 	served := w.availability()
-	return func(path fsm.Path) []fsm.JVMRoute {
-		return served.failed(func(p fsm.Path) bool { return p == path }, false)
+	return func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute {
+		return served.failed(matchApplication(path, contextOn), false)
 	}
 }
 
-// UnprovenByPath is like FailedByPath, but also lists the workers on which an application has not
-// passed its health check.
-func (w View) UnprovenByPath() func(fsm.Path) []fsm.JVMRoute {
+// UnprovenByApplication is like FailedByApplication, but also lists the workers on which an application
+// has not passed its health check.
+func (w View) UnprovenByApplication() WorkerLister {
 	served := w.availability()
-	return func(path fsm.Path) []fsm.JVMRoute {
-		return served.unproven(path, func(r fsm.JVMRoute) bool { return w.Probes[r].Unchecked })
+	return func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute {
+		return served.unproven(matchApplication(path, contextOn), func(r fsm.JVMRoute) bool { return w.Probes[r].Unchecked })
+	}
+}
+
+// matchApplication returns a function that reports whether a deployment is the one that contextOn selects.
+func matchApplication(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) func(route.Deployment) bool {
+	return func(d route.Deployment) bool {
+		if d.Context.Path != path {
+			return false
+		}
+		n := d.Node.Record()
+		c := contextOn(n)
+		for _, v := range n.VHosts {
+			for i := range v.Contexts {
+				if &v.Contexts[i] == c {
+					return v.ID == d.VHost
+				}
+			}
+		}
+		return false
 	}
 }
 

@@ -31,11 +31,15 @@ type Controller struct {
 // An Observation is what the replicas know apart from the replicated state.
 type Observation struct {
 	Outcomes  map[string][]errorrate.Step       // by replica ID
-	Failed    func(fsm.Path) []fsm.JVMRoute     // returns the sorted workers on which no replica can use an application
-	Unproven  func(fsm.Path) []fsm.JVMRoute     // is like Failed, and adds those that have not passed their health check
+	Failed    WorkerLister                      // returns the sorted workers on which no replica can use an application
+	Unproven  WorkerLister                      // is like Failed, and adds those that have not passed their health check
 	IsWarming func(fsm.JVMRoute, fsm.Path) bool // reports whether an application is in slow start on a worker
 	HasLeader bool
 }
+
+// A WorkerLister lists some workers of the application at a path. Several sites can have that path on one
+// worker, so contextOn returns the application's context on a worker, or nil.
+type WorkerLister = func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute
 
 // Progress is what a replica knows about a rollout apart from its record.
 type Progress struct {
@@ -134,7 +138,12 @@ func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 
 // evaluateRoll judges the updated workers of r, by the rollout settings of their application.
 func (t *trial) evaluateRoll(state *fsm.State, r *fsm.Roll, o *Observation, now time.Time) {
-	health := healthAt(o, r.Path)
+	health := healthOf(o, r.Path, func(n *fsm.Node) *fsm.Context {
+		if w := r.Worker(n.Route); w != nil {
+			return n.Context(w.Alias, r.Path)
+		}
+		return nil
+	})
 	plan, isReplaced := fsm.DefaultRolloutPlan(), true
 	var members []member
 	for i := range r.Workers {
@@ -178,10 +187,12 @@ func applicationOf(state *fsm.State, n *fsm.Node, c *fsm.Context) *fsm.Applicati
 	return new(fsm.Application)
 }
 
-// health holds the results of Observation.Failed and Observation.Unproven for one path.
+// health holds the results of Observation.Failed and Observation.Unproven for one application.
 type health struct{ failed, unproven []fsm.JVMRoute }
 
-func healthAt(o *Observation, p fsm.Path) health { return health{o.Failed(p), o.Unproven(p)} }
+func healthOf(o *Observation, p fsm.Path, contextOn func(*fsm.Node) *fsm.Context) health {
+	return health{o.Failed(p, contextOn), o.Unproven(p, contextOn)}
+}
 
 // conditionOf returns the condition of a context of n, which is nil if it is not deployed.
 func (h health) conditionOf(n *fsm.Node, c *fsm.Context) condition {

@@ -40,7 +40,8 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	s.State = func() *fsm.State { return s.state }
 	s.Observe = func() Observation {
 		return Observation{Outcomes: map[string][]errorrate.Step{"lb1": {s.outcomes}}, HasLeader: true,
-			Failed: func(fsm.Path) []fsm.JVMRoute { return s.failed }, Unproven: func(fsm.Path) []fsm.JVMRoute { return s.unproven },
+			Failed:    func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.failed },
+			Unproven:  func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.unproven },
 			IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
 	}
 	s.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})

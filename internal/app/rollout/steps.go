@@ -31,7 +31,7 @@ type situation struct {
 
 // evaluateRollout updates t.progress, and returns the transition that is due.
 func (t *trial) evaluateRollout(state *fsm.State, r *fsm.Rollout, o *Observation, now time.Time) (command fsm.Command, isDue bool) {
-	health := healthAt(o, r.Path)
+	health := healthOf(o, r.Path, r.ContextOn)
 	t.progress, t.state = Progress{Failed: health.failed}, r.State
 	if !r.IsAnalyzed() {
 		return command, false

@@ -35,8 +35,8 @@ func (s *Server) observeRollouts() rollout.Observation {
 	o := rollout.Observation{
 		Outcomes:  map[string][]errorrate.Step{},
 		HasLeader: s.replica.HasLeader(),
-		Failed:    view.FailedByPath(),
-		Unproven:  view.UnprovenByPath(),
+		Failed:    view.FailedByApplication(),
+		Unproven:  view.UnprovenByApplication(),
 		IsWarming: func(r fsm.JVMRoute, p fsm.Path) bool {
 			return view.Table.SlowStart(r, time.Now().UnixMilli())[string(p)] > 0
 		},

@@ -158,9 +158,11 @@ func (w *world) observe() rollout.Observation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.view()
-	failed, unproven := v.FailedByPath()(path), v.UnprovenByPath()(path)
+	contextOn := func(n *fsm.Node) *fsm.Context { return n.Context("", path) }
+	failed, unproven := v.FailedByApplication()(path, contextOn), v.UnprovenByApplication()(path, contextOn)
 	return rollout.Observation{Outcomes: map[string][]errorrate.Step{"lb1": w.table.RolloutOutcomes()}, HasLeader: w.hasLeader(),
-		Failed: func(fsm.Path) []fsm.JVMRoute { return failed }, Unproven: func(fsm.Path) []fsm.JVMRoute { return unproven },
+		Failed:    func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return failed },
+		Unproven:  func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return unproven },
 		IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
 }
 
