@@ -59,7 +59,7 @@ func runScenario(t *testing.T, s scenario, all *results) {
 		name.Write([]byte(s.String()))
 		for _, o := range newWorld(s, *seed^name.Sum64()).runReleases(t.Context()) {
 			all.add(s, o)
-			if fault := o.check(); fault != "" {
+			if fault := o.check(s); fault != "" {
 				t.Errorf("release %d: %s\nresult: %v\n%s", o.number, fault, o.err, strings.Join(o.log, "\n"))
 			}
 		}
@@ -67,7 +67,7 @@ func runScenario(t *testing.T, s scenario, all *results) {
 }
 
 // check returns the expectation that o does not meet, or "". A false rollback is counted instead.
-func (o *outcome) check() string {
+func (o *outcome) check(s scenario) string {
 	hasShownBy := func(moment time.Time) bool {
 		return !o.faultShown.IsZero() && moment.Sub(o.faultShown) > detectionDelay
 	}
@@ -84,10 +84,32 @@ func (o *outcome) check() string {
 		return "the fault has never shown"
 	case o.isBad && o.err == nil:
 		return "the command succeeded, although the fault showed at " + o.faultShown.UTC().Format(time.TimeOnly)
+	case o.isBad && isTimeout(o.err) && !s.mayTimeOut(o.err):
+		return "the harm was never detected, and only a time limit ended the release"
 	case hasShownBy(o.lastUpdate):
 		return "a further worker was updated after the fault showed at " + o.faultShown.UTC().Format(time.TimeOnly)
 	}
 	return ""
+}
+
+// isTimeout reports whether a release has ended because of a deadline, or because a doubt or a wait lasted too long.
+func isTimeout(err error) bool {
+	return slices.ContainsFunc([]string{"the deadline has passed", "there is no evidence", "not ready"}, func(text string) bool {
+		return strings.Contains(err.Error(), text)
+	})
+}
+
+// mayTimeOut reports whether the manual lets the bad version of s last until a time limit, with this error.
+func (s scenario) mayTimeOut(err error) bool {
+	switch v := s.version; {
+	case v.neverStarts:
+		return true
+	case s.method == rolling && v.lifetime > 0 && !v.restarts: // a roll waits for a lost worker to return
+		return strings.Contains(err.Error(), "does not work")
+	case s.method == blueGreen && s.rate == 1 && v.faulty > 0 && v.faulty < 1: // the baseline has only 50 requests
+		return strings.Contains(err.Error(), "the error rate is")
+	}
+	return false
 }
 
 // results collects the figures of all scenarios.
