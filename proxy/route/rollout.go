@@ -198,7 +198,22 @@ func (t *trial) startsNoSessionsOn(n *Node) bool {
 // request's application. Its domain then has no future, so the session must be able to leave it.
 func (e *selection) hasLostRollout(path string) bool {
 	i := e.table.state.Intent(fsm.JVMRoute(e.route))
-	return i != nil && slices.ContainsFunc(i.Contexts, func(h fsm.ContextHold) bool { return string(h.Path) == path && h.Hold.IsByRollout() })
+	return i != nil && slices.ContainsFunc(i.Contexts, func(h fsm.ContextHold) bool {
+		return string(h.Path) == path && h.Hold.IsByRollout() && !e.isOfAnotherSite(h.Alias)
+	})
+}
+
+// isOfAnotherSite reports whether an alias belongs only to virtual hosts that the request cannot reach.
+func (e *selection) isOfAnotherSite(alias string) (isKnown bool) {
+	for i := range e.hostGroups {
+		if g := &e.hostGroups[i]; alias != "" && g.aliases.has(normalizeAlias(alias)) {
+			if e.filter.admits(g) {
+				return false
+			}
+			isKnown = true
+		}
+	}
+	return isKnown
 }
 
 // isWithheld reports whether a rollout keeps new sessions away from x, even if no other worker is available.

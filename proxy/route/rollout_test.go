@@ -177,3 +177,24 @@ func TestSessionLeavesTheDomainOfALosingVersionDespiteForce(t *testing.T) {
 		}
 	}
 }
+
+func TestLostRolloutOfAnotherSiteDoesNotOverrideForce(t *testing.T) {
+	w := newFixture()
+	for i, domain := range []string{"green", "blue"} {
+		route := fsm.JVMRoute(fmt.Sprint("w", i+1))
+		w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Type: "http", Host: domain, Port: 80, Domain: domain, Sticky: true, StickyForce: true, Cookie: "JSESSIONID", PathParam: "jsessionid"}})
+		for _, host := range []string{"git.example", "shop.example"} {
+			w.apply(t, fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{host}, Contexts: []fsm.Path{"/shop"}}, statusCommand(string(route), 100))
+		}
+	}
+	r := fsm.Rollout{Path: "/shop", Alias: "shop.example", Balancer: "mycluster", Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+	w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}), statusCommand("w1", -1))
+	w.act(t, fsm.RolloutRollBack)
+	for host, want := range map[string]Reason{"shop.example": None, "git.example": Forced} {
+		session := pathRequest("/shop", "JSESSIONID=a.w1")
+		session.host = host
+		if d := Decide(w.table, session); d.Why != want {
+			t.Errorf("%s: got %s, want %s", host, d.Why, want)
+		}
+	}
+}
