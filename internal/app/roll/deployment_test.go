@@ -1,7 +1,9 @@
 package roll
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -168,4 +170,15 @@ func TestMarkerHoldsTheProgressUntilTheFinalization(t *testing.T) {
 			c.want(t, c.run(t, resume), "", "w2 w3 w4", "")
 		})
 	}
+}
+
+func TestRecordNamesAnInterrupt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster("w1", "w2")
+		c.onUpdate = func(worker string) error { return fmt.Errorf("%s: %w", worker, context.Canceled) }
+		c.want(t, c.run(t, nil), "canceled", "w1", "w1")
+		if got := c.rolls.Rolls[0].Failure; got != "w1: interrupted" {
+			t.Errorf("the record has the failure %q", got)
+		}
+	})
 }

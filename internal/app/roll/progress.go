@@ -220,6 +220,9 @@ func (d *Deployment) endRecord(ctx context.Context, failure error) error {
 		return d.Cluster.EndRoll(ctx, admin.RollEndRequest{RollKey: d.key()})
 	}
 	firstLine, _, _ := strings.Cut(failure.Error(), "\n")
+	if errors.Is(failure, context.Canceled) {
+		firstLine = strings.Replace(firstLine, context.Canceled.Error(), "interrupted", 1)
+	}
 	return d.Cluster.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: d.key(), Failure: textfmt.Truncate(textfmt.Plain(firstLine), maxFailure)})
 }
 
