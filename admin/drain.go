@@ -70,6 +70,7 @@ func secondsToDuration(s float64) time.Duration { return time.Duration(s * float
 type WorkerDrainRequest struct {
 	Route   string `path:"route" json:"-"`    // the worker
 	Context string `query:"context" json:"-"` // selects the drain of one of its applications
+	Alias   string `query:"alias" json:"-"`   // selects the drain under this host name
 }
 
 // ApplicationDrainRequest selects the drain of an application on all workers.
@@ -79,7 +80,7 @@ type ApplicationDrainRequest struct {
 }
 
 func (s *Server) getWorkerDrain(c *call, q *WorkerDrainRequest) (Drain, error) {
-	return s.drainProgress(c, q.Route, &IntentRequest{Context: q.Context})
+	return s.drainProgress(c, q.Route, &IntentRequest{Context: q.Context, Alias: q.Alias})
 }
 
 func (s *Server) getApplicationDrain(c *call, q *ApplicationDrainRequest) (Drain, error) {
@@ -104,7 +105,7 @@ func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain,
 
 // drained returns the remaining traffic of what q selects on a worker, or on all workers.
 func (s *Server) drained(ctx context.Context, route fsm.JVMRoute, q *IntentRequest) Drain {
-	if route == "" && q.Alias != "" && s.cfg.Operate.DrainedOf != nil {
+	if q.Alias != "" && s.cfg.Operate.DrainedOf != nil {
 		return s.cfg.Operate.DrainedOf(ctx, route, appid.ID{Host: fsm.Lower(q.Alias), Path: fsm.Path(q.Context)})
 	}
 	return s.cfg.Operate.Drained(ctx, route, fsm.Path(q.Context))

@@ -25,6 +25,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
@@ -82,6 +83,8 @@ type Config struct {
 	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
 	Roll      func(*fsm.Roll) Roll // describes a rolling deployment
 	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
+	// ReadinessOf, which can be nil, is like Readiness for an application under one host name.
+	ReadinessOf func(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness
 
 	// Requests searches the requests of all replicas, and Request finds and explains one. Both can be nil.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)

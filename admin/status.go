@@ -279,7 +279,7 @@ type Away = Intent
 type Intent struct {
 	Route   string `json:"route"`            // the worker; empty for all workers, including those that register later
 	Context string `json:"context"`          // the context path; empty for the entire worker
-	Alias   string `json:"alias,omitempty"`  // the host name to which a drain or hold on all workers is restricted
+	Alias   string `json:"alias,omitempty"`  // the host name to which a drain or hold is restricted; for one worker, set only if it has several sites at the path
 	Hold    Hold   `json:"hold"`             // the drain or hold
 	Domain  string `json:"domain,omitempty"` // the last domain of a worker that is not registered, if it is still known
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ func (r *Readiness) Why() string {
 type ReadinessRequest struct {
 	Route      string `path:"route" json:"-"`        // the worker
 	Context    string `query:"context" json:"-"`     // checks only this application
+	Alias      string `query:"alias" json:"-"`       // selects the application under this host name
 	IfReleased bool   `query:"if_released" json:"-"` // disregards drains
 }
 
@@ -41,5 +43,10 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	if err != nil {
 		return Readiness{}, err
 	}
-	return s.cfg.Readiness(c.request.Context(), resolveRoute(state, q.Route), contextPath(string(appid.Parse(q.Context).Path)), q.IfReleased), nil
+	route, id := resolveRoute(state, q.Route), appid.Parse(q.Context)
+	id = appid.ID{Host: cmp.Or(id.Host, q.Alias), Path: contextPath(string(id.Path))}
+	if id.Host != "" && id.Path != "" && s.cfg.ReadinessOf != nil {
+		return s.cfg.ReadinessOf(c.request.Context(), route, id, q.IfReleased), nil
+	}
+	return s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased), nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
@@ -44,7 +45,7 @@ func (p *Proxy) DrainClients(drains []Draining) [][]drainclient.Client {
 		worker, path := x.result.worker, x.result.context
 		keys := []drainKey{{worker: worker}, {worker: worker, path: path}, {path: path}}
 		if c := x.attempt.decision.Context; c != nil && c.ID().Host != "" {
-			keys = append(keys, drainKey{host: c.ID().Host, path: path})
+			keys = append(keys, drainKey{host: c.ID().Host, path: path}, drainKey{worker, c.ID().Host, path})
 		}
 		for _, key := range keys {
 			if i, ok := at[key]; ok && len(lists[i]) < maxStreams {
@@ -61,7 +62,12 @@ func (p *Proxy) DrainClients(drains []Draining) [][]drainclient.Client {
 // Unready is like [route.Table.Unready], but also checks the worker and its applications now, because
 // the last results can be those of the previous version. It returns "" if the worker is ready.
 func (p *Proxy) Unready(ctx context.Context, r fsm.JVMRoute, path fsm.Path, ifReleased bool) string {
-	contexts, why := p.table.Load().Unready(r, path, ifReleased)
+	return p.UnreadyOf(ctx, r, appid.ID{Path: path}, ifReleased)
+}
+
+// UnreadyOf is like Unready. If the selector has a host, other sites at its path do not count.
+func (p *Proxy) UnreadyOf(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) string {
+	contexts, why := p.table.Load().UnreadyOf(r, id, ifReleased)
 	if why != "" {
 		return why
 	}

@@ -12,9 +12,10 @@ import (
 // A ReadinessQuery asks whether a worker can accept new sessions.
 type ReadinessQuery struct {
 	Route      fsm.JVMRoute `json:"route"`
-	Context    fsm.Path     `json:"context"`     // empty for all of the worker's contexts
-	IfReleased bool         `json:"if_released"` // the worker's drains do not count
-	Index      uint64       `json:"index"`       // the entry that a replica must have applied; set by AskReady
+	Context    fsm.Path     `json:"context"`        // empty for all of the worker's contexts
+	Host       string       `json:"host,omitempty"` // selects one of the sites at the path
+	IfReleased bool         `json:"if_released"`    // the worker's drains do not count
+	Index      uint64       `json:"index"`          // the entry that a replica must have applied; set by AskReady
 }
 
 // readinessTimeout limits the health checks with which a replica answers a ReadinessQuery.

@@ -13,7 +13,7 @@ import (
 type Draining struct {
 	Route    fsm.JVMRoute // "" means all workers
 	Path     fsm.Path     // "" means the whole worker
-	Host     string       // restricts a drain on all workers to the virtual hosts with this alias
+	Host     string       // restricts the drain to the virtual hosts with this alias
 	Requests int          // number of requests in flight
 	// Idle is the time since the last request ended, or since the replica started. Requests without
 	// a session are included, because the worker may have created a session for them.
@@ -26,16 +26,26 @@ func (d Draining) Application() appid.ID { return appid.ID{Host: d.Host, Path: d
 // DrainingHosts is like Draining, for the applications that are drained or held under one host name.
 // Draining covers them too, but together with the other sites at their paths.
 func (t *Table) DrainingHosts(running time.Duration) (list []Draining) {
-	for _, h := range t.state.AppHolds() {
-		if h.Alias == "" {
-			continue
-		}
-		d := Draining{Path: h.Path, Host: h.Alias, Idle: running}
-		t.eachContext("", d.Application(), func(c *Context) {
+	add := func(d Draining) {
+		d.Idle = running
+		t.eachContext(d.Route, d.Application(), func(c *Context) {
 			d.Requests += int(c.InFlight())
 			d.Idle = min(d.Idle, running-time.Duration(c.ended.Load()))
 		})
 		list = append(list, d)
+	}
+	for _, h := range t.state.AppHolds() {
+		if h.Alias != "" {
+			add(Draining{Path: h.Path, Host: h.Alias})
+		}
+	}
+	for _, i := range t.state.Intents() {
+		n := t.Record(i.Route)
+		for _, h := range i.Contexts {
+			if h.Alias != "" && n != nil && len(n.VHosts) > 1 { // otherwise, Draining has the same figures
+				add(Draining{Route: i.Route, Path: h.Path, Host: h.Alias})
+			}
+		}
 	}
 	return list
 }

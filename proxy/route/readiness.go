@@ -6,11 +6,18 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
 // "". If it can, Unready returns the contexts instead. With ifReleased, the worker's drains do not count.
 func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready []Deployment, why string) {
+	return t.UnreadyOf(r, appid.ID{Path: path}, ifReleased)
+}
+
+// UnreadyOf is like Unready. If the selector has a host, other sites at its path do not count.
+func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready []Deployment, why string) {
+	path := id.Path
 	w, ok := t.nodes.get(string(r))
 	if !ok || t.Node(string(r)) == nil {
 		return nil, "not registered"
@@ -31,8 +38,8 @@ func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready [
 	}
 	for _, v := range record.VHosts {
 		for _, c := range v.Contexts {
-			x, name := entries[contextID{v.ID, c.Path}], string(c.Path)
-			if x == nil || path != "" && c.Path != path || path == "" && blocks(c.Hold) {
+			x, name := entries[contextID{v.ID, c.Path}], id.Host+string(c.Path)
+			if x == nil || path != "" && !id.Selects(v.Aliases, c.Path) || path == "" && blocks(c.Hold) {
 				continue
 			}
 			switch h := x.context.Health(); {
@@ -51,7 +58,7 @@ func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready [
 		}
 	}
 	if ready == nil {
-		return nil, "has not registered " + cmp.Or(string(path), "an application")
+		return nil, "has not registered " + cmp.Or(id.Host+string(path), "an application")
 	}
 	return ready, ""
 }

@@ -146,7 +146,7 @@ func (i *holdTarget) progress(ctx context.Context, g *globals) (admin.Drain, []b
 	if i.worker == "" {
 		return admin.GetApplicationDrain.Call(ctx, g.client, admin.ApplicationDrainRequest{Context: i.Path, Alias: i.Alias})
 	}
-	return admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: i.worker, Context: i.Path})
+	return admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: i.worker, Context: i.Path, Alias: i.Alias})
 }
 
 // send requests op for the target, and warns about replicas that have not confirmed it.

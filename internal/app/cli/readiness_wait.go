@@ -15,9 +15,10 @@ import (
 // A readinessWait waits until workers can accept new sessions on every replica.
 type readinessWait struct {
 	g          *globals
-	path       string        // "" means all of a worker's applications
-	ifReleased bool          // a worker's drains do not count
-	settle     time.Duration // how long a worker must stay ready
+	path       string            // "" means all of a worker's applications
+	aliases    map[string]string // by worker: selects one of its sites at the path
+	ifReleased bool              // a worker's drains do not count
+	settle     time.Duration     // how long a worker must stay ready
 	timeout    time.Duration
 	elapsed    time.Duration // the part of the timeout that has passed before the wait
 }
@@ -31,7 +32,7 @@ func (r *readinessWait) run(ctx context.Context, workers []string, ready func(wo
 		var left, reasons []string
 		settling := false
 		for _, name := range workers {
-			now, raw, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: name, Context: r.path, IfReleased: r.ifReleased})
+			now, raw, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: name, Context: r.path, Alias: r.aliases[name], IfReleased: r.ifReleased})
 			why := now.Why()
 			switch {
 			case err != nil && (ctx.Err() != nil || !isTransient(err)):

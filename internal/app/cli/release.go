@@ -53,6 +53,10 @@ replica and has passed its health checks. After --timeout it exits with 1.`,
 			if ready.path = i.Path; !wait {
 				return nil
 			}
+			ready.aliases = map[string]string{}
+			for _, worker := range workers {
+				ready.aliases[worker] = i.Alias
+			}
 			began := time.Now()
 			return ready.run(ctx, workers, func(worker string, raw []byte) error {
 				i.worker = worker

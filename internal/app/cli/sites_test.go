@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -261,4 +262,28 @@ func TestAMistypedSelectorIsNamedWithTheKnownOnes(t *testing.T) {
 	if got := runAgainst(s, "requests --context git.example/").want(t, 0); strings.Contains(got.stderr, "warning") {
 		t.Errorf("a correct selector: %s", got.stderr)
 	}
+}
+
+func TestRollOfOneSiteIgnoresAnotherOnTheSameWorkers(t *testing.T) {
+	s := servertest.Start(t)
+	arrived, done := make(chan struct{}), make(chan struct{})
+	for _, name := range []string{"w1", "w2"} {
+		s.AddWorker(t, servertest.Worker{Name: name, Contexts: []string{"/"}, Alias: "git.example", OtherHosts: []string{"sso.example"},
+			Handler: func(_ http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow" {
+					close(arrived)
+					<-done
+				}
+			}})
+	}
+	var request sync.WaitGroup
+	defer request.Wait()
+	defer close(done)
+	request.Go(func() { s.Get(t, "/slow", "Host: sso.example", "Cookie: JSESSIONID=a.w1") })
+	<-arrived
+	runAgainst(s, "hold w1 --context sso.example/ --reason other").want(t, 0, "1 request in flight")
+
+	runAgainst(s, "workers roll --context git.example/ --only-context --worker w1 --idle 0s --drain-timeout 10s "+
+		"--settle 0s --observe 0s --timeout 10s", "--", "go", "env", "GOOS").want(t, 0)
+	runAgainst(s, "status").want(t, 0, "sso.example/ of w1: hold", "quorate release w1 --context / --alias sso.example")
 }

@@ -192,8 +192,9 @@ func (r rollCluster) Update(ctx context.Context, w admin.RollWorker) error {
 	return r.script.run(ctx, w, string(r.Application.Path))
 }
 
-func (r rollCluster) AwaitReady(ctx context.Context, workers []string, timeout time.Duration) (ready []string, err error) {
-	wait := readinessWait{g: r.waiting, path: string(r.Application.Path), ifReleased: true, settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
+func (r rollCluster) AwaitReady(ctx context.Context, workers []string, aliases map[string]string, timeout time.Duration) (ready []string, err error) {
+	wait := readinessWait{g: r.waiting, path: string(r.Application.Path), aliases: aliases, ifReleased: true,
+		settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
 	err = wait.run(ctx, workers, func(name string, raw []byte) error {
 		ready, r.readiness[name] = append(ready, name), raw
 		return nil

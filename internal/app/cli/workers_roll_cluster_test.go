@@ -95,7 +95,7 @@ func TestWaitsOfARollDoNotChangeTheClientOfItsPolls(t *testing.T) {
 	}
 	cluster := newRollCluster(&roller{g: g, drain: drainer{g: g}, readiness: map[string][]byte{}})
 	drainErr := cluster.AwaitDrain(t.Context(), roll.Target{Worker: "w1"}, time.Time{})
-	ready, err := cluster.AwaitReady(t.Context(), []string{"w1"}, time.Minute)
+	ready, err := cluster.AwaitReady(t.Context(), []string{"w1"}, nil, time.Minute)
 	if fmt.Sprint(drainErr) != "drain w1: released before the drain completed" || err != nil || len(ready) != 1 {
 		t.Fatalf("got %v, %v and %q", drainErr, err, ready)
 	}

@@ -41,7 +41,7 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftno
 // path together.
 func drainingOf(report *raftnode.Report, r fsm.JVMRoute, id appid.ID) *raftnode.Draining {
 	for i := range report.DrainingHosts {
-		if d := &report.DrainingHosts[i]; r == "" && d.Host == id.Host && d.Context == id.Path {
+		if d := &report.DrainingHosts[i]; d.Route == r && d.Host == id.Host && d.Context == id.Path {
 			return d
 		}
 	}

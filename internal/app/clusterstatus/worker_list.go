@@ -4,6 +4,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -110,7 +111,11 @@ func workerIntents(s *fsm.State) (list []admin.Intent) {
 		}
 		for _, c := range i.Contexts {
 			if h := stateview.HoldOf(c.Hold); h != nil {
-				list = append(list, admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h})
+				intent := admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h}
+				if n := s.Node(i.Route); n != nil && len(appid.DeploymentsOf(n, c.Path)) > 1 {
+					intent.Alias = c.Alias // a release without it would cover the worker's other sites
+				}
+				list = append(list, intent)
 			}
 		}
 	}

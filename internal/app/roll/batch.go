@@ -194,6 +194,7 @@ func (d *Deployment) releaseWhenReady(ctx context.Context, workers []*worker) er
 	deadline := time.Now().Add(d.Timeout)
 	var failures []error
 	var back []string
+	aliases := map[string]string{}
 	for _, w := range workers {
 		// Only a registered worker can be drained, and a held one has no health checks.
 		err := d.awaitWorker(ctx, w, deadline, func(report) (string, error) {
@@ -207,13 +208,14 @@ func (d *Deployment) releaseWhenReady(ctx context.Context, workers []*worker) er
 			return "", err
 		})
 		if err == nil {
-			back = append(back, w.Route)
+			back, aliases[w.Route] = append(back, w.Route), w.Alias
 		}
 		failures = append(failures, err)
 	}
 	var readyErr error
-	err := d.watchDuring(ctx, func(ctx context.Context) { back, readyErr = d.Cluster.AwaitReady(ctx, back, time.Until(deadline)) },
-		func(_ error, cancel context.CancelFunc) { cancel() })
+	err := d.watchDuring(ctx, func(ctx context.Context) {
+		back, readyErr = d.Cluster.AwaitReady(ctx, back, aliases, time.Until(deadline))
+	}, func(_ error, cancel context.CancelFunc) { cancel() })
 	if err != nil {
 		return err
 	}

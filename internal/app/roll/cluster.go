@@ -89,7 +89,8 @@ type Cluster interface {
 	// Update runs the operator's command for a worker. Several calls can run at the same time.
 	Update(context.Context, admin.RollWorker) error
 	// AwaitReady waits until the application is healthy on drained workers, and returns those on which it is.
-	AwaitReady(ctx context.Context, workers []string, timeout time.Duration) ([]string, error)
+	// The aliases, by worker, select the application on a worker that has several sites at its path.
+	AwaitReady(ctx context.Context, workers []string, aliases map[string]string, timeout time.Duration) ([]string, error)
 }
 
 // An Output shows the progress of a deployment.

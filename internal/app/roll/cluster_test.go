@@ -216,6 +216,6 @@ func (c *fakeCluster) Update(_ context.Context, w admin.RollWorker) error {
 	return nil
 }
 
-func (c *fakeCluster) AwaitReady(ctx context.Context, workers []string, _ time.Duration) ([]string, error) {
+func (c *fakeCluster) AwaitReady(ctx context.Context, workers []string, _ map[string]string, _ time.Duration) ([]string, error) {
 	return workers, syncutil.Sleep(ctx, 15*time.Second)
 }

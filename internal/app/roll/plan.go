@@ -92,7 +92,7 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 	}
 	d.hosts = d.findHosts(s)
 	pending := d.inStage(admin.RollPending)
-	return s, cmp.Or(d.checkHolds(pending, holds), d.checkRollouts(s, pending), d.checkSubstitutes(s, pending))
+	return s, cmp.Or(d.checkHolds(s, pending, holds), d.checkRollouts(s, pending), d.checkSubstitutes(s, pending))
 }
 
 // selectFrom returns the workers that the options select.
@@ -179,10 +179,15 @@ func (d *Deployment) isSameApplication(other appid.ID, worker string, s *snapsho
 }
 
 // checkHolds returns an error if the release after an update would end an operator's drain or hold.
-func (d *Deployment) checkHolds(pending []*worker, holds []admin.Intent) error {
+func (d *Deployment) checkHolds(s *snapshot, pending []*worker, holds []admin.Intent) error {
 	for _, h := range holds {
 		w := d.workers[h.Route]
-		if w != nil && h.Context == d.targetOf(w).Context && slices.Contains(pending, w) {
+		if w == nil || h.Context != d.targetOf(w).Context || !slices.Contains(pending, w) {
+			continue
+		}
+		x := s.byName[w.Route]
+		held := contextOf(x, h.Context, h.Alias)
+		if isOfAnotherSite := h.Alias != "" && held != nil && held != contextOf(x, h.Context, w.Alias); !isOfAnotherSite {
 			return textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, describeHold(&h.Hold)), "Release it, or select the other workers with --worker")
 		}
 	}

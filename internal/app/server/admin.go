@@ -39,6 +39,7 @@ func (s *Server) openAdmin() error {
 		Rollout:          s.describeRollout,
 		Roll:             s.describeRoll,
 		Readiness:        s.workers.readiness,
+		ReadinessOf:      s.workers.readinessOf,
 		Traffic:          s.trafficHistory,
 		WorkersAt:        s.workersAt,
 		StatusAt:         s.statusAt,

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -39,7 +40,7 @@ func (s *Server) openReplica() error {
 		Report:            s.peerReport,
 		WorkerReport:      s.workerReport,
 		Unready: func(ctx context.Context, q raftnode.ReadinessQuery) string {
-			return s.proxy.Unready(ctx, q.Route, q.Context, q.IfReleased)
+			return s.proxy.UnreadyOf(ctx, q.Route, appid.ID{Host: q.Host, Path: q.Context}, q.IfReleased)
 		},
 		Traffic:      func() any { return s.proxy.Hour() },
 		Query:        s.handlePeerQuery,

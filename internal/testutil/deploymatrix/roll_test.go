@@ -120,7 +120,7 @@ func (w rollCluster) Update(_ context.Context, target admin.RollWorker) error {
 	return nil
 }
 
-func (w rollCluster) AwaitReady(ctx context.Context, workers []string, timeout time.Duration) ([]string, error) {
+func (w rollCluster) AwaitReady(ctx context.Context, workers []string, _ map[string]string, timeout time.Duration) ([]string, error) {
 	if len(workers) == 0 {
 		return nil, nil
 	}
