@@ -26,6 +26,9 @@ type Event struct {
 	Hash    string    `json:"hash"`           // the hash of the state after the whole log entry was applied
 	Peer    string    `json:"peer,omitempty"` // the replica that the event concerns
 
+	Code     string `json:"code,omitempty"`     // the problem code of a `PROBLEM` or `SOLVED`, or the message of an `OVERRIDE` or `SETTLED`
+	Flapping bool   `json:"flapping,omitempty"` // the observed condition comes and goes, and its further changes are omitted
+
 	Position int `json:"-"` // zero-based position within the log entry; -1 if the event is not in the Raft log
 
 	Refused bool   `json:"-"` // the command was refused and changed nothing
@@ -49,8 +52,8 @@ const StreamStops = "this replica stops"
 type EventsRequest struct {
 	Since  string `query:"since" json:"-"`  // the point in time to start from; by default, only new events are sent
 	Follow *bool  `query:"follow" json:"-"` // if false, the stream ends after the past events
-	// Seen includes events that are not in the Raft log, such as leader changes, as observed by this
-	// replica since it started.
+	// Seen includes [observations](replay.md#what-the-history-contains), such as leader changes: those of this
+	// replica, and those of another for the times when it was not running.
 	Seen bool `query:"seen" json:"-"`
 
 	LastEventID string `header:"Last-Event-ID" json:"-"` // resumes a stream after the event with this `id`

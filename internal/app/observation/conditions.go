@@ -1,0 +1,197 @@
+// Package observation stores and reads what replicas have observed: reachability, health checks,
+// elections, problems and request counts. None of it is in the Raft log, so each replica writes its own
+// files, also without a quorum, and copies those of the others.
+//
+// An observation is an admin.Event. Most of them begin or end a condition, such as an unreachable worker.
+// docs/archive-format.md specifies the files.
+package observation
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// DetectionDelay is how long a replica can take to record that an application is unavailable or a worker is
+// unreachable, with the default health checks. What it notices within this time of its start may have begun earlier.
+const DetectionDelay = 15 * time.Second
+
+// The operations of observations.
+const (
+	Start      = "START"
+	Shutdown   = "SHUTDOWN"
+	Unobserved = "UNOBSERVED" // a gap in the observations of a replica; added by a Reader
+	Leader     = "LEADER"
+	Transfer   = "TRANSFER"
+	Member     = "MEMBER"
+
+	Lost, Back                         = "LOST", "BACK" // of a worker or a replica
+	Failing, Outlier, Ejected, Cleared = "FAILING", "OUTLIER", "EJECTED", "CLEARED"
+	Overload, Relieved                 = "OVERLOAD", "RELIEVED"
+	Unavailable, Available             = "UNAVAILABLE", "AVAILABLE"
+	Problem, Solved                    = "PROBLEM", "SOLVED"
+	Override, Settled                  = "OVERRIDE", "SETTLED" // a worker's message that was applied without a quorum
+
+	// These only keep the conditions right, and are not listed.
+	Unchecked, Checked = "UNCHECKED", "CHECKED" // a replica that has just started does not know yet whether it reaches a worker
+	Gone               = "GONE"                 // ends all conditions of a worker or a replica that was removed
+)
+
+// endOf maps each operation that begins a condition to the one that ends it. Only the next election ends
+// the condition of Leader.
+var endOf = map[string]string{
+	Lost: Back, Failing: Cleared, Outlier: Cleared, Ejected: Cleared, Overload: Relieved, Unavailable: Available, Problem: Solved,
+	Override: Settled, Unchecked: Checked, Leader: Leader,
+}
+
+// EndOf returns the operation that ends the condition that op begins, or "".
+func EndOf(op string) string { return endOf[op] }
+
+// IsListed reports whether an observation is shown to people.
+func IsListed(e *admin.Event) bool { return e.Op != Unchecked && e.Op != Checked && e.Op != Gone }
+
+// IsOfObserver reports whether an observation is about the replica that made it.
+func IsOfObserver(e *admin.Event) bool {
+	return e.Op == Start || e.Op == Shutdown || e.Op == Unobserved
+}
+
+// problemOf has the codes of the problems that have their own operations.
+var problemOf = map[string]string{
+	Unavailable: problem.NoUsableWorker, Overload: problem.Overloaded, Failing: problem.HealthCheckFailing, Outlier: problem.WorkerOutlier,
+	Ejected: problem.WorkerOutlier, Leader: problem.NoLeader, Lost: problem.ReplicaUnreachable,
+}
+
+// HasOwnOp reports whether a problem is recorded with an operation other than Problem.
+func HasOwnOp(code string) bool { return slices.Contains(slices.Collect(maps.Values(problemOf)), code) }
+
+// ProblemOf returns the code of the problem that e begins, or "".
+func ProblemOf(e *admin.Event) string {
+	switch {
+	case e.Op == Problem:
+		return e.Code
+	case e.Op == Leader && e.Peer != "", e.Op == Lost && e.Route != "":
+		return ""
+	}
+	return problemOf[e.Op]
+}
+
+// A Key identifies a condition. It is the same for the events that begin and end it.
+type Key struct{ kind, route, context, alias, peer, code string }
+
+// KeyOf returns the key of the condition that e begins or ends.
+func KeyOf(e *admin.Event) Key {
+	if e.Op == Leader {
+		return Key{kind: Leader}
+	}
+	if e.Op == Problem || e.Op == Solved { // the application of a problem is only the first of several
+		return Key{kind: Solved, route: e.Route, peer: e.Peer, code: e.Code}
+	}
+	return Key{cmp.Or(endOf[e.Op], e.Op), e.Route, e.Context, e.Alias, e.Peer, e.Code}
+}
+
+// endsWith reports whether a Gone event ends the condition.
+func (k Key) endsWith(gone *admin.Event) bool {
+	if gone.Route != "" {
+		return k.route == gone.Route
+	}
+	return k.kind == Back && k.route == "" && k.peer == gone.Peer
+}
+
+func (k Key) compare(other Key) int {
+	return cmp.Or(cmp.Compare(k.kind, other.kind), textfmt.Natural(k.route, other.route), cmp.Compare(k.context, other.context),
+		cmp.Compare(k.alias, other.alias), cmp.Compare(k.peer, other.peer), cmp.Compare(k.code, other.code))
+}
+
+// Conditions holds the event that began each condition that lasts, as one replica sees them.
+type Conditions map[Key]admin.Event
+
+// Apply updates c with the next observation of its replica.
+func (c Conditions) Apply(e *admin.Event) {
+	switch {
+	case e.Op == Start:
+		clear(c)
+	case e.Op == Gone:
+		maps.DeleteFunc(c, func(k Key, _ admin.Event) bool { return k.endsWith(e) })
+	case endOf[e.Op] != "":
+		c[KeyOf(e)] = *e
+	default:
+		delete(c, KeyOf(e))
+	}
+}
+
+// EndedBy returns the events that began the conditions that e ends or replaces.
+func (c Conditions) EndedBy(e *admin.Event) []admin.Event {
+	if e.Op == Start || e.Op == Gone {
+		return slices.DeleteFunc(c.Sorted(), func(begin admin.Event) bool { return e.Op == Gone && !KeyOf(&begin).endsWith(e) })
+	}
+	if begin := c.Find(*e); begin != nil {
+		return []admin.Event{*begin}
+	}
+	return nil
+}
+
+// After returns new conditions, with the events applied.
+func (c Conditions) After(events []admin.Event) Conditions {
+	next := make(Conditions, len(c))
+	maps.Copy(next, c)
+	for i := range events {
+		next.Apply(&events[i])
+	}
+	return next
+}
+
+// Sorted returns the events in a stable order.
+func (c Conditions) Sorted() (list []admin.Event) {
+	for _, k := range slices.SortedFunc(maps.Keys(c), Key.compare) {
+		list = append(list, c[k])
+	}
+	return list
+}
+
+// Find returns the event that began the condition that e would begin, or nil.
+func (c Conditions) Find(e admin.Event) *admin.Event {
+	if found, ok := c[KeyOf(&e)]; ok {
+		return &found
+	}
+	return nil
+}
+
+// Describe returns a phrase for the condition that e begins, such as "app-1 unreachable".
+func Describe(e *admin.Event) string {
+	application, text := e.Alias+e.Context, ""
+	switch e.Op {
+	case Lost:
+		text = cmp.Or(e.Route, "replica "+e.Peer) + " unreachable"
+	case Failing:
+		text = application + " fails its health check on " + e.Route
+	case Outlier:
+		text = application + " is an outlier on " + e.Route
+	case Ejected:
+		text = application + " is ejected on " + e.Route
+	case Overload:
+		text = application + " overloaded"
+	case Unavailable:
+		text = application + " unavailable"
+	case Problem:
+		text = strings.Join(textfmt.NonEmpty("problem "+e.Code, e.Route, e.Peer), " of ")
+	case Override:
+		text = strings.Join(textfmt.NonEmpty(e.Route, e.Context, "changed without a quorum"), " ")
+	case Leader:
+		text = e.Peer + " is the leader"
+		if e.Peer == "" {
+			text = "no leader"
+		}
+	default:
+		text = strings.Join(textfmt.NonEmpty(e.Op, e.Route, application, e.Peer), " ")
+	}
+	if e.Flapping {
+		text += " intermittently"
+	}
+	return text
+}

@@ -1,0 +1,68 @@
+package observation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
+
+// maxOverridesPerWorker limits the applications for which a worker's overrides are recorded.
+const maxOverridesPerWorker = 20
+
+// Overrides tracks the workers' messages that a replica has applied without a quorum. The zero value is ready to
+// use, and it is safe for concurrent use.
+type Overrides struct {
+	mu       sync.Mutex
+	byWorker map[fsm.JVMRoute][]admin.Event
+}
+
+// Add records a message. It replaces an earlier one about the same application.
+func (o *Overrides) Add(c fsm.Command) {
+	e := admin.Event{Op: Override, Route: string(c.Route), Code: c.Op.String(), Detail: c.Op.String() + " applies only on this replica"}
+	switch {
+	case c.Op == fsm.OpStatus && c.Load > 0: // routine
+		return
+	case c.Op == fsm.OpStatus:
+		e.Detail = fmt.Sprintf("load factor %d applies only on this replica", c.Load)
+	case c.Op == fsm.OpExpire:
+		e.Detail = "kept by this replica, although the cluster has expired it"
+	case c.Op != fsm.OpConfig && len(c.Contexts) > 0:
+		e.Context = string(c.Contexts[0])
+	}
+	isOfWorker := func(e admin.Event) bool {
+		return slices.Contains([]string{fsm.OpConfig.String(), fsm.OpStatus.String(), fsm.OpExpire.String()}, e.Code)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	list := slices.DeleteFunc(o.byWorker[c.Route], func(old admin.Event) bool {
+		return old.Context == e.Context && (old.Code == e.Code || !isOfWorker(old) && !isOfWorker(e))
+	})
+	if len(list) < maxOverridesPerWorker {
+		list = append(list, e)
+	}
+	if o.byWorker == nil {
+		o.byWorker = map[fsm.JVMRoute][]admin.Event{}
+	}
+	o.byWorker[c.Route] = list
+}
+
+// End forgets the messages of a worker, because the replica follows the committed state again.
+func (o *Overrides) End(worker fsm.JVMRoute) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.byWorker, worker)
+}
+
+// Conditions returns an observation that would begin each override.
+func (o *Overrides) Conditions() (list []admin.Event) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, worker := range slices.Sorted(maps.Keys(o.byWorker)) {
+		list = append(list, o.byWorker[worker]...)
+	}
+	return list
+}

@@ -1,0 +1,299 @@
+package observation
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"iter"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// maxCachedFiles is enough for two hours of several replicas, including restarts.
+const maxCachedFiles = 32
+
+// A Reader reads the observations of all replicas in some directories. It parses only the files that a
+// query needs, and is safe for concurrent use. A nil Reader has no observations.
+type Reader struct {
+	dirs []string
+
+	mu       sync.Mutex
+	files    []file
+	cache    map[string]*contents // by ID
+	warnings map[string]string    // by the ID of a file, or "" for a directory
+}
+
+// NewReader returns a reader for directories that each have a subdirectory DirName, or are next to one.
+func NewReader(places ...string) *Reader {
+	r := &Reader{cache: map[string]*contents{}, warnings: map[string]string{}}
+	for _, place := range places {
+		r.dirs = append(r.dirs, filepath.Join(place, DirName))
+		if filepath.Base(place) == "archive" {
+			r.dirs = append(r.dirs, filepath.Join(filepath.Dir(filepath.Clean(place)), DirName))
+		}
+	}
+	r.Refresh()
+	return r
+}
+
+// Refresh makes the reader see what has been written since it was created.
+func (r *Reader) Refresh() {
+	if r == nil {
+		return
+	}
+	files, err := listFiles(r.dirs...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.files = files
+	if err != nil {
+		r.warnings[""] = "failed to list the observations: " + err.Error()
+	}
+}
+
+// Warnings describes the files that the queries so far have found damaged or unreadable.
+func (r *Reader) Warnings() []string {
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Sorted(maps.Values(r.warnings))
+}
+
+// filesIn returns the files that can have records of a period, oldest first.
+func (r *Reader) filesIn(from, to time.Time) []file {
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.files), func(f file) bool { return f.start().After(to) || f.end().Before(from) })
+}
+
+func (r *Reader) contentsOf(f file) *contents {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.cache[f.id]; c != nil && c.size == f.size {
+		return c
+	}
+	content, err := f.read()
+	c := parseContents(content)
+	c.size = f.size
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // it has just been compressed or deleted
+		return c
+	case err != nil:
+		r.warnings[f.id] = "failed to read " + f.path() + ": " + err.Error()
+	case c.isDamaged:
+		r.warnings[f.id] = f.path() + " is damaged, so some observations are missing"
+	}
+	if len(r.cache) >= maxCachedFiles {
+		clear(r.cache)
+	}
+	r.cache[f.id] = c
+	return c
+}
+
+// At returns what the replicas observed at a time.
+func (r *Reader) At(t time.Time) Picture {
+	p, since := Picture{}, map[string]time.Time{}
+	for _, f := range r.filesIn(t, t) {
+		c := r.contentsOf(f)
+		for i := range c.stretches {
+			if s := &c.stretches[i]; s.Contains(t) && !s.From.Before(since[s.Replica]) {
+				p[s.Replica], since[s.Replica] = c.conditionsAt(s, t), s.From
+			}
+		}
+	}
+	return p
+}
+
+// After returns the picture that results from an observation.
+func (r *Reader) After(e *admin.Event) Picture {
+	if e.Op == Shutdown || e.Op == Unobserved { // its own instant is the last that the replica covers
+		return r.At(e.Time.Add(time.Millisecond))
+	}
+	return r.At(e.Time)
+}
+
+var endOfTime = time.UnixMilli(1 << 50)
+
+// First returns the time of the first record, or zero if there is none.
+func (r *Reader) First() time.Time {
+	if files := r.filesIn(time.Time{}, endOfTime); len(files) > 0 {
+		return files[0].start()
+	}
+	return time.Time{}
+}
+
+// Last returns the time of the last record, or zero if there is none.
+func (r *Reader) Last() (last time.Time) {
+	for _, f := range slices.Backward(r.filesIn(time.Time{}, endOfTime)) {
+		if f.end().Before(last) {
+			break
+		}
+		for _, s := range r.contentsOf(f).stretches {
+			if s.lastRecord.After(last) {
+				last = s.lastRecord
+			}
+		}
+	}
+	return last
+}
+
+// Spans returns when each replica was observing, sorted by replica and time. They are not cut to the period.
+func (r *Reader) Spans(from, to time.Time) (spans []Span) {
+	var all []Span
+	for _, f := range r.filesIn(from, to) {
+		for _, s := range r.contentsOf(f).stretches {
+			all = append(all, s.Span)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Span) int { return cmp.Or(textfmt.Natural(a.Replica, b.Replica), a.From.Compare(b.From)) })
+	for _, s := range all {
+		last := len(spans) - 1
+		switch {
+		case last < 0 || spans[last].Replica != s.Replica || s.From.After(spans[last].To):
+			spans = append(spans, s)
+		case s.To.After(spans[last].To):
+			spans[last].To = s.To
+		}
+	}
+	return slices.DeleteFunc(spans, func(s Span) bool { return s.From.After(to) || s.To.Before(from) })
+}
+
+// Gaps returns the parts of a period in which no replica was observing, unless they are shorter than a minimum.
+func (r *Reader) Gaps(from, to time.Time, minimum time.Duration) (gaps []Span) {
+	spans := slices.SortedFunc(slices.Values(r.Spans(from, to)), func(a, b Span) int { return a.From.Compare(b.From) })
+	covered := from
+	for _, s := range append(spans, Span{From: to, To: to}) {
+		if s.From.Sub(covered) >= minimum {
+			gaps = append(gaps, Span{From: covered, To: s.From})
+		}
+		if s.To.After(covered) {
+			covered = s.To
+		}
+	}
+	return gaps
+}
+
+// BytesBefore returns the size of the files that start before a time. It changes if their observations do.
+func (r *Reader) BytesBefore(t time.Time) (total int64) {
+	for _, f := range r.filesIn(time.Time{}, t.Add(-time.Millisecond)) {
+		total += f.size
+	}
+	return total
+}
+
+// EventsOf is like Events, but yields the listed observations of only one replica at a time: those of the named one,
+// or while that was not observing, those of the first that was. It omits the starts and stops of the others.
+func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Event] {
+	return func(yield func(admin.Event) bool) {
+		var spans []Span
+		var spansEnd time.Time
+		for e := range r.Events(from, to) {
+			if e.Time.After(spansEnd) {
+				spansEnd = e.Time.Add(fileSpan)
+				spans = r.Spans(e.Time, spansEnd.Add(grace))
+			}
+			isWanted := e.Replica == replica || !IsOfObserver(&e) && e.Replica == observerAt(spans, replica, e.Time)
+			if isWanted && IsListed(&e) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// observerAt returns the preferred replica if it was observing at a time, and otherwise the first that was.
+// A replica that is about to start counts as observing, because it then reports all conditions.
+func observerAt(spans []Span, preferred string, t time.Time) (replica string) {
+	for _, s := range spans {
+		if s.Replica == preferred {
+			s.From = s.From.Add(-grace)
+		}
+		if s.Contains(t) && (replica == "" || s.Replica == preferred) {
+			replica = s.Replica
+		}
+	}
+	return replica
+}
+
+// Events yields the observations of a period in order of time, including those that are not listed. Where a
+// replica stops observing without a shutdown, it adds an Unobserved event. A zero time leaves that end open.
+func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] {
+	return func(yield func(admin.Event) bool) {
+		to := cmp.Or(to, endOfTime)
+		last := r.Last()
+		for at := from; !at.After(to); {
+			files := r.filesIn(at, to)
+			if len(files) == 0 {
+				return
+			}
+			if files[0].start().After(at) {
+				at = files[0].start()
+			}
+			end := at.Add(fileSpan) // the events of an hour at a time keep the memory small
+			for _, e := range r.eventsBetween(at, end, last) {
+				if e.Time.After(to) || !yield(e) {
+					return
+				}
+			}
+			at = end
+		}
+	}
+}
+
+// eventsBetween returns the events from one time up to, but excluding, another.
+func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
+	isWithin := func(t time.Time) bool { return !t.Before(from) && t.Before(end) }
+	shutdowns := map[Span]bool{}
+	for _, f := range r.filesIn(from, end) {
+		for _, e := range r.contentsOf(f).events {
+			if isWithin(e.Time) {
+				list = append(list, e)
+			}
+			if e.Op == Shutdown {
+				shutdowns[Span{Replica: e.Replica, To: e.Time}] = true
+			}
+		}
+	}
+	// A copy of a peer's file lags behind, so its end is no evidence of a gap.
+	const copyDelay = 2 * time.Minute
+	spans := r.Spans(from, end.Add(copyDelay))
+	for i, s := range spans {
+		resumes := i+1 < len(spans) && spans[i+1].Replica == s.Replica
+		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || !resumes && last.Sub(s.To) < copyDelay {
+			continue
+		}
+		gap := admin.Event{Time: s.To, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "no observations from here on"}
+		if resumes {
+			gap.Detail = "no observations for " + textfmt.Duration(spans[i+1].From.Sub(s.To))
+		}
+		list = append(list, gap)
+	}
+	slices.SortStableFunc(list, func(a, b admin.Event) int { return a.Time.Compare(b.Time) })
+	for i := range list {
+		if list[i].Op == Unobserved && i > 0 {
+			list[i].Index = list[i-1].Index
+		}
+	}
+	return list
+}
+
+// Minutes returns the request counts of all replicas for the minutes that overlap a period.
+func (r *Reader) Minutes(from, to time.Time) (list []Minute) {
+	for _, f := range r.filesIn(from, to.Add(2*time.Minute)) {
+		for _, m := range r.contentsOf(f).minutes {
+			if m.Start.Add(time.Minute).After(from) && !m.Start.After(to) {
+				list = append(list, m)
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,66 @@
+package observation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+)
+
+func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
+	dir := t.TempDir()
+	s := newTestStore(t, dir, "lb1", Retention{})
+	shop, blog := appid.ID{Host: "shop.example", Path: "/"}, appid.ID{Host: "blog.example", Path: "/"}
+	var n, failed uint64
+	m := &TrafficMeter{Store: s, Totals: func() (map[appid.ID]Responses, Responses) {
+		return map[appid.ID]Responses{shop: {2: n, 5: failed}, blog: {2: 2 * n}}, Responses{2: 3 * n, 4: n, 5: failed}
+	}}
+	describe := func() string {
+		play(t, s, 1, 0, nil)
+		var list []string
+		for _, minute := range NewReader(dir).Minutes(second(0), second(200)) {
+			for _, x := range minute.Traffic {
+				list = append(list, fmt.Sprintf("%d %s%s %d/%d/%d", minute.Start.Minute(), x.Host, x.Context, x.Requests, x.ClientErrors, x.ServerErrors))
+			}
+		}
+		return strings.Join(list, ", ")
+	}
+	for ; n <= 75; n++ {
+		if n == 65 {
+			failed = 4
+		}
+		s.Add(second(int(n)), nil)
+		m.Tick(second(int(n)))
+	}
+	want := "0  60/60/0, 0 blog.example/ 120/0/0, 0 shop.example/ 60/0/0, 1 shop.example/ 14/0/4"
+	if got := describe(); got != want {
+		t.Errorf("failures are written early:\n%s\nwant %s", got, want)
+	}
+	m.Flush(second(76))
+	want += ", 1  16/16/0, 1 blog.example/ 32/0/0, 1 shop.example/ 6/0/0"
+	if got := describe(); got != want {
+		t.Errorf("%s\nwant %s", got, want)
+	}
+}
+
+func TestOverridesKeepTheLatestMessageOfEachApplication(t *testing.T) {
+	var o Overrides
+	for _, c := range []fsm.Command{{Op: fsm.OpConfig}, {Op: fsm.OpEnable, Contexts: []fsm.Path{"/a"}}, {Op: fsm.OpEnable, Contexts: []fsm.Path{"/b"}},
+		{Op: fsm.OpStatus, Load: 50}, {Op: fsm.OpStop, Contexts: []fsm.Path{"/a"}}} {
+		c.Route = "w1"
+		o.Add(c)
+	}
+	var got []string
+	for _, e := range o.Conditions() {
+		got = append(got, e.Code+e.Context)
+	}
+	if strings.Join(got, " ") != "CONFIG ENABLE/b STOP/a" {
+		t.Error(got)
+	}
+	o.End("w1")
+	if left := o.Conditions(); left != nil {
+		t.Error(left)
+	}
+}
