@@ -307,6 +307,8 @@ type Worker struct {
 
 	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
 
+	Unobserved bool `json:"unobserved,omitempty"` // for an earlier state: no replica recorded whether it was reachable, so `status` and `usable` reflect only its registration
+
 	Provisional bool `json:"provisional,omitempty"` // only this replica routes to it; see [provisional workers](protocol.md#provisional-workers)
 
 	Weight    *Weight        `json:"weight,omitempty"`     // its [weight override](routing.md#weight-override)

@@ -473,7 +473,7 @@ type Manager struct {
 // Archive configures the retention of the history.
 type Archive struct {
 	MaxAge   time.Duration `key:"max_age" default:"7d" doc:"Delete history older than this. 0: no limit"`
-	MaxBytes Size          `key:"max_bytes" default:"1GiB" doc:"Maximum size of the archive. The oldest history is deleted first. 0: no limit"`
+	MaxBytes Size          `key:"max_bytes" default:"1GiB" doc:"Maximum size of the archive. Observations can use a quarter of this in addition. The oldest history is deleted first. 0: no limit"`
 }
 
 // Log configures the process log.

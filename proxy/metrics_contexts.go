@@ -62,6 +62,23 @@ func (p *Proxy) ApplicationErrors() []errorrate.Application {
 	return slices.DeleteFunc(list, func(a errorrate.Application) bool { return a.Context == otherLabel || a.Host == otherLabel })
 }
 
+// ApplicationResponses returns the number of responses in each status class since the start, for each application
+// that has its own counters. Like Stats.Class, it includes the requests for which no worker was available.
+func (p *Proxy) ApplicationResponses() map[appid.ID][6]uint64 {
+	totals := map[appid.ID][6]uint64{}
+	for id, c := range p.stats.contexts.snapshot() {
+		if id.Path == otherLabel || id.Host == otherLabel {
+			continue
+		}
+		var classes [6]uint64
+		for i := range classes {
+			classes[i] = c.responses[i].Load() + c.local[i].Load()
+		}
+		totals[id] = classes
+	}
+	return totals
+}
+
 // countForContext records a completed request, unless it matched no context.
 func (s *stats) countForContext(r *record) {
 	path := cmp.Or(r.Context, r.unserved)

@@ -16,9 +16,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/proxy"
 )
 
 // fakeCluster is an in-memory state, served by the console and API of one replica.
@@ -40,7 +40,9 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 		historytest.Config("app-1", "", "http://10.0.1.21:8080"), historytest.Enable("app-1", "/shop", "/api"), historytest.Load("app-1", 100),
 		historytest.Config("app-2", "", "http://10.0.1.22:8080"), historytest.Enable("app-2", "/shop"), historytest.Load("app-2", 100),
 	}, more...)...)
-	workers := func() admin.Workers { return history.WorkersIn(f.currentState(), 7, history.Moment{}) }
+	workers := func() admin.Workers {
+		return stateview.WorkersOf(proxy.TableOf(f.currentState()), 7, time.UnixMilli(f.currentState().Time()))
+	}
 	status := sampleStatus()
 	pages := New(Config{
 		Replica: "lb1", Log: slog.New(slog.DiscardHandler), Headline: func(*admin.Status) string { return "Healthy: all." },

@@ -8,18 +8,17 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-
-	"github.com/quorate/quorate/fsm"
 )
 
 // A bundle is a tar file that contains the segments of one or more replicas, in one directory per
-// replica, such as lb1/000000000007.seg. It can be read without being extracted.
+// replica, such as lb1/000000000007.seg. It can be read without being extracted. This package ignores
+// its other files, which have the extension attachmentSuffix.
+
+const attachmentSuffix = ".obs.zst"
 
 // findArchives returns the archives at the given path, which is a replica's archive directory or
 // data directory, a directory of archives, or a bundle.
@@ -117,6 +116,9 @@ func walkBundle(file string, visit func(dir, name string, size int64, in io.Read
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrNone, err)
 		}
+		if strings.HasSuffix(h.Name, attachmentSuffix) {
+			continue
+		}
 		m := bundleEntryName.FindStringSubmatch(h.Name)
 		if m == nil || h.Typeflag != tar.TypeReg {
 			return fmt.Errorf("%w: %q is not a segment", ErrNone, h.Name)
@@ -132,130 +134,6 @@ func walkBundle(file string, visit func(dir, name string, size int64, in io.Read
 			return err
 		}
 	}
-}
-
-// Export writes all archives, unmodified, to a bundle.
-func (r *Reader) Export(w io.Writer) error {
-	out := tar.NewWriter(w)
-	taken := make(map[string]int)
-	for _, c := range r.copies {
-		dir := sanitizeDirName(c.replicaName())
-		if taken[dir]++; taken[dir] > 1 {
-			dir = fmt.Sprintf("%s-%d", dir, taken[dir])
-		}
-		for i, s := range c.segments {
-			f, in, err := s.open()
-			if errors.Is(err, fs.ErrNotExist) {
-				continue // deleted by retention in the meantime
-			}
-			if err != nil {
-				return err
-			}
-			err = out.WriteHeader(&tar.Header{Name: path.Join(dir, fmt.Sprintf("%012d.seg", i+1)), Mode: 0o600, Size: in.Size()})
-			if err == nil {
-				_, err = io.Copy(out, in)
-			}
-			f.Close()
-			if err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
-			}
-		}
-	}
-	return out.Close()
-}
-
-// sanitizeDirName converts a replica name to a valid directory name.
-func sanitizeDirName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if strings.ContainsRune("._-", r) || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
-			return r
-		}
-		return '_'
-	}, name)
-	if name = name[:min(len(name), 70)]; name == "" || name[0] == '.' || name[0] == '-' {
-		name = "_" + name
-	}
-	return name
-}
-
-// ExportRedacted merges all archives into one history and writes it to a bundle, with every name
-// consistently replaced by a pseudonym. The entries are reapplied to recompute hashes and results,
-// so the bundle can be verified like any other.
-func (r *Reader) ExportRedacted(w io.Writer) error {
-	dir, err := os.MkdirTemp("", "quorate-export")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	if err := r.writeRedacted(dir, newNames()); err != nil {
-		return err
-	}
-	renamed, err := OpenReader(dir)
-	if err != nil {
-		return err
-	}
-	return renamed.Export(w)
-}
-
-func (r *Reader) writeRedacted(dir string, names fsm.Names) (err error) {
-	begins := make(map[uint64]*segment)
-	for _, c := range r.copies {
-		for _, s := range c.segments {
-			begins[s.base] = s
-		}
-	}
-	z := newEncoder()
-	var out *segmentWriter
-	var state *fsm.State // state after the last processed entry; nil until a segment's snapshot is loaded
-	last, number := uint64(0), 0
-	finish := func() error {
-		if out == nil {
-			return nil
-		}
-		o := out
-		out = nil
-		return errors.Join(o.flush(), o.f.Close())
-	}
-	for rec, damaged := range r.Records(0, 0) {
-		if damaged != nil {
-			continue // the skipped entries become a gap in the exported bundle
-		}
-		if rec.Previous != last || state == nil {
-			state = nil
-			if s := begins[rec.Previous]; s != nil {
-				if old, _, err := s.readState(r.z); err == nil {
-					state = old.Renamed(names)
-				}
-			}
-			if state == nil {
-				continue
-			}
-			if err := finish(); err != nil {
-				return err
-			}
-		}
-		before := state
-		rec.Entry, rec.Hash = rec.Entry.Renamed(names), fsm.Hash{}
-		if state, err = rec.applyAndVerify(rec.Previous, before); err != nil {
-			return errors.Join(err, finish())
-		}
-		if out != nil && out.isFull(&rec) {
-			if err := finish(); err != nil {
-				return err
-			}
-		}
-		if out == nil {
-			number++
-			if out, err = createSegment(filepath.Join(dir, fmt.Sprintf("%012d.seg", number)), "redacted", z, rec.Previous, 0, before); err != nil {
-				return err
-			}
-		}
-		if err := out.addRecord(&rec); err != nil {
-			return errors.Join(err, finish())
-		}
-		last = rec.Index
-	}
-	return finish()
 }
 
 // Import extracts a bundle into the new directory dir.
@@ -278,21 +156,4 @@ func Import(file, dir string) error {
 		return errors.Join(err, os.RemoveAll(dir)) // remove the partial directory so that the caller can retry
 	}
 	return nil
-}
-
-// newNames returns a function that assigns pseudonyms, numbering the names of each kind in order of
-// appearance.
-func newNames() fsm.Names {
-	given, count := make(map[[2]string]string), make(map[string]int)
-	return func(kind, old string) string {
-		if old == "" {
-			return ""
-		}
-		key := [2]string{kind, old}
-		if given[key] == "" {
-			count[kind]++
-			given[key] = kind + strconv.Itoa(count[kind])
-		}
-		return given[key]
-	}
 }

@@ -51,8 +51,6 @@ func words(names ...string) nameSource {
 
 var requestOrders = words("time", "count", "errors")
 
-func recordedOps(*nameQuery) []string { return history.RecordedOps() }
-
 func allOps(*nameQuery) []string { return append(history.RecordedOps(), history.ObservedOps()...) }
 
 // settings returns each key as "KEY=" or, once a key has been typed, its enumerated values.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -27,11 +28,11 @@ func eventsCommand(g *globals) *cobra.Command {
 		Short:   "Show recent changes and who made them",
 		GroupID: groupInspect,
 		Long: `Queries a replica for changes to the cluster state. The text output also
-includes what that replica has observed since it started: workers and replicas
-becoming unreachable (LOST) or reachable (BACK), the health of applications
-(FAILING, OUTLIER, EJECTED, CLEARED, OVERLOAD, RELIEVED), new leaders (LEADER)
-and leadership transfers (TRANSFER). The JSON output includes these only if --op
-names one of them. With an index, --since starts after that index.
+includes what that replica has observed, such as workers that became unreachable
+(LOST), outages (UNAVAILABLE), problems (PROBLEM) and elections (LEADER). For
+the times when it was not running, it shows what another replica observed. The
+JSON output includes observations only with --observations, or if --op names one
+of them. With an index, --since starts after that index.
 
 With --follow, the command reconnects to any address of --addr if its replica
 stops, and continues after the last change that it has received.`,
@@ -45,8 +46,7 @@ stops, and continues after the last change that it has received.`,
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
-			observed := g.output != "json" || slices.ContainsFunc(wanted.ops, history.IsObservation)
-			q := admin.EventsRequest{Since: m.String(), Seen: observed, Follow: &follow}
+			q := admin.EventsRequest{Since: m.String(), Seen: wanted.wantsObservations(cmd, g.output), Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
 				err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
@@ -73,12 +73,23 @@ stops, and continues after the last change that it has received.`,
 // eventFilter selects the events to show. An empty field matches all events.
 type eventFilter struct {
 	workers, contexts, ops []string
+	observations           bool
 }
 
 func (f *eventFilter) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.workers, "worker", nil, "filter by these `WORKERS`")
 	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these `APPLICATIONS`, such as /shop or shop.example/")
 	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
+	c.Flags().BoolVar(&f.observations, "observations", false, "include what the replicas observed (default: yes, except with -o json)")
+}
+
+// wantsObservations reports whether to list observations. Without a request, they would add rows to the JSON
+// output of earlier releases.
+func (f *eventFilter) wantsObservations(cmd *cobra.Command, output string) bool {
+	if cmd.Flags().Changed("observations") {
+		return f.observations
+	}
+	return output != "json" || slices.ContainsFunc(f.ops, history.IsObservation)
 }
 
 // matches reports whether e should be shown. A gap in the history is always shown, because the
@@ -86,7 +97,7 @@ func (f *eventFilter) addFlags(c *cobra.Command) {
 func (f *eventFilter) matches(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
-	return e.Op == history.Gap || one(f.workers, e.Route) && f.matchesApplication(e) && op
+	return e.Op == history.Gap || e.Op == observation.Unobserved || one(f.workers, e.Route) && f.matchesApplication(e) && op
 }
 
 func (f *eventFilter) matchesApplication(e *admin.Event) bool {
@@ -154,14 +165,19 @@ func detailOf(e *admin.Event) string {
 	if e.Op == fsm.EventBar { // the detail is the ID of the removed replica
 		detail = textfmt.ShortID(detail)
 	}
+	if e.Op == observation.Problem || e.Op == observation.Solved {
+		detail = strings.Join(textfmt.NonEmpty(e.Code, detail), ": ")
+	}
 	switch {
+	case e.Alias != "" && (e.Op == observation.Unavailable || e.Op == observation.Available):
+		return "on " + e.Alias + ": " + detail
 	case e.Op == fsm.EventBar && e.Peer == "":
 		return "replica " + detail + " removed"
 	case e.Op == fsm.EventBar:
 		return fmt.Sprintf("replica %s (%s) removed", e.Peer, detail)
 	case e.Peer != "":
 		return strings.Join(textfmt.NonEmpty("replica "+e.Peer, detail), ": ")
-	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout):
+	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout || e.Op == fsm.EventRoll):
 		return strings.Join(textfmt.NonEmpty("only "+e.Alias, detail), ": ")
 	}
 	return detail

@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/historyfile"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -22,6 +24,8 @@ import (
 type replay struct {
 	*globals
 	dirs []string
+
+	opened *historyfile.History // set by openArchive, and closed when the command ends
 }
 
 func replayCommand(g *globals) *cobra.Command {
@@ -30,20 +34,40 @@ func replayCommand(g *globals) *cobra.Command {
 		Use:     "replay",
 		Short:   "Inspect the history of a cluster offline",
 		GroupID: groupHistory,
-		Long: `Reads the archive in a data directory, even while the replica is running, or an
-exported file. Repeat --dir to combine several replicas. The replay commands
-never modify the archive or connect to a replica.`,
+		Long: `Reads the log entries and observations in a data directory, even while the
+replica is running, an exported file or a support bundle. Repeat --dir to
+combine several. The replay commands never modify them or connect to a replica.`,
 		Example: `  quorate replay info
+  quorate replay report --from 14:00 --to 14:30 --dir bundle.tar.gz
   quorate replay verify --dir /var/lib/quorate
   quorate replay info --dir lb1.tar --dir lb2.tar`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "`PATH` of a data directory, archive or exported file; repeatable (default: ./quorate-data, otherwise /var/lib/quorate)")
+	c.PersistentFlags().StringArrayVar(&r.dirs, "dir", nil, "`PATH` of a data directory, archive, exported file or support bundle; repeatable (default: ./quorate-data, otherwise /var/lib/quorate)")
 	c.PersistentFlags().StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "read replica.data_dir from this configuration `FILE` (QUORATE_CONFIG)")
-	c.AddCommand(replayInfoCommand(r), replayLogCommand(r), replayStateCommand(r), replayDiffCommand(r), replayWhyCommand(r), replayBisectCommand(r), replayStepCommand(r),
+	c.AddCommand(replayInfoCommand(r), replayReportCommand(r), replayLogCommand(r), replayStateCommand(r), replayDiffCommand(r), replayWhyCommand(r), replayBisectCommand(r), replayStepCommand(r),
 		replayVerifyCommand(r), replayExportCommand(r), replayImportCommand(r))
+	for _, sub := range c.Commands() {
+		run := sub.RunE
+		sub.RunE = func(cmd *cobra.Command, args []string) error {
+			defer r.close()
+			return run(cmd, args)
+		}
+	}
 	return c
+}
+
+// close closes the history, and warns of the damaged observations that the command has come across.
+func (r *replay) close() {
+	if r.opened == nil {
+		return
+	}
+	for _, warning := range r.opened.Observations.Warnings() {
+		fmt.Fprintf(r.stderr, "quorate: warning: %s\n", warning)
+	}
+	r.opened.Close()
+	r.opened = nil
 }
 
 // openArchive opens the archives that --dir specifies. Without that flag, it opens the default
@@ -58,7 +82,7 @@ func (r *replay) openArchive() (*archive.Reader, error) {
 		fmt.Fprintf(r.stderr, "Reading %s\n", dir)
 		dirs = []string{dir}
 	}
-	a, err := archive.OpenReader(dirs...)
+	h, err := historyfile.Open(dirs...)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(r.dirs) == 0, errors.Is(err, archive.ErrNone):
 		return nil, textfmt.WithHint(err, "Specify a replica's data directory (replica.data_dir) with --dir PATH, or its configuration with --config FILE.\n"+
@@ -69,7 +93,8 @@ func (r *replay) openArchive() (*archive.Reader, error) {
 	case err != nil:
 		return nil, err
 	}
-	return a, nil
+	r.opened = h
+	return h.Entries, nil
 }
 
 // warnClockSkew prints a warning if the timestamps in the history are unreliable at any of the
@@ -112,20 +137,24 @@ func replayInfoCommand(r *replay) *cobra.Command {
   quorate replay info --dir lb1/ --dir lb2/ -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, err := r.openArchive()
-			if err != nil {
+			if _, err := r.openArchive(); err != nil {
 				return err
 			}
-			return r.printInfo(a)
+			return r.printInfo(r.opened)
 		},
 	}
 	r.addOutputFlag(c)
 	return c
 }
 
-func (r *replay) printInfo(a *archive.Reader) error {
-	list := a.Info()
-	ranges, err := a.Misdated()
+func (r *replay) printInfo(h *historyfile.History) error {
+	list := h.Entries.Info()
+	spans, last := []observation.Span{}, h.Observations.Last()
+	for _, s := range h.Observations.Spans(time.Time{}, last) {
+		s.To = slices.MinFunc([]time.Time{s.To, last}, time.Time.Compare) // a running replica's span extends a little into the future
+		spans = append(spans, s)
+	}
+	ranges, err := h.Entries.Misdated()
 	if err != nil {
 		return err
 	}
@@ -138,7 +167,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 		for _, m := range ranges {
 			misdated = append(misdated, misdatedInfo{m.From, m.To, int64(m.By.Seconds())})
 		}
-		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated})
+		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated, "observed": spans})
 	}
 	for _, i := range list {
 		gaps := "no gaps"
@@ -151,7 +180,29 @@ func (r *replay) printInfo(a *archive.Reader) error {
 	for _, m := range ranges {
 		fmt.Fprintln(r.stdout, m)
 	}
+	r.printSpans(spans)
 	return nil
+}
+
+// printSpans prints when each replica was observing. The spans are sorted by replica.
+func (r *replay) printSpans(spans []observation.Span) {
+	if len(spans) == 0 {
+		fmt.Fprintln(r.stdout, "no observations: it is unknown which workers were reachable")
+	}
+	format := func(t time.Time) string { return t.In(r.timeZone()).Format(time.RFC3339) }
+	for len(spans) > 0 {
+		n := 1
+		var gaps []string
+		for ; n < len(spans) && spans[n].Replica == spans[0].Replica; n++ {
+			gaps = append(gaps, format(spans[n-1].To)+" for "+textfmt.Duration(spans[n].From.Sub(spans[n-1].To).Round(time.Second)))
+		}
+		text := "no gaps"
+		if gaps != nil {
+			text = textfmt.Plural(len(gaps), "gap", "gaps") + " (" + textfmt.Some(gaps, 3) + ")"
+		}
+		fmt.Fprintf(r.stdout, "observed by %s: %s to %s, %s\n", spans[0].Replica, format(spans[0].From), format(spans[n-1].To), text)
+		spans = spans[n:]
+	}
 }
 
 // gapList formats ranges of missing entries, as in "401 to 600, 812 to 900".

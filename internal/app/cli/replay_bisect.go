@@ -11,7 +11,7 @@ func replayBisectCommand(r *replay) *cobra.Command {
 	var when, since, until string
 	c := &cobra.Command{
 		Use:   "bisect --when CONDITION",
-		Short: "Find the Raft log entry that made a condition true",
+		Short: "Find the change or the observation that made a condition true",
 		Long:  history.ConditionHelp,
 		Example: `  quorate replay bisect --when 'worker("app-4").load < 0'
   quorate replay bisect --when '!context("w1", "/shop").enabled'
@@ -42,11 +42,18 @@ func replayBisectCommand(r *replay) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !begin.Time.IsZero() && first > 0 {
+				first-- // the state at that time, which an observation can change before the next entry
+			}
 			first = max(first, history.FirstIndex(a))
 			if first > last {
 				return usageError{fmt.Errorf("--since %d is later than --until %d", first, last)}
 			}
-			found, err := history.Bisect(cmd.Context(), a, holds, first, last)
+			search := history.Search{Condition: holds, First: first, Last: last, Since: begin.Time, NeedsChange: since == ""}
+			if until != "" {
+				search.Until = end.EndIn(a)
+			}
+			found, err := history.Bisect(cmd.Context(), a, r.opened.Observations, search)
 			if err != nil {
 				return fmt.Errorf("bisect: %w", err)
 			}
@@ -59,7 +66,7 @@ func replayBisectCommand(r *replay) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&when, "when", "", "`CONDITION` to search for")
-	c.Flags().StringVar(&since, "since", "", "start `TIME` or index")
+	c.Flags().StringVar(&since, "since", "", "start `TIME` or index (default: when the condition is first false)")
 	c.Flags().StringVar(&until, "until", "", "end `TIME` or index")
 	r.addOutputFlag(c)
 	return c

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -17,8 +18,9 @@ func replayDiffCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff FROM TO",
 		Short: "Compare the state at two points in time",
-		Long: `The output marks additions with +, removals with - and changes with ~. Put "--"
-before arguments that start with a hyphen. Each argument is
+		Long: `The output marks additions with +, removals with - and changes with ~, in the
+state and in what the replicas observed. Put "--" before arguments that start
+with a hyphen. Each argument is
 ` + history.MomentHelp + ".",
 		Example: `  quorate replay diff 8402 8412
   quorate replay diff 14:05 14:10
@@ -30,12 +32,16 @@ before arguments that start with a hyphen. Each argument is
 			if err != nil {
 				return err
 			}
-			var states [2]*fsm.State
+			var pasts [2]*history.Past
 			out := struct {
 				From    uint64           `json:"from"`
 				To      uint64           `json:"to"`
 				Changes []history.Change `json:"changes"`
 				Diff    string           `json:"settings_diff,omitempty"`
+
+				Ended []observation.Finding `json:"observed_only_before,omitempty"`
+				Begun []observation.Finding `json:"observed_only_after,omitempty"`
+				Notes []string              `json:"notes,omitempty"`
 			}{}
 			for i, at := range []*uint64{&out.From, &out.To} {
 				m, err := r.parseMoment(args[i])
@@ -43,19 +49,25 @@ before arguments that start with a hyphen. Each argument is
 					return usageError{err}
 				}
 				r.warnClockSkew(a, m)
-				state, last, err := history.StateAt(a, m)
-				if err != nil {
+				if pasts[i], err = history.PastAt(a, r.opened.Observations, m, false); err != nil {
 					return err
 				}
-				states[i], *at = state, last.Index
+				*at = pasts[i].Index
+				if len(pasts[i].Picture) == 0 {
+					out.Notes = append(out.Notes, "No replica's observations cover "+args[i]+", so it is unknown which workers were reachable then.")
+				}
 			}
-			before, after := history.RedactAlike(states[0], states[1])
+			if out.Notes == nil {
+				out.Ended, out.Begun = observation.Compare(pasts[0].Picture, pasts[1].Picture)
+			}
+			before, after := history.RedactAlike(pasts[0].Table.State(), pasts[1].Table.State())
 			out.Changes, out.Diff = history.Changes(before, after), sharedsettings.Diff(before, after)
 			if r.output == "json" {
 				return r.printJSON(out)
 			}
 			return r.withPager(false, func(w io.Writer) error {
-				err := printChanges(w, out.Changes)
+				defer r.printNotes(out.Notes)
+				err := printChanges(w, slices.Concat(out.Changes, observedChanges("removed", out.Ended), observedChanges("added", out.Begun)))
 				if err == nil && out.Diff != "" {
 					_, err = fmt.Fprint(w, "\n"+out.Diff)
 				}
@@ -66,6 +78,14 @@ before arguments that start with a hyphen. Each argument is
 	r.addPagerFlag(c)
 	r.addOutputFlag(c)
 	return c
+}
+
+// observedChanges converts conditions that have ended or begun to lines of the text output.
+func observedChanges(change string, list []observation.Finding) (changes []history.Change) {
+	for _, f := range list {
+		changes = append(changes, history.Change{Change: change, Route: "observed", Detail: f.String()})
+	}
+	return changes
 }
 
 var changeSigns = map[string]string{"added": "+", "removed": "-", "changed": "~"}

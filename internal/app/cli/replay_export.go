@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/quorate/quorate/internal/app/historyfile"
 	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/spf13/cobra"
 )
 
@@ -19,24 +19,20 @@ func replayExportCommand(r *replay) *cobra.Command {
 		Short: "Export the history to a single file",
 		Long: `The file is a tar archive that every replay command accepts as --dir. --redact
 consistently replaces the names of workers, hosts, paths, replicas and
-operators, and any recorded reasons.`,
+operators, and any recorded reasons. It omits the details of observations.`,
 		Example: `  quorate replay export history.tar
   quorate replay export --redact --dir /var/lib/quorate for-support.tar`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := r.openArchive()
-			if err != nil {
+			if _, err := r.openArchive(); err != nil {
 				return err
 			}
 			f, err := fsutil.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
 				return withMkdirHint(fmt.Errorf("export: %w", err), args[0])
 			}
-			write := a.Export
-			if redact {
-				write = a.ExportRedacted
-			}
-			err = interruptible(cmd.Context(), func() error { return write(f) })
+			h := r.opened
+			err = interruptible(cmd.Context(), func() error { return h.Export(f, redact) })
 			if err := errors.Join(err, f.Close()); err != nil {
 				return fmt.Errorf("export %s: %w", args[0], errors.Join(err, os.Remove(args[0])))
 			}
@@ -57,11 +53,11 @@ directory faster than an exported file.`,
   quorate replay log --dir history`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			dir := strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0]))
+			dir := strings.TrimSuffix(strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0])), ".tar")
 			if len(args) == 2 {
 				dir = args[1]
 			}
-			if err := archive.Import(args[0], dir); err != nil {
+			if err := historyfile.Import(args[0], dir); err != nil {
 				return fmt.Errorf("import: %w", err)
 			}
 			return r.printArchiveSummary(dir)
@@ -71,10 +67,11 @@ directory faster than an exported file.`,
 
 // printArchiveSummary prints the `replay info` output for a newly written file or directory.
 func (r *replay) printArchiveSummary(place string) error {
-	a, err := archive.OpenReader(place)
+	h, err := historyfile.Open(place)
 	if err != nil {
 		return err
 	}
+	defer h.Close()
 	fmt.Fprintf(r.stdout, "%s:\n", place)
-	return r.printInfo(a)
+	return r.printInfo(h)
 }

@@ -1,13 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"sync"
+	"time"
 
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 )
 
 func replayLogCommand(r *replay) *cobra.Command {
@@ -16,7 +23,10 @@ func replayLogCommand(r *replay) *cobra.Command {
 	var wanted eventFilter
 	c := &cobra.Command{
 		Use:   "log",
-		Short: "List the recorded changes, one per line",
+		Short: "List the recorded changes and observations, one per line",
+		Long: `The VIA column names the replica that received a change or made an observation.
+The JSON output has the observations only with --observations, or if --op names
+one of them.`,
 		Example: `  quorate replay log --since -10m
   quorate replay log --since 8402 --until 8412 -o json
   quorate replay log --worker app-3 --op DRAIN,HOLD,RELEASE
@@ -51,16 +61,21 @@ func replayLogCommand(r *replay) *cobra.Command {
 				if end.Before(begin) {
 					return usageError{fmt.Errorf("--since %s is later than --until %s", since, until)}
 				}
-				if last < first { // the period contains no entries
-					if r.output != "json" {
-						fmt.Fprintln(r.stdout, "No change.")
-					}
-					return nil
-				}
+			}
+			l := historyLog{r: r, entries: a, wanted: &wanted, first: first, last: max(first, 1) - 1, from: begin.StartIn(a), latest: map[string]time.Time{}}
+			if wanted.wantsObservations(cmd, r.output) {
+				l.observations = r.opened.Observations
+			}
+			if until != "" {
+				l.hasEnd, l.end, l.to = true, last, end.EndIn(a)
 			}
 			return r.withPager(follow, func(w io.Writer) error {
-				l := historyLog{r: r, p: newEventPrinter(r.globals, w), wanted: &wanted, last: max(first, 1) - 1}
-				return l.print(cmd.Context(), a, first, last, follow)
+				l.p = newEventPrinter(r.globals, w)
+				err := l.print(cmd.Context(), follow)
+				if err == nil && l.hasEnd && l.p.day == "" && r.output != "json" {
+					fmt.Fprintln(w, "No change.")
+				}
+				return err
 			})
 		},
 	}
@@ -73,18 +88,31 @@ func replayLogCommand(r *replay) *cobra.Command {
 	return c
 }
 
-// historyLog prints archive records as events. It skips corrupt records with a warning.
+// historyLog prints log entries and observations as events. It skips corrupt entries with a warning.
 type historyLog struct {
-	r       *replay
-	p       *eventPrinter
-	wanted  *eventFilter
-	last    uint64 // index of the last entry printed
+	r            *replay
+	p            *eventPrinter
+	entries      *archive.Reader
+	observations *observation.Reader // nil to omit them
+	wanted       *eventFilter
+
+	hasEnd     bool
+	first, end uint64    // the range of the entries
+	from, to   time.Time // the period of the observations; zero leaves an end open
+
+	mu      sync.Mutex           // guards the printer and the fields below while following
+	last    uint64               // index of the last entry printed
+	latest  map[string]time.Time // the time of each replica's last observation that was printed
 	damaged bool
 }
 
-func (l *historyLog) print(ctx context.Context, a *archive.Reader, first, last uint64, follow bool) error {
-	for rec, err := range a.Records(first, last) {
-		if err := l.add(&rec, err); err != nil || ctx.Err() != nil {
+func (l *historyLog) print(ctx context.Context, follow bool) error {
+	records := l.entries.Records(l.first, l.end)
+	if l.hasEnd && l.end < max(l.first, 1) {
+		records = func(func(archive.Record, error) bool) {}
+	}
+	for item, err := range history.Merge(records, l.observations.Events(l.from, l.to)) {
+		if err := l.add(&item, err); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -92,13 +120,12 @@ func (l *historyLog) print(ctx context.Context, a *archive.Reader, first, last u
 		return err
 	}
 	if follow {
-		for rec, err := range a.Follow(ctx, max(l.last+1, first)) {
-			if err := l.add(&rec, err); err != nil {
-				return err
-			}
-			if err := l.p.flush(); err != nil {
-				return err
-			}
+		group, ctx := errgroup.WithContext(ctx)
+		next := max(l.last+1, l.first)
+		group.Go(func() error { return l.followEntries(ctx, next) })
+		group.Go(func() error { return l.followObservations(ctx) })
+		if err := group.Wait(); err != nil {
+			return err
 		}
 	}
 	if l.damaged {
@@ -107,14 +134,51 @@ func (l *historyLog) print(ctx context.Context, a *archive.Reader, first, last u
 	return nil
 }
 
-func (l *historyLog) add(rec *archive.Record, damage error) error {
+func (l *historyLog) followEntries(ctx context.Context, from uint64) error {
+	for rec, err := range l.entries.Follow(ctx, from) {
+		l.mu.Lock()
+		err = cmp.Or(l.add(&history.Item{Record: rec}, err), l.p.flush())
+		l.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// followObservations prints new observations. Those of other replicas arrive late, when their files are copied.
+func (l *historyLog) followObservations(ctx context.Context) (err error) {
+	const lookBack = 5 * time.Minute
+	for err == nil && l.observations != nil && syncutil.Sleep(ctx, 500*time.Millisecond) == nil {
+		l.observations.Refresh()
+		l.mu.Lock()
+		printed := maps.Clone(l.latest)
+		for e := range l.observations.Events(time.Now().Add(-lookBack), time.Time{}) {
+			if e.Time.After(printed[e.Replica]) && !e.Time.Before(l.from) {
+				err = cmp.Or(err, l.add(&history.Item{Observation: &e}, nil))
+			}
+		}
+		err = cmp.Or(err, l.p.flush())
+		l.mu.Unlock()
+	}
+	return err
+}
+
+func (l *historyLog) add(item *history.Item, damage error) error {
 	if damage != nil {
 		l.damaged = true
 		fmt.Fprintf(l.r.stderr, "quorate: warning: %v\n", damage)
 		return nil
 	}
-	events := history.Events(rec, l.last)
-	l.last = rec.Index
+	if e := item.Observation; e != nil {
+		l.latest[e.Replica] = e.Time
+		if !observation.IsListed(e) {
+			return nil
+		}
+		return l.p.add(e, l.wanted)
+	}
+	events := history.Events(&item.Record, l.last)
+	l.last = item.Record.Index
 	for _, e := range events {
 		if err := l.p.add(&e, l.wanted); err != nil {
 			return err

@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -22,30 +25,35 @@ func replayStateCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "state",
 		Short: "Show the workers and contexts at a point in time",
-		Long:  `Without --at, shows the latest state.`,
+		Long: `Without --at, shows the latest state. A worker's status is "unknown" if no
+replica was observing at that time, and "suspect" if the replicas disagreed.`,
 		Example: `  quorate replay state --at 14:05
   quorate replay state --at 8412 --info
   quorate replay state --at -10m -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, m, err := r.openArchiveAt("at", at)
+			past, err := r.openPast(at)
 			if err != nil {
 				return err
 			}
-			state, last, err := history.StateAt(a, m)
-			if err != nil {
-				return withEarliestHint(err)
-			}
+			state := past.Table.State()
 			if info {
 				_, err := textfmt.Exact(r.stdout).Write(mcmp.Info(state))
 				return err
 			}
-			w := history.WorkersIn(state, last.Index, m)
+			w := past.Workers()
+			w.FloatingIPs = stateview.FloatingIPsOf(state)
 			if r.output == "json" {
-				return r.printJSON(w)
+				return r.printJSON(struct {
+					admin.Workers
+					Observers []string              `json:"observers,omitempty"`
+					Observed  []observation.Finding `json:"observed,omitempty"`
+				}{w, past.Picture.Replicas(), past.Picture.Findings()})
 			}
 			return r.withPager(false, func(out io.Writer) error {
-				return printState(out, &w, formatPosition(last.Index, history.TimeOf(state), r.timeZone()), r.colourMode())
+				err := printState(out, &w, formatPosition(past.Index, history.TimeOf(state), r.timeZone()), r.colourMode())
+				printPicture(out, past, r.timeZone())
+				return err
 			})
 		},
 	}
@@ -54,6 +62,29 @@ func replayStateCommand(r *replay) *cobra.Command {
 	r.addPagerFlag(c)
 	r.addOutputFlag(c)
 	return c
+}
+
+// openPast opens the history, and builds the routing table at the time in --at. An empty value selects the latest.
+func (r *replay) openPast(at string) (*history.Past, error) {
+	a, m, err := r.openArchiveAt("at", at)
+	if err != nil {
+		return nil, err
+	}
+	past, err := history.PastAt(a, r.opened.Observations, m, at == "")
+	return past, withEarliestHint(err)
+}
+
+// printPicture prints what the replicas observed.
+func printPicture(out io.Writer, past *history.Past, zone *time.Location) {
+	at := past.Instant.In(zone).Format("15:04:05 MST")
+	if len(past.Picture) == 0 {
+		fmt.Fprintf(out, "\nNo replica's observations cover %s, so it is unknown which workers were reachable.\n", at)
+		return
+	}
+	fmt.Fprintf(out, "\nObserved at %s by %s:\n", at, strings.Join(past.Picture.Replicas(), ", "))
+	for _, f := range past.Picture.Findings() {
+		fmt.Fprintf(out, "  %s\n", f.String())
+	}
 }
 
 // openArchiveAt opens the archive and parses the value of the named flag as a point in time. An
@@ -77,13 +108,9 @@ func (r *replay) openArchiveAt(flag, at string) (*archive.Reader, history.Moment
 func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour) error {
 	workers := textfmt.Table{Head: []string{"WORKER", "ADDRESS", "LOAD", "STATUS"}, Right: map[string]bool{"LOAD": true}}
 	contexts := textfmt.Table{Head: []string{"WORKER", "CONTEXT", "ALIASES", "STATUS"}}
-	usable := 0
 	slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	for _, w := range list.Workers {
-		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(w.Status, c))
-		if w.Usable {
-			usable++
-		}
+		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(shownStatus(&w), c))
 		if !isServingNormally(w) {
 			workers.Note(w.Why)
 		}
@@ -114,7 +141,7 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	for _, f := range list.FloatingIPs {
 		fmt.Fprintf(out, "floating IP %s: %s\n", f.Address, cmp.Or(f.Holder, f.State))
 	}
-	_, err := fmt.Fprintf(out, "%s, %d available\n", textfmt.Plural(len(list.Workers), "worker", "workers"), usable)
+	_, err := fmt.Fprintf(out, "%s\n", countWorkers(list.Workers))
 	printUnregisteredHolds(out, list.Away)
 	printUnregisteredWeights(out, list.AwayWeights)
 	printApplicationHolds(out, list.Applications)

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -24,9 +24,9 @@ func replayStepCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "step",
 		Short: "Step through the history interactively",
-		Long: `Shows the workers after each change, marked + (added), - (removed) or ~
-(changed). Use the left and right arrow keys to step, g to jump to an index or
-time, / to filter by worker name, and q to quit.`,
+		Long: `Shows the workers after each change or observation, marked + (added),
+- (removed) or ~ (changed). Use the left and right arrow keys to step, g to jump
+to an index or time, / to filter by worker name, and q to quit.`,
 		Example: `  quorate replay step
   quorate replay step --at 14:05`,
 		Args: cobra.NoArgs,
@@ -39,7 +39,7 @@ time, / to filter by worker name, and q to quit.`,
 				return err
 			}
 			s := newStepper(a, r.colourMode())
-			s.zone = r.timeZone()
+			s.zone, s.observations = r.timeZone(), r.opened.Observations
 			if s.jumpTo(m); s.problem != "" {
 				return errors.New(s.problem)
 			}
@@ -54,16 +54,18 @@ time, / to filter by worker name, and q to quit.`,
 	return c
 }
 
-// stepper is the Bubble Tea model of `replay step`. It shows one history entry at a time.
+// stepper is the Bubble Tea model of `replay step`. It shows one log entry, or the observations of one instant, at a time.
 type stepper struct {
-	a      *archive.Reader
-	colour textfmt.Colour
-	height int
-	zone   *time.Location
+	a            *archive.Reader
+	observations *observation.Reader
+	colour       textfmt.Colour
+	height       int
+	zone         *time.Location
 
-	entry       archive.Record
-	before, now *fsm.State
-	events      []string // descriptions of the changes in the current entry
+	entry       archive.Record // the last one that has been applied
+	before, now *history.Past
+	isObserved  bool     // the current step consists of observations after that entry
+	events      []string // descriptions of the changes in the current step
 
 	workerFilter string // show only workers whose name contains this text
 	top          int    // index of the first visible row
@@ -150,7 +152,7 @@ func (s *stepper) handlePromptKey(k tea.KeyPressMsg) {
 	}
 }
 
-// jumpTo shows the last entry at or before m.
+// jumpTo shows the last entry or observation at or before m.
 func (s *stepper) jumpTo(m history.Moment) {
 	index, err := m.LastIn(s.a)
 	if err == nil {
@@ -158,6 +160,8 @@ func (s *stepper) jumpTo(m history.Moment) {
 	}
 	if err != nil {
 		s.problem = err.Error()
+	} else if e := s.lastObservation(s.now.Instant, m.Instant(s.now.Table.State())); e != nil && e.Time.After(s.now.Instant) {
+		s.showObservations(e)
 	}
 }
 
@@ -173,61 +177,114 @@ func (s *stepper) showEntry(index uint64) error {
 			before = b
 		}
 	}
-	s.entry, s.before, s.now = entry, before, now
-	s.events = nil
-	for _, e := range history.Events(&entry, 0) {
-		s.events = append(s.events, strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " "))
-	}
-	s.scrollToChange()
+	instant := time.UnixMilli(now.Time())
+	picture := s.observations.At(instant)
+	s.entry, s.isObserved = entry, false
+	s.before, s.now = history.NewPast(before, entry.Previous, instant, picture), history.NewPast(now, entry.Index, instant, picture)
+	s.describe(history.Events(&entry, 0))
 	return nil
 }
 
-// stepForward shows the next entry that changes a worker matching the filter.
+// showObservations shows all observations of the same instant as e, with the current entry's state.
+func (s *stepper) showObservations(e *admin.Event) {
+	state, earlier := s.now.Table.State(), e.Time.Add(-time.Millisecond)
+	s.isObserved = true
+	s.before, s.now = history.NewPast(state, s.entry.Index, earlier, s.observations.At(earlier)), history.NewPast(state, s.entry.Index, e.Time, s.observations.After(e))
+	s.describe(slices.DeleteFunc(slices.Collect(s.observations.Events(e.Time, e.Time)), func(e admin.Event) bool { return !s.isShown(&e) }))
+}
+
+func (s *stepper) describe(events []admin.Event) {
+	s.events = nil
+	for _, e := range events {
+		text := strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, e.Detail), " ")
+		if e.Position < 0 {
+			text = strings.Join(textfmt.NonEmpty(e.Op, e.Route, e.Context, detailOf(&e), "(seen by "+e.Replica+")"), " ")
+		}
+		s.events = append(s.events, text)
+	}
+	s.scrollToChange()
+}
+
+// stepForward shows the next entry or observation that matches the filter.
 func (s *stepper) stepForward() {
-	for next, err := range s.a.Records(s.entry.Index+1, 0) {
-		if err == nil && !s.matchesFilter(&next) {
+	index, from := s.entry.Index, s.now.Instant
+	if s.isObserved {
+		from = from.Add(time.Millisecond)
+	}
+	for item, err := range history.Merge(s.a.Records(index+1, 0), s.observations.Events(from, time.Time{})) {
+		index = cmp.Or(item.Record.Index, index)
+		e := item.Observation
+		if err == nil && (e == nil && !s.matchesFilter(&item.Record) || e != nil && !s.isShown(e)) {
 			continue
 		}
-		if err == nil {
-			err = s.showEntry(next.Index)
-		}
-		if err != nil {
-			s.problem = err.Error()
-		}
+		s.show(index, e, err)
 		return
 	}
 	s.problem = "no later changes"
 }
 
-// stepBack shows the previous entry that changes a worker matching the filter. The archive can only
-// be read forwards, so it scans exponentially growing ranges before the current entry.
+// show shows the entry at index, or an observation after it, unless there is an error.
+func (s *stepper) show(index uint64, observed *admin.Event, err error) {
+	if err == nil {
+		err = s.showEntry(index)
+	}
+	if err != nil {
+		s.problem = err.Error()
+	} else if observed != nil {
+		s.showObservations(observed)
+	}
+}
+
+// stepBack shows the previous entry or observation that matches the filter.
 func (s *stepper) stepBack() {
+	end := s.entry.Index
+	if s.isObserved {
+		end++
+	}
+	previous := s.lastMatchBefore(end)
+	since := history.Moment{Index: max(previous, history.FirstIndex(s.a))}.StartIn(s.a)
+	switch e := s.lastObservation(since, s.now.Instant.Add(-time.Millisecond)); {
+	case e != nil:
+		index, err := history.Moment{Time: e.Time}.LastIn(s.a)
+		s.show(min(index, end-1), e, err)
+	case previous != 0:
+		s.show(previous, nil, nil)
+	default:
+		s.problem = "no earlier changes"
+	}
+}
+
+// lastMatchBefore returns the last entry before an index that matches the filter, or 0. The archive can only
+// be read forwards, so it scans exponentially growing ranges.
+func (s *stepper) lastMatchBefore(end uint64) (found uint64) {
 	first := history.FirstIndex(s.a)
-	for span := uint64(64); s.entry.Index > first; span *= 8 {
-		from, found := first, uint64(0)
-		if s.entry.Index > first+span {
-			from = s.entry.Index - span
-		}
-		for r, err := range s.a.Records(from, s.entry.Index-1) {
+	for span, from := uint64(64), end; found == 0 && from > first; span *= 8 {
+		from = end - min(span, end-first)
+		for r, err := range s.a.Records(from, end-1) {
 			if err == nil && s.matchesFilter(&r) {
 				found = r.Index
 			}
 		}
-		if found != 0 {
-			if err := s.showEntry(found); err != nil {
-				s.problem = err.Error()
-			}
-			return
-		}
-		if from == first {
-			break
+	}
+	return found
+}
+
+// lastObservation returns the last one of a period that matches the filter, or nil.
+func (s *stepper) lastObservation(from, to time.Time) (last *admin.Event) {
+	for e := range s.observations.Events(from, to) {
+		if s.isShown(&e) {
+			last = &e
 		}
 	}
-	s.problem = "no earlier changes"
+	return last
+}
+
+func (s *stepper) isShown(e *admin.Event) bool {
+	return observation.IsListed(e) && strings.Contains(e.Route, s.workerFilter)
 }
 
 func (s *stepper) matchesFilter(r *archive.Record) bool {
-	return slices.ContainsFunc(history.Events(r, 0), func(e admin.Event) bool { return strings.Contains(e.Route, s.workerFilter) })
+	return slices.ContainsFunc(history.Events(r, 0), func(e admin.Event) bool { return s.isShown(&e) })
 }
 
 // stepperRow is one line in the table of workers and contexts.
@@ -239,17 +296,20 @@ type stepperRow struct {
 // buildRows lists the workers with their contexts, including those that the current entry removed.
 func (s *stepper) buildRows() []stepperRow {
 	signed := map[[2]string]string{}
-	for _, c := range history.Changes(s.before, s.now) {
+	for _, c := range history.Changes(s.before.Table.State(), s.now.Table.State()) {
 		at := [2]string{c.Route, c.Context}
 		signed[at] = cmp.Or(signed[at], changeSigns[c.Change])
 	}
-	list := history.WorkersIn(s.now, s.entry.Index, history.Moment{}).Workers
-	for _, was := range history.WorkersIn(s.before, 0, history.Moment{}).Workers {
+	list := s.now.Workers().Workers
+	for _, was := range s.before.Workers().Workers {
 		i := slices.IndexFunc(list, func(w admin.Worker) bool { return w.Route == was.Route })
 		if i < 0 {
 			was.Status, was.Contexts = "removed", nil
 			list = append(list, was)
 			continue
+		}
+		if s.isObserved && shownStatus(&was) != shownStatus(&list[i]) {
+			signed[[2]string{was.Route, ""}] = changeSigns["changed"]
 		}
 		for _, k := range was.Contexts {
 			if signed[[2]string{was.Route, k.Path}] == "-" {
@@ -264,7 +324,7 @@ func (s *stepper) buildRows() []stepperRow {
 		if !strings.Contains(w.Route, s.workerFilter) {
 			continue
 		}
-		out = append(out, stepperRow{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-9s %s", w.Route, w.Load, w.Status, w.Address())})
+		out = append(out, stepperRow{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-11s %s", w.Route, w.Load, shownStatus(&w), w.Address())})
 		for _, k := range w.Contexts {
 			out = append(out, stepperRow{signed[[2]string{w.Route, k.Path}], fmt.Sprintf("    %-20s %-9s %s", k.Path, strings.ToLower(k.Effective), k.Hosts())})
 		}
@@ -287,7 +347,7 @@ func (s *stepper) scrollToChange() {
 
 func (s *stepper) View() tea.View {
 	var b strings.Builder
-	fmt.Fprintf(&b, "at %s  (%d to %d)\n", formatPosition(s.entry.Index, history.TimeOf(s.now), s.zone), history.FirstIndex(s.a), history.LastIndex(s.a))
+	fmt.Fprintf(&b, "at %s  (%d to %d)\n", formatPosition(s.entry.Index, s.now.Instant.UTC().Format(time.RFC3339), s.zone), history.FirstIndex(s.a), history.LastIndex(s.a))
 	what := "nothing changed"
 	if len(s.events) > 0 {
 		what = s.events[0]

@@ -42,7 +42,7 @@ func TestStepperNavigatesHistory(t *testing.T) {
 		{"left", []string{"at index 8410", "EXPIRE app-9 unreachable for 5m", "- app-9        load 100  removed"}},
 		{"left", []string{"at index 8409", `DRAIN app-3 "kernel update"`, "~ app-3        load  -1  draining"}},
 		{"left", []string{"at index 8403", "+     /shop                enabled"}},
-		{"g 8 3 9 1 enter", []string{"at index 8391", "+ app-2        load  94  up"}},
+		{"g 8 3 9 1 enter", []string{"at index 8391", "+ app-2        load  94  unknown"}},
 		{"/ p p - 4 enter", []string{`filter: "pp-4"`, "at index 8391"}},
 		{"right", []string{"at index 8394", "+ app-4"}},
 		{"right", []string{"at index 8412", "~ app-4"}},

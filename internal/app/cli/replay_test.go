@@ -46,7 +46,7 @@ func TestReplayReportsAndSkipsGaps(t *testing.T) {
 	dir := p.Close()
 	for when, want := range map[string]string{
 		`worker("w1").load < 25`: "first true at 5, 20:00:03 UTC: STATUS w1 load 30 -> 20 (3 steps)\nentries 3 to 3 are missing: the search started after the gap\n",
-		`worker("w1").load < 90`: "already true at the start of the range, at 3 (1 step)\nentries 3 to 3 are missing: the search started after the gap\n",
+		`worker("w1").load < 90`: "already true at the start of the range, at 3 (3 steps)\nentries 3 to 3 are missing: the search started after the gap\n",
 	} {
 		var out, errs bytes.Buffer
 		if code := run([]string{"replay", "bisect", "--dir", dir, "--when", when}, nil, &out, &errs); code != 0 || out.String() != want {

@@ -12,8 +12,9 @@ func replayWhyCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "why [URL]",
 		Short: "Explain how a request was routed at a point in time",
-		Long: `The history does not record worker reachability or the round-robin position, so
-the selected worker can differ from the actual one.`,
+		Long: `A worker counts as unreachable or unhealthy if all replicas observed that. The
+history does not record the round-robin position, so the selected worker can
+differ from the actual one.`,
 		Example: `  quorate replay why --at 14:05 http://localhost/shop/a
   quorate replay why --at 8412 --path /shop/a --cookie JSESSIONID=8F.app-4`,
 		Args: cobra.MaximumNArgs(1),
@@ -29,15 +30,11 @@ the selected worker can differ from the actual one.`,
 			if err != nil {
 				return err
 			}
-			a, m, err := r.openArchiveAt("at", q.At)
+			past, err := r.openPast(q.At)
 			if err != nil {
 				return err
 			}
-			table, index, err := history.TableAt(a, m)
-			if err != nil {
-				return withEarliestHint(err)
-			}
-			why := history.ExplainPast(table, index, m.Instant(table.State()), q, localconfig.RequestSettings(conf), history.NotKnown)
+			why := history.ExplainPast(past.Table, past.Index, past.Instant, q, localconfig.RequestSettings(conf), past.Reached)
 			if r.output == "json" {
 				return r.printJSON(why)
 			}

@@ -8,10 +8,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/proxy"
 )
 
 // While a standby worker is available, draining another worker does not cause requests to fail, so
@@ -34,7 +36,7 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		list, err := json.Marshal(history.WorkersIn(state, 1, history.Moment{}))
+		list, err := json.Marshal(stateview.WorkersOf(proxy.TableOf(state), 1, time.UnixMilli(state.Time())))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +49,7 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == "POST" {
 				drain := admin.Drain{Route: "app-1"}
-				if workers := history.WorkersIn(state, 1, history.Moment{}); r.URL.Query().Has("dry_run") {
+				if workers := stateview.WorkersOf(proxy.TableOf(state), 1, time.UnixMilli(state.Time())); r.URL.Query().Has("dry_run") {
 					drain.Unserved = workers.Without("app-1", "", "")
 				}
 				_ = json.NewEncoder(w).Encode(drain)

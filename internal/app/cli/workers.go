@@ -218,7 +218,7 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 			requests += x.Requests
 		}
 		t.Add(w.Route, w.Address(), strconv.Itoa(w.Load),
-			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.Status, c))
+			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(shownStatus(&w), c))
 		if !isServingNormally(w) {
 			t.Note(w.Why)
 		}
@@ -251,6 +251,36 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 // needs no explanation.
 func isServingNormally(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
 
+const statusUnknown = "unknown"
+
+// shownStatus returns the status of a worker, unless that depends on observations that the history lacks.
+func shownStatus(w *admin.Worker) string {
+	if w.Unobserved && (w.Status == route.StatusUp || w.Status == route.StatusStandby) {
+		return statusUnknown
+	}
+	return w.Status
+}
+
+// countWorkers returns a phrase such as "3 workers, 2 available".
+func countWorkers(workers []admin.Worker) string {
+	available, unknown := 0, 0
+	for i := range workers {
+		if w := &workers[i]; w.Usable && w.Unobserved {
+			unknown++
+		} else if w.Usable {
+			available++
+		}
+	}
+	total := textfmt.Plural(len(workers), "worker", "workers")
+	switch {
+	case unknown == 0:
+		return fmt.Sprintf("%s, %d available", total, available)
+	case available == 0:
+		return fmt.Sprintf("%s, %d unknown", total, unknown)
+	}
+	return fmt.Sprintf("%s, %d available, %d unknown", total, available, unknown)
+}
+
 func colourStatus(s string, c textfmt.Colour) string {
 	switch s {
 	case "up":
@@ -264,17 +294,10 @@ func colourStatus(s string, c textfmt.Colour) string {
 func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	workers := list.Workers
 	slices.SortFunc(workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
-	usable := 0
-	for _, x := range workers {
-		if x.Usable {
-			usable++
-		}
-	}
 	switch {
 	case len(workers) > 0:
 		workerTable(workers, c).Print(w)
-		fmt.Fprintf(w, "%s, %d available.\nLOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service.\n",
-			textfmt.Plural(len(workers), "worker", "workers"), usable)
+		fmt.Fprintf(w, "%s.\nLOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service.\n", countWorkers(workers))
 	case len(list.Away)+len(list.AwayWeights) == 0:
 		fmt.Fprintln(w, "No worker has registered yet.")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -67,7 +68,7 @@ func (s scenario) state(t testing.TB) *fsm.State {
 func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availability {
 	t.Helper()
 	table := proxy.TableOf(s.state(t))
-	return newAvailability(table, workerStatusesAt(table, time.Time{}), unhealthy)
+	return newAvailability(table, workerStatusesAt(&history.Past{Table: table}), unhealthy)
 }
 
 // problems runs the detectors for applications without enough workers, and lists those in sums.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/eventlog"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -20,7 +20,7 @@ func unreachableFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Dur
 			continue
 		}
 		running := time.UnixMilli(m.Report.Clock).Sub(m.Report.StartedAt) + m.ReportAge
-		longest, atLeast = age, running-age < eventlog.DetectionDelay
+		longest, atLeast = age, running-age < observation.DetectionDelay
 	}
 	return longest, atLeast
 }

@@ -1,7 +1,6 @@
 package clusterstatus
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -18,20 +18,15 @@ import (
 )
 
 // PastInput is everything that the status at an earlier point in time depends on. The registrations
-// come from the Raft log; leadership and reachability come from this replica's observations.
+// come from the Raft log; leadership, reachability and most problems come from the observations.
 type PastInput struct {
-	Moment  admin.Moment
-	Instant time.Time
-	Notes   []string
-	Table   *route.Table // after MarkUnreachable and MarkUnhealthy
+	*history.Past
+	Moment admin.Moment
+	Notes  []string
 
 	ClusterID string
 	Self      admin.Self // only the ID and the name
-
-	ReplicasKnown bool // this replica was running at that time, so the following fields are set
-	Members       []raftnode.Member
-	Leader        admin.Event
-	Silent        map[string]admin.Event // by replica name
+	Members   []raftnode.Member
 }
 
 // BuildPast is like Build for an earlier point in time.
@@ -51,40 +46,69 @@ func BuildPast(in *PastInput) admin.Status {
 	}
 	then := &Input{View: View{Now: in.Instant, Table: in.Table}, State: state, Deployed: CountDeployed(in.Table.Nodes(), nil)}
 	a := &analysis{Input: then, status: out}
-	a.addWorkers(workerStatusesAt(in.Table, in.Instant), nil)
+	a.addWorkers(workerStatusesAt(in.Past), nil)
 	a.addAvailability()
 	out.Problems = a.detect(pastDetectors)
-	out.Notes = append(out.Notes, "failed requests are not recorded, so an application may have been failing at that time")
-	if in.ReplicasKnown {
-		fillHistoricalReplicas(out, in.Members, in.Leader, in.Silent)
+	if observers := in.Picture.Of(in.Self.Name).Replicas(); len(observers) > 0 {
+		seen := in.Picture[observers[0]]
+		fillHistoricalReplicas(out, in.Members, seen)
+		out.Problems = withRecordedProblems(out.Problems, seen)
+		if observers[0] != in.Self.Name {
+			out.Notes = append(out.Notes, in.Self.Name+" was not running at that time, so this is what "+observers[0]+" observed")
+		}
 	} else {
-		out.Notes = append(out.Notes, in.Self.Name+" started later and does not know which replica was the leader at that time")
+		out.Notes = append(out.Notes, "no replica recorded the leader or the problems of that time")
 	}
 	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
 	return *out
 }
 
-// PastWorkers is like View.Workers for the routing table of an earlier point in time.
-func PastWorkers(t *route.Table, index uint64, instant time.Time) admin.Workers {
-	list := stateview.WorkersOf(t, index, instant)
-	list.At, list.Away = history.TimeOf(t.State()), awayIntents(t.State())
-	a := newAvailability(t, workerStatusesAt(t, instant), nil)
+// withRecordedProblems adds the problems that a replica observed, except those that were derived from the state.
+func withRecordedProblems(derived []admin.Problem, seen observation.Conditions) []admin.Problem {
+	list := derived
+	for _, e := range seen.Sorted() {
+		code := observation.ProblemOf(&e)
+		isDerived := slices.ContainsFunc(derived, func(p admin.Problem) bool { return p.Code == code })
+		if code != "" && code != problem.NoUsableWorker && !isDerived {
+			detail := e.Detail
+			if e.Op != observation.Problem {
+				detail = strings.Join(textfmt.NonEmpty(observation.Describe(&e), e.Detail), ": ")
+			}
+			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Detail: detail, Since: e.Time})
+		}
+	}
+	return list
+}
+
+// PastWorkers is like View.Workers for an earlier point in time.
+func PastWorkers(p *history.Past) admin.Workers {
+	list := p.Workers()
+	list.At, list.Away = history.TimeOf(p.Table.State()), awayIntents(p.Table.State())
+	a := newAvailability(p.Table, workerStatusesAt(p), nil)
 	list.Unavailable = a.describe(a.unserved())
 	return list
 }
 
-// workerStatusesAt returns the status of each worker as this replica saw it at that time.
-func workerStatusesAt(t *route.Table, instant time.Time) (list []workerStatus) {
-	for _, n := range t.Nodes() {
-		as := t.Standing(fsm.JVMRoute(n.Route), instant.UnixMilli())
-		list = append(list, workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
-			usable: as.Usable && as.Status != route.StatusSuspect})
+// workerStatusesAt returns the status of each worker as the replicas saw it at that time.
+func workerStatusesAt(p *history.Past) (list []workerStatus) {
+	for _, n := range p.Table.Nodes() {
+		as := p.Table.Standing(fsm.JVMRoute(n.Route), p.Instant.UnixMilli())
+		w := workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
+			usable: as.Usable && as.Status != route.StatusSuspect}
+		switch f := p.Picture.Reachability(n.Record().Route); {
+		case as.Status == route.StatusSuspect:
+			w.since = f.Time
+		case w.usable && len(f.SeenBy) > 0:
+			w.status, w.why, w.since, w.cutOff = route.StatusSuspect, "unreachable: "+f.Witnesses(), f.Time, f.SeenBy
+		}
+		list = append(list, w)
 	}
 	return list
 }
 
 // fillHistoricalReplicas fills in the leader and the replicas of a historical status.
-func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, leader admin.Event, silent map[string]admin.Event) {
+func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, seen observation.Conditions) {
+	leader := seen[observation.KeyOf(&admin.Event{Op: observation.Leader})]
 	k := &out.Cluster
 	k.Leader, k.Term = leader.Peer, leader.Term
 	if k.Leader != "" {
@@ -94,7 +118,7 @@ func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, leader
 	}
 	answering := 0
 	for _, m := range members {
-		lost, away := silent[m.Name]
+		lost, away := seen[observation.KeyOf(&admin.Event{Op: observation.Lost, Peer: m.Name})]
 		r := admin.Replica{ID: m.ID, Name: m.Name, Role: "follower", Voter: m.Voter, Reachable: !away, Ready: !away}
 		switch {
 		case m.Name == k.Leader:
@@ -112,53 +136,10 @@ func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, leader
 			}
 		}
 		if m.Self {
-			out.Replica.Role, out.Replica.Voter, out.Replica.Ready = r.Role, r.Voter, true
+			out.Replica.Role, out.Replica.Voter, out.Replica.Ready = r.Role, r.Voter, !away
 		}
 		out.Replicas = append(out.Replicas, r)
 	}
 	k.WantedVoters = k.Voters
 	k.FailureTolerance = max(0, answering-k.Voters/2-1)
-}
-
-// MarkUnreachable marks the given unreachable workers as suspect in the table, and returns a
-// sentence that lists them.
-func MarkUnreachable(t *route.Table, replica string, lost map[string]admin.Event) string {
-	var names []string
-	for _, n := range t.Nodes() {
-		e, ok := lost[n.Route]
-		if !ok || e.Time.UnixMilli() < n.Record().Since { // skip a worker that re-registered after it became unreachable
-			continue
-		}
-		n.Doubt(strings.Join(textfmt.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)
-		names = append(names, n.Route)
-	}
-	if names == nil {
-		return replica + " could reach all workers at that time"
-	}
-	slices.SortFunc(names, textfmt.Natural)
-	return fmt.Sprintf("%s could not reach %s at that time", replica, textfmt.Some(names, 3))
-}
-
-// MarkUnhealthy applies past observations to a historical routing table, and returns a sentence that
-// lists them, or "".
-func MarkUnhealthy(t *route.Table, events []admin.Event) string {
-	if len(events) == 0 {
-		return ""
-	}
-	byPlace := map[[3]string]admin.Event{}
-	for _, e := range events {
-		byPlace[[3]string{e.Route, e.Context, e.Alias}] = e
-	}
-	var names []string
-	for d := range t.Deployments() {
-		if e, ok := byPlace[[3]string{d.Node.Route, string(d.Context.Path), FirstAlias(d.Aliases())}]; ok && e.Time.UnixMilli() >= d.Node.Record().Since {
-			d.Context.SetHealth(&route.Health{State: strings.ToLower(e.Op), Reason: e.Detail, Since: e.Time})
-			names = append(names, e.Context+" on "+e.Route)
-		}
-	}
-	if names == nil {
-		return ""
-	}
-	slices.SortFunc(names, textfmt.Natural)
-	return "unhealthy: " + textfmt.Some(names, 3)
 }

@@ -1,31 +1,70 @@
 package clusterstatus
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// A worker that was unreachable is suspect in the historical table, unless it has re-registered
-// since.
-func TestUnreachableWorkerIsSuspectInHistoricalTable(t *testing.T) {
-	worker := func(route string) fsm.Command {
-		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route),
-			Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: route + ".example", Port: 8080, MaxAttempts: 1}}
-	}
-	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 5000, Commands: []fsm.Command{worker("w1"), worker("w2"), worker("w3")}})
+func TestPastStatusFollowsTheObservations(t *testing.T) {
+	dir := historytest.Incident(t)
+	historytest.Observe(t, dir, "lb2", "21:20:00").See("21:20:01", 6, admin.Event{Op: observation.Leader},
+		admin.Event{Op: observation.Lost, Peer: "lb1"}, admin.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2"}).Stop("21:21:00", 6)
+	entries, err := archive.OpenReader(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := proxy.TableOf(state)
-	got := MarkUnreachable(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
-	if got != "lb1 could not reach w1 at that time" || !table.Node("w1").Suspect() || table.Node("w2").Suspect() || table.Node("w3").Suspect() {
-		t.Errorf("%s, w1 %t, w2 %t, w3 %t", got, table.Node("w1").Suspect(), table.Node("w2").Suspect(), table.Node("w3").Suspect())
+	for clock, want := range map[string]string{
+		"21:01:20": "leader lb1, 3 usable, [], []",
+		"21:03:30": "leader lb1, 1 usable, [no_usable_worker 21:03:10], []",
+		"21:15:00": "leader , 3 usable, [], [no replica recorded the leader or the problems of that time]",
+		"21:20:30": "leader , 3 usable, [no_leader 21:20:01 replica_unreachable 21:20:01 disk_full 21:20:01], [lb1 was not running at that time, so this is what lb2 observed]",
+	} {
+		past, err := history.PastAt(entries, observation.NewReader(dir), history.Moment{Time: historytest.At(clock)}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := BuildPast(&PastInput{Past: past, Self: admin.Self{Name: "lb1"}, Members: []raftnode.Member{{Name: "lb1", Self: true, Voter: true}, {Name: "lb2", Voter: true}}})
+		var problems []string
+		for _, p := range s.Problems {
+			problems = append(problems, p.Code+" "+p.Since.Format("15:04:05"))
+		}
+		if got := fmt.Sprintf("leader %s, %d usable, %v, [%s]", s.Cluster.Leader, s.Workers.Usable, problems, strings.Join(s.Notes, "; ")); got != want {
+			t.Errorf("%s: %s\nwant %s", clock, got, want)
+		}
 	}
-	if got := MarkUnreachable(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
-		t.Error(got)
+}
+
+// An outage is recorded under the same identity as the application's requests, even if an operator intends it.
+func TestConditionsNameEachUnavailableSite(t *testing.T) {
+	sites := scenario{}.worker("shop-1", "a", "www.shop.example,shop.example", "/").worker("blog-1", "b", "blog.example", "/")
+	holdAll := func(alias string) fsm.Command {
+		return fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "ops", Reason: "backup", Context: "/", Alias: alias}
+	}
+	for want, s := range map[string]scenario{
+		"":                             sites,
+		"shop.example/: shop-1 down; ": sites.down("shop-1"),
+		"blog.example/: held on all workers by ops: backup; ":                                                    sites.then(holdAll("blog.example")),
+		"blog.example/: held on all workers by ops: backup; shop.example/: held on all workers by ops: backup; ": sites.then(holdAll("")),
+	} {
+		var got []string
+		for _, e := range Conditions(inputOf(s.state(t))) {
+			if e.Op == observation.Unavailable {
+				got = append(got, e.Alias+e.Context+": "+e.Detail+"; ")
+			}
+		}
+		slices.Sort(got)
+		if strings.Join(got, "") != want {
+			t.Errorf("%q, want %q", got, want)
+		}
 	}
 }

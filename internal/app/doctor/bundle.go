@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -18,7 +19,9 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/historyfile"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // WriteBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
@@ -33,6 +36,7 @@ func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 			return e.Encode(v())
 		}
 	}
+	var historyErr error
 	for _, file := range []struct {
 		name  string
 		write func(io.Writer) error
@@ -44,6 +48,8 @@ func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: ExamineReplica(ctx, r)} })},
 		{"hashes.json", asJSON(r.Hashes)},
 		{"state.snapshot", r.State.Redacted().WriteSnapshot},
+		{historyfile.BundleName, func(w io.Writer) error { historyErr = r.writeHistory(w); return nil }},
+		{"history.txt", func(w io.Writer) error { return errors.Join(r.describeHistory(w), historyErr) }},
 		{"metrics.txt", r.writeMetrics},
 		{"files.txt", r.listFiles},
 		{"goroutines.txt", func(w io.Writer) error { return pprof.Lookup("goroutine").WriteTo(w, 1) }},
@@ -63,6 +69,25 @@ func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 		return err
 	}
 	return zipped.Close()
+}
+
+// writeHistory writes the recent history, which includes the observations that were copied from other replicas.
+func (r *Replica) writeHistory(w io.Writer) error {
+	h, err := historyfile.Open(r.Config.Replica.DataDir)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	return h.ExportRecent(w, time.Now())
+}
+
+func (r *Replica) describeHistory(w io.Writer) error {
+	_, err := fmt.Fprintf(w, "%s has the history of the last %s, up to %d log entries. Read it with: quorate replay report --dir BUNDLE\n",
+		historyfile.BundleName, textfmt.Duration(historyfile.RecentAge), historyfile.RecentEntries)
+	for _, note := range r.HistoryNotes {
+		fmt.Fprintln(w, note)
+	}
+	return err
 }
 
 // writeConfigWithoutSecrets writes the effective configuration without shared.rules, and with the

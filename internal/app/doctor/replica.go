@@ -47,6 +47,8 @@ type Replica struct {
 	WriteVersion func(io.Writer) error
 	Hashes       func() any // returns the recent state hashes
 	Metrics      prometheus.Gatherer
+
+	HistoryNotes []string // for a bundle: whose latest observations could not be fetched
 }
 
 // ExamineReplica runs the checks inside a replica, so that they use its user account, resource limits

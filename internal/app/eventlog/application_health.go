@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -20,21 +19,6 @@ type unhealthySet map[deployment]admin.Event
 type deployment struct{ route, context, alias string }
 
 func deploymentOf(e *admin.Event) deployment { return deployment{e.Route, e.Context, e.Alias} }
-
-// after returns a new set with the events applied.
-func (before unhealthySet) after(events []admin.Event) unhealthySet {
-	set := unhealthySet{}
-	maps.Copy(set, before)
-	for i := range events {
-		switch e := &events[i]; e.Op {
-		case "OUTLIER", "EJECTED", "FAILING":
-			set[deploymentOf(e)] = *e
-		case "CLEARED":
-			delete(set, deploymentOf(e))
-		}
-	}
-	return set
-}
 
 // observeApplications emits an event for each change in the health of an application on a worker.
 func (o *observer) observeApplications(v *View, tell func(admin.Event)) {
@@ -51,8 +35,7 @@ func (o *observer) observeApplications(v *View, tell func(admin.Event)) {
 	for _, old := range slices.SortedFunc(maps.Values(o.unhealthy), func(a, b admin.Event) int {
 		return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Context, b.Context))
 	}) {
-		// A removed worker needs no event, because the Raft log records its removal.
-		if _, still := current[deploymentOf(&old)]; !still && v.Registered(fsm.JVMRoute(old.Route)) {
+		if _, still := current[deploymentOf(&old)]; !still && v.Registered(fsm.JVMRoute(old.Route)) { // see observeRemovals
 			tell(admin.Event{Op: "CLEARED", Route: old.Route, Context: old.Context, Alias: old.Alias,
 				Detail: "no longer " + strings.ToLower(old.Op) + " after " + textfmt.Duration(v.At.Sub(old.Time))})
 		}
@@ -76,17 +59,4 @@ func (o *observer) observeOverloads(v *View, tell func(admin.Event)) {
 		}
 	}
 	o.overloaded = v.Overloaded
-}
-
-// UnhealthyAt returns the OUTLIER, EJECTED or FAILING event of each application that was unhealthy on a
-// worker at time t, in no particular order.
-func (l *Log) UnhealthyAt(t time.Time) []admin.Event {
-	l.entries.mu.Lock()
-	defer l.entries.mu.Unlock()
-	s := &l.entries.observations
-	list, known := s.upTo(t)
-	if !known {
-		return nil
-	}
-	return slices.Collect(maps.Values(s.unhealthy.after(list)))
 }

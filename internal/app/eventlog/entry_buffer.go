@@ -29,8 +29,9 @@ const (
 // entryBuffer holds the latest log entries and the local observations for event streams. Older
 // entries are read from the archive.
 type entryBuffer struct {
-	dir string // data directory that contains the archive
-	log *slog.Logger
+	dir    string // data directory that contains the archive
+	log    *slog.Logger
+	stored *storedObservations
 
 	mu           sync.Mutex
 	base         uint64           // the records slice holds every entry after this log index
@@ -90,33 +91,29 @@ func (e *entryBuffer) observationsFrom(number int) ([]admin.Event, int) {
 	return e.observations.startingAt(number)
 }
 
-// unreachableAt returns the workers that were unreachable at t, if that is known.
-func (e *entryBuffer) unreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.observations.unreachableAt(t)
-}
-
-// replicasAt returns the leader and the unreachable replicas at t, if they are known.
-func (e *entryBuffer) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.observations.replicasAt(t)
-}
-
-// firstObservation returns the sequence number of the first observation to send to a client. The
-// "last" argument is the index of the last log entry that the client already has.
-func (e *entryBuffer) firstObservation(since admin.Since, last uint64) int {
+// firstObservations returns the stored observations to send to a client, and the sequence number of the first one to
+// send from memory. The "last" argument is the index of the last log entry that the client already has.
+func (e *entryBuffer) firstObservations(since admin.Since, last uint64) (stored iter.Seq[admin.Event], number int) {
 	all, end := e.observationsFrom(0)
-	if since.Moment == "" && since.ID == "" {
-		return end
+	stored = slices.Values([]admin.Event(nil))
+	if !since.Seen || since.Moment == "" && since.ID == "" {
+		return stored, end
 	}
 	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has already validated since.Moment
-	i := slices.IndexFunc(all, func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) })
-	if i < 0 {
-		return end
+	isWanted := func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) }
+	if since.ID == "" { // a client that resumes has had them
+		from := m.Time
+		for rec := range e.readArchived(max(m.Index, 1), m.Index+1) {
+			if m.Index > 0 && from.IsZero() {
+				from = time.UnixMilli(rec.Entry.Time).Add(-time.Minute) // allow for clock skew
+			}
+		}
+		stored = e.stored.between(from, startOf(all), isWanted)
 	}
-	return end - len(all) + i
+	if i := slices.IndexFunc(all, isWanted); i >= 0 {
+		return stored, end - len(all) + i
+	}
+	return stored, end
 }
 
 func (e *entryBuffer) notifyReaders() {
@@ -174,11 +171,15 @@ func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint
 		return nil, err
 	}
 	return func(yield func(admin.Event) bool) {
+		stored, number := e.firstObservations(since, last)
+		nextStored, stop := iter.Pull(stored)
+		defer stop()
 		s := eventStream{
 			buffer: e, since: since, yield: yield,
 			startIndex: last + 1, startPosition: position,
-			read: last, sent: last, observation: e.firstObservation(since, last),
+			read: last, sent: last, observation: number, nextStored: nextStored,
 		}
+		s.stored, _ = nextStored()
 		s.run(ctx)
 	}, nil
 }

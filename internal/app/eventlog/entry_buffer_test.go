@@ -21,7 +21,7 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	w.Add(2, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Enable("w1", "/a"))
 	w.Add(3, "20:00:01", historytest.Load("w1", 90))
 	late := w.Add(5, "20:00:02", historytest.Load("w1", -1)) // in both the archive and memory
-	e := entryBuffer{dir: w.Close(), log: slog.New(slog.DiscardHandler)}
+	e := entryBuffer{dir: w.Close(), stored: new(storedObservations), log: slog.New(slog.DiscardHandler)}
 	e.reset(3)
 	e.add(late)
 	clock := time.Date(2026, 11, 24, 20, 0, 1, 5e8, time.UTC)
@@ -69,7 +69,7 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 // A client that streams with Follow set receives an empty event once it has caught up, and then the
 // newly applied events.
 func TestEventsFollow(t *testing.T) {
-	e := entryBuffer{dir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
+	e := entryBuffer{dir: t.TempDir(), stored: new(storedObservations), log: slog.New(slog.DiscardHandler)}
 	e.reset(7)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

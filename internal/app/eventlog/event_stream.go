@@ -24,6 +24,9 @@ type eventStream struct {
 	read        uint64 // index up to which the log has been read, including unreadable entries
 	sent        uint64 // index of the last entry sent to the client
 	observation int    // sequence number of the next observation to send
+
+	stored     admin.Event // the next of the observations that precede those in memory; without an Op if there is none
+	nextStored func() (admin.Event, bool)
 }
 
 // run sends the past events and, if the client follows the stream, new events until ctx is done.
@@ -89,6 +92,14 @@ func (s *eventStream) sendEntry(r archive.Record) bool {
 func (s *eventStream) sendObservationsBefore(index uint64) bool {
 	if !s.since.Seen {
 		return true
+	}
+	for ; s.stored.Op != ""; s.stored, _ = s.nextStored() {
+		if s.stored.Index >= index {
+			return true
+		}
+		if !s.yield(s.stored) {
+			return false
+		}
 	}
 	news, end := s.buffer.observationsFrom(s.observation)
 	s.observation = end - len(news) // skip observations that have been evicted

@@ -1,6 +1,6 @@
 // Package eventlog keeps the history of a running replica and serves queries about it. It combines
 // three sources: the latest Raft log entries in memory, older entries in the archive, and the
-// replica's own observations of leadership and reachability, which are not replicated.
+// observations of the replicas, which are not in the Raft log.
 //
 // Package history provides the underlying functions on archives and states. This package adds the
 // buffers and caches that make them cheap enough for pages that poll every second.
@@ -10,9 +10,11 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -31,7 +33,7 @@ type Log struct {
 func New(dataDir, replica string, log *slog.Logger) *Log {
 	l := &Log{
 		log:      log,
-		entries:  entryBuffer{dir: dataDir, log: log},
+		entries:  entryBuffer{dir: dataDir, log: log, stored: &storedObservations{reader: observation.NewReader(dataDir), replica: replica}},
 		archive:  archiveCache{dir: dataDir},
 		observer: observer{name: replica},
 	}
@@ -46,9 +48,13 @@ func (l *Log) Append(rec archive.Record) { l.entries.add(rec) }
 // startup and whenever a snapshot replaces the state.
 func (l *Log) Reset(index uint64) { l.entries.reset(index) }
 
-// Observe records how v differs from the previous view. It must not be called concurrently with
-// itself.
-func (l *Log) Observe(v *View) { l.entries.addObservations(l.observer.observe(v)) }
+// Observe records how v differs from the previous view, and returns the observations to store. It must not be
+// called concurrently with itself.
+func (l *Log) Observe(v *View) []admin.Event {
+	news := l.observer.record(v)
+	l.entries.addObservations(slices.DeleteFunc(slices.Clone(news), func(e admin.Event) bool { return !observation.IsListed(&e) }))
+	return news
+}
 
 // Stream returns the events that the "since" argument selects. The "newest" argument is the log
 // index of the current state. If since.Follow is set, an event without an Op signals that the
@@ -57,21 +63,14 @@ func (l *Log) Stream(ctx context.Context, since admin.Since, newest uint64) (ite
 	return l.entries.stream(ctx, since, newest)
 }
 
-// UnreachableAt returns the LOST event of each worker that was unreachable from this replica at
-// time t, by name. The boolean result is false if t is before the oldest observation.
-func (l *Log) UnreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
-	return l.entries.unreachableAt(t)
-}
-
-// ReplicasAt returns the last LEADER event up to time t, and the LOST event of each replica that
-// was unreachable at t, by name. The boolean result is false if t is before the oldest observation.
-func (l *Log) ReplicasAt(t time.Time) (leader admin.Event, unreachable map[string]admin.Event, known bool) {
-	return l.entries.replicasAt(t)
+// PictureAt returns what the replicas observed at a time, according to this replica's files.
+func (l *Log) PictureAt(t time.Time) observation.Picture {
+	l.entries.stored.reader.Refresh()
+	return l.entries.stored.reader.At(t)
 }
 
 // MembersAt returns those of the current members that were members at t, with their voting status
 // at that time.
 func (l *Log) MembersAt(current []raftnode.Member, t time.Time) []raftnode.Member {
-	seen, _ := l.entries.observationsFrom(0)
-	return membersAt(current, seen, t)
+	return membersAt(current, l.observationsAround(time.Now()), t)
 }

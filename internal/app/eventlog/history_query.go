@@ -33,6 +33,7 @@ type cacheVersion struct {
 	events       int    // number of cached events
 	after        uint64 // index at which the cached events start
 	observations int    // number of local observations
+	stored       int64  // size of the files with earlier observations
 	to           uint64 // last index; set only if the query includes load factor changes
 }
 
@@ -50,8 +51,9 @@ func (l *Log) History(current raftnode.Applied, q admin.HistoryQuery) (admin.His
 		return admin.History{}, err
 	}
 	news := l.eventCache.snapshot()
-	_, observations := l.entries.observationsFrom(0)
-	when := cacheVersion{events: len(news.events), after: news.after, observations: observations}
+	inMemory, observations := l.entries.observationsFrom(0)
+	l.entries.stored.reader.Refresh()
+	when := cacheVersion{events: len(news.events), after: news.after, observations: observations, stored: l.entries.stored.reader.BytesBefore(startOf(inMemory))}
 	if q.Loads {
 		when.to = news.to
 	}
@@ -130,7 +132,7 @@ func (x *historyQuery) run(news *recentEvents) admin.History {
 	if !x.now {
 		x.collectArchived()
 	}
-	seen, _ := x.log.entries.observationsFrom(0)
+	seen := x.log.observationsAround(x.until.Instant)
 	from := x.since
 	if x.began.After(from) && !x.whole {
 		from = x.began

@@ -1,7 +1,6 @@
 package eventlog
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -12,87 +11,25 @@ import (
 // minObservations is the number of observations that are always retained.
 const minObservations = 1000
 
-// observationLog holds observations in chronological order. Their sequence numbers start at 0.
+// observationLog holds the latest observations of this process in chronological order. Their sequence numbers
+// start at 0.
 type observationLog struct {
 	list    []admin.Event
-	evicted int                    // number of observations evicted from list
-	lost    map[string]admin.Event // workers that were unreachable before the oldest retained observation
-	silent  map[string]admin.Event // replicas that were unreachable before the oldest retained observation
-	leader  admin.Event            // the last evicted LEADER event
-
-	unhealthy unhealthySet // applications that were unhealthy before the oldest retained observation
+	evicted int // number of observations evicted from list
 }
 
 func (s *observationLog) add(news []admin.Event) {
 	s.list = append(s.list, news...)
-	if over := len(s.list) - minObservations; over > minObservations {
-		s.lost, s.silent = unreachableAfter(s.lost, s.list[:over], routeOf), unreachableAfter(s.silent, s.list[:over], peerOf)
-		s.leader = leaderAfter(s.leader, s.list[:over])
-		s.unhealthy = s.unhealthy.after(s.list[:over])
-		s.list = slices.Clone(s.list[over:]) // copy, because readers may still hold subslices of the old list
-		s.evicted += over
+	over := len(s.list) - minObservations
+	if over <= minObservations {
+		return
 	}
-}
-
-// upTo returns the observations up to time t. The boolean result is false if t is before the oldest
-// observation.
-func (s *observationLog) upTo(t time.Time) (list []admin.Event, known bool) {
-	if len(s.list) == 0 || t.Before(s.list[0].Time) {
-		return nil, false
+	// Earlier observations are found in the files by their time, so those of one instant stay together.
+	for over > 0 && s.list[over-1].Time.Equal(s.list[over].Time) {
+		over--
 	}
-	later := slices.IndexFunc(s.list, func(e admin.Event) bool { return e.Time.After(t) })
-	if later < 0 {
-		later = len(s.list)
-	}
-	return s.list[:later], true
-}
-
-// unreachableAt returns the LOST event of each worker that was unreachable at t, by name.
-func (s *observationLog) unreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
-	list, known := s.upTo(t)
-	if !known {
-		return nil, false
-	}
-	return unreachableAfter(s.lost, list, routeOf), true
-}
-
-// replicasAt returns the last LEADER event up to t, and the LOST event of each replica that was
-// unreachable at t, by name.
-func (s *observationLog) replicasAt(t time.Time) (leader admin.Event, silent map[string]admin.Event, known bool) {
-	list, known := s.upTo(t)
-	if !known {
-		return admin.Event{}, nil, false
-	}
-	return leaderAfter(s.leader, list), unreachableAfter(s.silent, list, peerOf), true
-}
-
-// unreachableAfter applies LOST and BACK events to a set of unreachable workers or replicas, and
-// returns the result as a new set.
-func unreachableAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
-	lost := map[string]admin.Event{}
-	maps.Copy(lost, before)
-	for i := range events {
-		e := &events[i]
-		switch name := nameOf(e); {
-		case name == "":
-		case e.Op == "LOST":
-			lost[name] = *e
-		case e.Op == "BACK":
-			delete(lost, name)
-		}
-	}
-	return lost
-}
-
-// leaderAfter returns the last LEADER event in the list, or its first argument if the list has
-// none.
-func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
-	for _, e := range slices.Backward(events) {
-		if e.Op == "LEADER" {
-			return e
-		}
-	}
-	return before
+	s.list = slices.Clone(s.list[over:]) // copy, because readers may still hold subslices of the old list
+	s.evicted += over
 }
 
 // startingAt returns the observations starting at a sequence number, and the next sequence number.
@@ -118,6 +55,3 @@ func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftno
 	}
 	return list
 }
-
-func routeOf(e *admin.Event) string { return e.Route }
-func peerOf(e *admin.Event) string  { return e.Peer }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -17,10 +18,6 @@ import (
 // Reachability and leadership are not in the Raft log; each replica determines them locally.
 // Operators still need their history, so each replica records the changes it observes. `quorate
 // events` interleaves these observations with the log entries.
-
-// DetectionDelay is how long a replica can take after startup to notice that a worker is
-// unreachable. An outage that it notices within this time may have begun before it started.
-const DetectionDelay = 15 * time.Second
 
 // View is a replica's local view of the cluster at one point in time.
 type View struct {
@@ -35,6 +32,7 @@ type View struct {
 	Unreachable  []fsm.JVMRoute               // workers that are unreachable from this replica
 	Unhealthy    []raftnode.Unhealthy         // applications that this replica has found unhealthy
 	Overloaded   []overload.Usage             // applications that are overloaded on any replica
+	Conditions   []admin.Event                // an event that would begin each of the other conditions, such as a problem
 	Cause        func(fsm.JVMRoute) string    // returns why a worker is unreachable
 	Registered   func(fsm.JVMRoute) bool      // reports whether a worker is registered
 	RegisteredAt func(fsm.JVMRoute) time.Time // returns when a worker registered
@@ -43,7 +41,7 @@ type View struct {
 // mayPredateStart reports whether a worker's outage, noticed at the given time, may have begun before
 // this replica started.
 func (v *View) mayPredateStart(r fsm.JVMRoute, noticed time.Time) bool {
-	return noticed.Sub(v.Started) < DetectionDelay && v.RegisteredAt(r).Before(v.Started)
+	return noticed.Sub(v.Started) < observation.DetectionDelay && v.RegisteredAt(r).Before(v.Started)
 }
 
 // observer turns the differences between consecutive views into events.
@@ -58,6 +56,66 @@ type observer struct {
 
 	unhealthy  unhealthySet
 	overloaded []overload.Usage
+	others     observation.Conditions // those of View.Conditions
+
+	coalescer observation.Coalescer
+	recorded  observation.Conditions // according to the events that record has returned
+}
+
+// record returns the events to record for a view: the changes, with those of flapping conditions coalesced.
+func (o *observer) record(v *View) []admin.Event {
+	v.At = v.At.Truncate(time.Millisecond) // as in the files
+	news := o.coalescer.Filter(v.At, v.Index, append(o.observe(v), o.observeRemovals(v)...))
+	if len(news) > 0 {
+		o.recorded = o.recorded.After(news)
+	}
+	return news
+}
+
+// observeRemovals returns an event that ends the conditions of each removed worker. It is not listed, because
+// the Raft log records the removal.
+func (o *observer) observeRemovals(v *View) (news []admin.Event) {
+	removed := map[string]bool{}
+	for _, e := range o.recorded {
+		_, isStillSeen := o.others[observation.KeyOf(&e)]
+		if e.Route != "" && !isStillSeen && !v.Registered(fsm.JVMRoute(e.Route)) {
+			removed[e.Route] = true
+		}
+	}
+	for _, route := range slices.Sorted(maps.Keys(removed)) {
+		news = append(news, o.stamp(v, admin.Event{Op: observation.Gone, Route: route}))
+	}
+	// A condition that outlasts its worker is recorded again for the next view.
+	maps.DeleteFunc(o.others, func(_ observation.Key, e admin.Event) bool { return removed[e.Route] })
+	return news
+}
+
+func (o *observer) stamp(v *View, e admin.Event) admin.Event {
+	e.Index, e.Time, e.Replica, e.Position = v.Index, v.At.UTC(), o.name, -1
+	return e
+}
+
+// observeOthers emits an event for each of View.Conditions that has begun or ended.
+func (o *observer) observeOthers(v *View, tell func(admin.Event)) {
+	current := observation.Conditions{}
+	for _, e := range v.Conditions {
+		key := observation.KeyOf(&e)
+		if _, isRepeated := current[key]; isRepeated {
+			continue
+		}
+		begin, isKnown := o.others[key]
+		if !isKnown {
+			begin = o.stamp(v, e)
+			tell(e)
+		}
+		current[key] = begin
+	}
+	maps.DeleteFunc(o.others, func(key observation.Key, _ admin.Event) bool { return current[key].Op != "" })
+	for _, e := range o.others.Sorted() {
+		e.Op, e.Detail, e.Brief = observation.EndOf(e.Op), "after "+textfmt.Duration(v.At.Sub(e.Time)), ""
+		tell(e)
+	}
+	o.others = current
 }
 
 // Values of Event.Detail for MEMBER events.
@@ -75,10 +133,7 @@ type peer struct {
 // observe returns events for the changes since the previous view. For the first view it reports the
 // start of this replica and the current leader.
 func (o *observer) observe(v *View) (news []admin.Event) {
-	tell := func(e admin.Event) {
-		e.Index, e.Time, e.Replica, e.Position = v.Index, v.At.UTC(), o.name, -1
-		news = append(news, e)
-	}
+	tell := func(e admin.Event) { news = append(news, o.stamp(v, e)) }
 	if !o.seen {
 		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.At.Sub(v.Started)), v.Version), Brief: "version " + v.Version})
 	}
@@ -100,6 +155,7 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 	o.observeApplications(v, tell)
 	o.observeOverloads(v, tell)
 	o.observePeers(v, tell)
+	o.observeOthers(v, tell)
 	o.seen = true
 	return news
 }
@@ -138,8 +194,7 @@ func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
 		lost[r] = since
 	}
 	for _, r := range slices.Sorted(maps.Keys(o.workers)) {
-		// A removed worker needs no event, because the Raft log records its removal.
-		if _, still := lost[r]; !still && v.Registered(r) {
+		if _, still := lost[r]; !still && v.Registered(r) { // see observeRemovals
 			after := "after "
 			if v.mayPredateStart(r, o.workers[r]) {
 				after = "after at least "
@@ -161,9 +216,7 @@ func (o *observer) observePeers(v *View, tell func(admin.Event)) {
 		switch {
 		case !m.Reachable && was.lost.IsZero():
 			is.lost = v.At
-			if o.seen {
-				tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
-			}
+			tell(admin.Event{Op: "LOST", Peer: m.Name, Detail: m.Error})
 		case m.Reachable && !was.lost.IsZero():
 			is.lost = time.Time{}
 			tell(admin.Event{Op: "BACK", Peer: m.Name, Detail: "after " + textfmt.Duration(v.At.Sub(was.lost))})
@@ -178,5 +231,14 @@ func (o *observer) observePeers(v *View, tell func(admin.Event)) {
 		}
 		peers[m.ID] = is
 	}
-	o.peers = peers // removed peers need no event here, because the Raft log records their removal
+	for _, id := range slices.Sorted(maps.Keys(o.peers)) {
+		if was := o.peers[id]; peers[id].name != was.name && !was.lost.IsZero() {
+			tell(admin.Event{Op: observation.Gone, Peer: was.name}) // not listed, because the Raft log records the removal
+			if is, isRenamed := peers[id]; isRenamed {
+				is.lost = time.Time{} // so that the next view reports it under its name
+				peers[id] = is
+			}
+		}
+	}
+	o.peers = peers
 }

@@ -2,8 +2,6 @@ package eventlog
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,7 +96,7 @@ func TestReadersResumeAfterEviction(t *testing.T) {
 	var s observationLog
 	next := 0
 	for i := range 5 * minObservations {
-		s.add([]admin.Event{{Detail: fmt.Sprint(i)}})
+		s.add([]admin.Event{{Detail: fmt.Sprint(i), Time: time.UnixMilli(int64(i))}})
 		if i%7 == 0 {
 			news, end := s.startingAt(next)
 			if len(news) != end-next || news[len(news)-1].Detail != fmt.Sprint(i) {
@@ -112,65 +110,9 @@ func TestReadersResumeAfterEviction(t *testing.T) {
 	}
 }
 
-// The unreachable workers at any time can be reconstructed, even after old observations are
-// evicted.
-func TestUnreachableAtSurvivesEviction(t *testing.T) {
+func TestMembersAtAnEarlierTime(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
-	var s observationLog
-	s.add([]admin.Event{{Op: "START", Time: at(0)}, {Op: "LOST", Route: "w1", Time: at(1)}, {Op: "LOST", Route: "w2", Time: at(2)},
-		{Op: "LOST", Peer: "lb2", Time: at(3)}, {Op: "BACK", Route: "w1", Time: at(4)}})
-	check := func(minute int, want string) {
-		t.Helper()
-		lost, known := s.unreachableAt(at(minute))
-		got := strings.Join(slices.Sorted(maps.Keys(lost)), " ")
-		if !known {
-			got = "not known"
-		}
-		if got != want {
-			t.Errorf("minute %d: %q, want %q", minute, got, want)
-		}
-	}
-	check(-1, "not known")
-	check(0, "")
-	check(1, "w1")
-	check(3, "w1 w2")
-	check(5, "w2")
-	for range 3 * minObservations {
-		s.add([]admin.Event{{Op: "LEADER", Time: at(6)}})
-	}
-	check(3, "not known")
-	check(7, "w2")
-}
-
-// The leader and the unreachable replicas at any time can be reconstructed, even after old
-// observations are evicted.
-func TestReplicasAtSurvivesEviction(t *testing.T) {
-	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
-	at := func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
-	var s observationLog
-	s.add([]admin.Event{{Op: "LEADER", Peer: "lb1", Time: at(0)}, {Op: "LOST", Peer: "lb2", Time: at(1)}, {Op: "LOST", Route: "w1", Time: at(1)},
-		{Op: "LEADER", Peer: "lb3", Time: at(2)}, {Op: "LOST", Peer: "lb1", Time: at(3)}, {Op: "BACK", Peer: "lb2", Time: at(4)}})
-	check := func(minute int, want string) {
-		t.Helper()
-		leader, silent, known := s.replicasAt(at(minute))
-		got := "not known"
-		if known {
-			got = strings.TrimSpace(leader.Peer + ": " + strings.Join(slices.Sorted(maps.Keys(silent)), " "))
-		}
-		if got != want {
-			t.Errorf("minute %d: %q, want %q", minute, got, want)
-		}
-	}
-	check(-1, "not known")
-	check(0, "lb1:")
-	check(3, "lb3: lb1 lb2")
-	check(5, "lb3: lb1")
-	for range 3 * minObservations {
-		s.add([]admin.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(6)}})
-	}
-	check(7, "lb3: lb1")
-
 	// A replica that joined later is absent, and one that was promoted later is not a voter.
 	members := []raftnode.Member{{Name: "lb1", Voter: true}, {Name: "lb4", Voter: true}, {Name: "lb5"}}
 	seen := []admin.Event{{Op: "MEMBER", Peer: "lb4", Detail: memberJoined, Time: at(1)}, {Op: "MEMBER", Peer: "lb4", Detail: memberVotes, Time: at(3)},

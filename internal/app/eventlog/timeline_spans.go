@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
 )
 
 // leaderSpans returns the leadership periods in the given time range. The "seen" argument holds
@@ -13,11 +14,12 @@ import (
 func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	for _, v := range seen {
+		endsObserving := v.Op == observation.Shutdown || v.Op == observation.Unobserved
+		if n := len(list); n > 0 && list[n-1].To == nil && (v.Op == "LEADER" || endsObserving) {
+			list[n-1].To = new(v.Time)
+		}
 		if v.Op != "LEADER" {
 			continue
-		}
-		if n := len(list); n > 0 {
-			list[n-1].To = new(v.Time)
 		}
 		list = append(list, admin.Span{Name: v.Peer, Detail: v.Detail, From: v.Time})
 	}
@@ -30,16 +32,22 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	open := map[string]int{} // each ongoing period's position in the list, by worker or replica name
+	hasRecovered := map[int]bool{}
 	for _, v := range seen {
 		name := v.Route + v.Peer // an event has either a worker name or a replica name, never both
-		switch v.Op {
-		case "LOST":
+		i, isOpen := open[name]
+		switch {
+		case v.Op == "LOST" && !isOpen: // a flapping worker is reported again
 			open[name] = len(list)
 			list = append(list, admin.Span{Name: name, Detail: v.Detail, From: v.Time})
-		case "BACK":
-			if i, lost := open[name]; lost {
+		case v.Op == "BACK" && isOpen:
+			list[i].To, hasRecovered[i] = new(v.Time), true
+			delete(open, name)
+		case observation.IsOfObserver(&v): // after a start, a replica reports all that it cannot reach
+			for _, i := range open {
 				list[i].To = new(v.Time)
 			}
+			clear(open)
 		}
 	}
 	removed := map[string][]time.Time{}
@@ -51,7 +59,7 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 	for i := range list {
 		s := &list[i]
 		after := func(t time.Time) bool { return t.After(s.From) }
-		if at := slices.IndexFunc(removed[s.Name], after); s.To == nil && at >= 0 {
+		if at := slices.IndexFunc(removed[s.Name], after); !hasRecovered[i] && at >= 0 && (s.To == nil || removed[s.Name][at].Before(*s.To)) {
 			s.To = &removed[s.Name][at]
 		}
 	}

@@ -42,7 +42,7 @@ func TestBisectCostIsLinear(t *testing.T) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err = Bisect(t.Context(), a, never, 2, uint64(workers+1))
+		_, err = Bisect(t.Context(), a, nil, Search{Condition: never, First: 2, Last: uint64(workers + 1)})
 		runtime.ReadMemStats(&after)
 		if err == nil || !strings.HasPrefix(err.Error(), "never true from 2 to ") {
 			t.Fatal(err)
@@ -84,7 +84,7 @@ func TestBisectFindsTheCausingCommand(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		if found, err := Bisect(t.Context(), a, holds, 2, 45); err != nil {
+		if found, err := Bisect(t.Context(), a, nil, Search{Condition: holds, First: 2, Last: 45}); err != nil {
 			got = err.Error()
 		} else {
 			got = found.String()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -190,7 +191,7 @@ func (d *eventGroup) toHappening() admin.Happening {
 	h.Workers = append(h.Workers, d.workers[:min(maxNames, len(d.workers))]...)
 	h.Contexts = append(h.Contexts, d.contexts[:min(maxNames, len(d.contexts))]...)
 	h.MoreWorkers, h.MoreContexts = len(d.workers)-len(h.Workers), len(d.contexts)-len(h.Contexts)
-	if d.last.Op == "START" {
+	if observation.IsOfObserver(d.last) {
 		h.Peer = d.last.Replica
 	}
 	return h

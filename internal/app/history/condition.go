@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/vm"
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 )
@@ -21,42 +24,49 @@ const ConditionHelp = `A condition compares numbers and strings with == != < > <
 the comparisons with && || !. These values are available:
 
   workers, contexts, holds   the number of each
-  usable("/shop")            number of workers that accept new sessions there
+  usable("/shop")            reachable workers that accept new sessions there
+  unavailable("/shop")       a replica observed an outage of the application
+  problem("disk_full")       a replica observed this problem
   worker("w1")               .load .exists .hold .address .balancer .domain
-                             .contexts
-  context("w1", "/shop")     .enabled .disabled .stopped .exists .hold`
+                             .contexts .unreachable
+  context("w1", "/shop")     .enabled .disabled .stopped .exists .hold
+                             .unhealthy`
 
 // conditionEnv is the environment in which a condition is evaluated. The struct tags define the
 // names that a condition can use.
 type conditionEnv struct {
-	Workers  int                                        `expr:"workers"`
-	Contexts int                                        `expr:"contexts"`
-	Holds    int                                        `expr:"holds"`
-	Usable   func(path string) int                      `expr:"usable"`
-	Worker   func(name string) conditionWorker          `expr:"worker"`
-	Context  func(worker, path string) conditionContext `expr:"context"`
+	Workers     int                                        `expr:"workers"`
+	Contexts    int                                        `expr:"contexts"`
+	Holds       int                                        `expr:"holds"`
+	Usable      func(path string) int                      `expr:"usable"`
+	Unavailable func(path string) bool                     `expr:"unavailable"`
+	Problem     func(code string) bool                     `expr:"problem"`
+	Worker      func(name string) conditionWorker          `expr:"worker"`
+	Context     func(worker, path string) conditionContext `expr:"context"`
 }
 
 // conditionWorker is the result of worker("NAME"). If the worker does not exist, its load is NaN,
 // so every comparison with <, >, <=, >= or == is false.
 type conditionWorker struct {
-	Exists   bool    `expr:"exists"`
-	Load     float64 `expr:"load"`
-	Hold     string  `expr:"hold"` // drain, hold or empty
-	Address  string  `expr:"address"`
-	Balancer string  `expr:"balancer"`
-	Domain   string  `expr:"domain"`
-	Contexts int     `expr:"contexts"`
+	Exists      bool    `expr:"exists"`
+	Load        float64 `expr:"load"`
+	Hold        string  `expr:"hold"` // drain, hold or empty
+	Address     string  `expr:"address"`
+	Balancer    string  `expr:"balancer"`
+	Domain      string  `expr:"domain"`
+	Contexts    int     `expr:"contexts"`
+	Unreachable bool    `expr:"unreachable"`
 }
 
 // conditionContext is the result of context("WORKER", "/PATH"). It holds the effective status,
 // which combines the worker's status with the operator's holds.
 type conditionContext struct {
-	Exists   bool   `expr:"exists"`
-	Enabled  bool   `expr:"enabled"`
-	Disabled bool   `expr:"disabled"`
-	Stopped  bool   `expr:"stopped"`
-	Hold     string `expr:"hold"`
+	Exists    bool   `expr:"exists"`
+	Enabled   bool   `expr:"enabled"`
+	Disabled  bool   `expr:"disabled"`
+	Stopped   bool   `expr:"stopped"`
+	Hold      string `expr:"hold"`
+	Unhealthy bool   `expr:"unhealthy"`
 }
 
 // Condition is a compiled predicate on a state.
@@ -72,7 +82,7 @@ func ParseCondition(text string) (Condition, error) {
 	return Condition{program}, nil
 }
 
-// Holds reports whether the condition is true in state s.
+// Holds reports whether the condition is true in state s, without observations.
 func (c Condition) Holds(s *fsm.State) (bool, error) { return c.evaluate(newStateCounts(s)) }
 
 func (c Condition) evaluate(n *stateCounts) (bool, error) {
@@ -90,6 +100,31 @@ type stateCounts struct {
 	nodes                    map[fsm.JVMRoute]*fsm.Node // the nodes included in the totals
 	workers, contexts, holds int
 	usable                   map[string]int // number of workers that accept new sessions, for each path queried so far
+
+	picture     observation.Picture
+	unreachable []fsm.JVMRoute // according to all replicas in the picture
+}
+
+// observe sets what the replicas have observed.
+func (c *stateCounts) observe(p observation.Picture) {
+	c.picture, c.unreachable = p, nil
+	for _, f := range p.Findings() {
+		if f.Op == observation.Lost && f.Route != "" && f.IsUnanimous() {
+			c.unreachable = append(c.unreachable, fsm.JVMRoute(f.Route))
+		}
+	}
+}
+
+// isObserved reports whether any replica has observed a matching condition.
+func (c *stateCounts) isObserved(matches func(*admin.Event) bool) bool {
+	for _, conditions := range c.picture {
+		for _, e := range conditions {
+			if matches(&e) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func newStateCounts(s *fsm.State) *stateCounts {
@@ -155,8 +190,14 @@ func (c *stateCounts) buildEnv() conditionEnv {
 		Workers:  c.workers,
 		Contexts: c.contexts,
 		Holds:    c.holds,
-		Worker:   func(name string) conditionWorker { return workerIn(c.state, name) },
-		Context:  func(worker, path string) conditionContext { return contextIn(c.state, worker, path) },
+		Worker:   c.worker,
+		Context:  c.context,
+		Unavailable: func(path string) bool {
+			return c.isObserved(func(e *admin.Event) bool { return e.Op == observation.Unavailable && IsAbout(e, appid.Parse(path)) })
+		},
+		Problem: func(code string) bool {
+			return c.isObserved(func(e *admin.Event) bool { return observation.ProblemOf(e) == code })
+		},
 		Usable: func(path string) int {
 			count, known := c.usable[path]
 			if !known {
@@ -164,6 +205,11 @@ func (c *stateCounts) buildEnv() conditionEnv {
 					count += countIfUsable(n, path)
 				}
 				c.usable[path] = count
+			}
+			for _, r := range c.unreachable {
+				if n := c.nodes[r]; n != nil {
+					count -= countIfUsable(n, path)
+				}
 			}
 			return count
 		},
@@ -177,31 +223,35 @@ func countIfHeld(h fsm.Hold) int {
 	return 1
 }
 
-func workerIn(s *fsm.State, name string) conditionWorker {
-	n := stateview.LiveNode(s, name)
+func (c *stateCounts) worker(name string) conditionWorker {
+	n := stateview.LiveNode(c.state, name)
 	if n == nil {
 		return conditionWorker{Load: math.NaN()}
 	}
 	w := conditionWorker{Exists: true, Load: float64(n.Load), Hold: n.Hold.Mode.String(), Address: n.Config.URL(),
-		Balancer: n.Config.Balancer, Domain: n.Config.Domain}
+		Balancer: n.Config.Balancer, Domain: n.Config.Domain, Unreachable: slices.Contains(c.unreachable, n.Route)}
 	for _, v := range n.VHosts {
 		w.Contexts += len(v.Contexts)
 	}
 	return w
 }
 
-func contextIn(s *fsm.State, worker, path string) conditionContext {
-	n := stateview.LiveNode(s, worker)
+func (c *stateCounts) context(worker, path string) conditionContext {
+	n, id := stateview.LiveNode(c.state, worker), appid.Parse(path)
 	if n == nil {
 		return conditionContext{}
 	}
-	c := n.Context(appid.Parse(path).Host, appid.Parse(path).Path)
-	if c == nil {
+	k := n.Context(id.Host, id.Path)
+	if k == nil {
 		return conditionContext{}
 	}
-	e := n.Effective(c)
+	e := n.Effective(k)
+	isUnhealthy := slices.ContainsFunc(appid.DeploymentsOf(n, id.Path), func(d appid.Deployment) bool {
+		f := c.picture.Health(n.Route, d.Aliases, id.Path)
+		return id.Selects(d.Aliases, id.Path) && f.IsUnanimous()
+	})
 	return conditionContext{Exists: true, Enabled: e == fsm.EffEnabled, Disabled: e == fsm.EffDisabled, Stopped: e == fsm.EffStopped,
-		Hold: c.Hold.Mode.String()}
+		Hold: k.Hold.Mode.String(), Unhealthy: isUnhealthy}
 }
 
 // explainCondition condenses the three-line errors of package expr to one line. For an unknown name

@@ -37,7 +37,7 @@ func TestConditionsEvaluateOnState(t *testing.T) {
 		`worker("w1").laod < 20`:      "a worker has no field laod; did you mean load?",
 		`context("w1","/").enable`:    "a context has no field enable; did you mean enabled?",
 		`wroker("w1").load < 20`:      "unknown name wroker; did you mean worker?",
-		`now() == now()`:              "unknown name now; valid names are workers, contexts, holds, usable, worker, context",
+		`now() == now()`:              "unknown name now; valid names are workers, contexts, holds, usable, unavailable, problem, worker, context",
 		`worker("w1").load <`:         "at character 19: unexpected token EOF",
 		`worker("w1").load`:           "expected bool",
 		`worker("w1").load == "high"`: "mismatched types",

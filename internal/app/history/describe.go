@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -21,7 +22,18 @@ var observationVerbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
 	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded", "MEMBER": "changed its membership",
+	"SHUTDOWN": "stopped", "UNOBSERVED": "stopped recording", "UNAVAILABLE": "became unavailable", "AVAILABLE": "became available",
+	"PROBLEM": "has a problem", "SOLVED": "no longer has a problem", "OVERRIDE": "changed without a quorum", "SETTLED": "follows the cluster again",
 }
+
+// Describe returns a phrase and a detail for an event, and its author.
+func Describe(e *admin.Event) (what, detail, author string) {
+	what, detail = describeEvent(e)
+	return what, detail, describeAuthor(e)
+}
+
+// IsByWorker reports whether an event is the result of a worker's message.
+func IsByWorker(e *admin.Event) bool { return authorKind(e) == "worker" }
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
@@ -59,6 +71,11 @@ func describeEvent(e *admin.Event) (what, more string) {
 		}
 	case "MEMBER":
 		return more, ""
+	case observation.Problem, observation.Solved:
+		what = strings.Replace(what, "a problem", "the problem "+e.Code, 1)
+		if e.Route == "" && e.Peer == "" && e.Context == "" {
+			what = "the cluster " + what
+		}
 	}
 	if what == "" { // unknown operation, written by a newer version
 		what = strings.ToLower(e.Op)

@@ -34,7 +34,7 @@ func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 		return w
 	}
 	path := fsm.Path("/" + w.About)
-	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, appid.ID{Path: path}) }) {
+	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return HasApplication(n, appid.ID{Path: path}) }) {
 		w.About = string(path)
 	}
 	return w
@@ -55,7 +55,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 		id := appid.Parse(w.About)
 		has := map[string]bool{}
 		for _, n := range s.Nodes() {
-			has[string(n.Route)] = hasApplication(n, id)
+			has[string(n.Route)] = HasApplication(n, id)
 		}
 		for i := range events {
 			if e := &events[i]; IsAbout(e, id) && e.Route != "" && (id.Host == "" || appid.IsSiteName(e.Alias)) {
@@ -89,7 +89,7 @@ func (w Wanted) isApplication(s *fsm.State) bool {
 // hasHost reports whether the filter starts with a host name, and not with the first segment of a path.
 func (w Wanted) hasHost(s *fsm.State) bool {
 	asPath := appid.ID{Path: fsm.Path("/" + w.About)}
-	return !slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, asPath) })
+	return !slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return HasApplication(n, asPath) })
 }
 
 // IsAbout reports whether an event can concern the selected application. An event has at most one alias,
@@ -98,8 +98,8 @@ func IsAbout(e *admin.Event, id appid.ID) bool {
 	return e.Context == string(id.Path) && (!appid.IsSiteName(e.Alias) || id.Selects([]string{e.Alias}, id.Path))
 }
 
-// hasApplication reports whether a worker has an application, or had it when it was removed.
-func hasApplication(n *fsm.Node, id appid.ID) bool {
+// HasApplication reports whether a worker has an application, or had it when it was removed.
+func HasApplication(n *fsm.Node, id appid.ID) bool {
 	return slices.ContainsFunc(appid.DeploymentsOf(n, id.Path), func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) }) ||
 		slices.ContainsFunc(n.Linger, func(l fsm.Linger) bool { return id.Selects(l.Aliases, l.Path) })
 }

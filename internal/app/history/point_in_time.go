@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -139,6 +140,36 @@ func (m Moment) FirstIn(r *archive.Reader) (uint64, error) {
 	}
 	before, err := r.IndexAt(m.Time.Add(-time.Millisecond))
 	return before + 1, err
+}
+
+// StartIn returns the first instant that m covers. For an index, that is the time of its entry, or zero if the
+// history starts later.
+func (m Moment) StartIn(r *archive.Reader) time.Time {
+	if !m.Time.IsZero() || m.Index < FirstIndex(r) {
+		return m.Time
+	}
+	if rec, ok := firstRecord(r, m.Index); ok {
+		return time.UnixMilli(rec.Entry.Time)
+	}
+	return r.Info()[0].To
+}
+
+// EndIn is like StartIn, but returns the last instant, and never zero.
+func (m Moment) EndIn(r *archive.Reader) time.Time {
+	if !m.Time.IsZero() {
+		return m.lastInstant()
+	}
+	return cmp.Or(m.StartIn(r), time.UnixMilli(1))
+}
+
+// firstRecord returns the first readable entry at or after an index.
+func firstRecord(r *archive.Reader, index uint64) (archive.Record, bool) {
+	for rec, err := range r.Records(index, 0) {
+		if err == nil {
+			return rec, true
+		}
+	}
+	return archive.Record{}, false
 }
 
 // Doubts returns warnings about unreliable timestamps in the history that affect m. An index never

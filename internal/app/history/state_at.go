@@ -2,7 +2,7 @@
 // in time, the differences between two states, when a condition became true, and how a request
 // would have been routed.
 //
-// Every result depends only on the archive or on the given states, so the commands that read
+// Every result depends only on the archive, the observations or the given states, so the commands that read
 // archive files and the admin API return the same results. The package never writes to the archive.
 package history
 
@@ -10,10 +10,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/stateview"
-	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -49,13 +46,4 @@ func FirstIndex(r *archive.Reader) uint64 {
 		first = min(first, c.First)
 	}
 	return first
-}
-
-// WorkersIn lists the workers of a state in the format of GET /api/v1/workers, evaluated at m. The
-// zero Moment means the time of the state. Reachability and counters are omitted, because they are
-// not replicated.
-func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
-	out := stateview.WorkersOf(proxy.TableOf(s), index, m.Instant(s))
-	out.FloatingIPs = stateview.FloatingIPsOf(s)
-	return out
 }

@@ -16,11 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
-	"github.com/quorate/quorate/raftnode/archive"
 )
-
-// NotKnown is the note for a point in time at which worker reachability was not recorded.
-const NotKnown = "the history does not record which workers were reachable at that time"
 
 // ExplainPast is like Explain for a historical routing table. The "reached" argument is a sentence
 // that states which workers were reachable at that time.
@@ -136,14 +132,4 @@ func PortOf(q *admin.WhyRequest) int {
 		return 80
 	}
 	return 443
-}
-
-// TableAt builds the routing table at m and returns the index of its state. The table has no
-// reachability or round-robin state, because the archive does not record them.
-func TableAt(r *archive.Reader, m Moment) (*route.Table, uint64, error) {
-	state, last, err := StateAt(r, m)
-	if err != nil {
-		return nil, 0, err
-	}
-	return proxy.TableOf(state), last.Index, nil
 }

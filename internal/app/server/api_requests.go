@@ -158,7 +158,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if r.Index == 0 {
 		return
 	}
-	p, err := s.routingAt(strconv.FormatUint(r.Index, 10), r.Time)
+	p, err := s.ownRoutingAt(strconv.FormatUint(r.Index, 10), r.Time)
 	if err != nil {
 		report.Notes = append(report.Notes, "The routing cannot be explained: "+err.Error())
 		return
@@ -171,16 +171,16 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if a, err := netip.ParseAddrPort(r.Listener); err == nil {
 		q.Port = int(a.Port())
 	}
-	if b := p.State.Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
-		app := p.State.Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name)
-		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
+	if b := p.Table.State().Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
+		app := p.Table.State().Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name)
+		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.Table.State().Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
 	}
 	settings := s.proxy.Settings()
 	settings.Files = nil
-	if note := explainTimeout(r, q, p.table, settings); note != "" {
+	if note := explainTimeout(r, q, p.Table, settings); note != "" {
 		report.Notes = append(report.Notes, note)
 	}
-	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
+	why := history.ExplainPast(p.Table, p.Index, p.Instant, q, settings, p.Reached)
 	for _, step := range why.Steps {
 		// The simulated choice among equal workers depends on counters that are not in the state.
 		if step.Step != "at" && step.Step != "answer" && (step.Step != "choose" || why.Worker == firstWorker(r)) {
@@ -190,7 +190,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if first := firstWorker(r); first != "" && why.Worker != "" && why.Worker != first {
 		report.Routing = append(report.Routing, admin.Step{Step: "choose", Detail: first + " was selected"})
 	}
-	if why.Context != r.Context && r.Context != "" || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.State.Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
+	if why.Context != r.Context && r.Context != "" || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.Table.State().Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
 		report.Notes = append(report.Notes, "The routing steps can differ from what happened: records have no headers, cookies or query, and the history has reachability only to the second")
 	}
 }

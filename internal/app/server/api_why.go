@@ -8,37 +8,35 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
-	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/proxy"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // historicalRouting is the routing table at an earlier point in time.
 type historicalRouting struct {
-	*eventlog.HistoricalState
-	table   *route.Table
-	reached string // human-readable statement of which workers were reachable
+	*history.Past
+	moment   admin.Moment
+	warnings []string
 }
 
-// routingAt builds the routing table at a point in time. Reachability is not in the Raft log, so it
-// comes from this replica's observations, at the given instant unless that is zero.
-func (s *Server) routingAt(moment string, instant time.Time) (*historicalRouting, error) {
+// routingAt builds the routing table at a point in time, with what all replicas observed.
+func (s *Server) routingAt(moment string) (*historicalRouting, error) {
 	t, err := s.stateAt("at", moment)
 	if err != nil {
 		return nil, err
 	}
-	if !instant.IsZero() {
-		t = &eventlog.HistoricalState{Moment: t.Moment, State: t.State, Instant: instant, Warnings: t.Warnings}
+	return &historicalRouting{history.NewPast(t.State, t.Index, t.Instant, s.eventLog.PictureAt(t.Instant)), t.Moment, t.Warnings}, nil
+}
+
+// ownRoutingAt is like routingAt, but uses only this replica's observations if there are any, and those of the given
+// instant unless that is zero.
+func (s *Server) ownRoutingAt(moment string, instant time.Time) (*historicalRouting, error) {
+	t, err := s.stateAt("at", moment)
+	if err != nil {
+		return nil, err
 	}
-	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
-	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
-		p.reached = clusterstatus.MarkUnreachable(p.table, s.cfg.Replica.Name, lost)
-	}
-	if unhealthy := clusterstatus.MarkUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
-		p.reached += "; " + unhealthy
-	}
-	return p, nil
+	instant = cmp.Or(instant, t.Instant)
+	picture := s.eventLog.PictureAt(instant).Of(s.cfg.Replica.Name)
+	return &historicalRouting{history.NewPast(t.State, t.Index, instant, picture), t.Moment, t.Warnings}, nil
 }
 
 // handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
@@ -50,13 +48,13 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 		s.addOverload(&why)
 		return why, nil
 	}
-	p, err := s.routingAt(q.At, time.Time{})
+	p, err := s.ownRoutingAt(q.At, time.Time{})
 	if err != nil {
 		return admin.Why{}, err
 	}
 	settings.Files = nil // the history does not record files
-	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
-	for _, d := range p.Warnings {
+	why := history.ExplainPast(p.Table, p.Index, p.Instant, q, settings, p.Reached)
+	for _, d := range p.warnings {
 		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
 	}
 	return why, nil
@@ -79,11 +77,11 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 
 // workersAt implements GET /api/v1/workers for an earlier point in time.
 func (s *Server) workersAt(moment string) (admin.Workers, error) {
-	p, err := s.routingAt(moment, time.Time{})
+	p, err := s.routingAt(moment)
 	if err != nil {
 		return admin.Workers{}, err
 	}
-	list := clusterstatus.PastWorkers(p.table, p.Index, p.Instant)
-	list.Notes = append(p.Warnings, p.reached)
+	list := clusterstatus.PastWorkers(p.Past)
+	list.Notes = append(p.warnings, p.Reached)
 	return list, nil
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/doctor"
@@ -13,9 +14,19 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 	return doctor.ExamineReplica(ctx, s.doctorInput())
 }
 
-// writeBundle writes a support bundle.
+// writeBundle writes a support bundle, with the latest observations of all replicas that respond.
 func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
-	return doctor.WriteBundle(ctx, w, s.doctorInput())
+	in := s.doctorInput()
+	fetch, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	missing, err := s.fetchObservations(fetch, true)
+	for _, m := range missing {
+		in.HistoryNotes = append(in.HistoryNotes, "The latest observations of "+m.Replica+" are missing: "+m.Error)
+	}
+	if err != nil {
+		in.HistoryNotes = append(in.HistoryNotes, "The latest observations of the other replicas are missing: "+err.Error())
+	}
+	return doctor.WriteBundle(ctx, w, in)
 }
 
 func (s *Server) doctorInput() *doctor.Replica {

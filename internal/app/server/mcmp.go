@@ -45,8 +45,8 @@ func (s *Server) openMCMP() error {
 		Gone: func(r fsm.JVMRoute) bool {
 			return s.cluster.Gone(r, s.mcmp.Silent, func(r fsm.JVMRoute) bool { ok, _ := s.proxy.Reachable(r); return ok })
 		},
-		Override: s.proxy.Override,
-		Agreed:   s.proxy.Agreed,
+		Override: s.override,
+		Agreed:   s.endOverride,
 		Routed:   func(r fsm.JVMRoute) *fsm.Node { return s.proxy.Table().Record(r) },
 	}
 	mc.Rate = cmp.Or(mc.Rate, -1) // in package mcmp, a negative rate means no limit

@@ -24,7 +24,8 @@ const (
 	topicIdle     = "idle"
 	topicClaims   = "claims"
 
-	topicVacantHosts = "vacant-hosts"
+	topicVacantHosts  = "vacant-hosts"
+	topicObservations = "observations"
 )
 
 // handlePeerQuery implements raftnode.Config.Query.
@@ -40,6 +41,8 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return s.concurrency.Report(), nil
 	case topicVacantHosts:
 		return stateview.VacantHostsOf(s.proxy.Table()), nil
+	case topicObservations:
+		return decodeAndCall(body, s.supplyObservations)
 	case topicCounters:
 		return decodeAndCall(body, func(q counters.Query) (counters.Replica, error) { return s.proxy.Details(q), nil })
 	}

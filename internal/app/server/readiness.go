@@ -57,7 +57,6 @@ func (s *Server) watchReadiness(ctx context.Context) error {
 	}
 	for reaches := time.Now(); syncutil.Sleep(ctx, time.Second) == nil; {
 		peers, unreachable := s.replica.Peers(), s.proxy.Unreachable()
-		s.recordObservations(peers, unreachable)
 		s.compareReach(unreachable)
 		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, peers))
 		isWitness := len(s.cfg.Traffic.Listeners) == 0

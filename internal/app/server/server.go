@@ -7,6 +7,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -114,6 +115,7 @@ type Server struct {
 	workers        workerView
 	trafficHistory func(context.Context) admin.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
 	eventLog       *eventlog.Log
+	observations   *observations
 
 	applicationErrors func() []errorrate.Application // cached, because every report contains the result
 }
@@ -123,6 +125,7 @@ func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: listenertls.New(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
+	s.observations = s.newObservations()
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
@@ -149,12 +152,15 @@ func (s *Server) Run(ctx context.Context) error {
 	running := newTaskGroup()
 	accessLog := newTaskGroup() // a separate group that stops last, because the other tasks write to the access log
 	accessLog.run("tracing", s.tracer.Run)
+	accessLog.run("observation files", s.observations.store.Run)
 	if s.access != nil {
 		accessLog.run("access log", s.access.Run)
 	}
 	running.run("replica", s.replica.Run)
 	running.run("first state", s.runCatchUp)
 	running.run("readiness", s.watchReadiness)
+	running.run("observations", s.observe)
+	running.run("observations of peers", func(ctx context.Context) error { return runDetached(ctx, s.mirrorObservations) })
 	running.run("removal", s.stopOnRemoval(stop))
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
@@ -195,6 +201,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if err := running.wait(); failed == nil {
 		failed = err
 	}
+	s.recordShutdown(cmp.Or(failed, context.Cause(ctx)))
 	accessLog.stopAll()
 	if err := accessLog.wait(); err != nil {
 		s.log.Warn("access log is incomplete", "error", err)

@@ -78,21 +78,17 @@ func (s *Server) statusInput() *clusterstatus.Input {
 
 // statusAt implements GET /api/v1/status for an earlier point in time.
 func (s *Server) statusAt(moment string) (admin.Status, error) {
-	p, err := s.routingAt(moment, time.Time{})
+	p, err := s.routingAt(moment)
 	if err != nil {
 		return admin.Status{}, err
 	}
 	in := &clusterstatus.PastInput{
-		Moment:    p.Moment,
-		Instant:   p.Instant,
-		Notes:     append(p.Warnings, p.reached),
-		Table:     p.table,
+		Past:      p.Past,
+		Moment:    p.moment,
+		Notes:     append(p.warnings, p.Reached),
 		ClusterID: s.replica.ClusterID(),
 		Self:      admin.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name},
-	}
-	in.Leader, in.Silent, in.ReplicasKnown = s.eventLog.ReplicasAt(p.Instant)
-	if in.ReplicasKnown {
-		in.Members = s.eventLog.MembersAt(s.replica.Members(), p.Instant)
+		Members:   s.eventLog.MembersAt(s.replica.Members(), p.Instant),
 	}
 	return clusterstatus.BuildPast(in), nil
 }

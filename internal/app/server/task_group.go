@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -52,3 +53,21 @@ func (t *taskGroup) stopAll() {
 
 // wait blocks until all tasks have exited and returns the first error.
 func (t *taskGroup) wait() error { return t.group.Wait() }
+
+// runDetached runs a task that uses the disk. After ctx is done, it waits only briefly for the task, so that a
+// stalled disk cannot keep the process from exiting.
+func runDetached(ctx context.Context, run func(context.Context) error) error {
+	done := make(chan error, 1)
+	go func() { done <- run(ctx) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(2 * time.Second):
+		return nil
+	}
+}

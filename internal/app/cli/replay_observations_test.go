@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	tea "charm.land/bubbletea/v2"
+
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+func TestReplayCommandsUseTheObservations(t *testing.T) {
+	dir := historytest.Incident(t)
+	const day = "2026-11-24T"
+	for _, c := range []struct {
+		args           string
+		code           int
+		want, unwanted string // separated by |
+	}{
+		{"state --at @21:03:30Z", 0, "90 unreachable|3 workers, 1 available|/shop unavailable: app-1 unreachable, app-2 unreachable (seen by lb1, lb2)", ""},
+		{"state --at @21:01:20Z", 0, "90 suspect|lb2 could not reach it: connection refused; lb1 could|3 workers, 3 available", ""},
+		{"state --at @21:30:00Z", 0, "90 unknown|3 workers, 3 unknown", "90 up|available"},
+		{"state --at @21:30:00Z -o json", 0, `"unobserved":true`, "observers"},
+		{"state", 0, "3 workers, 3 available|Observed at 21:10:00 UTC by lb1, lb2", "unknown"},
+		{"log --since @21:03:00Z --until @21:03:11Z", 0, "lb1 - LOST app-2|UNAVAILABLE", "lb2|BACK|CONFIG"},
+		{"log --since @21:05:00Z --until @21:05:30Z", 0, "No change.", ""},
+		{"log --since 5 --until 6", 0, "HOLD|blog-1 held|RELEASE", "LOST|SHUTDOWN"},
+		{"log -o json", 0, "HOLD", "LOST|START"},
+		{"log -o json --observations", 0, "HOLD|LOST", ""},
+		{"log -o json --op lost", 0, "LOST", "HOLD"},
+		{"log --observations=false", 0, "HOLD", "LOST"},
+		{"diff @21:02:00Z @21:03:30Z", 0, "+ observed app-1 unreachable: connection refused (seen by lb1, lb2)", "No change"},
+		{"diff @21:03:30Z @21:05:00Z", 0, "- observed /shop unavailable", "+"},
+		{"diff @21:03:30Z @21:30:00Z", 0, "unknown which workers were reachable", "- observed"},
+		{"why --at @21:03:30Z http://localhost/shop/", 0, "lb1, lb2 could not reach app-1, app-2|503 unless it recovers", ""},
+		{`bisect --when usable("/shop")==0`, 0, "first true at 4, 21:03:12 UTC: LOST app-2 connection refused, seen by lb2", ""},
+		{`bisect --when usable("/blog")==0`, 0, "first true at 5, 21:06:00 UTC: HOLD blog-1", ""},
+		{`bisect --when unavailable("/shop")`, 0, "21:03:10 UTC: UNAVAILABLE /shop", ""},
+		{`bisect --when worker("app-1").unreachable`, 0, "21:03:12", ""}, // not while the replicas disagreed
+		{`bisect --when usable("/shop")==0 --since @21:02:00Z`, 0, "21:03:12", ""},
+		{`bisect --when usable("/shop")==0 --since @21:04:00Z`, 0, "already true", ""},
+		{`bisect --when usable("/shop")==0 --until @21:03:00Z`, 1, "true only at the start", "observing"},
+		{`bisect --when problem("disk_full") --until @22:00:00Z`, 1, "never true|no replica was observing for some of that time", ""},
+		{"info", 0, "observed by lb2: 2026-11-24T21:00:00Z to 2026-11-24T21:10:00Z, no gaps", ""},
+		{"report", 0, "21:00:00 to 21:10:00|2 applications were affected|/shop: 220 of 600 requests failed", ""},
+		{"report --from 5 --to 6 -o json", 0, `"name":"/blog"`, `"name":"/shop"`},
+		{"report -o html", 0, "<!doctype html>\n|&lt;script&gt;", "<script"},
+		{"report -o pdf", 2, "must be text, json or html", ""},
+		{"report --from 6 --to 5", 2, "is later than --to", ""},
+		{"report --from @23:00:00Z", 2, "the history ends at", ""},
+	} {
+		var output strings.Builder
+		code := run(append([]string{"replay", "--dir", dir}, strings.Fields(strings.ReplaceAll(c.args, "@", day))...), nil, &output, &output)
+		out := output.String()
+		for strings.Contains(out, "  ") {
+			out = strings.ReplaceAll(out, "  ", " ")
+		}
+		isRight := code == c.code
+		for want := range strings.SplitSeq(c.want, "|") {
+			isRight = isRight && strings.Contains(out, want)
+		}
+		for unwanted := range strings.SplitSeq(c.unwanted, "|") {
+			isRight = isRight && (unwanted == "" || !strings.Contains(out, unwanted))
+		}
+		if !isRight {
+			t.Errorf("replay %s: want exit code %d, %q and no %q, but got %d:\n%s", c.args, c.code, c.want, c.unwanted, code, out)
+		}
+	}
+}
+
+// Stepping visits the same entries and observations in both directions.
+func TestStepperVisitsObservations(t *testing.T) {
+	dir := historytest.Incident(t)
+	a, err := archive.OpenReader(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newStepper(a, false)
+	s.observations = observation.NewReader(dir)
+	s.jumpTo(history.Moment{Index: 1})
+	var views []string
+	for ; s.problem == ""; s.Update(tea.KeyPressMsg{Code: tea.KeyRight}) {
+		views = append(views, s.View().Content)
+	}
+	if len(views) != 16 {
+		t.Fatalf("%d steps:\n%s", len(views), strings.Join(views, "\n"))
+	}
+	for i := len(views) - 2; i >= 0; i-- {
+		s.Update(tea.KeyPressMsg{Code: tea.KeyLeft})
+		if got := s.View().Content; got != views[i] {
+			t.Fatalf("step %d:\n%s\nwant:\n%s", i, got, views[i])
+		}
+	}
+	s.jumpTo(history.Moment{Time: historytest.At("21:03:30")})
+	for _, want := range []string{"21:03:12", "LOST app-1 connection refused (seen by lb2) (and 2 more)", "~ app-2        load  90  unreachable"} {
+		if view := s.View().Content; !strings.Contains(view, want) {
+			t.Errorf("no %q in:\n%s", want, view)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package clusterstatus
+
+import (
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Conditions returns the observations that would begin the current problems, and the outages that this replica's
+// clients experience. Unlike the status, it includes the applications that are drained or held on all workers.
+func Conditions(in *Input) (list []admin.Event) {
+	a := analyze(in)
+	list = a.heldApplications()
+	for _, u := range a.unserved[:min(len(a.unserved), maxUnavailable)] {
+		if u.Secondary || u.replica != "" && u.replica != in.Self.Name {
+			continue
+		}
+		why := a.served.describe([]unservedApp{u})[0].Why
+		list = append(list, admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(), Detail: why})
+	}
+	for _, p := range a.detect(detectors) {
+		if !observation.HasOwnOp(p.Code) {
+			list = append(list, admin.Event{Op: observation.Problem, Code: p.Code, Peer: p.Replica, Route: p.Worker, Context: p.Context, Alias: p.Alias, Detail: p.Detail})
+		}
+	}
+	return list
+}
+
+// mainHost returns the host name in the identity of the application.
+func (u *unservedApp) mainHost() string {
+	switch {
+	case len(u.Deployments) > 0:
+		return u.Deployments[0].Context.ID().Host
+	case u.Outage != nil:
+		return appid.MainHost(u.Outage.Aliases, u.Outage.Worker, "")
+	}
+	return appid.MainHost(u.Hosts, "", "")
+}
+
+// heldApplications returns an observation for each application that an operator has taken out of service.
+func (a *analysis) heldApplications() (list []admin.Event) {
+	isListed := map[appid.ID]bool{}
+	for _, h := range a.State.AppHolds() {
+		verb := "held"
+		if h.Hold.Mode == fsm.HoldDrain {
+			verb = "drained"
+		}
+		why := strings.Join(textfmt.NonEmpty(verb+" on all workers by "+h.Hold.By, h.Hold.Reason), ": ")
+		for _, w := range a.workers {
+			for _, d := range appid.DeploymentsOf(w.node, h.Path) {
+				id := appid.ID{Host: appid.MainHost(d.Aliases, w.node.Route, w.node.Config.Host), Path: h.Path}
+				if isListed[id] || !(appid.ID{Host: h.Alias, Path: h.Path}).Selects(d.Aliases, h.Path) {
+					continue
+				}
+				isListed[id] = true
+				list = append(list, admin.Event{Op: observation.Unavailable, Context: string(id.Path), Alias: id.Host, Detail: why})
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,82 @@
+package eventlog
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// viewAt returns a view in which the given workers are unreachable, and all but "gone" are registered.
+func viewAt(clock string, conditions []admin.Event, unreachable ...fsm.JVMRoute) *View {
+	return &View{At: historytest.At(clock), Index: 6, Conditions: conditions, Unreachable: unreachable,
+		Cause:        func(fsm.JVMRoute) string { return "timeout" },
+		RegisteredAt: func(fsm.JVMRoute) time.Time { return time.Time{} },
+		Registered:   func(r fsm.JVMRoute) bool { return r != "gone" }}
+}
+
+func TestObservationsSurviveARestart(t *testing.T) {
+	dir := historytest.Incident(t)
+	a, err := archive.OpenReader(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, _, _ := a.StateAt(6)
+	// lb7 is new, and has only the copies of the others' files.
+	for replica, want := range map[string]string{
+		"lb2": "LOST lb2, LOST lb2, UNAVAILABLE lb2, BACK lb2, BACK lb2, AVAILABLE lb2, HOLD lb1, UNAVAILABLE lb2, RELEASE lb1, AVAILABLE lb2, SHUTDOWN lb2, START lb2",
+		"lb7": "LOST lb1, LOST lb1, UNAVAILABLE lb1, BACK lb1, BACK lb1, AVAILABLE lb1, HOLD lb1, UNAVAILABLE lb1, RELEASE lb1, AVAILABLE lb1, START lb7",
+	} {
+		l := New(dir, replica, slog.New(slog.DiscardHandler))
+		l.Reset(6)
+		news := l.Observe(viewAt("21:20:00", nil))
+		historytest.Observe(t, dir, replica, "21:20:00") // the same start on disk must not be listed twice
+		events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-11-24T21:02:00Z", Seen: true}, 6)
+		if err != nil || len(news) != 1 {
+			t.Fatal(news, err)
+		}
+		var got []string
+		for e := range events {
+			got = append(got, e.Op+" "+e.Replica)
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%s: %s\nwant %s", replica, strings.Join(got, ", "), want)
+		}
+		h, err := l.History(raftnode.Applied{Index: 6, State: state}, admin.HistoryQuery{Until: "2026-11-24T21:09:00Z"})
+		if err != nil || !slices.ContainsFunc(h.Lost, func(s admin.Span) bool { return s.Name == "app-2" && s.To != nil && s.To.Sub(s.From) == 70*time.Second }) {
+			t.Errorf("%s: %+v, %v", replica, h.Lost, err)
+		}
+	}
+}
+
+func TestConditionsBeginAndEndOnce(t *testing.T) {
+	o := observer{name: "lb1", seen: true}
+	full := admin.Event{Op: observation.Problem, Code: "disk_full", Peer: "lb2", Detail: "1% free"}
+	fuller := full
+	fuller.Detail = "0% free"
+	refused := admin.Event{Op: observation.Problem, Code: "worker_refused", Route: "gone"}
+	for _, c := range []struct {
+		view *View
+		want string
+	}{
+		{viewAt("21:00:00", []admin.Event{full, fuller}, "gone"), "LOST gone timeout; PROBLEM lb2 1% free"},
+		{viewAt("21:01:00", []admin.Event{fuller}), "GONE gone "},
+		{viewAt("21:02:00", []admin.Event{refused}), "PROBLEM gone ; SOLVED lb2 after 2m"},
+		{viewAt("21:03:00", []admin.Event{refused}), ""}, // a problem can concern a worker that is not registered
+	} {
+		if got := formatEvents(o.record(c.view)); got != c.want {
+			t.Errorf("%v: %q, want %q", c.view.At, got, c.want)
+		}
+	}
+	if left := o.recorded.Sorted(); len(left) != 1 || left[0].Code != refused.Code {
+		t.Errorf("left: %+v", left)
+	}
+}

@@ -1,0 +1,139 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+// NotKnown is the note for a point in time at which no replica was observing.
+const NotKnown = "the history does not record which workers were reachable at that time"
+
+// statusUnreachable is the status of a worker that no replica can reach.
+const statusUnreachable = "unreachable"
+
+// markObserved applies to a historical routing table what all replicas in the picture agree on. It returns a
+// sentence that states which workers they could reach, and where they disagreed.
+func markObserved(t *route.Table, p observation.Picture) string {
+	if len(p) == 0 {
+		return NotKnown
+	}
+	lost := map[string][]string{} // the workers, by the replicas that could not reach them
+	var unknown []string
+	for _, n := range t.Nodes() {
+		f := p.Reachability(fsm.JVMRoute(n.Route))
+		replicas := strings.Join(f.SeenBy, ", ")
+		if f.IsUnanimous() {
+			n.Doubt(describeLoss(&f), false)
+		}
+		if !f.IsKnown() {
+			unknown = append(unknown, n.Route)
+		} else if replicas != "" {
+			lost[replicas] = append(lost[replicas], n.Route)
+		}
+	}
+	var parts []string
+	for _, replicas := range slices.Sorted(maps.Keys(lost)) {
+		parts = append(parts, fmt.Sprintf("%s could not reach %s at that time", replicas, someNames(lost[replicas])))
+	}
+	if unknown != nil {
+		parts = append(parts, "it is unknown whether "+someNames(unknown)+" could be reached")
+	}
+	if parts == nil {
+		parts = []string{strings.Join(p.Replicas(), ", ") + " could reach all workers at that time"}
+	}
+	if unhealthy := markUnhealthy(t, p); unhealthy != nil {
+		parts = append(parts, "unhealthy: "+someNames(unhealthy))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func someNames(names []string) string {
+	slices.SortFunc(names, textfmt.Natural)
+	return textfmt.Some(names, 3)
+}
+
+// describeLoss returns why a worker was unreachable.
+func describeLoss(f *observation.Finding) string {
+	verb := " could not reach it"
+	if f.Flapping {
+		verb = " could reach it only intermittently"
+	}
+	return strings.Join(textfmt.NonEmpty(strings.Join(f.SeenBy, ", ")+verb, f.Detail), ": ")
+}
+
+// markUnhealthy returns a phrase for each application that some replica found unhealthy on a worker.
+func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
+	for d := range t.Deployments() {
+		f := p.Health(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path)
+		switch name := f.Context + " on " + f.Route; {
+		case f.IsUnanimous():
+			d.Context.SetHealth(&route.Health{State: strings.ToLower(f.Op), Reason: f.Detail, Since: f.Time})
+			names = append(names, name)
+		case len(f.SeenBy) > 0:
+			names = append(names, name+" ("+f.Witnesses()+")")
+		}
+	}
+	return names
+}
+
+// Workers lists the workers in the format of GET /api/v1/workers, with what each replica observed. Counters are
+// omitted, because they are not recorded.
+func (p *Past) Workers() admin.Workers {
+	list := stateview.WorkersOf(p.Table, p.Index, p.Instant)
+	for i := range list.Workers {
+		w := &list.Workers[i]
+		f := p.Picture.Reachability(fsm.JVMRoute(w.Route))
+		w.Unobserved = !f.IsKnown()
+		for _, replica := range slices.Concat(f.SeenBy, f.NotSeenBy) {
+			w.Reachable[replica] = slices.Contains(f.NotSeenBy, replica)
+		}
+		switch isServing := w.Status == route.StatusUp || w.Status == route.StatusStandby; {
+		case w.Status == route.StatusSuspect && !f.Flapping:
+			w.Status, w.Usable = statusUnreachable, false
+		case isServing && len(f.SeenBy) > 0:
+			w.Status, w.Why = route.StatusSuspect, describeLoss(&f)+"; "+strings.Join(f.NotSeenBy, ", ")+" could"
+		}
+	}
+	return list
+}
+
+// A Past is the routing table at an earlier point in time, with what the replicas observed then.
+type Past struct {
+	Table   *route.Table
+	Index   uint64
+	Instant time.Time
+	Picture observation.Picture
+	Reached string // a sentence that states which workers were reachable
+}
+
+// NewPast builds the routing table of a state, and applies the picture to it.
+func NewPast(state *fsm.State, index uint64, instant time.Time, p observation.Picture) *Past {
+	table := proxy.TableOf(state)
+	return &Past{table, index, instant, p, markObserved(table, p)}
+}
+
+// PastAt builds the routing table at m. If isLatest is set, m is the last entry, and the result has the latest
+// observations. The table has no round-robin state, because the history does not record it.
+func PastAt(r *archive.Reader, observations *observation.Reader, m Moment, isLatest bool) (*Past, error) {
+	state, last, err := StateAt(r, m)
+	if err != nil {
+		return nil, err
+	}
+	instant := m.Instant(state)
+	if isLatest && observations.Last().After(instant) {
+		instant = observations.Last()
+	}
+	return NewPast(state, last.Index, instant, observations.At(instant)), nil
+}

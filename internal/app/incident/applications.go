@@ -1,0 +1,296 @@
+package incident
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// An Application was affected in the period. Its counts are those of all replicas in the period's minutes.
+type Application struct {
+	Name string `json:"name"` // its selector; empty for the requests that reached no application
+	Counts
+	Episodes        []Episode `json:"episodes"`
+	OmittedEpisodes int       `json:"omitted_episodes,omitempty"`
+	Minutes         []Minute  `json:"minutes"` // those with requests
+
+	id appid.ID
+}
+
+// Counts holds a number of requests and their errors.
+type Counts struct {
+	Requests     uint64 `json:"requests"`
+	Failed       uint64 `json:"failed"`        // with a 5xx response
+	ClientErrors uint64 `json:"client_errors"` // with a 4xx response
+}
+
+func (c *Counts) add(more Counts) {
+	c.Requests, c.Failed, c.ClientErrors = c.Requests+more.Requests, c.Failed+more.Failed, c.ClientErrors+more.ClientErrors
+}
+
+// A Minute holds the counts of one minute.
+type Minute struct {
+	Start time.Time `json:"start"`
+	Counts
+}
+
+// An Episode is a time in which an application was unavailable, or had many errors.
+type Episode struct {
+	Interval
+	Ongoing bool `json:"ongoing,omitempty"` // it had not ended when the period or the observations did
+	// IsOutage is set if the application was unavailable. Otherwise, only the request counts show the episode,
+	// and its times are those of whole minutes.
+	IsOutage bool   `json:"outage"`
+	What     string `json:"what"`
+	Counts          // of the minutes that it overlaps
+
+	// The last changes and observations that can concern the application, oldest first.
+	BeforeStart []Precedent `json:"before_start"`
+	BeforeEnd   []Precedent `json:"before_end"`
+}
+
+// A Precedent is an event. Equal observations of several replicas are one.
+type Precedent struct {
+	admin.Event
+	SeenBy []string `json:"seen_by,omitempty"`
+}
+
+const (
+	// A minute has many errors if it has at least minErrors, and they are minFailedShare of its requests. 4xx
+	// responses can be normal, so their share must be minClientErrorRise above the application's lowest.
+	minErrors          = 5
+	minFailedShare     = 0.01
+	minClientErrorRise = 0.3
+
+	lookBack      = 5 * time.Minute // how long before its start or end an event precedes an episode
+	maxPrecedents = 8
+	maxEpisodes   = 10
+)
+
+// applications returns the affected applications, and the numbers of unaffected and omitted ones.
+func (b *builder) applications(conditions []Condition) (list []Application, unaffected, omitted int) {
+	minutes := b.countMinutes()
+	outages := map[appid.ID][]Condition{}
+	for _, c := range conditions {
+		if id := (appid.ID{Host: c.Alias, Path: fsm.Path(c.Context)}); c.Op == observation.Unavailable {
+			outages[id] = append(outages[id], c)
+		}
+	}
+	ids := slices.SortedFunc(slices.Values(slices.Concat(slices.Collect(maps.Keys(minutes)), slices.Collect(maps.Keys(outages)))), appid.ID.Compare)
+	list = []Application{}
+	for _, id := range slices.Compact(ids) {
+		a := b.describe(id, minutes[id], outages[id])
+		if len(a.Episodes) > 0 {
+			list = append(list, a)
+		} else if a.Requests > 0 && id.Path != "" {
+			unaffected++
+		}
+	}
+	slices.SortStableFunc(list, func(x, y Application) int { return cmp.Compare(y.Failed, x.Failed) })
+	omitted, list = max(0, len(list)-maxApplications), list[:min(len(list), maxApplications)]
+	for i := range list {
+		b.addPrecedents(&list[i])
+	}
+	return list, unaffected, omitted
+}
+
+// countMinutes returns the counts of each application, from lookBack before the period, oldest first.
+func (b *builder) countMinutes() map[appid.ID][]Minute {
+	all := b.observations.Minutes(b.From.Add(-lookBack), b.To)
+	slices.SortStableFunc(all, func(x, y observation.Minute) int { return x.Start.Compare(y.Start) })
+	counts := map[appid.ID][]Minute{}
+	for _, m := range all {
+		for _, t := range m.Traffic {
+			id := appid.ID{Host: t.Host, Path: fsm.Path(t.Context)}
+			list := counts[id]
+			if len(list) == 0 || !list[len(list)-1].Start.Equal(m.Start) {
+				list = append(list, Minute{Start: m.Start})
+			}
+			list[len(list)-1].add(Counts{t.Requests, t.ServerErrors, t.ClientErrors})
+			counts[id] = list
+		}
+	}
+	return counts
+}
+
+func (m *Minute) interval() Interval { return Interval{m.Start, m.Start.Add(time.Minute)} }
+
+func (i Interval) overlaps(other Interval) bool {
+	return i.From.Before(other.To) && other.From.Before(i.To)
+}
+
+func share(part, whole uint64) float64 { return float64(part) / float64(max(whole, 1)) }
+
+func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) Application {
+	a := Application{Name: id.String(), id: id, Minutes: []Minute{}}
+	usual := 1.0 // the lowest share of 4xx responses
+	for _, m := range minutes {
+		if m.Requests >= minErrors {
+			usual = min(usual, share(m.ClientErrors, m.Requests))
+		}
+		if m.interval().overlaps(b.Interval) {
+			a.Minutes = append(a.Minutes, m)
+			a.add(m.Counts)
+		}
+	}
+	if id.Path == "" { // nearly all of these are 4xx, so only their number can rise
+		usual = 1
+		if isSurge(minutes) {
+			usual = 0
+		}
+	}
+	for _, c := range outages {
+		what := "unavailable"
+		if c.Flapping {
+			what = "intermittently unavailable"
+		}
+		if c.Detail != "" {
+			what += ": " + c.Detail
+		}
+		a.Episodes = append(a.Episodes, Episode{Interval: c.Interval, Ongoing: c.Ongoing, IsOutage: true, What: what + " (" + c.Witnesses() + ")"})
+	}
+	a.Episodes = append(a.Episodes, b.errorEpisodes(a.Minutes, a.Episodes, usual)...)
+	slices.SortStableFunc(a.Episodes, func(x, y Episode) int { return x.From.Compare(y.From) })
+	a.Episodes, a.OmittedEpisodes = keepFirst(a.Episodes, maxEpisodes, func(x, y Episode) int { return cmp.Compare(y.Duration(), x.Duration()) })
+	for i := range a.Episodes {
+		e := &a.Episodes[i]
+		seen := e.Interval
+		if e.IsOutage { // requests fail for a moment before a replica records an outage
+			seen.From = seen.From.Add(-observation.DetectionDelay)
+		}
+		for _, m := range a.Minutes {
+			if m.interval().overlaps(seen) {
+				e.add(m.Counts)
+			}
+		}
+	}
+	return a
+}
+
+// isSurge reports whether requests have only just begun to arrive, or their number has risen tenfold.
+func isSurge(minutes []Minute) bool {
+	var fewest, most uint64
+	for i, m := range minutes {
+		if i == 0 || m.Requests < fewest {
+			fewest = m.Requests
+		}
+		most = max(most, m.Requests)
+	}
+	return len(minutes) < int(lookBack/time.Minute) || most >= 10*fewest
+}
+
+// errorEpisodes returns the runs of minutes with many errors that no outage explains.
+func (b *builder) errorEpisodes(minutes []Minute, outages []Episode, usualClientErrors float64) (list []Episode) {
+	for _, m := range minutes {
+		var what string
+		switch {
+		case slices.ContainsFunc(outages, func(e Episode) bool {
+			return m.interval().overlaps(Interval{e.From.Add(-observation.DetectionDelay), e.To})
+		}):
+			continue
+		case m.Failed >= minErrors && share(m.Failed, m.Requests) >= minFailedShare:
+			what = "many failed requests"
+		case m.ClientErrors >= minErrors && share(m.ClientErrors, m.Requests) >= usualClientErrors+minClientErrorRise:
+			what = "many 4xx responses"
+		default:
+			continue
+		}
+		if last := len(list) - 1; last < 0 || list[last].What != what || list[last].To.Before(m.Start) {
+			list = append(list, Episode{Interval: b.cut(m.interval()), What: what})
+		}
+		e := &list[len(list)-1]
+		e.To, e.Ongoing = b.cut(m.interval()).To, !m.interval().To.Before(b.To)
+	}
+	return list
+}
+
+func (b *builder) addPrecedents(a *Application) {
+	isRelevant := b.relevanceFor(a.id)
+	for i := range a.Episodes {
+		e := &a.Episodes[i]
+		start, end := e.From, e.To
+		if !e.IsOutage { // it has started at some time in its first minute
+			start = earliest(e.From.Truncate(time.Minute).Add(time.Minute), e.To)
+		}
+		e.BeforeStart, e.BeforeEnd = b.precedents(Interval{e.From.Add(-lookBack), start}, isRelevant), []Precedent{}
+		if !e.Ongoing {
+			e.BeforeEnd = b.precedents(Interval{latest(start.Add(time.Millisecond), end.Add(-lookBack)), end}, isRelevant)
+		}
+	}
+}
+
+// relevanceFor returns a filter for the events that can concern an application: its own, those of its
+// workers, and those of the whole cluster.
+func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
+	workers := map[string]bool{}
+	for _, s := range b.states {
+		for _, n := range s.Nodes() {
+			workers[string(n.Route)] = workers[string(n.Route)] || history.HasApplication(n, id)
+		}
+	}
+	for i := range b.events {
+		if e := &b.events[i]; e.Route != "" && history.IsAbout(e, id) && (id.Host == "" || appid.IsSiteName(e.Alias)) {
+			workers[e.Route] = true
+		}
+	}
+	return func(e *admin.Event) bool {
+		switch {
+		case !observation.IsListed(e):
+			return false
+		case e.Op == observation.Unavailable || e.Op == observation.Available || e.Code == problem.ApplicationFailing: // the episode itself
+			return false
+		case e.Route != "":
+			return workers[e.Route] && (e.Context == "" || e.Context == string(id.Path))
+		}
+		return e.Context == "" || history.IsAbout(e, id)
+	}
+}
+
+// precedents returns the last relevant events of an interval. Changes by operators are never displaced by
+// other events. An observation belongs to the interval if the first replica made it then.
+func (b *builder) precedents(i Interval, isRelevant func(*admin.Event) bool) []Precedent {
+	wider := Interval{i.From.Add(-observation.DetectionDelay), i.To.Add(observation.DetectionDelay)}
+	events := b.events
+	if i.From.Before(b.From.Add(-lookBack)) { // the episode has started long before the period
+		events = b.eventsIn(wider)
+	}
+	first, _ := slices.BinarySearchFunc(events, wider.From, func(e admin.Event, t time.Time) int { return e.Time.Compare(t) })
+	type sighting struct {
+		key observation.Key
+		op  string
+	}
+	list, positions := []Precedent{}, map[sighting]int{}
+	for _, e := range events[first:] {
+		if e.Time.After(wider.To) {
+			break
+		}
+		if !isRelevant(&e) {
+			continue
+		}
+		if e.Position >= 0 {
+			list = append(list, Precedent{Event: e})
+			continue
+		}
+		s := sighting{observation.KeyOf(&e), e.Op + e.Peer}
+		at, isKnown := positions[s]
+		if !isKnown || observation.IsOfObserver(&e) || slices.Contains(list[at].SeenBy, e.Replica) || e.Time.Sub(list[at].Time) > observation.DetectionDelay {
+			at, list = len(list), append(list, Precedent{Event: e})
+		}
+		positions[s], list[at].SeenBy = at, slices.SortedFunc(slices.Values(append(list[at].SeenBy, e.Replica)), textfmt.Natural)
+	}
+	list = slices.DeleteFunc(list, func(p Precedent) bool { return p.Time.Before(i.From) || p.Time.After(i.To) })
+	isByOperator := func(p *Precedent) int { return min(rank(&p.Event), 1) }
+	list, _ = keepFirst(list, maxPrecedents, func(x, y Precedent) int {
+		return cmp.Or(cmp.Compare(isByOperator(&x), isByOperator(&y)), y.Time.Compare(x.Time))
+	})
+	return list
+}

@@ -1,0 +1,102 @@
+package incident
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/raftnode/archive"
+)
+
+func build(t testing.TB, dir, from, to string) *Report {
+	t.Helper()
+	entries, err := archive.OpenReader(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Build(entries, observation.NewReader(dir), historytest.At(from), historytest.At(to))
+}
+
+func describeEpisodes(r *Report) string {
+	var lines []string
+	for _, a := range r.Applications {
+		for _, e := range a.Episodes {
+			lines = append(lines, fmt.Sprintf("%s %s %s outage=%t ongoing=%t failed=%d", a.Name, e.From.Format(time.TimeOnly), e.Duration(), e.IsOutage, e.Ongoing, e.Failed))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestReportFindsTheEpisodesOfItsPeriod(t *testing.T) {
+	dir := historytest.Incident(t)
+	for _, c := range []struct{ from, to, want string }{
+		{"21:00:00", "21:10:00", `/blog 21:06:01 1m30s outage=true ongoing=false failed=200
+/blog 21:08:00 1m0s outage=false ongoing=false failed=40
+/shop 21:03:10 1m12s outage=true ongoing=false failed=220`},
+		{"21:00:00", "21:02:30", ""}, // one replica's loss of one worker affects no application
+		{"21:03:30", "21:03:50", "/shop 21:03:10 40s outage=true ongoing=true failed=160"},
+		{"21:05:00", "21:05:50", ""},
+	} {
+		if got := describeEpisodes(build(t, dir, c.from, c.to)); got != c.want {
+			t.Errorf("%s to %s:\n%s\nwant:\n%s", c.from, c.to, got, c.want)
+		}
+	}
+}
+
+func TestReportListsWhatPrecededAnEpisode(t *testing.T) {
+	r := build(t, historytest.Incident(t), "21:02:00", "21:10:00")
+	describe := func(list []Precedent) (text string) {
+		for _, p := range list {
+			text += fmt.Sprintf("%s %s %v; ", p.Op, p.Route, p.SeenBy)
+		}
+		return text
+	}
+	blog, shop := r.Applications[0].Episodes[0], r.Applications[1].Episodes[0]
+	for _, c := range []struct{ got, want string }{
+		{describe(blog.BeforeStart), "HOLD blog-1 []; "}, // nothing about the workers of /shop
+		{describe(blog.BeforeEnd), "RELEASE blog-1 []; "},
+		{describe(shop.BeforeStart[len(shop.BeforeStart)-3:]), "BACK app-1 [lb2]; LOST app-1 [lb1 lb2]; LOST app-2 [lb1 lb2]; "},
+		{describe(shop.BeforeEnd), "BACK app-1 [lb1 lb2]; BACK app-2 [lb1 lb2]; "},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s, want %s", c.got, c.want)
+		}
+	}
+}
+
+func TestReportSaysWhatIsUnknownOrDisputed(t *testing.T) {
+	dir := historytest.Incident(t)
+	for _, c := range []struct{ from, to, want, unwanted string }{
+		{"21:01:00", "21:02:00", "21:01:10 to 21:01:30 (20s): app-1 unreachable: connection refused (seen by lb2, but not by lb1)", "Unknown"},
+		{"21:09:30", "21:15:00", "Unknown, because no replica was observing: 21:10:00 to 21:15:00 (5m).", "/shop"},
+		{"22:00:00", "22:10:00", "it is unknown whether any application was affected", "No application"},
+	} {
+		var text strings.Builder
+		if err := build(t, dir, c.from, c.to).WriteText(&text, time.UTC); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(text.String(), c.want) || strings.Contains(text.String(), c.unwanted) {
+			t.Errorf("want %q and no %q in:\n%s", c.want, c.unwanted, text.String())
+		}
+	}
+}
+
+func TestPageShowsMarkupAsText(t *testing.T) {
+	r := build(t, historytest.Incident(t), "21:00:00", "21:10:00")
+	r.Applications[0].Name, r.Conditions[0].What, r.Observers[0].Replica = historytest.Markup, historytest.Markup, historytest.Markup
+	var page strings.Builder
+	if err := r.WriteHTML(&page, time.UTC); err != nil {
+		t.Fatal(err)
+	}
+	for _, unwanted := range []string{"<script", "<b>", "ZgotmplZ", " src=", " href="} {
+		if strings.Contains(page.String(), unwanted) {
+			t.Errorf("the page has %s", unwanted)
+		}
+	}
+	if n := strings.Count(page.String(), "&lt;script&gt;"); n < 6 {
+		t.Errorf("the markup appears %d times as text", n)
+	}
+}

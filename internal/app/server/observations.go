@@ -1,0 +1,167 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/eventlog"
+	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// observations holds what records this replica's observations.
+type observations struct {
+	store     *observation.Store
+	traffic   *observation.TrafficMeter
+	overrides observation.Overrides
+}
+
+func (s *Server) newObservations() *observations {
+	const shareOfArchive = 4
+	retention := observation.Retention{MaxAge: s.cfg.Archive.MaxAge, MaxBytes: int64(s.cfg.Archive.MaxBytes) / shareOfArchive}
+	store := observation.NewStore(s.cfg.Replica.DataDir, s.cfg.Replica.Name, retention, s.log)
+	totals := func() (map[appid.ID]observation.Responses, observation.Responses) {
+		return s.proxy.ApplicationResponses(), s.proxy.Stats().Class
+	}
+	return &observations{store: store, traffic: &observation.TrafficMeter{Store: store, Totals: totals}}
+}
+
+// observe records this replica's view every second, from the time it has caught up with a cluster until ctx is done.
+func (s *Server) observe(ctx context.Context) error {
+	for !s.catchUp.isDone() || s.replica.State().Index == 0 {
+		if syncutil.Sleep(ctx, 50*time.Millisecond) != nil {
+			return nil
+		}
+	}
+	var problems []admin.Event
+	for round := 0; ctx.Err() == nil; round++ {
+		if round%2 == 0 { // the status costs the most
+			problems = clusterstatus.Conditions(s.statusInput())
+		}
+		view := s.currentView(problems)
+		news := s.eventLog.Observe(view)
+		s.observations.store.Add(view.At, news)
+		s.observations.traffic.Tick(time.Now())
+		syncutil.Sleep(ctx, time.Second)
+	}
+	return nil
+}
+
+// recordShutdown ends the observations of this process. Call it after observe has returned.
+func (s *Server) recordShutdown(reason error) {
+	now := time.Now()
+	s.observations.traffic.Flush(now)
+	s.observations.store.Stop(now, s.replica.State().Index, reason.Error())
+}
+
+func (s *Server) currentView(problems []admin.Event) *eventlog.View {
+	conditions := slices.Concat(s.observations.overrides.Conditions(), problems)
+	for _, r := range slices.Sorted(slices.Values(s.proxy.Unchecked())) {
+		conditions = append(conditions, admin.Event{Op: observation.Unchecked, Route: string(r)})
+	}
+	peers, now, table := s.replica.Peers(), s.replica.Status(), s.proxy.Table()
+	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}
+	return &eventlog.View{
+		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince,
+		Members:     append(slices.Clip(peers), self),
+		Unreachable: s.proxy.Unreachable(),
+		Unhealthy:   unhealthyContexts(s.proxy),
+		Overloaded:  s.overloadedApplications(peers),
+		Conditions:  conditions,
+		Cause: func(r fsm.JVMRoute) string {
+			_, err := s.proxy.Reachable(r)
+			if err == nil {
+				return ""
+			}
+			return health.CauseWithoutAddress(err)
+		},
+		Registered: func(r fsm.JVMRoute) bool {
+			n := table.Record(r)
+			return n != nil && n.Removed == 0
+		},
+		RegisteredAt: func(r fsm.JVMRoute) time.Time {
+			if n := table.Record(r); n != nil {
+				return time.UnixMilli(n.Since)
+			}
+			return time.Time{}
+		},
+	}
+}
+
+// override implements mcmp.Config.Override.
+func (s *Server) override(c fsm.Command) {
+	s.proxy.Override(c)
+	s.observations.overrides.Add(c)
+}
+
+// endOverride implements mcmp.Config.Agreed.
+func (s *Server) endOverride(r fsm.JVMRoute) {
+	s.proxy.Agreed(r)
+	s.observations.overrides.End(r)
+}
+
+// An observationsQuery asks a replica for the observations that the sender lacks.
+type observationsQuery struct {
+	observation.Inventory
+	Latest bool `json:"latest,omitempty"` // include the request counts of the current minute
+}
+
+func (s *Server) supplyObservations(q observationsQuery) ([]observation.Supplement, error) {
+	if q.Latest {
+		s.observations.traffic.Flush(time.Now())
+		s.observations.store.Flush() // the store logs a failing disk
+	}
+	return s.observations.store.Supplements(q.Inventory)
+}
+
+// mirrorObservations copies the observations of the other replicas, and applies the retention limits, until ctx is done.
+func (s *Server) mirrorObservations(ctx context.Context) error {
+	const interval = time.Minute
+	isFailing := false
+	for delay := 2 * time.Second; syncutil.Sleep(ctx, delay) == nil; delay = min(2*delay, interval) {
+		err := s.observations.store.Tidy(time.Now())
+		if err == nil && !s.cfg.Standalone() {
+			_, err = s.fetchObservations(ctx, false)
+		}
+		if err != nil && !isFailing {
+			s.log.Warn("observations are incomplete", "error", err)
+		}
+		isFailing = err != nil
+	}
+	return nil
+}
+
+// fetchObservations copies what the other replicas have, and names those that did not respond.
+func (s *Server) fetchObservations(ctx context.Context, latest bool) (missing []requestlog.Missing, err error) {
+	store := s.observations.store
+	for hasMore := true; hasMore && ctx.Err() == nil; latest = false {
+		inventory, err := store.Inventory(time.Now())
+		if err != nil {
+			return nil, err
+		}
+		var responses [][]observation.Supplement
+		responses, missing = queryAll[[]observation.Supplement](ctx, s.replica, topicObservations, observationsQuery{inventory, latest})
+		hasMore = false
+		for _, list := range responses {
+			hasGrown, err := store.Merge(list)
+			if err != nil {
+				return missing, err
+			}
+			hasMore = hasMore || hasGrown && observation.IsPartial(list)
+		}
+		if hasMore {
+			if err := store.Tidy(time.Now()); err != nil {
+				return missing, err
+			}
+		}
+	}
+	return missing, nil
+}
