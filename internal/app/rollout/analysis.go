@@ -210,5 +210,25 @@ func (a *analysis) doubt(s *symptom, c *criteria) string {
 			return all.describe(s) + ", but chance or a single client could explain that"
 		}
 	}
+	if all := a.whole.overall(s, c); s.isErrors() && all.lacksEvidence(limit) {
+		return all.describe(s) + ", and there are too few requests to rule out a higher one"
+	}
 	return ""
+}
+
+// A small sample with a few errors can come from a version that fails far more often. Below smallSample requests,
+// an increase of grossFactor times the limit must therefore be implausible.
+const (
+	smallSample = 200
+	grossFactor = 4
+)
+
+// lacksEvidence reports whether the new version has more errors than expected, and too few requests to excuse them.
+func (c comparison) lacksEvidence(limit float64) bool {
+	if c.new.Requests >= smallSample || c.increase() <= 0 {
+		return false
+	}
+	k := c.new.Failures
+	plausible := k + 2.33*math.Sqrt(k) + 3.3 // close to the upper 99% confidence limit of a Poisson mean
+	return plausible/c.new.Requests > c.reference.Rate()+grossFactor*limit
 }

@@ -165,6 +165,18 @@ func TestAnalysisFailsOrDoubtsAVersionAboveTheLimit(t *testing.T) {
 	}
 }
 
+func TestFewErrorsInASmallSampleAreDoubt(t *testing.T) {
+	usual := criteria{maxErrorIncrease: 0.02, minRequests: 50}
+	for _, c := range []struct {
+		requests, failures float64
+		isDoubtful         bool
+	}{{50, 0, false}, {82, 1, true}, {83, 1, false}, {105, 2, true}, {110, 2, false}} {
+		if got := analysisOf(drawn(1000, 0), drawn(c.requests, c.failures)).doubt(errorRate, &usual); (got != "") != c.isDoubtful {
+			t.Errorf("%g of %g: the doubt is %q", c.failures, c.requests, got)
+		}
+	}
+}
+
 // judgeFor returns the verdict after the versions have had the same outcomes in each of some seconds.
 func judgeFor(j *judge, seconds int, c *criteria, old, new errorrate.Tally) (v Verdict) {
 	for range seconds {

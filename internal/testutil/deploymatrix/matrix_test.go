@@ -106,6 +106,8 @@ func (s scenario) mayTimeOut(err error) bool {
 		return true
 	case s.method == rolling && v.lifetime > 0 && !v.restarts: // a roll waits for a lost worker to return
 		return strings.Contains(err.Error(), "does not work")
+	case s.method == blueGreen && s.rate == 1 && v.lifetime > 0 && !v.restarts: // it can die during the baseline, before it gets traffic
+		return strings.Contains(err.Error(), "the deadline has passed while no worker of")
 	case s.method == blueGreen && s.rate == 1 && v.faulty > 0 && v.faulty < 1: // the baseline has only 50 requests
 		return strings.Contains(err.Error(), "the error rate is")
 	}

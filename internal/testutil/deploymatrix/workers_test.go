@@ -106,7 +106,12 @@ func (w *world) crashAnyWorker() {
 	if x := w.workers[nodes[w.IntN(len(nodes))].Route]; x.isUp {
 		x.hadMishap = true
 		w.crash(x)
-		w.later(x, 20*time.Second, func() { w.start(x) })
+		w.later(x, 20*time.Second, func() {
+			// As the guide asks, a version that has lost does not restart by itself, because that looks like a deployment.
+			if w.method == rolling || x.number == w.current.number || x.number == w.current.previousNumber {
+				w.start(x)
+			}
+		})
 	}
 }
 
