@@ -36,8 +36,9 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 			return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.vhost, b.vhost))
 		}) {
 			h := contexts[key]
+			name := appid.ID{Host: appid.MainHost([]string{h.alias}, w.node.Route, w.node.Config.Host), Path: key.path}
 			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: h.alias, Worker: string(w.node.Route),
-				Detail: fmt.Sprintf("%s on worker %s %s", key.path, w.node.Route, &h.ContextHealth)}
+				Detail: fmt.Sprintf("%s on worker %s %s", name, w.node.Route, &h.ContextHealth)}
 			if h.State == route.HealthFailing {
 				p.Code = problem.HealthCheckFailing
 			}
@@ -46,7 +47,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 				allFailing[app] = true
 				all := p
 				all.Worker = ""
-				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", key.path)
+				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", name)
 				all.Detail = all.Summary + " that accept new sessions in the balancer " + app.balancer + ", so the check is ignored and traffic continues"
 				list = slices.Insert(list, 0, all)
 			}
