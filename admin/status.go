@@ -318,6 +318,14 @@ type Worker struct {
 	SessionCookie string `json:"session_cookie,omitempty"` // the affinity cookie that quorate sets for a static worker
 }
 
+// ShownStatus returns the status for people. It is "unknown" if it depends on observations that the history lacks.
+func (w *Worker) ShownStatus() string {
+	if w.Unobserved && (w.Status == "up" || w.Status == "standby") {
+		return "unknown"
+	}
+	return w.Status
+}
+
 // Address returns the URL at which the proxy reaches the worker, such as ajp://10.0.1.21:8009.
 func (w *Worker) Address() string {
 	return w.Type + "://" + net.JoinHostPort(strings.Trim(w.Host, "[]"), strconv.Itoa(w.Port))

@@ -125,3 +125,26 @@ func TestEndOfTimeline(t *testing.T) {
 		}
 	}
 }
+
+func TestOverlappingBarsGetTheirOwnRows(t *testing.T) {
+	span := func(name string, from, to int64) admin.Span {
+		return admin.Span{Name: name, From: time.Unix(from, 0), To: new(time.Unix(to, 0))}
+	}
+	rows := stackSpans([]admin.Span{span("w1", 1, 5), span("w2", 2, 9), {Name: "lb2", From: time.Unix(3, 0)}, span("w3", 6, 7)})
+	if len(rows) != 3 || len(rows[0]) != 2 || rows[0][1].Name != "w3" || rows[2][0].Name != "lb2" {
+		t.Errorf("%+v", rows)
+	}
+	if rows := stackSpans(make([]admin.Span, 1000)); len(rows) != maxRows {
+		t.Errorf("%d rows", len(rows))
+	}
+}
+
+func TestHistoricalPagesDoNotGuessReachability(t *testing.T) {
+	worker := admin.Worker{Route: "w1", Status: "up", Usable: true, Unobserved: true, Contexts: []admin.Context{{Path: "/shop", Status: enabled, Effective: enabled}}}
+	url := startConsole(t, func(c *Config) {
+		c.WorkersAt = func(string) (admin.Workers, error) { return admin.Workers{Workers: []admin.Worker{worker}}, nil }
+		c.StatusAt = func(string) (admin.Status, error) { return sampleStatus(), nil }
+	}).URL
+	assertPageContains(t, url+"/?at=5", "<h1>Unknown</h1>")
+	assertPageContains(t, url+"/workers?at=5", ">unknown<")
+}

@@ -66,6 +66,9 @@ func (c *Console) loadOverview(q *request) (any, error) {
 		return nil, err
 	}
 	o.Clients = c.clients.get(&list, q.Recent(), s.Workers.Failing)
+	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Unobserved && w.Usable }) {
+		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}
+	}
 	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 {
 		o.First = q.newOnboarding(&s)
 	}

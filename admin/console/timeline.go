@@ -1,6 +1,7 @@
 package console
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -15,11 +16,12 @@ type timeline struct {
 	Ticks    []tick
 	At       string    // horizontal position of the point in time being viewed
 	TooMuch  bool      // the start of the period is missing because there were too many events
-	Started  time.Time // when this replica started, if that was during the period
+	Started  time.Time // when the observations start, if that is during the period
 }
 
 type lane struct {
 	Name    string
+	Row     int // a lane can have further rows, for bars that overlap
 	Bars    []timelineBar
 	Marks   []timelineMark
 	Unknown string // width of the initial part without data; empty if there is none
@@ -78,17 +80,18 @@ func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t 
 	if t.TooMuch = past.Earlier != "" && past.Since.After(t.From); t.TooMuch {
 		unread = t.position(past.Since)
 	}
-	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // this replica has no leader data for the start of the period
+	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // there is no leader data for the start of the period
 		t.Started = past.Leaders[0].From
 		unseen = t.position(t.Started)
 	}
-	t.Lanes = []lane{
-		{"Leader", t.buildBars(past.Leaders, "leader"), nil, unseen},
-		{"Unreachable", t.buildBars(past.Lost, "bad"), nil, unseen},
-		{"Operators", nil, t.buildMarks(past.Events, "operator"), unread},
-		{"Workers", nil, t.buildMarks(past.Events, "worker"), unread},
-		{"quorate", nil, t.buildMarks(past.Events, "quorate"), unread},
+	t.Lanes = []lane{{Name: "Leader", Bars: t.buildBars(past.Leaders, "leader"), Unknown: unseen}}
+	for i, row := range stackSpans(past.Lost) {
+		t.Lanes = append(t.Lanes, lane{Name: "Unreachable", Row: i, Bars: t.buildBars(row, "bad"), Unknown: unseen})
 	}
+	t.Lanes = append(t.Lanes,
+		lane{Name: "Operators", Marks: t.buildMarks(past.Events, "operator"), Unknown: unread},
+		lane{Name: "Workers", Marks: t.buildMarks(past.Events, "worker"), Unknown: unread},
+		lane{Name: "quorate", Marks: t.buildMarks(past.Events, "quorate"), Unknown: unread})
 	for i := range length.ticks {
 		at := t.From.Add(length.Duration * time.Duration(i) / time.Duration(length.ticks))
 		t.Ticks = append(t.Ticks, tick{t.position(at), at})
@@ -132,6 +135,27 @@ func formatPercent(part float64) string { return strconv.FormatFloat(100*part, '
 
 // timelineSlots is the number of marks or bars that fit side by side.
 const timelineSlots = 300
+
+// maxRows is the number of rows of a lane. The last one takes the bars that fit in no other.
+const maxRows = 6
+
+// stackSpans distributes spans, which are sorted by their start, over rows in which they do not overlap.
+func stackSpans(spans []admin.Span) (rows [][]admin.Span) {
+	for _, s := range spans {
+		i := slices.IndexFunc(rows, func(row []admin.Span) bool {
+			end := row[len(row)-1].To
+			return end != nil && !end.After(s.From)
+		})
+		if i < 0 && len(rows) < maxRows {
+			rows = append(rows, nil)
+		}
+		if i < 0 {
+			i = len(rows) - 1
+		}
+		rows[i] = append(rows[i], s)
+	}
+	return rows
+}
 
 // buildBars converts spans to bars. Unreachability bars that would cover each other are merged into
 // the first.

@@ -50,7 +50,12 @@ const (
 // requests and must not be modified.
 func (q *request) listWorkers() (admin.Workers, error) {
 	if q.At != "" {
-		return q.WorkersAt(q.At)
+		list, err := q.WorkersAt(q.At)
+		list.Workers = slices.Clone(list.Workers)
+		for i := range list.Workers {
+			list.Workers[i].Status = list.Workers[i].ShownStatus()
+		}
+		return list, err
 	}
 	return q.Workers(), nil
 }

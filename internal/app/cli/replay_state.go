@@ -110,7 +110,7 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	contexts := textfmt.Table{Head: []string{"WORKER", "CONTEXT", "ALIASES", "STATUS"}}
 	slices.SortFunc(list.Workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	for _, w := range list.Workers {
-		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(shownStatus(&w), c))
+		workers.Add(w.Route, w.Address(), strconv.Itoa(w.Load), colourStatus(w.ShownStatus(), c))
 		if !isServingNormally(w) {
 			workers.Note(w.Why)
 		}

@@ -308,7 +308,7 @@ func (s *stepper) buildRows() []stepperRow {
 			list = append(list, was)
 			continue
 		}
-		if s.isObserved && shownStatus(&was) != shownStatus(&list[i]) {
+		if s.isObserved && was.ShownStatus() != list[i].ShownStatus() {
 			signed[[2]string{was.Route, ""}] = changeSigns["changed"]
 		}
 		for _, k := range was.Contexts {
@@ -324,7 +324,7 @@ func (s *stepper) buildRows() []stepperRow {
 		if !strings.Contains(w.Route, s.workerFilter) {
 			continue
 		}
-		out = append(out, stepperRow{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-11s %s", w.Route, w.Load, shownStatus(&w), w.Address())})
+		out = append(out, stepperRow{signed[[2]string{w.Route, ""}], fmt.Sprintf("%-12s load %3d  %-11s %s", w.Route, w.Load, w.ShownStatus(), w.Address())})
 		for _, k := range w.Contexts {
 			out = append(out, stepperRow{signed[[2]string{w.Route, k.Path}], fmt.Sprintf("    %-20s %-9s %s", k.Path, strings.ToLower(k.Effective), k.Hosts())})
 		}

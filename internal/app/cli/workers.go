@@ -218,7 +218,7 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 			requests += x.Requests
 		}
 		t.Add(w.Route, w.Address(), strconv.Itoa(w.Load),
-			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(shownStatus(&w), c))
+			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.ShownStatus(), c))
 		if !isServingNormally(w) {
 			t.Note(w.Why)
 		}
@@ -250,16 +250,6 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 // isServingNormally reports whether a worker receives its share of new sessions, so that its status
 // needs no explanation.
 func isServingNormally(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
-
-const statusUnknown = "unknown"
-
-// shownStatus returns the status of a worker, unless that depends on observations that the history lacks.
-func shownStatus(w *admin.Worker) string {
-	if w.Unobserved && (w.Status == route.StatusUp || w.Status == route.StatusStandby) {
-		return statusUnknown
-	}
-	return w.Status
-}
 
 // countWorkers returns a phrase such as "3 workers, 2 available".
 func countWorkers(workers []admin.Worker) string {
