@@ -42,6 +42,9 @@ func (r *Reader) ExportWith(w io.Writer, o ExportOptions) error {
 	}
 	if o.Redact || o.Mask {
 		dir, err := os.MkdirTemp("", "quorate-export")
+		if own := r.copies[0].dir; err != nil && own != "" { // in a container, only the data directory may be writable
+			dir, err = os.MkdirTemp(own, "export")
+		}
 		if err != nil {
 			return err
 		}

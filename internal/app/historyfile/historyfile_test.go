@@ -126,3 +126,17 @@ func TestRecentHistoryHasAStateAndNoSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentHistoryNeedsNoTemporaryDirectory(t *testing.T) {
+	dir := historytest.Incident(t)
+	h := open(t, dir)
+	for _, name := range []string{"TMPDIR", "TMP", "TEMP"} {
+		t.Setenv(name, filepath.Join(dir, "missing"))
+	}
+	if err := h.ExportRecent(io.Discard, historytest.At("22:00:00")); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(dir, "*", "export*")); left != nil {
+		t.Error(left)
+	}
+}
