@@ -33,7 +33,8 @@ func TestReplayVerifiesExportsAndImports(t *testing.T) {
 			t.Errorf("%s:\n%s\nwant\n%s", strings.Join(args, " "), out, want)
 		}
 	}
-	info := `lb1: 2 to 82, 2023-11-14T22:13:20Z to 2023-11-14T22:13:20Z, no gaps, 4\.5 KiB\n`
+	info := `lb1: 2 to 82, 2023-11-14T22:13:20Z to 2023-11-14T22:13:20Z, no gaps, 4\.5 KiB\n` +
+		`no observations: it is unknown which workers were reachable\n`
 	expect(0, info, "info", "--dir", dir)
 	expect(0, `80 entries, 2 segments: all checksums and state hashes match\n`, "verify", "--dir", dir)
 

@@ -41,8 +41,8 @@ with a hyphen. Each argument is
 
 				Ended []observation.Finding `json:"observed_only_before,omitempty"`
 				Begun []observation.Finding `json:"observed_only_after,omitempty"`
-				Notes []string              `json:"notes,omitempty"`
 			}{}
+			var notes []string
 			for i, at := range []*uint64{&out.From, &out.To} {
 				m, err := r.parseMoment(args[i])
 				if err != nil {
@@ -54,19 +54,19 @@ with a hyphen. Each argument is
 				}
 				*at = pasts[i].Index
 				if len(pasts[i].Picture) == 0 {
-					out.Notes = append(out.Notes, "No replica's observations cover "+args[i]+", so it is unknown which workers were reachable then.")
+					notes = append(notes, "No replica's observations cover "+args[i]+", so it is unknown which workers were reachable then.")
 				}
 			}
-			if out.Notes == nil {
+			if notes == nil {
 				out.Ended, out.Begun = observation.Compare(pasts[0].Picture, pasts[1].Picture)
 			}
 			before, after := history.RedactAlike(pasts[0].Table.State(), pasts[1].Table.State())
 			out.Changes, out.Diff = history.Changes(before, after), sharedsettings.Diff(before, after)
+			defer r.printNotes(notes)
 			if r.output == "json" {
 				return r.printJSON(out)
 			}
 			return r.withPager(false, func(w io.Writer) error {
-				defer r.printNotes(out.Notes)
 				err := printChanges(w, slices.Concat(out.Changes, observedChanges("removed", out.Ended), observedChanges("added", out.Begun)))
 				if err == nil && out.Diff != "" {
 					_, err = fmt.Fprint(w, "\n"+out.Diff)

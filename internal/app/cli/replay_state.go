@@ -78,7 +78,7 @@ func (r *replay) openPast(at string) (*history.Past, error) {
 func printPicture(out io.Writer, past *history.Past, zone *time.Location) {
 	at := past.Instant.In(zone).Format("15:04:05 MST")
 	if len(past.Picture) == 0 {
-		fmt.Fprintf(out, "\nNo replica's observations cover %s, so it is unknown which workers were reachable.\n", at)
+		fmt.Fprintf(out, "\nNo replica's observations cover %s,\nso it is unknown which workers were reachable.\n", at)
 		return
 	}
 	fmt.Fprintf(out, "\nObserved at %s by %s:\n", at, strings.Join(past.Picture.Replicas(), ", "))
