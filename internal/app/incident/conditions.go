@@ -27,13 +27,23 @@ type Condition struct {
 
 	SeenBy    []string `json:"seen_by"`
 	NotSeenBy []string `json:"not_seen_by,omitempty"` // the replicas that were observing throughout, and did not see it
+	// BrieflySeenBy has the seconds for which a replica of SeenBy saw it, if that is less than half of the time
+	// that the replica was observing.
+	BrieflySeenBy map[string]float64 `json:"briefly_seen_by,omitempty"`
 
-	key observation.Key
+	seenFor map[string]time.Duration // within the period, by replica
+	key     observation.Key
 }
 
 // Witnesses returns a phrase such as "seen by lb1, but not by lb2".
 func (c *Condition) Witnesses() string {
-	return (&observation.Finding{SeenBy: c.SeenBy, NotSeenBy: c.NotSeenBy}).Witnesses()
+	text := (&observation.Finding{SeenBy: c.SeenBy, NotSeenBy: c.NotSeenBy}).Witnesses()
+	for _, replica := range c.SeenBy {
+		if seconds, isBrief := c.BrieflySeenBy[replica]; isBrief {
+			text += "; by " + replica + " only for " + formatDuration(max(time.Second, time.Duration(seconds*float64(time.Second))))
+		}
+	}
+	return text
 }
 
 // conditions returns the conditions of the period, by their start. What several replicas saw at the same
@@ -51,10 +61,12 @@ func (b *builder) conditions() (merged []Condition) {
 	for _, c := range all {
 		at, exists := open[subject{c.key, c.What}]
 		if !exists || c.From.After(merged[at].To) {
+			c.seenFor = map[string]time.Duration{c.SeenBy[0]: b.cut(c.Interval).Duration()}
 			open[subject{c.key, c.What}], merged = len(merged), append(merged, c)
 			continue
 		}
 		m := &merged[at]
+		m.seenFor[c.SeenBy[0]] += b.cut(c.Interval).Duration()
 		if c.To.After(m.To) || c.To.Equal(m.To) && c.Ongoing {
 			m.To, m.Ongoing = c.To, c.Ongoing
 		}
@@ -65,6 +77,7 @@ func (b *builder) conditions() (merged []Condition) {
 	for i := range merged {
 		c, cut := &merged[i], b.cut(merged[i].Interval)
 		slices.SortFunc(c.SeenBy, textfmt.Natural)
+		c.BrieflySeenBy = b.briefWitnesses(cut, c.seenFor)
 		for _, s := range b.spans {
 			if s.Contains(cut.From) && s.Contains(cut.To) && s.Replica != c.Peer && !slices.Contains(c.SeenBy, s.Replica) {
 				c.NotSeenBy = append(c.NotSeenBy, s.Replica)
@@ -72,6 +85,22 @@ func (b *builder) conditions() (merged []Condition) {
 		}
 	}
 	return merged
+}
+
+// briefWitnesses returns the value of Condition.BrieflySeenBy.
+func (b *builder) briefWitnesses(i Interval, seenFor map[string]time.Duration) map[string]float64 {
+	const tolerance = 3 * time.Second // the replicas do not look at the same instant
+	observed := map[string]time.Duration{}
+	for _, s := range b.spans {
+		observed[s.Replica] += max(0, earliest(s.To, i.To).Sub(latest(s.From, i.From)))
+	}
+	brief := map[string]float64{}
+	for replica, seen := range seenFor {
+		if observed[replica]-seen > max(seen, tolerance) {
+			brief[replica] = seen.Seconds()
+		}
+	}
+	return brief
 }
 
 // sightings returns the conditions of each replica by itself.

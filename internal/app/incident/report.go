@@ -24,11 +24,13 @@ type Report struct {
 
 	Applications []Application `json:"applications"` // those that were affected, by the number of failed requests
 	Unaffected   int           `json:"unaffected"`   // the number of other applications that had requests
+	Holds        []Hold        `json:"holds"`        // the drains and holds from before the period, oldest first
 	Conditions   []Condition   `json:"conditions"`   // what the replicas observed, by its start
 	Changes      []admin.Event `json:"changes"`      // the log entries and the replicas' starts and stops, oldest first
 
 	// The numbers of items beyond the limits of the lists.
 	OmittedApplications int `json:"omitted_applications,omitempty"`
+	OmittedHolds        int `json:"omitted_holds,omitempty"`
 	OmittedConditions   int `json:"omitted_conditions,omitempty"`
 	OmittedChanges      int `json:"omitted_changes,omitempty"`
 
@@ -47,6 +49,7 @@ func (i Interval) Duration() time.Duration { return i.To.Sub(i.From) }
 // The limits of the lists in a report.
 const (
 	maxApplications = 50
+	maxHolds        = 50
 	maxConditions   = 100
 	maxChanges      = 200
 )
@@ -82,6 +85,7 @@ func Build(entries *archive.Reader, observations *observation.Reader, from, to t
 	}
 	conditions := b.conditions()
 	r.Applications, r.Unaffected, r.OmittedApplications = b.applications(conditions)
+	r.Holds, r.OmittedHolds = b.holds(r.Applications)
 	r.Conditions, r.OmittedConditions = longest(conditions)
 	r.Changes, r.OmittedChanges = b.changes()
 	r.Warnings = slices.Compact(slices.Sorted(slices.Values(append(b.warnings, observations.Warnings()...))))

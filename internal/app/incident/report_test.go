@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -74,12 +76,9 @@ func TestReportSaysWhatIsUnknownOrDisputed(t *testing.T) {
 		{"21:09:30", "21:15:00", "Unknown, because no replica was observing: 21:10:00 to 21:15:00 (5m).", "/shop"},
 		{"22:00:00", "22:10:00", "it is unknown whether any application was affected", "No application"},
 	} {
-		var text strings.Builder
-		if err := build(t, dir, c.from, c.to).WriteText(&text, time.UTC); err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(text.String(), c.want) || strings.Contains(text.String(), c.unwanted) {
-			t.Errorf("want %q and no %q in:\n%s", c.want, c.unwanted, text.String())
+		text := reportText(t, build(t, dir, c.from, c.to))
+		if !strings.Contains(text, c.want) || strings.Contains(text, c.unwanted) {
+			t.Errorf("want %q and no %q in:\n%s", c.want, c.unwanted, text)
 		}
 	}
 }
@@ -98,5 +97,50 @@ func TestPageShowsMarkupAsText(t *testing.T) {
 	}
 	if n := strings.Count(page.String(), "&lt;script&gt;"); n < 6 {
 		t.Errorf("the markup appears %d times as text", n)
+	}
+}
+
+func reportText(t *testing.T, r *Report) string {
+	t.Helper()
+	var text strings.Builder
+	if err := r.WriteText(&text, time.UTC); err != nil {
+		t.Fatal(err)
+	}
+	return text.String()
+}
+
+func TestReportOmitsNoCaveatOrOldHold(t *testing.T) {
+	p := historytest.New(t)
+	p.Add(1, "12:00:00", historytest.Config("app-1", "", "http://10.0.1.21:8080"), historytest.Enable("app-1", "/shop"), historytest.Load("app-1", 90))
+	p.Add(2, "12:00:01", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpHold, Route: "app-1", By: "ops", Reason: historytest.Markup})
+	p.Add(3, "21:05:00", fsm.Command{Origin: fsm.FromOperator, Source: "cli:ops", Op: fsm.OpRelease, Route: "app-1", By: "ops"})
+	dir := p.Close()
+	lost, back := admin.Event{Op: observation.Lost, Route: "app-1"}, admin.Event{Op: observation.Back, Route: "app-1"}
+	historytest.Observe(t, dir, "lb1", "21:00:00").See("21:01:00", 2, lost).See("21:02:00", 2, back).
+		Count("21:03:00", observation.Traffic{Requests: 50, ClientErrors: 40}).Stop("21:10:00", 3)
+	historytest.Observe(t, dir, "lb2", "21:00:00").See("21:01:10", 2, lost).See("21:01:15", 2, back).
+		See("21:07:00", 3, lost).Stop("21:08:00", 3)
+
+	r := build(t, dir, "21:00:00", "21:10:00")
+	r.Warnings = []string{"some log entries are missing"}
+	text := reportText(t, r)
+	for _, want := range []string{
+		fmt.Sprintf("12:00:01  app-1 held: %q; by ops\n", historytest.Markup),
+		"(1m): app-1 unreachable (seen by lb1, lb2; by lb2 only for 5s)",
+		"21:07:00 to 21:08:00 or later (at least 1m): app-1 unreachable (seen by lb2, but not by lb1)",
+		"No observations or request counts from lb2: 21:08:00 to 21:10:00 (2m).",
+		"\n40 requests got an error without reaching an application",
+		"Warning: some log entries are missing",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in:\n%s", want, text)
+		}
+	}
+	var page strings.Builder
+	if err := r.WriteHTML(&page, time.UTC); err != nil || !strings.Contains(page.String(), "app-1 held: &#34;&lt;script") {
+		t.Errorf("the page lacks the hold: %v", err)
+	}
+	if holds := build(t, dir, "21:06:00", "21:10:00").Holds; len(holds) > 0 {
+		t.Errorf("after the release: %v", holds)
 	}
 }

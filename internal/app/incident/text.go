@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -38,6 +39,9 @@ func formatDuration(d time.Duration) string { return textfmt.Duration(d.Round(ti
 
 // When describes an interval, which may not have ended.
 func (p presenter) When(i Interval, isOngoing bool) string {
+	if isOngoing && i.To.Before(p.To) { // the replicas that saw it stopped observing
+		return fmt.Sprintf("%s to %s or later (at least %s)", p.Clock(i.From), p.Clock(i.To), formatDuration(i.Duration()))
+	}
 	if isOngoing {
 		return fmt.Sprintf("since %s (at least %s)", p.Clock(i.From), formatDuration(i.Duration()))
 	}
@@ -53,26 +57,93 @@ func (p presenter) Coverage() (lines []string) {
 	for _, s := range p.Observers {
 		names = append(names, s.Replica)
 	}
-	lines = append(lines, "Observed by "+strings.Join(slices.Compact(names), ", ")+".")
+	names = slices.Compact(names)
+	lines = append(lines, "Observed by "+strings.Join(names, ", ")+".")
 	for _, gap := range p.Unobserved {
 		lines = append(lines, "Unknown, because no replica was observing: "+p.When(gap, false)+".")
+	}
+	for _, name := range names {
+		gaps := p.gapsOf(name)
+		if len(gaps) == 0 {
+			continue
+		}
+		text := "No observations or request counts from " + name + ": " + p.When(gaps[0], false)
+		if len(gaps) > 1 {
+			text += ", and " + textfmt.Plural(len(gaps)-1, "later gap", "later gaps")
+		}
+		lines = append(lines, text+".")
 	}
 	return lines
 }
 
+// gapsOf returns when a replica was not observing although others were, for longer than the detection delay.
+func (p presenter) gapsOf(replica string) (gaps []Interval) {
+	covered := p.From
+	for _, s := range append(slices.Clip(p.Observers), observation.Span{Replica: replica, From: p.To, To: p.To}) {
+		if s.Replica != replica {
+			continue
+		}
+		gap := Interval{covered, s.From}
+		alone := gap.Duration()
+		for _, u := range p.Unobserved {
+			alone -= max(0, earliest(u.To, gap.To).Sub(latest(u.From, gap.From)))
+		}
+		if alone > observation.DetectionDelay {
+			gaps = append(gaps, gap)
+		}
+		covered = s.To
+	}
+	return gaps
+}
+
 // Summary returns a sentence on how many applications were affected.
 func (p presenter) Summary() string {
-	affected := p.OmittedApplications
-	for _, a := range p.Applications {
-		affected += min(len(a.Name), 1)
-	}
 	if len(p.Observers) == 0 {
 		return ""
 	}
-	if affected == 0 {
-		return "No application was seen to be unavailable or to have many errors."
+	affected, unrouted := p.OmittedApplications, ""
+	for _, a := range p.Applications {
+		if a.Name != "" {
+			affected++
+		} else {
+			unrouted = textfmt.Plural(int(a.Failed+a.ClientErrors), "request", "requests") + " got an error without reaching an application, for example from a rule."
+		}
 	}
-	return fmt.Sprintf("%s affected; %s had requests without many errors.", textfmt.Plural(affected, "application was", "applications were"), textfmt.Plural(p.Unaffected, "other", "others"))
+	if affected == 0 {
+		return cmp.Or(unrouted, "No application was seen to be unavailable or to have many errors.")
+	}
+	text := textfmt.Plural(affected, "application was", "applications were") + " affected"
+	if p.Unaffected > 0 {
+		text += "; " + textfmt.Plural(p.Unaffected, "other", "others") + " had requests without many errors"
+	}
+	return strings.TrimSpace(text + ". " + unrouted)
+}
+
+// StartHeading introduces BeforeStart. The request counts do not show when in its first minute an episode started.
+func (e Episode) StartHeading() string {
+	if e.IsOutage {
+		return "Before the start"
+	}
+	return "Before and in its first minute"
+}
+
+// String returns a phrase such as `app-1 held: "kernel update"; by ops`.
+func (h Hold) String() string {
+	verb := "held"
+	if h.Mode == fsm.HoldDrain.String() {
+		verb = "drained"
+	}
+	if h.Route == "" {
+		verb += " on all workers"
+	}
+	text := strings.Join(textfmt.NonEmpty(h.Route, h.Alias+h.Context, verb), " ")
+	if h.Reason != "" {
+		text += fmt.Sprintf(": %q", h.Reason)
+	}
+	if h.By != "" {
+		text += "; by " + h.By
+	}
+	return text
 }
 
 // Title names the application.
@@ -96,6 +167,8 @@ func (presenter) Describe(e admin.Event, seenBy []string) string {
 	what, detail, author := history.Describe(&e)
 	if len(seenBy) > 0 {
 		author = "seen by " + strings.Join(seenBy, ", ")
+	} else if e.Op == observation.Leader { // one replica's observation stands for those of all
+		author = ""
 	}
 	if observation.IsOfObserver(&e) {
 		subject, author = e.Replica, ""
@@ -112,6 +185,9 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 	line("Report for %s", p.Period())
 	for _, text := range textfmt.NonEmpty(append(p.Coverage(), p.Summary())...) {
 		line("%s", text)
+	}
+	for _, warning := range r.Warnings {
+		line("Warning: %s", warning)
 	}
 	more := func(indent string, n int) {
 		if n > 0 {
@@ -134,12 +210,19 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 			if len(a.Episodes) > 1 {
 				line("    In those minutes, %s", e.Counts)
 			}
-			precedents("Before the start:", e.BeforeStart)
+			precedents(e.StartHeading()+":", e.BeforeStart)
 			precedents("Before the end:", e.BeforeEnd)
 		}
 		more("  ", a.OmittedEpisodes)
 	}
 	more("", r.OmittedApplications)
+	if len(r.Holds) > 0 {
+		b.WriteString("\nDrains and holds from before the period\n")
+	}
+	for _, h := range r.Holds {
+		line("  %s  %s", p.Clock(h.Since), h)
+	}
+	more("  ", r.OmittedHolds)
 	if len(r.Conditions) > 0 {
 		b.WriteString("\nObservations\n")
 	}
