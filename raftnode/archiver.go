@@ -2,9 +2,7 @@ package raftnode
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -25,6 +23,7 @@ type archiver struct {
 	// unconfirmed is the index up to which the Raft log can hold entries that were never committed,
 	// because a snapshot has superseded them without overwriting them.
 	unconfirmed atomic.Uint64
+	served      servedArchive
 }
 
 func newArchiver(r *Replica) *archiver {
@@ -35,6 +34,7 @@ func newArchiver(r *Replica) *archiver {
 		MaxAge:   r.cfg.ArchiveAge,
 		MaxBytes: r.cfg.ArchiveBytes,
 		Missing:  h.fetchMissing,
+		Earlier:  h.fetchSnapshot,
 		Log:      r.log,
 	})
 	return h
@@ -138,38 +138,4 @@ func (h *archiver) readFromLog(after, to uint64) ([]archive.Record, error) {
 		size += len(l.Data)
 	}
 	return list, nil
-}
-
-// A historyRequest requests the archived entries in the range (After, To].
-type historyRequest struct {
-	After uint64 `json:"after"`
-	To    uint64 `json:"to"`
-}
-
-func (h *archiver) fetchFromPeer(ctx context.Context, id string, after, to uint64) ([]archive.Record, error) {
-	if h.r.port == nil {
-		return nil, nil
-	}
-	question, err := json.Marshal(historyRequest{after, to})
-	if err != nil {
-		return nil, err
-	}
-	answer, err := h.r.port.Call(ctx, id, http.MethodPost, "/v1/history", question)
-	if err != nil {
-		return nil, err
-	}
-	return archive.Unpack(answer)
-}
-
-// ServeHTTP serves another replica's fetchFromPeer request. The response is empty if this replica
-// has no archive or its state has diverged from the majority; the caller then tries the next peer.
-func (h *archiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	var q historyRequest
-	if err := json.NewDecoder(req.Body).Decode(&q); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	if a, err := archive.OpenReader(h.dir); err == nil && h.r.diverged.Load() == nil {
-		_, _ = w.Write(archive.Pack(a.Records(q.After+1, q.To), maxBackfillBytes))
-	}
 }

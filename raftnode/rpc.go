@@ -28,6 +28,7 @@ import (
 //	/v1/hash       any replica   index              state hash at that index
 //	/v1/promise    non-member    Promise            {} or status 409
 //	/v1/history    any replica   index range        archived entries in that range
+//	/v1/snapshot   any replica   index              the newest archived snapshot before it
 //	/v1/traffic    any replica   -                  traffic of the last hour
 //	/v1/query      any replica   topic and body     result of Config.Query
 //	/v1/tickets    any replica   caller's keys      callee's session ticket keys
@@ -85,7 +86,8 @@ func (r *Replica) rpcHandler() http.Handler {
 	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p Promise) (struct{}, error) {
 		return struct{}{}, r.bootstrapper.handlePromise(caller, p)
 	}))
-	mux.Handle("POST /v1/history", r.archiver)
+	mux.HandleFunc("POST /v1/history", r.archiver.handler(packEntries))
+	mux.HandleFunc("POST /v1/snapshot", r.archiver.handler(packSnapshot))
 	mux.HandleFunc("POST /v1/traffic", jsonHandler(func(string, struct{}) (any, error) { return r.cfg.Traffic(), nil }))
 	mux.HandleFunc("POST /v1/query", jsonHandler(func(_ string, q peerQuery) (any, error) { return r.handleQuery(context.Background(), q) }))
 	mux.HandleFunc("POST /v1/tickets", jsonHandler(r.handleTicketKeys))

@@ -119,7 +119,7 @@ func (w *Writer) fillGap(ctx context.Context, g Gap) (uint64, error) {
 	}
 	for len(list) > 0 && err == nil {
 		next, before := &list[0], state
-		if state, err = next.applyAndVerify(last, before); err != nil {
+		if state, err = next.applyFetched(last, before); err != nil {
 			break
 		}
 		if out != nil && out.isFull(next) {
@@ -140,6 +140,17 @@ func (w *Writer) fillGap(ctx context.Context, g Gap) (uint64, error) {
 		keep()
 	}
 	return kept, err
+}
+
+// applyFetched is like applyAndVerify, but keeps the results from another replica, because those of
+// the masked entry do not show a changed secret.
+func (r *Record) applyFetched(last uint64, s *fsm.State) (*fsm.State, error) {
+	fetched := r.Results
+	next, err := r.applyAndVerify(last, s)
+	if len(fetched) > 0 {
+		r.Results = fetched
+	}
+	return next, err
 }
 
 // applyAndVerify applies r to s, the state at the given index, and returns the next state. It fills

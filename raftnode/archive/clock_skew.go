@@ -21,22 +21,17 @@ const minClockSetback = 1000
 // cluster cannot be distinguished from a clock that jumped ahead.
 func (w *Writer) maxIdleAge() int64 { return w.cfg.MaxAge.Milliseconds() / 7 }
 
-// countExpired returns the number of finished segments that are older than MaxAge. w.mu must be
-// held.
-func (w *Writer) countExpired(now int64) int {
+// countExpired returns the number of segments at the start of list that are older than MaxAge.
+func (w *Writer) countExpired(list []*segment, now int64) int {
 	if w.cfg.MaxAge == 0 {
 		return 0
-	}
-	list := slices.Clone(w.done)
-	if w.live != nil {
-		list = append(list, &w.live.segment)
 	}
 	age, next := int64(0), now
 	for i := len(list) - 1; i >= 0; i-- {
 		s := list[i]
 		age += min(max(0, next-s.to), w.maxIdleAge())
 		if age > w.cfg.MaxAge.Milliseconds() {
-			return min(i+1, len(w.done))
+			return i + 1
 		}
 		age, next = age+max(0, s.to-s.from), s.from
 	}

@@ -229,7 +229,7 @@ func TestQueueOverflowIsBackfilled(t *testing.T) {
 		w.Append(i.Record, i.before, i.after)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		w.wake, w.refill = make(chan struct{}, 1), make(chan struct{}, 1)
+		w.wake, w.refill, w.calls = make(chan struct{}, 1), make(chan struct{}, 1), make(chan func())
 		w.wake <- struct{}{}
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error, 1)

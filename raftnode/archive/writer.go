@@ -31,6 +31,12 @@ type Config struct {
 	// omitted. If Missing returns nothing, the Writer retries later. If it is nil, gaps are never
 	// filled.
 	Missing func(ctx context.Context, after, to uint64) ([]Record, error)
+
+	// Earlier returns the result of PackSnapshot for another replica's archive, or nothing. With it
+	// and Missing, the Writer fetches the entries before its first one, within the retention limits.
+	// errors.ErrUnsupported means that a replica may have entries, but cannot send snapshots. If
+	// Earlier is nil, nothing is fetched.
+	Earlier func(ctx context.Context, before uint64) ([]byte, error)
 }
 
 // queueCommands limits the queue to a few seconds' worth of commands at peak rate.
@@ -63,6 +69,9 @@ type Writer struct {
 	wake   chan struct{} // signals that the queue is not empty
 	refill chan struct{} // signals a new gap
 
+	started chan struct{} // signals that the archive has a segment
+	calls   chan func()   // functions for Run to call; see callInRun
+
 	// Accessed only by Run.
 	live  *segmentWriter // nil if the next entry starts a new segment
 	last  uint64         // index of the last archived entry or snapshot
@@ -85,7 +94,10 @@ func New(c Config) *Writer {
 	if c.Missing == nil {
 		c.Missing = func(context.Context, uint64, uint64) ([]Record, error) { return nil, nil }
 	}
-	return &Writer{cfg: c, log: c.Log, enc: newEncoder(), dec: newDecoder(), wake: make(chan struct{}, 1), refill: make(chan struct{}, 1)}
+	return &Writer{
+		cfg: c, log: c.Log, enc: newEncoder(), dec: newDecoder(),
+		wake: make(chan struct{}, 1), refill: make(chan struct{}, 1), started: make(chan struct{}, 1), calls: make(chan func()),
+	}
 }
 
 // loadExisting scans the existing archive. That can take seconds on a slow disk, so Run calls it
@@ -108,6 +120,7 @@ func (w *Writer) loadExisting() {
 	}
 	w.begun = len(done) > 0
 	if w.begun {
+		w.signalStarted()
 		if w.live = w.resumeSegment(done[len(done)-1]); w.live != nil {
 			done = done[:len(done)-1]
 		}
@@ -184,6 +197,9 @@ func (w *Writer) Run(ctx context.Context) error {
 	w.loadExisting()
 	var refilling sync.WaitGroup
 	refilling.Go(func() { w.runBackfill(ctx) })
+	if w.cfg.Earlier != nil {
+		refilling.Go(func() { w.runEarlier(ctx) })
+	}
 	defer refilling.Wait()
 	retry := time.NewTicker(retryAfter)
 	defer retry.Stop()
@@ -192,6 +208,8 @@ func (w *Writer) Run(ctx context.Context) error {
 		select {
 		case <-w.wake:
 			spare = w.drainQueue(spare)
+		case call := <-w.calls:
+			call()
 		case <-retry.C:
 			spare = w.drainQueue(spare)
 			w.removeOld(time.Now())
@@ -263,7 +281,7 @@ func (w *Writer) writeOne(it *queuedRecord) error {
 	if it.before == nil {
 		return w.startSegment(it.Index, it.Term, it.after)
 	}
-	if w.live == nil || w.live.isFull(&it.Record) || w.live.lastIndex() != it.Previous || w.cfg.MaxAge > 0 && w.live.timeDelta(&it.Record) > w.maxIdleAge() {
+	if w.live == nil || w.live.lastIndex() != it.Previous || w.endsBefore(w.live, &it.Record) {
 		if err := w.startSegment(it.Previous, 0, it.before); err != nil {
 			return err
 		}
@@ -287,7 +305,21 @@ func (w *Writer) startSegment(index, term uint64, state *fsm.State) error {
 		w.recordGap(Gap{w.last + 1, index})
 	}
 	w.live, w.last, w.begun = live, index, true
+	w.signalStarted()
 	return nil
+}
+
+func (w *Writer) signalStarted() {
+	select {
+	case w.started <- struct{}{}:
+	default:
+	}
+}
+
+// endsBefore reports whether next must start a new segment after o. A long idle period ends a
+// segment, because retention deletes only whole segments.
+func (w *Writer) endsBefore(o *segmentWriter, next *Record) bool {
+	return o.isFull(next) || w.cfg.MaxAge > 0 && o.timeDelta(next) > w.maxIdleAge()
 }
 
 // finishLive finishes the live segment, if there is one.
@@ -368,7 +400,11 @@ func (w *Writer) addFinished(s *segment) {
 // removeOld deletes the segments that exceed the age or size limit, and discards the gaps that
 // precede the remaining ones.
 func (w *Writer) removeOld(now time.Time) {
-	for _, s := range w.takeExpired(now) { // delete without the lock, so that Append does not block
+	expired := w.takeExpired(now)
+	if len(expired) > 0 {
+		_ = w.markTrimmed() // without the mark, wouldRetain still enforces the limits
+	}
+	for _, s := range expired { // delete without the lock, so that Append does not block
 		if err := os.Remove(s.path); err != nil {
 			w.log.Warn("failed to remove an old archive segment", "segment", s.name, "error", err)
 		}
@@ -378,7 +414,7 @@ func (w *Writer) removeOld(now time.Time) {
 func (w *Writer) takeExpired(now time.Time) []*segment {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	total, n, old := w.totalBytes(), 0, w.countExpired(now.UnixMilli())
+	total, n, old := w.totalBytes(), 0, w.countExpired(w.allSegments(), now.UnixMilli())
 	for ; n < len(w.done) && (n < old || w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes); n++ {
 		total -= w.done[n].end.at
 	}

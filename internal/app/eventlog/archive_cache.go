@@ -99,3 +99,29 @@ func (c *archiveCache) describeGaps(after, to uint64) (notes []string) {
 	})
 	return notes
 }
+
+// start returns the index after which the archive has entries, and the time of the first one. It
+// moves back while a new replica fetches the earlier history.
+func (c *archiveCache) start() (after uint64, since time.Time, exists bool) {
+	_ = c.withReader(func(r *archive.Reader) error {
+		info := r.Info()[0]
+		after, since, exists = info.Last, info.From, info.Segments > 0
+		if info.First == 0 {
+			return nil
+		}
+		for rec, err := range r.Records(info.First, info.Last) {
+			if err == nil {
+				after, since = rec.Previous, time.UnixMilli(rec.Entry.Time).UTC()
+				break
+			}
+		}
+		return nil
+	})
+	return after, since, exists
+}
+
+// startsBefore reports whether the archive has an entry at or before index.
+func (c *archiveCache) startsBefore(index uint64) bool {
+	after, _, exists := c.start()
+	return exists && after < index
+}

@@ -54,6 +54,9 @@ func (c *eventCache) snapshot() recentEvents {
 		c.initialize()
 	}
 	c.catchUp()
+	if c.whole && c.after > 0 && c.archive.startsBefore(c.after) {
+		c.whole = false // earlier entries have been fetched from another replica
+	}
 	if !c.whole && c.pieces < maxPieces && len(c.events) < maxCachedEvents {
 		c.readBack()
 	}
@@ -72,6 +75,12 @@ func (c *eventCache) initialize() {
 // catchUp adds the events of the entries applied since the last call.
 func (c *eventCache) catchUp() {
 	records, base, _ := c.entries.recordsAfter(c.to)
+	if c.to < base && !c.archive.startsBefore(c.to+1) {
+		// A snapshot has skipped entries that the archive lacks. readBack finds them once they are fetched.
+		c.recentEvents, c.pieces = recentEvents{}, 0
+		c.initialize()
+		records, base, _ = c.entries.recordsAfter(c.to)
+	}
 	if c.to < base {
 		err := c.archive.withReader(func(r *archive.Reader) error {
 			for rec, err := range r.Search(c.to+1, base, history.Notable) {
