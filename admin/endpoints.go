@@ -128,6 +128,9 @@ var (
 	// Each event has an `id`, such as `47.0`, and JSON as its `data`. To resume a stream, reconnect
 	// and send the last `id` in the `Last-Event-ID` header. When the replica closes a stream, it sends
 	// the reason in a final comment line.
+	//
+	// If the replica's history does not reach back to the formation of the cluster, the response header
+	// `History-Start` holds a JSON object with the `index` and `time` at which it starts.
 	StreamEvents = endpoint.Endpoint[EventsRequest, Event]{
 		Name: "StreamEvents", Method: http.MethodGet, Path: "/api/v1/events", Role: roleView, MediaType: "text/event-stream",
 	}

@@ -74,6 +74,7 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 	w := c.response
 	w.Header().Set("Content-Type", c.spec.MediaType)
 	w.Header().Set("Cache-Control", "no-store")
+	s.setHistoryStart(w.Header())
 	w.WriteHeader(http.StatusOK)
 	if c.request.Method == http.MethodHead {
 		return Event{}, nil
@@ -87,6 +88,19 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 		fmt.Fprintf(w, ": %s\n\n", StreamStops)
 	}
 	return Event{}, nil
+}
+
+// setHistoryStart tells the client where the history starts, if earlier entries are missing. An
+// event or a comment would change what released clients print.
+func (s *Server) setHistoryStart(headers http.Header) {
+	if s.cfg.HistoryStart == nil {
+		return
+	}
+	start := s.cfg.HistoryStart()
+	if start != nil {
+		text, _ := json.Marshal(start) // cannot fail for the time of an entry
+		headers.Set("History-Start", string(text))
+	}
 }
 
 // writeEvents writes server-sent events until they end, ctx is done or a write fails.

@@ -68,6 +68,9 @@ type Config struct {
 	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
+	// HistoryStart returns the oldest point in the history, or nil if nothing before it is missing. It is optional.
+	HistoryStart func() *Moment
+
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
 	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too. If
 	// it is nil, Workers.Without is used.

@@ -32,6 +32,9 @@ type SettingsVersions struct {
 type SettingsHistory struct {
 	Changes  []SettingsEntry `json:"changes"`  // the changes, newest first
 	Complete bool            `json:"complete"` // false if there may be earlier changes
+	// Start is where this replica's history starts. It is present only if the list is incomplete for
+	// another reason than `limit`, and the history does not reach back to the formation of the cluster.
+	Start *Moment `json:"start,omitempty"`
 }
 
 // SettingsEntry is a log entry that changed the shared settings.

@@ -66,6 +66,9 @@ func printSettingsHistory(w io.Writer, h *admin.SettingsHistory, diff bool) {
 	if !h.Complete {
 		fmt.Fprintln(w, "Earlier changes are not listed.")
 	}
+	if h.Start != nil {
+		fmt.Fprintf(w, "This replica's %s.\n", describeHistoryStart(h.Start))
+	}
 }
 
 func configRevertCommand(g *globals) *cobra.Command {
@@ -90,11 +93,12 @@ for confirmation, and applies them as a new change. INDEX is
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
 			change.RevertTo, change.Reason = new(m.String()), cmp.Or(change.Reason, "revert to "+to)
+			g.client.http.Timeout = stateTimeout
 			preview := change
 			preview.DryRun = true
 			raw, would, err := preview.send(cmd.Context(), g.client, nil)
 			if endpoint.CodeOf(err) == endpoint.MaskedSecret {
-				return textfmt.WithHint(fmt.Errorf("config revert: %w", err), fmt.Sprintf("The history has no secrets. Save the output of `%s`, fill them in, and apply it with --prune",
+				return textfmt.WithHint(fmt.Errorf("config revert: %w", err), fmt.Sprintf("The history has no secrets. Save the output of `%s`, fill them in, delete voters, and apply it with --prune",
 					textfmt.Command("quorate", "config", "print", "--cluster").Flag("--at", to)))
 			} else if err != nil {
 				return fmt.Errorf("config revert: %w", err)

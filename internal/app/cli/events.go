@@ -49,14 +49,14 @@ stops, and continues after the last change that it has received.`,
 			q := admin.EventsRequest{Since: m.String(), Seen: wanted.wantsObservations(cmd, g.output), Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
-				err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
+				laterStart, err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
 					if e == nil { // no more events are buffered
 						return p.flush()
 					}
 					return p.add(e, &wanted)
 				})
 				if err == nil && p.day == "" && g.output != "json" {
-					fmt.Fprintln(w, "No events in this period.")
+					fmt.Fprintln(w, describeNoEvents(laterStart))
 				}
 				return err
 			})

@@ -41,6 +41,8 @@ type eventReader struct {
 	connected    bool // a replica has accepted the request at least once
 	reconnecting bool // the user has been warned that the stream is interrupted
 
+	laterStart *admin.Moment // the start of the first replica's history, if that is later than requested
+
 	// repeatable maps the recent observations and gaps, which a resumed stream can repeat, to their
 	// log indexes.
 	repeatable map[string]uint64
@@ -48,9 +50,16 @@ type eventReader struct {
 
 // streamEvents passes each event to take, and nil whenever no more data is buffered. If q follows
 // the stream and the first connection succeeds, it resumes after each interruption until ctx is
-// done or a replica rejects the request.
-func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, take func(*admin.Event) error) error {
+// done or a replica rejects the request. If the history starts later than q asks for, it warns, and
+// returns that start.
+func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, take func(*admin.Event) error) (*admin.Moment, error) {
 	r := eventReader{client: c, request: q, take: take, repeatable: map[string]uint64{}}
+	err := r.run(ctx)
+	return r.laterStart, err
+}
+
+func (r *eventReader) run(ctx context.Context) error {
+	c := r.client
 	for {
 		err := r.readConnection(ctx)
 		if ctx.Err() != nil {
@@ -59,7 +68,7 @@ func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, tak
 		if _, interrupted := errors.AsType[interruptedStream](err); !interrupted {
 			return err
 		}
-		if err := take(nil); err != nil {
+		if err := r.take(nil); err != nil {
 			return err
 		}
 		if !r.follows() || !r.connected {
@@ -116,6 +125,12 @@ func (r *eventReader) connect(ctx context.Context, cancel func()) (io.ReadCloser
 		defer resp.Body.Close()
 		body, _ := io.ReadAll(resp.Body)
 		return nil, c.statusError(request, resp.StatusCode, body)
+	}
+	if !r.connected {
+		r.laterStart = laterHistoryStart(resp.Header, r.request.Since)
+		if r.laterStart != nil {
+			c.warn("this replica's " + describeHistoryStart(r.laterStart))
+		}
 	}
 	return resp.Body, nil
 }

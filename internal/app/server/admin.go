@@ -55,6 +55,7 @@ func (s *Server) openAdmin() error {
 		Requests:         s.searchRequests,
 		Request:          s.findRequest,
 		Events:           s.handleEvents,
+		HistoryStart:     s.eventLog.HistoryStart,
 		Form:             s.replica.Init,
 		Doctor:           s.runDoctor,
 		Bundle:           s.writeBundle,

@@ -66,15 +66,12 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 	if then.State.ClusterID() == "" {
 		return nil, nil, admin.InvalidRequestError{Field: "revert_to", Err: fmt.Errorf("the cluster did not exist at %s", moment)}
 	}
-	settings, warnings := s.recentSettings.At(then.Index), then.Warnings
-	if settings == nil {
-		var kept bool
-		settings, kept = sharedsettings.WithCurrentSecrets(then.State, s.replica.State().State)
-		if kept {
-			warnings = append(warnings, "the history has no secrets, so the current ones are kept")
-		}
+	warnings = then.Warnings
+	was, is := then.State.Settings().Voters, s.replica.State().State.Settings().Voters
+	if was != is && was > 0 {
+		warnings = append(slices.Clip(warnings), fmt.Sprintf("a revert does not change shared.voters, which was %d and stays %d", was, is))
 	}
-	return sharedsettings.ToConfigWithWorkers(settings, then.State).Text(), warnings, nil
+	return s.recentSettings.RevertText(then.State, then.Index, s.eventLog.KeepsSettings), warnings, nil
 }
 
 // settingsHistory implements admin.SettingsVersions.History.
@@ -100,9 +97,12 @@ func (s *Server) settingsHistory(limit int, withDiff bool) admin.SettingsHistory
 		}
 		if len(out.Changes) == limit {
 			out.Complete = false
-			break
+			return out
 		}
 		out.Changes = append(out.Changes, entry)
+	}
+	if !whole {
+		out.Start = s.eventLog.HistoryStart()
 	}
 	return out
 }

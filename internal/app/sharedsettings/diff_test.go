@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/statetest"
 	"pgregory.net/rapid"
@@ -112,26 +111,5 @@ func TestDiffOfTenThousandRules(t *testing.T) {
 		if got := len(regexp.MustCompile(`(?m)^[-+] `).FindAllString(diff, -1)); got != c.want {
 			t.Errorf("%s: %d changed lines, want %d:\n%s", name, got, c.want, diff[:min(len(diff), 2000)])
 		}
-	}
-}
-
-// The history has masks instead of secrets. A revert must never apply a mask, or move a secret to another rule.
-func TestRevertFromTheHistory(t *testing.T) {
-	const rule = `{hosts: [%s], request_headers: {set: {Authorization: %s}}}`
-	settings := func(rules ...string) *fsm.State {
-		return replaceSettings(t, emptyNewestState(), "shared: {rules: ["+strings.Join(rules, ", ")+"]}")
-	}
-	old := settings(fmt.Sprintf(rule, "a.example", "old")).Redacted()
-	revert := func(now *fsm.State) (string, error) {
-		s, _ := WithCurrentSecrets(old, now)
-		text := ToConfigWithWorkers(s, old).Text()
-		_, err := config.LoadSent("body", text)
-		return string(text), err
-	}
-	if text, err := revert(settings(fmt.Sprintf(rule, "b.example", "other"), fmt.Sprintf(rule, "a.example", "rotated"))); err != nil || !strings.Contains(text, "Authorization: rotated") {
-		t.Errorf("%v: %s", err, text)
-	}
-	if text, err := revert(settings(fmt.Sprintf(rule, "b.example", "other"))); err == nil {
-		t.Errorf("accepted: %s", text)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -85,7 +86,11 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 			t.Errorf("after %v, masks appear as changes:\n%s", c.Op, diff)
 		}
 		for _, from := range []*fsm.State{old, archived} {
-			if reverted, _ := WithCurrentSecrets(from, live); len(reverted.ChangedKeys(live.Settings())) > 0 {
+			var recent Recent
+			recent.Note(raftnode.Applied{Index: 2, State: live}, true)
+			text := recent.RevertText(from, 1, func(_, _ uint64) bool { return true })
+			reverted, _, err := Merge(text, live.Settings(), false)
+			if err != nil || len(reverted.ChangedKeys(live.Settings())) > 0 {
 				t.Errorf("after %v, a revert to schema version %d loses secrets", c.Op, from.Schema())
 			}
 		}

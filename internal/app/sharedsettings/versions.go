@@ -1,7 +1,6 @@
 package sharedsettings
 
 import (
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 type Recent struct {
 	mu       sync.Mutex
 	versions []settingsVersion // oldest first; the settings had the first one already before its index
+	noted    uint64            // index of the last state that Note has seen
 }
 
 type settingsVersion struct {
@@ -29,6 +29,7 @@ const maxRecentSettings = 10
 func (r *Recent) Note(a raftnode.Applied, reset bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.noted = a.Index
 	if n := len(r.versions); reset || n == 0 {
 		r.versions = []settingsVersion{{a.Index, a.State.Settings()}}
 	} else if r.versions[n-1].settings != a.State.Settings() {
@@ -41,37 +42,21 @@ func (r *Recent) At(index uint64) *fsm.Settings {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, v := range slices.Backward(r.versions) {
-		if v.index <= index {
+		if v.index <= index && index <= r.noted {
 			return v.settings
 		}
 	}
 	return nil
 }
 
-// WithCurrentSecrets replaces each masked rule and application of old by the current one that is equal apart from
-// its secrets. Matching less than a whole rule could send a secret to the wrong worker.
-func WithCurrentSecrets(old, now *fsm.State) (_ *fsm.Settings, kept bool) {
-	out, plain := *old.Settings(), now.Settings()
-	masked := new(fsm.ArchiveRedactor).Redact(now, old.Schema()).Settings()
-	out.Rules = unmask(out.Rules, plain.Rules, masked.Rules, &kept)
-	out.Applications = unmask(out.Applications, plain.Applications, masked.Applications, &kept)
-	return &out, kept
-}
-
-func unmask[T any](old, plain, masked []T, kept *bool) []T {
-	out, used := slices.Clone(old), map[int]bool{}
-	for k := range plain {
-		if reflect.DeepEqual(plain[k], masked[k]) {
-			continue
-		}
-		for i := range old {
-			if !used[i] && reflect.DeepEqual(&old[i], &masked[k]) {
-				out[i], used[i], *kept = plain[k], true, true
-				break
-			}
-		}
+// Oldest returns the oldest known settings, and the first index at which they are known.
+func (r *Recent) Oldest() (*fsm.Settings, uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.versions) == 0 {
+		return nil, 0
 	}
-	return out
+	return r.versions[0].settings, r.versions[0].index
 }
 
 // DescribeEntry describes the events of an entry, which are newest first. The summary is empty if none

@@ -1,0 +1,73 @@
+package sharedsettings
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// The history has masks instead of secrets. A revert must never apply a mask, or any other secret
+// than the one that the version had.
+func TestRevertIsExactOrRefused(t *testing.T) {
+	rule := func(host, secret string) string {
+		return fmt.Sprintf(`{hosts: [%s], request_headers: {set: {Authorization: %s}}}`, host, secret)
+	}
+	settings := func(rules ...string) *fsm.State {
+		return replaceSettings(t, emptyNewestState(), "shared: {rules: ["+strings.Join(rules, ", ")+"]}")
+	}
+	const index = 10
+	old := settings(rule("a.example", "old"))
+	for _, c := range []struct {
+		name      string
+		started   *fsm.State // the state when the replica started
+		startedAt uint64
+		unchanged bool // the archive has no change between index and startedAt
+		exact     bool
+	}{
+		{"remembered", old, index, false, true},
+		{"unchanged until the start", old, index + 5, true, true},
+		{"rotated before the start", settings(rule("a.example", "rotated")), index + 5, false, false},
+		{"a rule that looks equal", settings(rule("a.example", "added"), rule("a.example", "old")), index + 5, false, false},
+		{"another rule", settings(rule("b.example", "other")), index + 5, false, false},
+	} {
+		now := settings(rule("a.example", "typo"))
+		var recent Recent
+		recent.Note(raftnode.Applied{Index: c.startedAt, State: c.started}, true)
+		recent.Note(raftnode.Applied{Index: 20, State: now}, false)
+		text := recent.RevertText(old.Redacted(), index, func(after, to uint64) bool { return c.unchanged && after == index && to == c.startedAt })
+		reverted, _, err := Merge(text, now.Settings(), false)
+		if c.exact && (err != nil || len(reverted.Differences(old.Settings())) > 0) || !c.exact && endpoint.CodeOf(err) != endpoint.MaskedSecret {
+			t.Errorf("%s: %v for\n%s", c.name, err, text)
+		}
+	}
+}
+
+func TestRevertKeepsTheVoters(t *testing.T) {
+	withVoters := func(voters, status int) *fsm.State {
+		state := emptyNewestState()
+		settings, _, err := Merge(fmt.Appendf(nil, "shared: {voters: %d, no_context_status: %d}", voters, status), state.Settings(), false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return state.PreviewAll([]fsm.Command{{Op: fsm.OpSettings, Settings: settings}})
+	}
+	old, now := withVoters(1, 410), withVoters(5, 500)
+	text := new(Recent).RevertText(old, 1, nil)
+	reverted, changes, err := Merge(text, now.Settings(), false)
+	if err != nil || reverted.Voters != 5 || len(changes) != 1 {
+		t.Errorf("changes %v, error %v", changes, err)
+	}
+}
+
+// A state is published before it is noted, and can have other settings than the last noted one.
+func TestRecentDoesNotKnowLaterIndexes(t *testing.T) {
+	var recent Recent
+	recent.Note(raftnode.Applied{Index: 5, State: fsm.New()}, true)
+	if recent.At(5) == nil || recent.At(6) != nil {
+		t.Error("only index 5 must be known")
+	}
+}
