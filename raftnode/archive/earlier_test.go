@@ -176,3 +176,22 @@ func TestFetchedEntriesKeepTheirResults(t *testing.T) {
 		t.Errorf("%+v, %v", r.Results, err)
 	}
 }
+
+// A peer without snapshots sends its whole history before any of it can be verified.
+func TestStagedSegmentsStayNearTheSizeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJoiner(t)
+		j.usePeerWithoutSnapshots()
+		j.cfg.MaxAge, j.cfg.MaxBytes = 6*24*time.Hour, j.peer.Info()[0].Bytes/12
+		fetch, most := j.cfg.Missing, 0
+		j.cfg.Missing = func(ctx context.Context, after, to uint64) ([]Record, error) {
+			staged, _ := globIn(j.cfg.Dir, "*"+stagedSuffix)
+			most = max(most, len(staged))
+			return fetch(ctx, after, to)
+		}
+		j.run()
+		if most != 2 {
+			t.Errorf("up to %d staged segments, want a finished and an open one", most)
+		}
+	})
+}
