@@ -136,6 +136,8 @@ func (s *Store) Tidy(now time.Time) error {
 	for _, f := range all {
 		switch {
 		case f.id == s.id:
+		case f.size == 0: // a full disk leaves one for each retry
+			errs = append(errs, os.Remove(f.path()))
 		case !slices.Contains(best, f) || f.start().Before(s.oldestWanted(now)): // a crash can leave two copies
 			errs = append(errs, os.Remove(f.path()))
 		case !f.isSealed && now.After(f.end().Add(2*time.Minute)):
