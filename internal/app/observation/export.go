@@ -15,9 +15,9 @@ import (
 // nil, it replaces every name with its pseudonym, and omits the details, which can have names too.
 func (r *Reader) Export(out *tar.Writer, since time.Time, names fsm.Names) error {
 	for _, f := range r.filesIn(since, endOfTime) {
-		content, err := f.read()
+		content, err := f.readCurrent()
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // it has just been compressed or deleted
+			continue // it has just been deleted
 		} else if errors.Is(err, fs.ErrPermission) {
 			return err
 		}

@@ -110,6 +110,20 @@ func (f file) read() ([]byte, error) {
 	return io.ReadAll(io.LimitReader(in, maxFileBytes))
 }
 
+// readCurrent is like read, but also finds a file that has been compressed or extended since it was listed.
+func (f file) readCurrent() ([]byte, error) {
+	content, err := f.read()
+	if !errors.Is(err, fs.ErrNotExist) {
+		return content, err
+	}
+	files, _ := listFiles(f.dir) // without a list, the file counts as deleted
+	at := slices.IndexFunc(files, func(other file) bool { return other.id == f.id })
+	if at < 0 {
+		return nil, err
+	}
+	return files[at].read()
+}
+
 // write stores content under the name of f, which replaces an existing file atomically.
 func (f file) write(content []byte) (err error) {
 	if f.isSealed {

@@ -82,11 +82,11 @@ func (r *Reader) contentsOf(f file) *contents {
 	if c := r.cache[f.id]; c != nil && c.size == f.size {
 		return c
 	}
-	content, err := f.read()
+	content, err := f.readCurrent()
 	c := parseContents(content)
 	c.size = f.size
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // it has just been compressed or deleted
+	case errors.Is(err, fs.ErrNotExist): // it has just been deleted
 		return c
 	case err != nil:
 		r.warnings[f.id] = "failed to read " + f.path() + ": " + err.Error()
