@@ -15,8 +15,12 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// maxCachedFiles is enough for two hours of several replicas, including restarts.
-const maxCachedFiles = 32
+// The cache is emptied when it has reached both limits. They are enough for two hours of several replicas, even
+// if one restarts all the time and so writes many small files.
+const (
+	maxCachedFiles = 32
+	maxCachedBytes = 8 << 20
+)
 
 // A Reader reads the observations of all replicas in some directories. It parses only the files that a
 // query needs, and is safe for concurrent use. A nil Reader has no observations.
@@ -26,6 +30,7 @@ type Reader struct {
 	mu       sync.Mutex
 	files    []file
 	cache    map[string]*contents // by ID
+	cached   int64                // the size of the contents in cache
 	warnings map[string]string    // by the ID of a file, or "" for a directory
 }
 
@@ -93,10 +98,14 @@ func (r *Reader) contentsOf(f file) *contents {
 	case c.isDamaged:
 		r.warnings[f.id] = f.path() + " is damaged, so some observations are missing"
 	}
-	if len(r.cache) >= maxCachedFiles {
+	if len(r.cache) >= maxCachedFiles && r.cached >= maxCachedBytes {
 		clear(r.cache)
+		r.cached = 0
 	}
-	r.cache[f.id] = c
+	if old := r.cache[f.id]; old != nil {
+		r.cached -= old.size
+	}
+	r.cache[f.id], r.cached = c, r.cached+c.size
 	return c
 }
 
