@@ -105,7 +105,7 @@ func (s *Store) enqueue(r record) {
 	// Times never decrease within a file, even if the clock is set back.
 	startsFile := s.fileStart.IsZero() || now.Sub(s.fileStart) >= fileSpan || now.Before(s.lastRecord) || s.fileItems >= maxFileItems
 	if startsFile {
-		s.fileStart, s.fileItems = now, 0
+		s.fileStart, s.fileItems = now, -len(s.conditions) // the next file would repeat the first checkpoint, so that does not count
 	}
 	if startsFile || len(s.pending) == 0 {
 		s.pending = append(s.pending, &batch{startsFile: startsFile})
