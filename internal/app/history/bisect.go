@@ -181,7 +181,7 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 		}
 	}
 	replay, index, end := fsm.NewReplay(seen.state), b.First, start
-	for item, err := range Merge(b.a.Records(b.First+1, b.Last), b.observations.Events(start.Add(time.Millisecond), b.Until)) {
+	for item, err := range Merge(b.a.Records(b.First+1, b.Last), b.observations.Changes(start.Add(time.Millisecond), b.Until)) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
@@ -198,7 +198,9 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 		}
 		switch {
 		case holds && !held && item.Observation != nil:
-			return &Found{Index: index, Time: end, Event: b.causeAmong(item.Observation), Steps: b.steps}, nil
+			cause := b.causeAmong(item.Observation)
+			cause.Index = cmp.Or(cause.Index, index) // a gap has no index of its own
+			return &Found{Index: index, Time: end, Event: cause, Steps: b.steps}, nil
 		case holds && !held:
 			return b.findCause(index, seen.picture)
 		case held && !holds && already != nil:

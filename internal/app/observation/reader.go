@@ -235,7 +235,13 @@ func observerAt(spans []Span, preferred string, t time.Time) (replica string) {
 
 // Events yields the observations of a period in order of time, including those that are not listed. Where a
 // replica stops observing without a shutdown, it adds an Unobserved event. A zero time leaves that end open.
-func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] {
+func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] { return r.events(from, to, false) }
+
+// Changes is like Events, but also adds an Unobserved event where the observations of a replica resume without a
+// start. Its conditions can have changed in the gap, and only a checkpoint has them.
+func (r *Reader) Changes(from, to time.Time) iter.Seq[admin.Event] { return r.events(from, to, true) }
+
+func (r *Reader) events(from, to time.Time, withResumptions bool) iter.Seq[admin.Event] {
 	return func(yield func(admin.Event) bool) {
 		to := cmp.Or(to, endOfTime)
 		last := r.Last()
@@ -248,7 +254,11 @@ func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] {
 				at = files[0].start()
 			}
 			end := at.Add(fileSpan) // the events of an hour at a time keep the memory small
-			for _, e := range r.eventsBetween(at, end, last) {
+			list := r.eventsBetween(at, end, last)
+			if withResumptions {
+				list = r.addResumptions(list, at, end)
+			}
+			for _, e := range list {
 				if e.Time.After(to) || !yield(e) {
 					return
 				}
@@ -256,6 +266,20 @@ func (r *Reader) Events(from, to time.Time) iter.Seq[admin.Event] {
 			at = end
 		}
 	}
+}
+
+// addResumptions adds to the result of eventsBetween an event for each span that does not begin with a start.
+func (r *Reader) addResumptions(list []admin.Event, from, end time.Time) []admin.Event {
+	for _, s := range r.Spans(from, end) {
+		isStart := func(e admin.Event) bool { return e.Op == Start && e.Replica == s.Replica && e.Time.Equal(s.From) }
+		if s.From.Before(from) || !s.From.Before(end) || slices.ContainsFunc(list, isStart) {
+			continue
+		}
+		e := admin.Event{Time: s.From, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "until here, so it may have begun earlier"}
+		at, _ := slices.BinarySearchFunc(list, s.From, func(e admin.Event, t time.Time) int { return e.Time.Compare(t) })
+		list = slices.Insert(list, at, e)
+	}
+	return list
 }
 
 // eventsBetween returns the events from one time up to, but excluding, another.
