@@ -38,15 +38,30 @@ func (s *Store) Inventory(now time.Time) (Inventory, error) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	files, err := listFiles(s.dir)
-	v := Inventory{Sizes: map[string]int64{}, Since: s.oldestWanted(now)}
+	v := Inventory{Sizes: map[string]int64{}, Since: s.oldestWanted(files, now)}
 	for _, f := range files {
 		v.Sizes[f.id] = f.size
 	}
 	return v, err
 }
 
-func (s *Store) oldestWanted(now time.Time) time.Time {
-	if byAge := now.Add(-s.retention.MaxAge - fileSpan); s.retention.MaxAge > 0 && byAge.After(s.floor) {
+// oldestWanted returns the start of the oldest file to keep. As in the archive, a period without files counts as
+// at most a seventh of the age limit, so that a clock that jumps ahead does not delete everything.
+func (s *Store) oldestWanted(files []file, now time.Time) time.Time {
+	if s.retention.MaxAge == 0 {
+		return s.floor
+	}
+	left, longestStep := s.retention.MaxAge+fileSpan, max(s.retention.MaxAge/7, 2*fileSpan)
+	for _, f := range slices.Backward(files) {
+		step := min(now.Sub(f.start()), longestStep)
+		if step > left {
+			break
+		}
+		if step > 0 {
+			left, now = left-step, f.start()
+		}
+	}
+	if byAge := now.Add(-left); byAge.After(s.floor) {
 		return byAge
 	}
 	return s.floor
@@ -132,13 +147,13 @@ func (s *Store) Tidy(now time.Time) error {
 	defer s.diskMu.Unlock()
 	best, err := listFiles(s.dir)
 	all, _ := listAll(s.dir)
-	errs := []error{err}
+	errs, oldest := []error{err}, s.oldestWanted(best, now)
 	for _, f := range all {
 		switch {
 		case f.id == s.id:
 		case f.size == 0: // a full disk leaves one for each retry
 			errs = append(errs, os.Remove(f.path()))
-		case !slices.Contains(best, f) || f.start().Before(s.oldestWanted(now)): // a crash can leave two copies
+		case !slices.Contains(best, f) || f.start().Before(oldest): // a crash can leave two copies
 			errs = append(errs, os.Remove(f.path()))
 		case !f.isSealed && now.After(f.end().Add(2*time.Minute)):
 			errs = append(errs, f.seal())

@@ -79,3 +79,17 @@ func TestRetentionDeletesTheOldestForGood(t *testing.T) {
 		})
 	}
 }
+
+func TestClockThatIsAheadNeitherDeletesNorHidesObservations(t *testing.T) {
+	const decades = 25 * 365 * 24 * 3600
+	dir := t.TempDir()
+	s := newTestStore(t, dir, "lb1", Retention{MaxAge: 7 * 24 * time.Hour})
+	play(t, s, -decades, -decades+100, script{-decades + 10: {lost("w1")}})
+	play(t, s, decades, decades+10, nil)
+	tidy(t, s, decades+10)
+	r := NewReader(dir)
+	checkAt(t, r, map[int]string{-decades + 50: w1Lost})
+	if last := r.Last(); !last.Equal(second(-decades + 100)) {
+		t.Errorf("the history ends at %v", last)
+	}
+}

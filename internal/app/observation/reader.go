@@ -141,9 +141,14 @@ func (r *Reader) First() time.Time {
 	return time.Time{}
 }
 
-// Last returns the time of the last record, or zero if there is none.
+// Last returns the time of the last record, or zero if there is none. It prefers files that are not from the
+// future, because a clock that was ahead leaves such files.
 func (r *Reader) Last() (last time.Time) {
-	for _, f := range slices.Backward(r.filesIn(time.Time{}, endOfTime)) {
+	files := r.filesIn(time.Time{}, time.Now().Add(fileSpan))
+	if len(files) == 0 {
+		files = r.filesIn(time.Time{}, endOfTime)
+	}
+	for _, f := range slices.Backward(files) {
 		if f.end().Before(last) {
 			break
 		}
