@@ -1,0 +1,176 @@
+//go:build check
+
+package e2e
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// awaitRecorded waits until the first replica's data directory has at least n observations with an operation.
+func awaitRecorded(c *e2ekit.Cluster, op string, n int) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, fmt.Sprint(n, " observations of ", op), func() error {
+		if got := len(recordedEvents(c.T, c.Replicas[0].Dir, op)); got < n {
+			return fmt.Errorf("there are %d", got)
+		}
+		return nil
+	})
+}
+
+// crashWorker starts a worker with an application of the same name and kills it. It waits until the only replica has
+// recorded the outage.
+func crashWorker(c *e2ekit.Cluster, name string) {
+	c.T.Helper()
+	c.StartWorker(name, "/"+name).Kill()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the outage of "+name, func() error {
+		e2ekit.Get(c.Replicas[0].Traffic, "/"+name+"/", "")
+		if !strings.Contains(e2ekit.Run(c.T, "replay", "log", "--op", "UNAVAILABLE", "--dir", c.Replicas[0].Dir), "/"+name) {
+			return errors.New("it is not recorded")
+		}
+		return nil
+	})
+}
+
+// Every kill follows a write immediately. TestCheckDamagedObservationsLeaveAGap covers a write that is torn.
+func TestCheckObservationsSurviveKills(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	dir := c.Replicas[0].Dir
+	const kills = 5
+	c.StartAll()
+	for i := range kills {
+		crashWorker(c, fmt.Sprint("w", i))
+		c.KillReplica(0)
+		c.StartReplica(0)
+		awaitRecorded(c, "START", i+2)
+	}
+	c.StopReplica(0)
+
+	e2ekit.Run(t, "replay", "verify", "--dir", dir)
+	report := e2ekit.Run(t, "replay", "report", "--dir", dir)
+	t.Log(report)
+	rest := e2ekit.Run(t, "replay", "log", "--op", "START,UNAVAILABLE", "--dir", dir)
+	_, rest, _ = strings.Cut(rest, "START")
+	for i := range kills {
+		if want := fmt.Sprintf("\n/w%d: ", i); !strings.Contains(report, want) {
+			t.Errorf("the report lacks %q", want)
+		}
+		var process string
+		process, rest, _ = strings.Cut(rest, "START")
+		if !strings.Contains(process, fmt.Sprint("/w", i)) {
+			t.Errorf("process %d has lost its last observation:\n%s", i, process)
+		}
+	}
+}
+
+func TestCheckDamagedObservationsLeaveAGap(t *testing.T) {
+	t.Parallel()
+	// Each function damages the file in the record of the first worker's loss, which starts at the offset.
+	for name, damage := range map[string]func(content []byte, offset int) []byte{
+		"truncated":   func(content []byte, offset int) []byte { return content[:offset] },
+		"flipped bit": func(content []byte, offset int) []byte { content[offset] ^= 1; return content },
+		"zeroed":      func(content []byte, offset int) []byte { clear(content[offset:]); return content },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+			dir := c.Replicas[0].Dir
+			c.StartAll()
+			awaitRecorded(c, "START", 1)
+			crashWorker(c, "first")
+			crashed := time.Now()
+			// The last intact record counts for six seconds, and a gap is shown from one second.
+			e2ekit.WaitFor(t, e2ekit.Timeout, "a gap", func() error {
+				if time.Since(crashed) < 8*time.Second {
+					return errors.New("it would be too short")
+				}
+				return nil
+			})
+			wantOutput(c, "workers remove first", 0)
+			wantOutput(c, "contexts forget /first", 0)
+			c.KillReplica(0)
+			files, _ := filepath.Glob(filepath.Join(dir, "observations", "*.obs"))
+			content, err := os.ReadFile(files[0])
+			c.Must(err)
+			c.Must(os.WriteFile(files[0], damage(content, bytes.Index(content, []byte(`"LOST"`))), 0o600))
+
+			c.StartAll()
+			crashWorker(c, "second")
+			c.StopReplica(0)
+			e2ekit.Run(t, "replay", "verify", "--dir", dir)
+			for command, texts := range map[string][]string{
+				"report": {"Unknown, because no replica was observing", "/second: "},
+				"log":    {"UNOBSERVED", "no observations for"},
+			} {
+				out := e2ekit.Run(t, "replay", command, "--dir", dir)
+				t.Log(out)
+				for _, text := range texts {
+					if !strings.Contains(out, text) {
+						t.Errorf("replay %s lacks %q", command, text)
+					}
+				}
+			}
+			if starts := recordedEvents(t, dir, "START"); len(starts) != 2 {
+				t.Errorf("the starts before and after the damage: %+v", starts)
+			}
+		})
+	}
+}
+
+// Release 0.4.0 has no observations. Neither version complains about that in a mixed cluster, and the release
+// ignores the files after a downgrade.
+func TestCheckObservationsAllowADowngrade(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, schema5Release)
+	released := func(cmd *exec.Cmd) { cmd.Path = old }
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	for _, r := range c.Replicas {
+		r.Command = released
+	}
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+
+	upgradeReplica(c, 0)
+	upgradeReplica(c, 1)
+	awaitRecorded(c, "START", 2) // lb1 has asked both of the others for their observations
+	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
+	_, out, errs := c.RunCLI(0, "doctor", "--config", c.Replicas[0].File, "--bundle", bundle)
+	t.Log(out, errs)
+	supportBundle{t, bundle}.wantReplay("report", `Observed by lb1, lb2\.`)
+
+	upgradeReplica(c, 2)
+	awaitObservation(c, "START", 2)
+	for i := range c.Replicas {
+		restartWith(c, i, released)
+	}
+	checkSameState(c)
+	checkResponseStatus(t, c, "/shop/", 200)
+	verify := []string{"replay", "verify"}
+	for i, r := range c.Replicas {
+		c.StopReplica(i)
+		verify = append(verify, "--dir", r.Dir)
+		log, err := os.ReadFile(r.Log)
+		c.Must(err)
+		for line := range strings.Lines(string(log)) {
+			isComplaint := strings.Contains(line, `"level":"WARN"`) || strings.Contains(line, `"level":"ERROR"`)
+			if isComplaint && slices.ContainsFunc([]string{"observation", "topic", "query"}, func(word string) bool { return strings.Contains(line, word) }) {
+				t.Errorf("%s: %s", r.Name, line)
+			}
+		}
+	}
+	if out, err := exec.Command(old, verify...).CombinedOutput(); err != nil {
+		t.Errorf("replay verify of the release: %v\n%s", err, out)
+	}
+}
