@@ -75,6 +75,7 @@ var Checks = []Check{
 	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", checkRecovery},
 	{"convergence", "soon after a fault, every replica sends new sessions to every healthy worker that is not full, and to no other", checkSurveys},
 	{"reports", "in a steady state, status reports an application as unavailable exactly when its clients are not served, and why agrees with real requests", checkReports},
+	{"outages", "after the run, replay shows each steady outage that a replica's clients saw, and no other, within 15 s", checkOutages},
 	{"panics", "no log contains a panic", checkPanics},
 	{"floating-ips", "a floating IP address never has no reachable holder for more than 5 s, or several holders for more than 2 s, and a gap at a standby never moves it", checkFloatingIPs},
 	{"resources", "replicas leak no memory, goroutines, file descriptors, disk space or slots", checkResources},

@@ -28,6 +28,7 @@ type Run struct {
 	Differ     []archive.Difference // the common entries after which the replicas' states differ
 	Logs       int                  // number of process logs
 	Panics     []Panic              // the panics in those logs
+	Replay     *Replay              // nil in a simulation, and with a version that records no observations
 	Full       bool                 // the results disk was full, so the archives were not loaded
 }
 
@@ -67,6 +68,9 @@ func Load(dir string) (*Run, error) {
 		return nil, fmt.Errorf("%s has no data for %s", dir, strings.Join(missing, ", "))
 	}
 	if r.Logs, r.Panics, err = loadPanics(dir); err != nil {
+		return nil, err
+	}
+	if r.Replay, err = loadReplay(dir); err != nil {
 		return nil, err
 	}
 	var places []string

@@ -13,6 +13,8 @@ type span struct{ from, to time.Time }
 
 func spanOf(o *history.Operation) span { return span{o.Began, o.Ended} }
 
+func (s span) length() time.Duration { return s.to.Sub(s.from) }
+
 // extendBack returns the span with its start moved earlier by the given duration.
 func (s span) extendBack(before time.Duration) span { return span{s.from.Add(-before), s.to} }
 

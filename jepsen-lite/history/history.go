@@ -156,3 +156,6 @@ func Read(dir string) (a About, list []Operation, err error) {
 		}
 	}
 }
+
+// ReplayFile is the file in a results directory with the outages that `quorate replay log` showed after the run.
+const ReplayFile = "replay.jsonl"

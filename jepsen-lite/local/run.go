@@ -235,5 +235,5 @@ func (l *localRunner) finish(ctx context.Context) error {
 	now := time.Now()
 	l.recordGuestDowntime(now)
 	l.record.Add(history.Operation{Kind: history.End, Began: now, Ended: now})
-	return nil
+	return l.saveReplay(ctx)
 }

@@ -56,4 +56,5 @@ var scenarios = []scenario{
 	{planted.LateMessage, "beliefs", simArgs("20s", "cut-site,transfer")},
 	{planted.ForgottenDeployment, "beliefs", simArgs("20s", "restart-in-cut-site,transfer")},
 	{planted.OutageAtHeal, "local-sessions", simArgs("20s", "cut-site-until-expiry,transfer")},
+	{planted.UnrecordedOutage, "outages", append(localArgs("2s", "outage"), "--features", "none")},
 }

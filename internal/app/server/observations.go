@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/health"
@@ -48,6 +49,9 @@ func (s *Server) observe(ctx context.Context) error {
 		}
 		view := s.currentView(problems)
 		news := s.eventLog.Observe(view)
+		if planted.UnrecordedOutage.On() {
+			news = slices.DeleteFunc(news, func(e admin.Event) bool { return e.Op == observation.Unavailable })
+		}
 		s.observations.store.Add(view.At, news)
 		s.observations.traffic.Tick(time.Now())
 		syncutil.Sleep(ctx, time.Second)

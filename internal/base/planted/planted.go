@@ -32,6 +32,7 @@ const (
 	LateMessage         Bug = "late-message"
 	ForgottenDeployment Bug = "forgotten-deployment"
 	OutageAtHeal        Bug = "outage-at-heal"
+	UnrecordedOutage    Bug = "unrecorded-outage"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -59,4 +60,5 @@ var Texts = []struct {
 	{LateMessage, "a message that timed out during a partition is applied when it arrives after the heal"},
 	{ForgottenDeployment, "a replica that restarts forgets which workers changed their contexts without a quorum"},
 	{OutageAtHeal, "after a partition, a replica stops routing to the workers that the others have expired, although it reaches them"},
+	{UnrecordedOutage, "a replica does not record that an application is unavailable"},
 }
