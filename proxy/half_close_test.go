@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
@@ -59,6 +60,7 @@ func TestHalfClosedClientIsDroppedAfterTheTimeoutOrAReset(t *testing.T) {
 		}
 		waitForSignal(t, q.closed, "the worker's connection is closed")
 		wantLogged(t, lines, `"status":499,`, `"closed_by":"client"`)
+		testenv.Eventually(t, "the request counts as abandoned", func() bool { return r.ApplicationResponses()[appid.ID{Path: "/"}].Abandoned == 1 })
 	})
 }
 

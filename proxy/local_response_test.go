@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -111,6 +112,9 @@ func TestMaintenancePageIsServed(t *testing.T) {
 		}
 		r.apply(fsm.Command{Op: fsm.OpRelease, Context: "/"})
 		expect(200, "w2", "")
+		testenv.Eventually(t, "the history counts the requests for the application", func() bool {
+			return r.ApplicationResponses()[appid.ID{Path: "/"}].Class == [6]uint64{2: 1, 5: 4}
+		})
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/proxy/hour"
 )
@@ -19,6 +20,8 @@ type contextStats struct {
 	duration  [len(codes)]atomic.Int64              // nanoseconds
 	latency   [len(latencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
 	local     [len(codes)]atomic.Uint64             // requests for which no worker was available, by status class
+	held      [len(codes)]atomic.Uint64             // requests that were answered in maintenance mode, by status class
+	abandoned atomic.Uint64
 	meter     *hour.Meter
 	pathMeter *hour.Meter // shared by the applications at the same path
 }
@@ -62,19 +65,19 @@ func (p *Proxy) ApplicationErrors() []errorrate.Application {
 	return slices.DeleteFunc(list, func(a errorrate.Application) bool { return a.Context == otherLabel || a.Host == otherLabel })
 }
 
-// ApplicationResponses returns the number of responses in each status class since the start, for each application
-// that has its own counters. Like Stats.Class, it includes the requests for which no worker was available.
-func (p *Proxy) ApplicationResponses() map[appid.ID][6]uint64 {
-	totals := map[appid.ID][6]uint64{}
+// ApplicationResponses returns the totals of each application that has its own counters. They include the requests
+// for which no worker was available, even in maintenance mode.
+func (p *Proxy) ApplicationResponses() map[appid.ID]counters.Responses {
+	totals := map[appid.ID]counters.Responses{}
 	for id, c := range p.stats.contexts.snapshot() {
 		if id.Path == otherLabel || id.Host == otherLabel {
 			continue
 		}
-		var classes [6]uint64
-		for i := range classes {
-			classes[i] = c.responses[i].Load() + c.local[i].Load()
+		r := counters.Responses{Abandoned: c.abandoned.Load()}
+		for i := range r.Class {
+			r.Class[i] = c.responses[i].Load() + c.local[i].Load() + c.held[i].Load()
 		}
-		totals[id] = classes
+		totals[id] = r
 	}
 	return totals
 }
@@ -83,6 +86,9 @@ func (p *Proxy) ApplicationResponses() map[appid.ID][6]uint64 {
 func (s *stats) countForContext(r *record) {
 	path := cmp.Or(r.Context, r.unserved)
 	if path == "" {
+		if r.held != "" { // maintenance is no error in the metrics, but the history counts it
+			s.forApplication(appid.ID{Host: r.applicationHost, Path: fsm.Path(r.held)}).held[statusClass(r.Status)].Add(1)
+		}
 		return
 	}
 	c := s.forApplication(appid.ID{Host: r.applicationHost, Path: fsm.Path(path)})
@@ -90,6 +96,9 @@ func (s *stats) countForContext(r *record) {
 		c.local[statusClass(r.Status)].Add(1)
 	} else {
 		c.observe(statusClass(r.Status), r.Duration)
+	}
+	if r.Status == statusAbandoned {
+		c.abandoned.Add(1)
 	}
 	c.meter.Count(r.Status, r.Duration, r.failedWorker)
 	c.pathMeter.Count(r.Status, r.Duration, r.failedWorker)

@@ -25,10 +25,14 @@ type record struct {
 	probe           bool         // see result.probe
 	shard           int          // the index of the metrics shard to update
 	unserved        string       // see result.unserved
+	held            string       // the matching context, if it is in maintenance mode
 	applicationHost string       // the host name in the application's identity
 	fromFiles       bool         // see result.fromFiles
 	failedWorker    *hour.Worker // the counters of the worker, if the status is 5xx
 }
+
+// statusAbandoned is recorded if the client disconnected before the response.
+const statusAbandoned = 499
 
 // An observer is called for every completed request, on the request's goroutine. It must neither
 // block nor allocate, and must copy what it keeps.
@@ -116,6 +120,10 @@ func (r *record) describeResult(x *exchange) {
 	r.Duration, r.Queue, r.Connect, r.Response = t.ended.Sub(t.start), t.queued, t.connecting, t.firstByte
 	r.Balancer, r.Context, r.Worker, r.unserved, r.fromFiles = res.balancer, res.context, res.worker, res.unserved, res.fromFiles
 	r.applicationHost = x.p.table.Load().ApplicationOf(&x.facts, &x.attempt.decision).Host
+	r.held = ""
+	if d := &x.attempt.decision; d.OnHold != nil {
+		r.held = d.Path
+	}
 	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
@@ -126,7 +134,7 @@ func (r *record) describeResult(x *exchange) {
 		r.Error = res.cause.Error()
 	}
 	if res.status == 0 {
-		r.Status = 499 // the client disconnected before the response
+		r.Status = statusAbandoned
 	} else {
 		r.HeaderBytesOut, r.ResponseHeaders = int64(res.sentHeaderBytes), bytesconv.UnsafeString(x.response.loggedHeaders)
 	}

@@ -60,7 +60,7 @@ with a hyphen. Each argument is
 			if notes == nil {
 				out.Ended, out.Begun = observation.Compare(pasts[0].Picture, pasts[1].Picture)
 			}
-			before, after := history.RedactAlike(pasts[0].Table.State(), pasts[1].Table.State())
+			before, after := history.RedactAlike(pasts[0].State, pasts[1].State)
 			out.Changes, out.Diff = history.Changes(before, after), sharedsettings.Diff(before, after)
 			defer r.printNotes(notes)
 			if r.output == "json" {

@@ -6,6 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/observation"
@@ -14,6 +15,10 @@ import (
 
 func TestReplayCommandsUseTheObservations(t *testing.T) {
 	dir := historytest.Incident(t)
+	later := historytest.Observe(t, dir, "lb1", "21:40:00")
+	later.See("21:40:10", 6, admin.Event{Op: observation.Slow, Route: "app-1"}, admin.Event{Op: observation.Lost, Route: "app-2", Flapping: true},
+		admin.Event{Op: observation.Override, Route: "blog-1", Context: "/blog", Code: "STOP"})
+	later.Count("21:40:00", observation.Traffic{Context: "/shop", Requests: 100, Abandoned: 10}).Stop("21:41:00", 6)
 	const day = "2026-11-24T"
 	for _, c := range []struct {
 		args           string
@@ -24,7 +29,11 @@ func TestReplayCommandsUseTheObservations(t *testing.T) {
 		{"state --at @21:01:20Z", 0, "90 suspect|lb2 could not reach it: connection refused; lb1 could|3 workers, 3 available", ""},
 		{"state --at @21:30:00Z", 0, "90 unknown|3 workers, 3 unknown", "90 up|available"},
 		{"state --at @21:30:00Z -o json", 0, `"unobserved":true`, "observers"},
-		{"state", 0, "3 workers, 3 available|Observed at 21:10:00 UTC by lb1, lb2", "unknown"},
+		{"state", 0, "Observed at 21:41:00 UTC by lb1|90 slow|90 suspect|only intermittently|blog-1 /blog localhost stopped|3 workers, 2 available", "unknown"},
+		{"why http://localhost/blog/", 0, "applied without a quorum: STOP blog-1 /blog (seen by lb1)|is stopped on blog-1|503", "accepts new sessions"},
+		{"why --at @21:30:00Z http://localhost/blog/", 0, "blog-1 unknown", "blog-1 up"},
+		{`bisect --when usable("/blog")==0 --since @21:40:00Z`, 0, "21:40:10 UTC: OVERRIDE blog-1 /blog STOP", ""},
+		{"report --from @21:40:00Z", 0, "many clients gave up|the clients of 10 gave up|app-1 became slow", "4xx"},
 		{"log --since @21:03:00Z --until @21:03:11Z", 0, "lb1 - LOST app-2|UNAVAILABLE", "lb2|BACK|CONFIG"},
 		{"log --since @21:05:00Z --until @21:05:30Z", 0, "No change.", ""},
 		{"log --since 5 --until 6", 0, "HOLD|blog-1 held|RELEASE", "LOST|SHUTDOWN"},
@@ -35,7 +44,7 @@ func TestReplayCommandsUseTheObservations(t *testing.T) {
 		{"diff @21:02:00Z @21:03:30Z", 0, "+ observed app-1 unreachable: connection refused (seen by lb1, lb2)", "No change"},
 		{"diff @21:03:30Z @21:05:00Z", 0, "- observed /shop unavailable", "+"},
 		{"diff @21:03:30Z @21:30:00Z", 0, "unknown which workers were reachable", "- observed"},
-		{"why --at @21:03:30Z http://localhost/shop/", 0, "lb1, lb2 could not reach app-1, app-2|503 unless it recovers", ""},
+		{"why --at @21:03:30Z http://localhost/shop/", 0, "lb1, lb2 could not reach app-1, app-2|app-1 unreachable|503 unless it recovers", ""},
 		{`bisect --when usable("/shop")==0`, 0, "first true at 4, 21:03:12 UTC: LOST app-2 connection refused, seen by lb2", ""},
 		{`bisect --when usable("/blog")==0`, 0, "first true at 5, 21:06:00 UTC: HOLD blog-1", ""},
 		{`bisect --when unavailable("/shop")`, 0, "21:03:10 UTC: UNAVAILABLE /shop", ""},
@@ -45,7 +54,7 @@ func TestReplayCommandsUseTheObservations(t *testing.T) {
 		{`bisect --when usable("/shop")==0 --until @21:03:00Z`, 1, "true only at the start", "observing"},
 		{`bisect --when problem("disk_full") --until @22:00:00Z`, 1, "never true|no replica was observing for some of that time", ""},
 		{"info", 0, "observed by lb2: 2026-11-24T21:00:00Z to 2026-11-24T21:10:00Z, no gaps", ""},
-		{"report", 0, "21:00:00 to 21:10:00|2 applications were affected|/shop: 220 of 600 requests failed", ""},
+		{"report --to @21:10:00Z", 0, "21:00:00 to 21:10:00|2 applications were affected|/shop: 220 of 600 requests failed", ""},
 		{"report --from 5 --to 6 -o json", 0, `"name":"/blog"`, `"name":"/shop"`},
 		{"report -o html", 0, "<!doctype html>\n|&lt;script&gt;", "<script"},
 		{"report -o pdf", 2, "must be text, json or html", ""},

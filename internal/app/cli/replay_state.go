@@ -36,7 +36,7 @@ replica was observing at that time, and "suspect" if the replicas disagreed.`,
 			if err != nil {
 				return err
 			}
-			state := past.Table.State()
+			state := past.State
 			if info {
 				_, err := textfmt.Exact(r.stdout).Write(mcmp.Info(state))
 				return err

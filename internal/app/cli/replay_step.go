@@ -160,7 +160,7 @@ func (s *stepper) jumpTo(m history.Moment) {
 	}
 	if err != nil {
 		s.problem = err.Error()
-	} else if e := s.lastObservation(s.now.Instant, m.Instant(s.now.Table.State())); e != nil && e.Time.After(s.now.Instant) {
+	} else if e := s.lastObservation(s.now.Instant, m.Instant(s.now.State)); e != nil && e.Time.After(s.now.Instant) {
 		s.showObservations(e)
 	}
 }
@@ -187,7 +187,7 @@ func (s *stepper) showEntry(index uint64) error {
 
 // showObservations shows all observations of the same instant as e, with the current entry's state.
 func (s *stepper) showObservations(e *admin.Event) {
-	state, earlier := s.now.Table.State(), e.Time.Add(-time.Millisecond)
+	state, earlier := s.now.State, e.Time.Add(-time.Millisecond)
 	s.isObserved = true
 	s.before, s.now = history.NewPast(state, s.entry.Index, earlier, s.observations.At(earlier)), history.NewPast(state, s.entry.Index, e.Time, s.observations.After(e))
 	s.describe(slices.DeleteFunc(slices.Collect(s.observations.Events(e.Time, e.Time)), func(e admin.Event) bool { return !s.isShown(&e) }))
@@ -296,7 +296,7 @@ type stepperRow struct {
 // buildRows lists the workers with their contexts, including those that the current entry removed.
 func (s *stepper) buildRows() []stepperRow {
 	signed := map[[2]string]string{}
-	for _, c := range history.Changes(s.before.Table.State(), s.now.Table.State()) {
+	for _, c := range history.Changes(s.before.State, s.now.State) {
 		at := [2]string{c.Route, c.Context}
 		signed[at] = cmp.Or(signed[at], changeSigns[c.Change])
 	}

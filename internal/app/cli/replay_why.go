@@ -2,7 +2,6 @@ package cli
 
 import (
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/spf13/cobra"
 )
@@ -34,7 +33,7 @@ differ from the actual one.`,
 			if err != nil {
 				return err
 			}
-			why := history.ExplainPast(past.Table, past.Index, past.Instant, q, localconfig.RequestSettings(conf), past.Reached)
+			why := past.Explain(q, localconfig.RequestSettings(conf))
 			if r.output == "json" {
 				return r.printJSON(why)
 			}

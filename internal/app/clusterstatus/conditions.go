@@ -1,26 +1,36 @@
 package clusterstatus
 
 import (
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // Conditions returns the observations that would begin the current problems, and the outages that this replica's
 // clients experience. Unlike the status, it includes the applications that are drained or held on all workers.
-func Conditions(in *Input) (list []admin.Event) {
+// The previous result lets it tell a first registration from a restart during an outage.
+func Conditions(in *Input, previous []admin.Event) []admin.Event {
 	a := analyze(in)
-	list = a.heldApplications()
+	list, earlier := a.heldApplications(), observation.Conditions{}.After(previous)
 	for _, u := range a.unserved[:min(len(a.unserved), maxUnavailable)] {
 		if u.Secondary || u.replica != "" && u.replica != in.Self.Name {
 			continue
 		}
 		why := a.served.describe([]unservedApp{u})[0].Why
-		list = append(list, admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(), Detail: why})
+		e := admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(), Detail: why}
+		if !u.isRegistering(in.Now) || earlier.Find(e) != nil {
+			list = append(list, e)
+		}
+	}
+	for _, n := range in.Table.NodesThat((*route.Node).Slow) {
+		list = append(list, admin.Event{Op: observation.Slow, Route: n.Route, Detail: "it accepts connections, but its health check takes too long"})
 	}
 	for _, p := range a.detect(detectors) {
 		if !observation.HasOwnOp(p.Code) {
@@ -28,6 +38,14 @@ func Conditions(in *Input) (list []admin.Event) {
 		}
 	}
 	return list
+}
+
+// isRegistering reports whether all workers of the application have just registered, and not yet sent a load factor.
+func (u *unservedApp) isRegistering(now time.Time) bool {
+	return len(u.Deployments) > 0 && !slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
+		n := d.Node.Record()
+		return !n.New || now.Sub(time.UnixMilli(n.Since)) > observation.DetectionDelay
+	})
 }
 
 // mainHost returns the host name in the identity of the application.

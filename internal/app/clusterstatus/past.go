@@ -31,7 +31,7 @@ type PastInput struct {
 
 // BuildPast is like Build for an earlier point in time.
 func BuildPast(in *PastInput) admin.Status {
-	state := in.Table.State()
+	state := in.State
 	out := &admin.Status{
 		At:           &in.Moment,
 		Notes:        slices.Clone(in.Notes),
@@ -98,6 +98,8 @@ func workerStatusesAt(p *history.Past) (list []workerStatus) {
 		switch f := p.Picture.Reachability(n.Record().Route); {
 		case as.Status == route.StatusSuspect:
 			w.since = f.Time
+		case w.usable && f.Flapping:
+			w.status, w.why, w.since = route.StatusSuspect, "intermittently unreachable: "+f.Witnesses(), f.Time
 		case w.usable && len(f.SeenBy) > 0:
 			w.status, w.why, w.since, w.cutOff = route.StatusSuspect, "unreachable: "+f.Witnesses(), f.Time, f.SeenBy
 		}

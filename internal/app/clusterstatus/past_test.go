@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -57,7 +58,7 @@ func TestConditionsNameEachUnavailableSite(t *testing.T) {
 		"blog.example/: held on all workers by ops: backup; shop.example/: held on all workers by ops: backup; ": sites.then(holdAll("")),
 	} {
 		var got []string
-		for _, e := range Conditions(inputOf(s.state(t))) {
+		for _, e := range Conditions(inputOf(s.state(t)), nil) {
 			if e.Op == observation.Unavailable {
 				got = append(got, e.Alias+e.Context+": "+e.Detail+"; ")
 			}
@@ -66,5 +67,29 @@ func TestConditionsNameEachUnavailableSite(t *testing.T) {
 		if strings.Join(got, "") != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+func TestFirstRegistrationIsNoOutage(t *testing.T) {
+	s := scenario{}.worker("shop-1", "a", "shop.example", "/")
+	in := inputOf(s[:len(s)-1].state(t)) // without its STATUS
+	outage := []admin.Event{{Op: observation.Unavailable, Context: "/", Alias: "shop.example"}}
+	for _, c := range []struct {
+		age      time.Duration
+		previous []admin.Event
+		want     bool
+	}{{time.Second, nil, false}, {time.Second, outage, true}, {time.Minute, nil, true}} {
+		in.Now = time.UnixMilli(in.State.Time()).Add(c.age)
+		if got := (observation.Conditions{}).After(Conditions(in, c.previous)); (got.Find(outage[0]) != nil) != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestSlowWorkerIsObserved(t *testing.T) {
+	in := inputOf(scenario{}.worker("shop-1", "a", "shop.example", "/").state(t))
+	in.Table.Node("shop-1").SetSlow(true)
+	if got := Conditions(in, nil); len(got) != 1 || got[0].Op != observation.Slow || got[0].Route != "shop-1" {
+		t.Errorf("%+v", got)
 	}
 }

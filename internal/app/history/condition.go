@@ -103,14 +103,19 @@ type stateCounts struct {
 
 	picture     observation.Picture
 	unreachable []fsm.JVMRoute // according to all replicas in the picture
+	withdrawn   []admin.Event  // the contexts that their workers withdrew on all those replicas, without a quorum
 }
 
 // observe sets what the replicas have observed.
 func (c *stateCounts) observe(p observation.Picture) {
-	c.picture, c.unreachable = p, nil
+	c.picture, c.unreachable, c.withdrawn = p, nil, nil
 	for _, f := range p.Findings() {
 		if f.Op == observation.Lost && f.Route != "" && f.IsUnanimous() {
 			c.unreachable = append(c.unreachable, fsm.JVMRoute(f.Route))
+		}
+		isWithdrawal := slices.Contains([]string{fsm.OpDisable.String(), fsm.OpStop.String(), fsm.OpRemove.String()}, f.Code)
+		if f.Op == observation.Override && f.IsUnanimous() && isWithdrawal {
+			c.withdrawn = append(c.withdrawn, f.Event)
 		}
 	}
 }
@@ -206,7 +211,14 @@ func (c *stateCounts) buildEnv() conditionEnv {
 				}
 				c.usable[path] = count
 			}
-			for _, r := range c.unreachable {
+			out := slices.Clone(c.unreachable)
+			for _, e := range c.withdrawn {
+				isAffected := e.Context == "" || e.Context == string(appid.Parse(path).Path)
+				if isAffected && !slices.Contains(out, fsm.JVMRoute(e.Route)) {
+					out = append(out, fsm.JVMRoute(e.Route))
+				}
+			}
+			for _, r := range out {
 				if n := c.nodes[r]; n != nil {
 					count -= countIfUsable(n, path)
 				}

@@ -22,6 +22,7 @@ var observationVerbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
 	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded", "MEMBER": "changed its membership",
+	"SLOW": "became slow", "RESPONSIVE": "is no longer slow",
 	"SHUTDOWN": "stopped", "UNOBSERVED": "stopped recording", "UNAVAILABLE": "became unavailable", "AVAILABLE": "became available",
 	"PROBLEM": "has a problem", "SOLVED": "no longer has a problem", "OVERRIDE": "changed without a quorum", "SETTLED": "follows the cluster again",
 }

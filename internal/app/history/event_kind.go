@@ -13,11 +13,11 @@ func eventKind(e *admin.Event) string {
 		return ""
 	}
 	switch e.Op {
-	case "LOST", fsm.EventExpire, Gap, fsm.EventMissing, fsm.EventOutage, "FAILING", "OUTLIER", "EJECTED", "OVERLOAD", "UNAVAILABLE", "PROBLEM":
+	case "LOST", fsm.EventExpire, Gap, fsm.EventMissing, fsm.EventOutage, "FAILING", "OUTLIER", "EJECTED", "OVERLOAD", "UNAVAILABLE", "PROBLEM", "SLOW":
 		return admin.KindFailure
 	case fsm.EventStop, fsm.EventDisable, fsm.EventDrain, fsm.EventHold, fsm.EventRemove, fsm.EventDrop, fsm.EventEvict, fsm.EventBar:
 		return admin.KindWithdrawal
-	case "BACK", fsm.EventEnable, fsm.EventRelease, fsm.EventConfig, "CLEARED", "RELIEVED", "AVAILABLE", "SOLVED":
+	case "BACK", fsm.EventEnable, fsm.EventRelease, fsm.EventConfig, "CLEARED", "RELIEVED", "AVAILABLE", "SOLVED", "RESPONSIVE":
 		return admin.KindAvailability
 	case fsm.EventRollout:
 		if strings.HasPrefix(e.Detail, fsm.RolledBack) {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -37,10 +38,17 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		if f.IsUnanimous() {
 			n.Doubt(describeLoss(&f), false)
 		}
+		if slow := p.Find(admin.Event{Op: observation.Slow, Route: n.Route}); len(slow.SeenBy) > 0 {
+			n.SetSlow(true)
+		}
 		if !f.IsKnown() {
 			unknown = append(unknown, n.Route)
 		} else if replicas != "" {
-			lost[replicas] = append(lost[replicas], n.Route)
+			name := n.Route
+			if f.Flapping {
+				name += " steadily"
+			}
+			lost[replicas] = append(lost[replicas], name)
 		}
 	}
 	var parts []string
@@ -56,7 +64,40 @@ func markObserved(t *route.Table, p observation.Picture) string {
 	if unhealthy := markUnhealthy(t, p); unhealthy != nil {
 		parts = append(parts, "unhealthy: "+someNames(unhealthy))
 	}
+	var overrides []string
+	for _, f := range p.Findings() {
+		if f.Op == observation.Override {
+			overrides = append(overrides, strings.Join(textfmt.NonEmpty(f.Code, f.Route, f.Context, "("+f.Witnesses()+")"), " "))
+		}
+	}
+	if overrides != nil {
+		parts = append(parts, "applied without a quorum: "+someNames(overrides))
+	}
 	return strings.Join(parts, "; ")
+}
+
+// overrideOps are the messages whose effect an observation describes completely.
+var overrideOps = []fsm.Op{fsm.OpEnable, fsm.OpDisable, fsm.OpStop, fsm.OpRemove}
+
+// withOverrides returns the state by which the replicas routed, if all of them applied a message without a quorum.
+func withOverrides(s *fsm.State, p observation.Picture) *fsm.State {
+	for _, f := range p.Findings() {
+		at := slices.IndexFunc(overrideOps, func(op fsm.Op) bool { return op.String() == f.Code })
+		n := stateview.LiveNode(s, f.Route)
+		if f.Op != observation.Override || !f.IsUnanimous() || at < 0 || n == nil {
+			continue
+		}
+		c := fsm.Command{Op: overrideOps[at], Origin: fsm.FromWorker, Route: n.Route, Source: n.Source}
+		if f.Context != "" {
+			deployments := appid.DeploymentsOf(n, fsm.Path(f.Context))
+			if len(deployments) != 1 { // the observation does not say which virtual host
+				continue
+			}
+			c.Aliases, c.Contexts = deployments[0].Aliases, []fsm.Path{fsm.Path(f.Context)}
+		}
+		s, _ = fsm.Preview(s, c)
+	}
+	return s
 }
 
 func someNames(names []string) string {
@@ -99,11 +140,14 @@ func (p *Past) Workers() admin.Workers {
 		for _, replica := range slices.Concat(f.SeenBy, f.NotSeenBy) {
 			w.Reachable[replica] = slices.Contains(f.NotSeenBy, replica)
 		}
-		switch isServing := w.Status == route.StatusUp || w.Status == route.StatusStandby; {
-		case w.Status == route.StatusSuspect && !f.Flapping:
+		switch isServing := w.Status == route.StatusUp || w.Status == route.StatusStandby || w.Status == route.StatusSlow; {
+		case w.Status == route.StatusSuspect:
 			w.Status, w.Usable = statusUnreachable, false
 		case isServing && len(f.SeenBy) > 0:
-			w.Status, w.Why = route.StatusSuspect, describeLoss(&f)+"; "+strings.Join(f.NotSeenBy, ", ")+" could"
+			w.Status, w.Why = route.StatusSuspect, describeLoss(&f)
+			if f.NotSeenBy != nil {
+				w.Why += "; " + strings.Join(f.NotSeenBy, ", ") + " could"
+			}
 		}
 	}
 	return list
@@ -111,6 +155,7 @@ func (p *Past) Workers() admin.Workers {
 
 // A Past is the routing table at an earlier point in time, with what the replicas observed then.
 type Past struct {
+	State   *fsm.State // the committed one; that of Table can have changes that were applied without a quorum
 	Table   *route.Table
 	Index   uint64
 	Instant time.Time
@@ -120,8 +165,8 @@ type Past struct {
 
 // NewPast builds the routing table of a state, and applies the picture to it.
 func NewPast(state *fsm.State, index uint64, instant time.Time, p observation.Picture) *Past {
-	table := proxy.TableOf(state)
-	return &Past{table, index, instant, p, markObserved(table, p)}
+	table := proxy.TableOf(withOverrides(state, p))
+	return &Past{state, table, index, instant, p, markObserved(table, p)}
 }
 
 // PastAt builds the routing table at m. If isLatest is set, m is the last entry, and the result has the latest

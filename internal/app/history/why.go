@@ -12,18 +12,31 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// ExplainPast is like Explain for a historical routing table. The "reached" argument is a sentence
-// that states which workers were reachable at that time.
-func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest, settings *proxy.Config, reached string) admin.Why {
-	why := Explain(t, index, at, q, settings, func(*route.Candidate) {})
+// Explain is like the function Explain. It gives each worker the status that it has in p.Workers.
+func (p *Past) Explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
+	why := Explain(p.Table, p.Index, p.Instant, q, settings, func(c *route.Candidate) {
+		switch f := p.Picture.Reachability(fsm.JVMRoute(c.Route)); {
+		case c.Status == route.StatusSuspect:
+			c.Status = statusUnreachable
+		case c.Status == route.StatusUp && len(f.SeenBy) > 0:
+			c.Status, c.Why = route.StatusSuspect, describeLoss(&f)
+		}
+	})
+	for i, s := range why.Steps {
+		f := p.Picture.Reachability(fsm.JVMRoute(s.Worker))
+		if w := (admin.Worker{Status: s.Status, Unobserved: !f.IsKnown()}); s.Step == "worker" && w.ShownStatus() != s.Status {
+			why.Steps[i].Detail = fmt.Sprintf("%s %s: if it is reachable, it is %s", s.Worker, w.ShownStatus(), s.Status)
+		}
+	}
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
-		why.Steps = slices.Insert(why.Steps, last, admin.Step{Step: "reach", Detail: reached})
+		why.Steps = slices.Insert(why.Steps, last, admin.Step{Step: "reach", Detail: p.Reached})
 	}
 	return why
 }

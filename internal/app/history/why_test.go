@@ -33,13 +33,13 @@ func TestExplainReportsUnhealthyWorker(t *testing.T) {
 	} {
 		table := proxy.TableOf(state)
 		c.trouble(table.Node("w1"))
-		why := ExplainPast(table, 7, time.UnixMilli(1000), admin.WhyRequest{Path: "/shop/a"}, &proxy.Config{}, NotKnown)
+		why := unobserved(table).Explain(admin.WhyRequest{Path: "/shop/a"}, &proxy.Config{})
 		last := len(why.Steps) - 1
 		if got := why.Steps[last].Detail; got != c.want || why.Steps[last-1].Detail != NotKnown {
 			t.Errorf("%q, want %q; before it %q", got, c.want, why.Steps[last-1].Detail)
 		}
 	}
-	why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.WhyRequest{Path: "/nothing"}, &proxy.Config{}, NotKnown)
+	why := unobserved(proxy.TableOf(state)).Explain(admin.WhyRequest{Path: "/nothing"}, &proxy.Config{})
 	if got := why.Steps[len(why.Steps)-1].Detail; !strings.HasPrefix(got, "404") || len(why.Steps) != 3 {
 		t.Errorf("%+v", why.Steps)
 	}
@@ -79,7 +79,7 @@ func TestExplainAppliesRules(t *testing.T) {
 		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 1"}, Cookies: []string{"a=b"}}, 403},
 		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 2"}, Cookies: []string{"a=b"}}, 404},
 	} {
-		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), c.q, &proxy.Config{}, NotKnown)
+		why := unobserved(proxy.TableOf(state)).Explain(c.q, &proxy.Config{})
 		if why.Status == nil || *why.Status != c.want {
 			t.Errorf("%+v: %+v, want %d", c.q, why.Steps, c.want)
 		}
@@ -104,10 +104,14 @@ func TestExplainReportsAuthentication(t *testing.T) {
 		t.Fatal(err, results)
 	}
 	for path, want := range map[string]bool{"/shop/a": true, "/shop/open": false, "/shop/closed": false} {
-		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.WhyRequest{Path: path}, &proxy.Config{}, NotKnown)
+		why := unobserved(proxy.TableOf(state)).Explain(admin.WhyRequest{Path: path}, &proxy.Config{})
 		got := why.Steps[len(why.Steps)-1].Detail
 		if strings.Contains(got, "authentication") != want || want && got != "w1, only after authentication by shared.rules[2]" {
 			t.Errorf("%s: %q", path, got)
 		}
 	}
+}
+
+func unobserved(t *route.Table) *Past {
+	return &Past{Table: t, Index: 7, Instant: time.UnixMilli(1000), Reached: NotKnown}
 }

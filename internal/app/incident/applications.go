@@ -31,10 +31,12 @@ type Counts struct {
 	Requests     uint64 `json:"requests"`
 	Failed       uint64 `json:"failed"`        // with a 5xx response
 	ClientErrors uint64 `json:"client_errors"` // with a 4xx response
+	Abandoned    uint64 `json:"abandoned"`     // whose clients disconnected before the response
 }
 
 func (c *Counts) add(more Counts) {
 	c.Requests, c.Failed, c.ClientErrors = c.Requests+more.Requests, c.Failed+more.Failed, c.ClientErrors+more.ClientErrors
+	c.Abandoned += more.Abandoned
 }
 
 // A Minute holds the counts of one minute.
@@ -70,6 +72,7 @@ const (
 	minErrors          = 5
 	minFailedShare     = 0.01
 	minClientErrorRise = 0.3
+	minAbandonedShare  = 0.05 // browsers abandon some requests anyway
 
 	lookBack      = 5 * time.Minute // how long before its start or end an event precedes an episode
 	maxPrecedents = 8
@@ -115,7 +118,7 @@ func (b *builder) countMinutes() map[appid.ID][]Minute {
 			if len(list) == 0 || !list[len(list)-1].Start.Equal(m.Start) {
 				list = append(list, Minute{Start: m.Start})
 			}
-			list[len(list)-1].add(Counts{t.Requests, t.ServerErrors, t.ClientErrors})
+			list[len(list)-1].add(Counts{t.Requests, t.ServerErrors, t.ClientErrors, t.Abandoned})
 			counts[id] = list
 		}
 	}
@@ -199,6 +202,8 @@ func (b *builder) errorEpisodes(minutes []Minute, outages []Episode, usualClient
 			continue
 		case m.Failed >= minErrors && share(m.Failed, m.Requests) >= minFailedShare:
 			what = "many failed requests"
+		case m.Abandoned >= minErrors && share(m.Abandoned, m.Requests) >= minAbandonedShare:
+			what = "many clients gave up before the response"
 		case m.ClientErrors >= minErrors && share(m.ClientErrors, m.Requests) >= usualClientErrors+minClientErrorRise:
 			what = "many 4xx responses"
 		default:

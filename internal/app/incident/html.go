@@ -31,7 +31,7 @@ func (p presenter) Bar(from, to time.Time) bar {
 // Column returns the position of a minute, whose height is its share of errors.
 func (p presenter) Column(m Minute) bar {
 	b := p.Bar(m.Start, m.Start.Add(time.Minute))
-	b.Height = 100 * share(m.Failed+m.ClientErrors, m.Requests)
+	b.Height = 100 * share(m.Failed+m.ClientErrors+m.Abandoned, m.Requests)
 	return b
 }
 

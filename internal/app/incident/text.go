@@ -109,6 +109,9 @@ func (p presenter) Summary() string {
 			unrouted = textfmt.Plural(int(a.Failed+a.ClientErrors), "request", "requests") + " got an error without reaching an application, for example from a rule."
 		}
 	}
+	if affected == 0 && unrouted == "" && len(p.Unobserved) > 0 {
+		return "No application was seen to be affected while replicas were observing. If none was running in between, all applications were unavailable."
+	}
 	if affected == 0 {
 		return cmp.Or(unrouted, "No application was seen to be unavailable or to have many errors.")
 	}
@@ -157,6 +160,9 @@ func (c Counts) String() string {
 	text := fmt.Sprintf("%d of %d requests failed", c.Failed, c.Requests)
 	if c.ClientErrors > 0 {
 		text += fmt.Sprintf(", and %d got 4xx", c.ClientErrors)
+	}
+	if c.Abandoned > 0 {
+		text += fmt.Sprintf(", and the clients of %d gave up", c.Abandoned)
 	}
 	return text
 }

@@ -33,6 +33,7 @@ const (
 
 	Lost, Back                         = "LOST", "BACK" // of a worker or a replica
 	Failing, Outlier, Ejected, Cleared = "FAILING", "OUTLIER", "EJECTED", "CLEARED"
+	Slow, Responsive                   = "SLOW", "RESPONSIVE" // a worker accepts connections, but its health check takes too long
 	Overload, Relieved                 = "OVERLOAD", "RELIEVED"
 	Unavailable, Available             = "UNAVAILABLE", "AVAILABLE"
 	Problem, Solved                    = "PROBLEM", "SOLVED"
@@ -47,7 +48,7 @@ const (
 // the condition of Leader.
 var endOf = map[string]string{
 	Lost: Back, Failing: Cleared, Outlier: Cleared, Ejected: Cleared, Overload: Relieved, Unavailable: Available, Problem: Solved,
-	Override: Settled, Unchecked: Checked, Leader: Leader,
+	Slow: Responsive, Override: Settled, Unchecked: Checked, Leader: Leader,
 }
 
 // EndOf returns the operation that ends the condition that op begins, or "".
@@ -88,9 +89,6 @@ type Key struct{ kind, route, context, alias, peer, code string }
 func KeyOf(e *admin.Event) Key {
 	if e.Op == Leader {
 		return Key{kind: Leader}
-	}
-	if e.Op == Problem || e.Op == Solved { // the application of a problem is only the first of several
-		return Key{kind: Solved, route: e.Route, peer: e.Peer, code: e.Code}
 	}
 	return Key{cmp.Or(endOf[e.Op], e.Op), e.Route, e.Context, e.Alias, e.Peer, e.Code}
 }
@@ -174,12 +172,14 @@ func Describe(e *admin.Event) string {
 		text = application + " is an outlier on " + e.Route
 	case Ejected:
 		text = application + " is ejected on " + e.Route
+	case Slow:
+		text = e.Route + " slow"
 	case Overload:
 		text = application + " overloaded"
 	case Unavailable:
 		text = application + " unavailable"
 	case Problem:
-		text = strings.Join(textfmt.NonEmpty("problem "+e.Code, e.Route, e.Peer), " of ")
+		text = strings.Join(textfmt.NonEmpty("problem "+e.Code, cmp.Or(e.Route, e.Peer)), " of ")
 	case Override:
 		text = strings.Join(textfmt.NonEmpty(e.Route, e.Context, "changed without a quorum"), " ")
 	case Leader:

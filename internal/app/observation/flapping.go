@@ -67,7 +67,7 @@ func (c *Coalescer) Filter(now time.Time, index uint64, observed []admin.Event) 
 
 func canFlap(e *admin.Event) bool {
 	kind := KeyOf(e).kind
-	return slices.Contains([]string{Back, Cleared, Relieved, Available, Solved, Settled}, kind)
+	return slices.Contains([]string{Back, Responsive, Cleared, Relieved, Available, Solved, Settled}, kind)
 }
 
 func (x *changes) add(e admin.Event) []admin.Event {

@@ -33,8 +33,10 @@ type Finding struct {
 	NotSeenBy   []string `json:"not_seen_by,omitempty"`
 }
 
-// IsUnanimous reports whether the condition is seen, and no replica disagrees.
-func (f *Finding) IsUnanimous() bool { return len(f.SeenBy) > 0 && len(f.NotSeenBy) == 0 }
+// IsUnanimous reports whether the condition is seen, no replica disagrees, and none finds that it flaps.
+func (f *Finding) IsUnanimous() bool {
+	return len(f.SeenBy) > 0 && len(f.NotSeenBy) == 0 && !f.Flapping
+}
 
 // IsKnown reports whether any replica can tell.
 func (f *Finding) IsKnown() bool { return len(f.SeenBy)+len(f.NotSeenBy) > 0 }
@@ -63,10 +65,11 @@ func (p Picture) Find(e admin.Event) (f Finding) {
 		found := p[replica].Find(e)
 		switch {
 		case found != nil && (e.Op != Leader || found.Peer == e.Peer):
+			isFlapping := f.Flapping || found.Flapping
 			if f.SeenBy == nil || found.Time.Before(f.Time) {
 				f.Event = *found
 			}
-			f.SeenBy = append(f.SeenBy, replica)
+			f.SeenBy, f.Flapping = append(f.SeenBy, replica), isFlapping
 		case e.Op == Lost && e.Peer == replica: // a replica does not observe itself
 		case e.Route == "" || p[replica].Find(admin.Event{Op: Unchecked, Route: e.Route}) == nil:
 			f.NotSeenBy = append(f.NotSeenBy, replica)

@@ -49,6 +49,7 @@ type Traffic struct {
 	Requests     uint64 `json:"requests"`
 	ClientErrors uint64 `json:"4xx,omitempty"`
 	ServerErrors uint64 `json:"5xx,omitempty"`
+	Abandoned    uint64 `json:"abandoned,omitempty"` // the client disconnected before the response
 }
 
 // An event is the stored form of an observation.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/counters"
 )
 
 func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
@@ -14,8 +15,9 @@ func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
 	s := newTestStore(t, dir, "lb1", Retention{})
 	shop, blog := appid.ID{Host: "shop.example", Path: "/"}, appid.ID{Host: "blog.example", Path: "/"}
 	var n, failed uint64
-	m := &TrafficMeter{Store: s, Totals: func() (map[appid.ID]Responses, Responses) {
-		return map[appid.ID]Responses{shop: {2: n, 5: failed}, blog: {2: 2 * n}}, Responses{2: 3 * n, 4: n, 5: failed}
+	m := &TrafficMeter{Store: s, Totals: func() (map[appid.ID]counters.Responses, counters.Responses) {
+		return map[appid.ID]counters.Responses{shop: {Class: [6]uint64{2: n, 5: failed}}, blog: {Class: [6]uint64{2: n, 4: n}, Abandoned: n}},
+			counters.Responses{Class: [6]uint64{2: 2 * n, 4: 2 * n, 5: failed}}
 	}}
 	describe := func() string {
 		play(t, s, 1, 0, nil)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -180,7 +179,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if note := explainTimeout(r, q, p.Table, settings); note != "" {
 		report.Notes = append(report.Notes, note)
 	}
-	why := history.ExplainPast(p.Table, p.Index, p.Instant, q, settings, p.Reached)
+	why := p.Explain(q, settings)
 	for _, step := range why.Steps {
 		// The simulated choice among equal workers depends on counters that are not in the state.
 		if step.Step != "at" && step.Step != "answer" && (step.Step != "choose" || why.Worker == firstWorker(r)) {

@@ -53,7 +53,7 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 		return admin.Why{}, err
 	}
 	settings.Files = nil // the history does not record files
-	why := history.ExplainPast(p.Table, p.Index, p.Instant, q, settings, p.Reached)
+	why := p.Explain(q, settings)
 	for _, d := range p.warnings {
 		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})
 	}

@@ -42,8 +42,8 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 		conn.Close()
 	}
 	var names []string
-	testenv.Eventually(t, "a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 10 })
-	for _, name := range []string{"lb1/status.json", "lb1/hashes.json", "lb1/state.snapshot", "lb1/metrics.txt"} {
+	testenv.Eventually(t, "a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 12 })
+	for _, name := range []string{"lb1/status.json", "lb1/hashes.json", "lb1/state.snapshot", "lb1/metrics.txt", "lb1/history.tar"} {
 		if !slices.Contains(names, name) {
 			t.Errorf("no %s among %v", name, names)
 		}

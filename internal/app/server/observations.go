@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -29,8 +30,8 @@ func (s *Server) newObservations() *observations {
 	const shareOfArchive = 4
 	retention := observation.Retention{MaxAge: s.cfg.Archive.MaxAge, MaxBytes: int64(s.cfg.Archive.MaxBytes) / shareOfArchive}
 	store := observation.NewStore(s.cfg.Replica.DataDir, s.cfg.Replica.Name, retention, s.log)
-	totals := func() (map[appid.ID]observation.Responses, observation.Responses) {
-		return s.proxy.ApplicationResponses(), s.proxy.Stats().Class
+	totals := func() (map[appid.ID]counters.Responses, counters.Responses) {
+		return s.proxy.ApplicationResponses(), counters.Responses{Class: s.proxy.Stats().Class}
 	}
 	return &observations{store: store, traffic: &observation.TrafficMeter{Store: store, Totals: totals}}
 }
@@ -45,7 +46,7 @@ func (s *Server) observe(ctx context.Context) error {
 	var problems []admin.Event
 	for round := 0; ctx.Err() == nil; round++ {
 		if round%2 == 0 { // the status costs the most
-			problems = clusterstatus.Conditions(s.statusInput())
+			problems = clusterstatus.Conditions(s.statusInput(), problems)
 		}
 		view := s.currentView(problems)
 		news := s.eventLog.Observe(view)

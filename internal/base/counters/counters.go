@@ -52,3 +52,9 @@ type Listener struct {
 	Connections int64
 	Requests    uint64
 }
+
+// Responses holds the numbers of completed requests since a replica started.
+type Responses struct {
+	Class     [6]uint64 // by status class: Class[5] counts 5xx
+	Abandoned uint64    // the part of Class[4] whose clients disconnected before the response
+}

@@ -20,7 +20,7 @@ func TestCheckConsoleRollout(t *testing.T) {
 	b := startBrowser(t)
 	b.open(c.Replicas[c.FollowerIndex()].Admin, "/rollouts")
 	b.click("Start a rollout…")
-	b.fill("Context path", "/shop")
+	b.fill("Application", "/shop")
 	b.fill("Domain of the new version", "green")
 	b.fill("Steps in percent (100 is blue/green)", "20, 100")
 	b.waitText("quorate rollout start /shop --to green")
