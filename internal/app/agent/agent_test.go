@@ -59,9 +59,9 @@ func TestChangeOfReadinessIsReportedImmediately(t *testing.T) {
 func TestSlowReadinessPageMakesTheWorkerAStandby(t *testing.T) {
 	withFixture(t, 1, func(f *fixture) {
 		f.start(nil)
-		f.app.always(anyRequest, hang)
+		f.app.always("/shop/ready", hang)
 		f.pass(15 * time.Second)
-		f.app.always(anyRequest, nil)
+		f.app.always("/shop/ready", nil)
 		f.pass(10 * time.Second)
 		f.wantTimes(stopApp, "")
 		reports := f.eventsNamed("STATUS")
@@ -97,6 +97,17 @@ func TestEnableIsRepeatedOnlyToAReplicaWithAnotherView(t *testing.T) {
 		r.script("INFO", view(client.Stopped))
 		f.pass(time.Minute)
 		f.wantTimes(enableApp, "5.2s")
+	})
+}
+
+func TestServerThatRespondsToNothingIsWithdrawn(t *testing.T) {
+	withFixture(t, 1, func(f *fixture) {
+		f.start(nil)
+		f.app.always(anyRequest, hang)
+		f.pass(15 * time.Second)
+		if len(f.eventsNamed(stopApp)) == 0 {
+			f.Error("the worker still receives requests")
+		}
 	})
 }
 

@@ -51,7 +51,7 @@ func (a *agent) watchReadiness(ctx context.Context) {
 		case successes >= rise && (!a.ready.Load() || a.slow.Load()):
 			a.setReady(true)
 		case failures < fall || !a.ready.Load():
-		case !errors.As(err, new(timeoutError)):
+		case !errors.As(err, new(timeoutError)) || a.isHung(ctx):
 			a.Log.Warn("the application is not ready, and receives no requests", "error", err)
 			a.setReady(false)
 		case !a.slow.Load():
@@ -62,6 +62,18 @@ func (a *agent) watchReadiness(ctx context.Context) {
 			notify(a.readyChanged)
 		}
 	}
+}
+
+// probePath is a page that the application does not have, so that its response needs no dependency.
+const probePath = "/quorate-agent-probe"
+
+// isHung reports whether the server responds to nothing, and not just slowly to its readiness page.
+func (a *agent) isHung(ctx context.Context) bool {
+	if strings.HasPrefix(a.Ready, ReadyByGRPC) {
+		return false
+	}
+	_, err := a.get(ctx, probePath)
+	return errors.As(err, new(timeoutError))
 }
 
 func (a *agent) setReady(ready bool) {

@@ -135,6 +135,11 @@ func TestDrainEndsWithTimeoutOrSecondSignal(t *testing.T) {
 	w.flags = []string{"--idle", "1h", "--stop-timeout", "2h"}
 	c.Must(w.up().Signal(syscall.SIGINT))
 	w.awaitView("100 /shop=DISABLED")
+	awaitNextRequest := func() {
+		received := time.Now()
+		await(t, "a further signal to count as a new request", func() bool { return time.Since(received) > time.Second })
+	}
+	awaitNextRequest()
 	if status := w.stop(); status != 143 {
 		t.Errorf("exit status %d", status)
 	}
@@ -144,8 +149,10 @@ func TestDrainEndsWithTimeoutOrSecondSignal(t *testing.T) {
 	w.command = []string{"sh", "-c", `trap "echo ignored" TERM; "$0" shop & while :; do sleep 1; done`, os.Args[0]}
 	c.Must(w.up().Signal(syscall.SIGTERM))
 	w.awaitLog("draining")
+	awaitNextRequest()
 	c.Must(w.Signal(syscall.SIGTERM))
 	w.awaitLog("ignored")
+	awaitNextRequest()
 	if status := w.stop(); status != 137 {
 		t.Errorf("exit status %d", status)
 	}
