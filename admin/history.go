@@ -28,6 +28,9 @@ type PastQuestion struct {
 	By    string `query:"by" enum:"operator,worker,quorate"` // the kind of author
 	Loads bool   `query:"loads"`                             // includes load factor changes
 	Limit int    `query:"limit" min:"1" max:"1000"`          // the maximum number of items; the default is 100
+	// Observations includes all kinds of [observations](#event-operations). By default, the list has only those of
+	// elections, members, starts, reachability, health and overload.
+	Observations bool `query:"observations"`
 }
 
 // History is the response to GET /api/v1/history.

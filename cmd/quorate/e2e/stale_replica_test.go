@@ -41,6 +41,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 
 	worker, application := admin.WorkerIntentRequest{Route: "w1"}, admin.IntentRequest{Context: "/shop"}
 	rollout := admin.RolloutActionRequest{Context: "/shop"}
+	roll := admin.RollKey{Context: "/shop", Run: 1}
 	unchanged := []byte("shared: {no_context_status: 404}")
 	requests := []endpoint.Request{
 		admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: unchanged}),
@@ -66,6 +67,9 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 		admin.PromoteRollout.Request(rollout),
 		admin.RollBackRollout.Request(rollout),
 		admin.FinishRollout.Request(rollout),
+		admin.StartRoll.Request(admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: roll}}),
+		admin.UpdateRoll.Request(admin.RollUpdateRequest{RollKey: roll, Failure: "interrupted"}),
+		admin.EndRoll.Request(admin.RollEndRequest{RollKey: roll}),
 		admin.AddToken.Request(admin.AddTokenRequest{Name: "ci", Role: "view"}),
 		admin.RevokeToken.Request(admin.RevokeTokenRequest{Name: "ci"}),
 		admin.RenewCertificate.Request(admin.RenewalRequest{Host: "shop.example"}),

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -19,6 +20,10 @@ const (
 	defaultHistoryLimit = 100  // number of results if the query has no limit
 	maxLoadEvents       = 2000 // maximum in-memory events to examine if the query includes load factor changes
 )
+
+// basicObservations are those that a query lists unless it requests all. Scripts can rely on these rows.
+var basicObservations = []string{observation.Start, observation.Leader, observation.Transfer, observation.Member, observation.Lost, observation.Back,
+	observation.Failing, observation.Outlier, observation.Ejected, observation.Cleared, observation.Overload, observation.Relieved}
 
 // historyCache caches the results of History, because every open console page sends the same query.
 // A new event invalidates it.
@@ -141,6 +146,9 @@ func (x *historyQuery) run(news *recentEvents) admin.History {
 		Lost: unreachableSpans(seen, news.events, from, x.until.Instant), Notes: append([]string{}, x.until.Warnings...)}
 	out.Notes = append(out.Notes, x.log.archive.describeGaps(x.after, x.until.Index)...)
 
+	if !x.q.Observations {
+		seen = slices.DeleteFunc(seen, func(e admin.Event) bool { return !slices.Contains(basicObservations, e.Op) })
+	}
 	all := x.coalesce(x.wanted.Of(x.mergeObservations(seen, from), x.until.State))
 	for i, h := range all {
 		if i >= x.q.Limit && h.At != all[i-1].At { // never split the events of one entry

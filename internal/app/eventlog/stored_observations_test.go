@@ -54,6 +54,11 @@ func TestObservationsSurviveARestart(t *testing.T) {
 		if err != nil || !slices.ContainsFunc(h.Lost, func(s admin.Span) bool { return s.Name == "app-2" && s.To != nil && s.To.Sub(s.From) == 70*time.Second }) {
 			t.Errorf("%s: %+v, %v", replica, h.Lost, err)
 		}
+		all, _ := l.History(raftnode.Applied{Index: 6, State: state}, admin.HistoryQuery{Until: "2026-11-24T21:09:00Z", Observations: true})
+		isOutage := func(h admin.Happening) bool { return h.Op == observation.Unavailable }
+		if slices.ContainsFunc(h.Events, isOutage) || !slices.ContainsFunc(all.Events, isOutage) {
+			t.Errorf("%s: outages must be listed only on request", replica)
+		}
 	}
 }
 

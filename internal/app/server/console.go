@@ -40,14 +40,17 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Traffic:         s.trafficHistory,
 		WorkersAt:       s.workersAt,
 		StatusAt:        s.statusAt,
-		History:         s.handleHistory,
-		Changes:         s.handleChanges,
-		Moment:          s.resolveMoment,
-		Why:             s.handleWhy,
-		Settings:        s.handleSettings,
-		Requests:        s.searchRequests,
-		Request:         s.findRequest,
-		Counters:        s.collectCounters,
+		History: func(q admin.HistoryQuery) (admin.History, error) {
+			q.Observations = true
+			return s.handleHistory(q)
+		},
+		Changes:  s.handleChanges,
+		Moment:   s.resolveMoment,
+		Why:      s.handleWhy,
+		Settings: s.handleSettings,
+		Requests: s.searchRequests,
+		Request:  s.findRequest,
+		Counters: s.collectCounters,
 		Drained: func(ctx context.Context, route, path string) admin.Drain {
 			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
 		},
