@@ -71,7 +71,7 @@ func (t *target) matchProxySection(url string, requests match) (match, bool) {
 		return requests, strings.HasPrefix(t.balancer.name, name)
 	case isBalancer && strings.HasPrefix(name, t.balancer.name+"/"):
 		to = "balancer://" + t.balancer.name
-	case isBalancer, len(t.balancer.members) == 0:
+	case isBalancer, !t.balancer.direct: // httpd matches sections before it chooses a member
 		return requests, false
 	default:
 		to = t.balancer.members[0].url
