@@ -72,7 +72,8 @@ func (r *Reader) writeSegments(out *tar.Writer) error {
 	taken := make(map[string]int)
 	for _, c := range r.copies {
 		dir := sanitizeDirName(c.replicaName())
-		if taken[dir]++; taken[dir] > 1 {
+		taken[dir]++
+		if taken[dir] > 1 {
 			dir = fmt.Sprintf("%s-%d", dir, taken[dir])
 		}
 		for i, s := range c.segments {
@@ -104,7 +105,8 @@ func sanitizeDirName(name string) string {
 		}
 		return '_'
 	}, name)
-	if name = name[:min(len(name), 70)]; name == "" || name[0] == '.' || name[0] == '-' {
+	name = name[:min(len(name), 70)]
+	if name == "" || name[0] == '.' || name[0] == '-' {
 		name = "_" + name
 	}
 	return name

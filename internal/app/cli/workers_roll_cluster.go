@@ -17,7 +17,7 @@ import (
 // rollCluster implements roll.Cluster with the admin API.
 type rollCluster struct {
 	*roller
-	// waiting is for the methods that run beside the deployment's polls. It has its own client, because a
+	// waiting is for the methods that run concurrently with the deployment's polls. It has its own client, because a
 	// client changes its address during a request.
 	waiting *globals
 }

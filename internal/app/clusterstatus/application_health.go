@@ -11,14 +11,6 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// FirstAlias returns the alias by which reports and events identify a virtual host, or "".
-func FirstAlias(aliases []string) string {
-	if len(aliases) == 0 || aliases[0] == "*" {
-		return ""
-	}
-	return aliases[0]
-}
-
 // clusterHealth holds the unhealthy applications of each worker, merged from the reports of all
 // reachable replicas.
 type clusterHealth map[fsm.JVMRoute]map[vhostContext]*mergedHealth

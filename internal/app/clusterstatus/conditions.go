@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Conditions returns the observations that would begin the current problems, and the outages that this replica's
+// Conditions returns an observation for each current problem, each slow worker, and each outage that this replica's
 // clients experience. Unlike the status, it includes the applications that are drained or held on all workers.
 // The previous result lets it tell a first registration from a restart during an outage.
 func Conditions(in *Input, previous []admin.Event) []admin.Event {

@@ -85,11 +85,15 @@ func (p Picture) Reachability(worker fsm.JVMRoute) Finding {
 
 // Health returns which replicas found an application unhealthy on a virtual host of a worker.
 func (p Picture) Health(worker fsm.JVMRoute, aliases []string, path fsm.Path) Finding {
-	e := admin.Event{Op: Failing, Route: string(worker), Context: string(path)}
-	if len(aliases) > 0 && aliases[0] != "*" {
-		e.Alias = aliases[0]
+	return p.Find(admin.Event{Op: Failing, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)})
+}
+
+// FirstAlias returns the alias by which reports and events identify a virtual host, or "".
+func FirstAlias(aliases []string) string {
+	if len(aliases) == 0 || aliases[0] == "*" {
+		return ""
 	}
-	return p.Find(e)
+	return aliases[0]
 }
 
 // Findings lists all conditions in a stable order. Replicas that have different leaders yield one for each.

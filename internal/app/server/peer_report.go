@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/mcmp"
@@ -85,7 +86,7 @@ const maxReportedUnhealthy = 2000
 func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
 	findings := p.HealthFindings()
 	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
-		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: clusterstatus.FirstAlias(f.Aliases()),
+		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: observation.FirstAlias(f.Aliases()),
 			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
 	}
 	return list
