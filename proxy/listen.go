@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/pace"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/internal/windowbudget"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -61,7 +61,7 @@ type clientSet struct {
 	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
 
 	linger           time.Duration // the time limit of a lingering close
-	windows          *http2.WindowBudget
+	windows          *windowbudget.Budget
 	parkAfter        time.Duration // the idle time before a connection is parked
 	slowResponseTime time.Duration // the wait for response headers before a request is parked
 }

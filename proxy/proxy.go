@@ -15,12 +15,12 @@ import (
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
-	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/tunnel"
+	"github.com/quorate/quorate/proxy/internal/windowbudget"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -84,7 +84,7 @@ func New(c Config) (*Proxy, error) {
 		log:     c.Log,
 		started: time.Now(),
 		clients: clientSet{linger: lingerTimeout, parkAfter: parkAfter, slowResponseTime: slowResponseTime,
-			handshakes: newHandshakePacer(), windows: http2.NewWindowBudget(c.WindowBudget)},
+			handshakes: newHandshakePacer(), windows: windowbudget.New(c.WindowBudget)},
 		shutdown:   shutdownState{idleGrace: idleGrace},
 		files:      fileServer{Store: files.NewStore(c.Files)},
 		compressor: compress.New(c.Compression),

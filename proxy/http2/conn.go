@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/proxy/internal/windowbudget"
 )
 
 // Preface is the client connection preface (RFC 9113, section 3.4).
@@ -31,7 +33,7 @@ type Config struct {
 	HeaderBytes int  // maximum size of the request headers; 0 means 1 MiB
 	WebSockets  bool // advertise extended CONNECT (RFC 8441)
 
-	Windows *WindowBudget // lets the receive windows grow beyond 1 MiB; can be nil
+	Windows *windowbudget.Budget // lets the receive windows grow beyond 1 MiB; can be nil
 }
 
 // Conn is one side of an HTTP/2 connection.

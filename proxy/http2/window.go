@@ -1,9 +1,6 @@
 package http2
 
-import (
-	"sync/atomic"
-	"time"
-)
+import "time"
 
 // StreamWindow is the initial receive window of a stream. It grows while it limits a stream whose
 // reader keeps up. Otherwise a distant client could upload only 64 KiB per round trip.
@@ -19,10 +16,10 @@ const (
 // Limits on the total growth of the windows of one connection's streams.
 const (
 	maxWindowGrowth = 16<<20 - StreamWindow
-	// freeWindowGrowth needs no share of the WindowBudget, so that stalled uploads, which can use that
+	// freeWindowGrowth needs no share of Config.Windows, so that stalled uploads, which can use that
 	// up, do not slow all others to the initial window.
 	freeWindowGrowth = 3 * StreamWindow
-	// maxUnbudgetedGrowth applies to a connection without a WindowBudget.
+	// maxUnbudgetedGrowth applies to a connection without Config.Windows.
 	maxUnbudgetedGrowth = 1 << 20
 )
 
@@ -31,33 +28,6 @@ const maxWithheldCredit = 256 << 10
 
 // The round-trip time is clamped to this range, because the peer controls its measurement.
 const minRoundTrip, maxRoundTrip = time.Millisecond, 500 * time.Millisecond
-
-// A WindowBudget limits the growth of the receive windows of many connections, and so the memory that
-// unread request bodies can occupy. It is safe for concurrent use.
-type WindowBudget struct {
-	limit int64
-	used  atomic.Int64
-}
-
-// NewWindowBudget returns a budget of the given number of bytes.
-func NewWindowBudget(limit int64) *WindowBudget { return &WindowBudget{limit: limit} }
-
-// Used returns the number of bytes that connections have borrowed.
-func (b *WindowBudget) Used() int64 { return b.used.Load() }
-
-// borrow takes n bytes, unless they exceed an eighth of what is left. The windows therefore get smaller
-// as the uploads get more, instead of the first few taking everything.
-func (b *WindowBudget) borrow(n int) bool {
-	for {
-		used := b.used.Load()
-		if int64(n) > (b.limit-used)/8 {
-			return false
-		}
-		if b.used.CompareAndSwap(used, used+int64(n)) {
-			return true
-		}
-	}
-}
 
 // borrowedFor returns the part of a connection's window growth that comes from the budget.
 func borrowedFor(growth int) int { return max(0, growth-freeWindowGrowth) }
@@ -119,7 +89,7 @@ func (c *Conn) growWindow(s *Stream) int {
 	switch budget := c.cfg.Windows; {
 	case budget == nil && growth > maxUnbudgetedGrowth, growth > maxWindowGrowth:
 		return 0
-	case budget != nil && !budget.borrow(borrowedFor(growth)-borrowedFor(c.windowGrowth)):
+	case budget != nil && !budget.Borrow(borrowedFor(growth)-borrowedFor(c.windowGrowth)):
 		return 0
 	}
 	c.windowGrowth = growth
@@ -140,7 +110,7 @@ func (c *Conn) shrinkWindow(s *Stream) {
 	}
 	growth := c.windowGrowth - (s.body.window - StreamWindow)
 	if budget := c.cfg.Windows; budget != nil {
-		budget.used.Add(int64(borrowedFor(growth) - borrowedFor(c.windowGrowth)))
+		budget.Return(borrowedFor(c.windowGrowth) - borrowedFor(growth))
 	}
 	c.windowGrowth, s.body.window = growth, StreamWindow
 }

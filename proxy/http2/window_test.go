@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/proxy/internal/windowbudget"
 	"golang.org/x/net/http2"
 	"pgregory.net/rapid"
 )
@@ -26,7 +27,7 @@ type creditInFlight struct {
 	bytes   int
 }
 
-func startUpload(t *testing.T, budget *WindowBudget, roundTrip time.Duration) *uploader {
+func startUpload(t *testing.T, budget *windowbudget.Budget, roundTrip time.Duration) *uploader {
 	u := &uploader{testClient: connect(t, Config{Windows: budget}), roundTrip: roundTrip, room: map[uint32]int{0: ConnWindow, 1: StreamWindow}}
 	time.Sleep(roundTrip)
 	u.frames.WriteSettingsAck()
@@ -78,7 +79,7 @@ func TestWindowGrowsUntilTheLinkIsFull(t *testing.T) {
 		{50 * time.Millisecond, 1000, 0.9, 256 << 10}, // the worker is the limit
 	} {
 		runInBubble(t, func(t *testing.T) {
-			budget := NewWindowBudget(256 << 20)
+			budget := windowbudget.New(256 << 20)
 			u := startUpload(t, budget, x.roundTrip)
 			u.run(300*time.Millisecond, x.workerRate)
 			if rate := u.run(500*time.Millisecond, x.workerRate); rate < x.wantRate || u.stream.body.window > x.maxWindow {
@@ -99,7 +100,7 @@ func TestWindowGrowsUntilTheLinkIsFull(t *testing.T) {
 func TestStalledUploadsStayWithinTheBudget(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		const limit, count = 8 << 20, 40
-		budget, buffered := NewWindowBudget(limit), 0
+		budget, buffered := windowbudget.New(limit), 0
 		var stalled []*uploader
 		for range count {
 			u := startUpload(t, budget, 50*time.Millisecond)
