@@ -165,7 +165,7 @@ func TestChangedFilesAreServedImmediately(t *testing.T) {
 		{func() { r.cfg.Files.Hide(r.path("www/v2/a")) }, "404"},
 	} {
 		step.change()
-		r.wantResponses(map[string]string{"/a": step.want, "/a?again": step.want})
+		r.wantResponses(map[string]string{"/a": step.want, "/a?again": step.want, "/a?cached": step.want})
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"path"
 	"testing"
 	"testing/synctest"
+
+	"golang.org/x/sys/unix"
 )
 
 // In virtual time, the snapshot never expires.
@@ -31,6 +33,19 @@ func TestKnownRootHidesNoChange(t *testing.T) {
 		x.link(os.Symlink, x.path("other"), "www/old/css")
 		x.wantRefused("www/current", "css/a", errLeavesRoot)
 	})
+}
+
+// Only a descriptor without O_NONBLOCK stays out of Go's poller.
+func TestDirectlyOpenedFileIsBlocking(t *testing.T) {
+	f, err := openWithoutLinks(realPath(newTree(t, "www/a").path("www/a")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	if err != nil || flags&unix.O_NONBLOCK != 0 {
+		t.Errorf("the flags are %#o: %v", flags, err)
+	}
 }
 
 func TestOnlyAMissingSpellingProvesThatCasesDiffer(t *testing.T) {

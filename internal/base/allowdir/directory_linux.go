@@ -71,5 +71,8 @@ func openWithoutLinks(name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	// O_NONBLOCK has done its job. If it stayed set, NewFile would try to add the file to Go's poller,
+	// which is expensive and fails for a regular file.
+	_, _ = unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0)
 	return os.NewFile(uintptr(fd), name), nil
 }

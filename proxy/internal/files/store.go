@@ -10,8 +10,10 @@ import (
 	"net/http"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/internal/base/allowdir"
@@ -21,6 +23,7 @@ const (
 	maxSmallFile  = 64 << 10 // larger files are streamed from disk
 	maxCacheBytes = 16 << 20
 	entryOverhead = 1 << 10 // the approximate size of a cache entry without its names and content
+	recentNames   = 4096
 )
 
 var (
@@ -40,8 +43,11 @@ type File struct {
 	Headers string // the header lines of a 200 response, except Content-Length
 	Content []byte // the content of a small file; nil for a large one
 
-	open *os.File // nil for a small file
+	open   *os.File            // nil for a small file
+	buffer *[maxSmallFile]byte // holds Content until Close; nil for a large or a cached file
 }
+
+var buffers = sync.Pool{New: func() any { return new([maxSmallFile]byte) }}
 
 // Reader returns a reader of the content.
 func (f *File) Reader() io.ReadSeeker {
@@ -67,10 +73,14 @@ func Locate(r io.Reader) (f *os.File, offset int64, ok bool) {
 	return f, start + position, ok
 }
 
-// Close releases the file.
+// Close releases the file. Content is invalid afterwards.
 func (f *File) Close() {
 	if f.open != nil {
 		f.open.Close()
+	}
+	if f.buffer != nil {
+		buffers.Put(f.buffer)
+		f.buffer, f.Content = nil, nil
 	}
 }
 
@@ -78,9 +88,11 @@ func (f *File) Close() {
 //
 // Opening a file safely and hashing its content is expensive, so the Store keeps small files in memory
 // until the next call of Expire. It uses such a copy only after one stat call has shown that the
-// name still leads to the same, unchanged file.
+// name still leads to the same, unchanged file. A copy costs an allocation, so only a file that is
+// requested repeatedly gets one.
 type Store struct {
 	policy *allowdir.Policy
+	recent [recentNames]atomic.Uint64 // hashes of the names of small files that were read; see isRepeated
 
 	mu    sync.RWMutex
 	cache map[cacheKey]*File
@@ -109,6 +121,14 @@ func (s *Store) cached(key cacheKey) *File {
 	return s.cache[key]
 }
 
+// isRepeated records that a file was read, and reports whether it was also read recently. Other names
+// overwrite the record, on average after recentNames of them.
+func (s *Store) isRepeated(name string) bool {
+	hash := xxhash.Sum64String(name)
+	return s.recent[hash%recentNames].Swap(hash) == hash
+}
+
+// remember caches a copy of a small file, if there is room.
 func (s *Store) remember(key cacheKey, f *File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +140,9 @@ func (s *Store) remember(key cacheKey, f *File) {
 		s.cache = map[cacheKey]*File{}
 	}
 	key.name = strings.Clone(key.name) // the name can point into a request buffer
-	s.cache[key] = f
+	kept := *f
+	kept.buffer, kept.Content = nil, bytes.Clone(f.Content)
+	s.cache[key] = &kept
 	s.bytes += size
 }
 
@@ -153,7 +175,7 @@ func (s *Store) Open(root, path string, isOftenMissing bool) (*File, error) {
 		return nil, err
 	}
 	f, err := newFile(name, open, info)
-	if err == nil && f.open == nil {
+	if err == nil && f.open == nil && s.isRepeated(name) {
 		s.remember(key, f)
 	}
 	return f, err
@@ -168,21 +190,39 @@ func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
 		f.open = open
 	} else {
 		defer open.Close()
-		f.Content = make([]byte, info.Size())
+		f.buffer = buffers.Get().(*[maxSmallFile]byte)
+		f.Content = f.buffer[:info.Size()]
 		if _, err := io.ReadFull(open, f.Content); err != nil {
+			f.Close()
 			return nil, fmt.Errorf("%w: %w", ErrRead, err)
 		}
 		version = xxhash.Sum64(f.Content)
 	}
-	f.ETag = fmt.Sprintf(`"%x-%x"`, version, info.Size())
-	f.Headers = "Accept-Ranges: bytes\r\nContent-Type: " + f.Type + "\r\nETag: " + f.ETag + "\r\n"
-	if f.Coding != "" {
-		f.Headers += "Content-Encoding: " + f.Coding + "\r\n"
-	}
-	if info.ModTime().Unix() != 0 { // like http.ServeContent, treat the epoch as an unknown date
-		f.Headers += "Last-Modified: " + info.ModTime().UTC().Format(http.TimeFormat) + "\r\n"
-	}
+	f.setHeaders(version)
 	return f, nil
+}
+
+// setHeaders sets ETag and Headers. The version distinguishes contents of the same size.
+func (f *File) setHeaders(version uint64) {
+	lines := make([]byte, 0, 256)
+	lines = append(lines, "Accept-Ranges: bytes\r\nContent-Type: "...)
+	lines = append(lines, f.Type...)
+	lines = append(lines, "\r\nETag: "...)
+	tagStart := len(lines)
+	lines = strconv.AppendUint(append(lines, '"'), version, 16)
+	lines = strconv.AppendInt(append(lines, '-'), f.Info.Size(), 16)
+	lines = append(lines, '"')
+	tagEnd := len(lines)
+	if f.Coding != "" {
+		lines = append(lines, "\r\nContent-Encoding: "...)
+		lines = append(lines, f.Coding...)
+	}
+	if modified := f.Info.ModTime(); modified.Unix() != 0 { // like http.ServeContent, treat the epoch as an unknown date
+		lines = append(lines, "\r\nLast-Modified: "...)
+		lines = modified.UTC().AppendFormat(lines, http.TimeFormat)
+	}
+	f.Headers = string(append(lines, "\r\n"...))
+	f.ETag = f.Headers[tagStart:tagEnd]
 }
 
 func isUnchanged(a, b fs.FileInfo) bool {
