@@ -19,6 +19,7 @@ type bodyBuffer struct {
 	pendingWindowUpdate int // bytes read but not yet returned in a WINDOW_UPDATE
 
 	credited time.Time // when the last WINDOW_UPDATE was queued
+	ranEmpty bool      // the reader has caught up since the window last grew
 }
 
 // smallBody is the size of the smaller pooled buffer, which fits most request bodies.

@@ -59,7 +59,8 @@ func (c *Conn) creditConn(n int) {
 
 // creditStream returns n consumed bytes to the stream's receive window. It sends a WINDOW_UPDATE only
 // once half a window or maxWithheldCredit has accumulated. It also doubles the window if the reader, at
-// its recent rate, would consume it within two round trips. c.mu must be held.
+// its recent rate, would consume it within two round trips, and has caught up since the last growth. The
+// rate alone would mislead, because a slow worker's socket accepts data in fast bursts. c.mu must be held.
 func (c *Conn) creditStream(s *Stream, n int) {
 	b := &s.body
 	if s.receivedEnd {
@@ -69,12 +70,17 @@ func (c *Conn) creditStream(s *Stream, n int) {
 		return
 	}
 	b.pendingWindowUpdate += n
+	if n > 0 && b.unread() == 0 {
+		b.ranEmpty = true
+	}
 	if b.pendingWindowUpdate < min(b.window/2, maxWithheldCredit) {
 		return
 	}
 	more, now := b.pendingWindowUpdate, time.Now()
-	if !b.credited.IsZero() && now.Sub(b.credited).Seconds()*float64(b.window) <= 2*c.roundTrip.Seconds()*float64(more) {
+	isFast := !b.credited.IsZero() && now.Sub(b.credited).Seconds()*float64(b.window) <= 2*c.roundTrip.Seconds()*float64(more)
+	if isFast && b.ranEmpty {
 		more += c.growWindow(s)
+		b.ranEmpty = false
 	}
 	o := c.outputBuffer()
 	o.b = appendWindowUpdate(o.b, s.id, more)

@@ -97,6 +97,46 @@ func TestWindowGrowsUntilTheLinkIsFull(t *testing.T) {
 	}
 }
 
+// A slow worker's socket accepts nothing for a while, and then a large amount at once.
+func TestWindowDoesNotGrowForAWorkerThatReadsInBursts(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
+		const burst = 1 << 20
+		u := startUpload(t, windowbudget.New(256<<20), 50*time.Millisecond)
+		piece := make([]byte, 32<<10)
+		for range 10 {
+			u.run(200*time.Millisecond, 0)
+			buffered, _ := u.stream.Buffered()
+			for range min(burst, buffered) / len(piece) {
+				if _, err := u.stream.Read(piece, time.Time{}); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if window := u.stream.body.window; window < burst || window > 4*burst {
+			t.Errorf("the window has %d bytes for bursts of %d", window, burst)
+		}
+		u.stream.Close(Cancel)
+	})
+}
+
+func TestWindowsOfOneConnectionHaveALimit(t *testing.T) {
+	for budget, want := range map[*windowbudget.Budget]int{
+		windowbudget.New(1 << 30): 16 << 20, windowbudget.New(0): 256 << 10, nil: 1 << 20,
+	} {
+		c := newConn(Config{Windows: budget})
+		first, second := c.newStream(1), c.newStream(3)
+		for range 20 {
+			c.growWindow(first)
+		}
+		for range 20 {
+			c.growWindow(second)
+		}
+		if first.body.window != want || second.body.window > 2*StreamWindow {
+			t.Errorf("the windows have %d and %d bytes, want %d and no more than %d", first.body.window, second.body.window, want, 2*StreamWindow)
+		}
+	}
+}
+
 func TestStalledUploadsStayWithinTheBudget(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		const limit, count = 8 << 20, 40
