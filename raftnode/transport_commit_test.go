@@ -12,12 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An announcementRig is the leader's side of a commitTransport, whose follower accepts every request.
+// An announcementRig is the leader's side of a commitTransport, with a follower that records the announcements.
 type announcementRig struct {
 	peerTransport
 	transport *commitTransport
 	commit    atomic.Uint64
 	deposed   atomic.Bool
+	rejects   bool   // the follower rejects entries
 	onRead    func() // called when the commit index is read; can be nil
 
 	mu        sync.Mutex
@@ -43,7 +44,8 @@ func (r *announcementRig) Close() error { return nil }
 func (r *announcementRig) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a.Success = true; len(q.Entries) == 0 {
+	a.Success = !r.rejects
+	if len(q.Entries) == 0 {
 		r.announced = append(r.announced, fmt.Sprintf("%d at %d/%d", q.LeaderCommitIndex, q.PrevLogEntry, q.PrevLogTerm))
 	}
 	return nil
@@ -82,6 +84,15 @@ func TestCommitIsAnnouncedOnceAndOnlyAsFarAsAcknowledged(t *testing.T) {
 		r.replicate(10)
 		r.commit.Store(10)
 		r.wantAfter(t, minAnnounceDelay, "10 at 10/2")
+	})
+}
+
+func TestCommitOfRejectedEntriesIsNotAnnounced(t *testing.T) {
+	runAnnouncements(t, func(r *announcementRig) {
+		r.rejects = true
+		r.replicate(5)
+		r.commit.Store(5)
+		r.wantAfter(t, time.Second)
 	})
 }
 

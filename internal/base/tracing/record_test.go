@@ -49,6 +49,19 @@ func TestConcurrentRequestsKeepTheirOwnSpans(t *testing.T) {
 	}
 }
 
+func TestDroppedSpansTakeNoRoomInTheQueue(t *testing.T) {
+	tracer, trace, r := New(slog.New(slog.DiscardHandler)), new(Trace), typicalRequest()
+	for range 2 {
+		for range maxQueued { // twice the spans that fit
+			tracer.Record(trace, r, "")
+		}
+		discardBatches(tracer)
+	}
+	if exported, dropped := tracer.Counts(); exported != 2*maxQueued || dropped != 2*maxQueued {
+		t.Errorf("%d spans exported and %d dropped, want %d each", exported, dropped, 2*maxQueued)
+	}
+}
+
 func TestQueuedSpansAllocateNothing(t *testing.T) {
 	testenv.SkipIfRace(t)
 	tracer, trace, r := New(slog.New(slog.DiscardHandler)), new(Trace), typicalRequest()
