@@ -23,12 +23,14 @@ const (
 	// sharingPause is how long no connection is shared after the worker has ended a shared one with an error. The
 	// request that caused it looked ordinary, and its client will probably send it again.
 	sharingPause = 5 * time.Minute
+	// A pool retains at most idleFactor times MaxIdle connections for all server names together.
+	idleFactor = 32
 )
 
 // Config holds the settings of a Pool.
 type Config struct {
 	MaxStreams  int // on one shared connection
-	MaxIdle     int // the connections without streams that are kept after a burst; negative means all
+	MaxIdle     int // the connections without streams that are kept after a burst, for each server name; negative means all
 	HeaderBytes int // of one response
 	// The timeouts for the server's preface, for a connection without streams, and for unacknowledged data.
 	PrefaceTimeout, IdleTimeout, HostTimeout time.Duration
@@ -201,16 +203,23 @@ func (p *Pool) remove(c *Conn) {
 }
 
 // closeSurplus closes the idle connections beyond MaxIdle that have not been used since the previous Sweep.
+// As in package pool, the limit applies to each server name.
 func (p *Pool) closeSurplus() {
-	if p.cfg.MaxIdle < 0 {
+	if p.cfg.MaxIdle < 0 || len(p.idle) <= p.cfg.MaxIdle {
 		return
 	}
-	closed := 0
-	for closed < len(p.idle)-p.cfg.MaxIdle && !p.idle[closed].unused.IsZero() {
-		go p.idle[closed].Retire()
-		closed++
+	var kept []*Conn
+	keptByName := map[string]int{}
+	for _, c := range slices.Backward(p.idle) {
+		if !c.unused.IsZero() && (keptByName[c.serverName] >= p.cfg.MaxIdle || len(kept)/idleFactor >= p.cfg.MaxIdle) {
+			go c.Retire()
+			continue
+		}
+		kept = append(kept, c)
+		keptByName[c.serverName]++
 	}
-	p.idle = slices.Delete(p.idle, 0, closed)
+	slices.Reverse(kept)
+	p.idle = kept
 }
 
 func without(list []*Conn, c *Conn) []*Conn {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -165,6 +166,33 @@ func TestConnectionErrorPausesSharing(t *testing.T) {
 		f.Sweep(time.Now().Add(sharingPause + time.Second))
 		if !shares() {
 			t.Errorf("%+v: the pause does not end", c)
+		}
+	}
+}
+
+func TestIdleLimitAppliesToEachServerName(t *testing.T) {
+	for names, want := range map[int]int{1: 1, 10: 10, 37: 32} {
+		f := start(t)
+		f.cfg.MaxIdle = 1
+		var conns []*Conn
+		for i := range 2 * names {
+			conns = append(conns, f.reserve(Criteria{ServerName: strconv.Itoa(i%names) + ".example"}))
+		}
+		for _, c := range conns {
+			c.Release()
+		}
+		for _, want := range []int{2 * names, want} {
+			f.Sweep(time.Now())
+			f.mu.Lock()
+			idle := len(f.idle)
+			f.mu.Unlock()
+			if idle != want {
+				t.Fatalf("with %d names, %d connections are idle, want %d", names, idle, want)
+			}
+		}
+		f.awaitConns(want)
+		if last := conns[len(conns)-1]; f.reserve(Criteria{ServerName: last.serverName}) != last {
+			t.Errorf("with %d names, the most recent connection was closed", names)
 		}
 	}
 }
