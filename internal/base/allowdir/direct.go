@@ -89,6 +89,10 @@ func (r *checkedRoot) distinguishesCases(name string) bool {
 		if _, err := os.Lstat(path.Join(r.path, parent, other)); !errors.Is(err, fs.ErrNotExist) {
 			return false
 		}
+		// If the entry has just been deleted, the other spelling is missing on any file system.
+		if _, err := os.Lstat(path.Join(r.path, name)); err != nil {
+			return false
+		}
 		r.caseSensitive.Store(strings.Clone(parent), true) // the name can point into a request buffer
 	}
 	return true

@@ -64,3 +64,13 @@ func TestOnlyAMissingSpellingProvesThatCasesDiffer(t *testing.T) {
 		x.wantServed("www", name, "www/"+name)
 	}
 }
+
+func TestADeletedFileProvesNothingAboutCases(t *testing.T) {
+	r := &checkedRoot{path: newTree(t, "www/a").path("www")}
+	if r.distinguishesCases("deleted") {
+		t.Error("the name counts as spelled exactly")
+	}
+	if _, proven := r.caseSensitive.Load("."); proven {
+		t.Error("its directory is proven")
+	}
+}
