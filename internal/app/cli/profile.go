@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -52,6 +53,12 @@ or secrets. The command needs the admin role.`,
 			if period == 0 && cmd.Flags().Changed("duration") {
 				return usageError{fmt.Errorf("--duration applies only to cpu and mutex; a %s profile shows one moment", kind)}
 			}
+			if file == "-" {
+				return usageError{errors.New("a profile cannot be written to the standard output; give the name of a file")}
+			}
+			if err := fsutil.CheckWritable(file); err != nil {
+				return fmt.Errorf("profile: %w", withMkdirHint(err, file))
+			}
 			if period > 0 && g.output != "json" {
 				fmt.Fprintf(g.stderr, "Recording for %s.\n", textfmt.Duration(period))
 			}
@@ -64,7 +71,7 @@ or secrets. The command needs the admin role.`,
 				return fmt.Errorf("profile: %w", g.client.notAdminAPIError())
 			}
 			if err := fsutil.WriteAtomically(file, profile); err != nil {
-				return fmt.Errorf("profile: %w", withMkdirHint(err, file))
+				return fmt.Errorf("profile: %w", err)
 			}
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(savedProfile{Kind: kind, File: file, Bytes: len(profile)})

@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/google/pprof/profile"
@@ -44,5 +45,18 @@ func TestProfileExplainsMistakes(t *testing.T) {
 	} {
 		runAgainst(s, "profile "+command, file).want(t, 2, want)
 	}
-	runAgainst(s, "profile heap", filepath.Join(file, "heap.pprof")).want(t, 1, "Create the directory first")
+	runAgainst(s, "profile heap -").want(t, 2, "give the name of a file")
+}
+
+func TestProfileChecksItsFileBeforeRecording(t *testing.T) {
+	s, dir := servertest.Start(t), t.TempDir()
+	for file, want := range map[string]string{
+		filepath.Join(dir, "missing", "cpu.pprof"): "Create the directory first",
+		dir: "is a directory",
+	} {
+		result := runAgainst(s, "profile cpu --duration 1s", file).want(t, 1, want)
+		if strings.Contains(result.stderr, "Recording for") {
+			t.Errorf("%s: the recording began:\n%s", file, result.stderr)
+		}
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // ServiceName is the name of the system service and of the account that it runs as.
@@ -32,8 +34,7 @@ func WritePrivate(name string, data []byte) error {
 // WriteAtomically creates or replaces a file that other users cannot access. A failure or a
 // crash leaves either the old or the new content. SyncDir makes the change durable.
 func WriteAtomically(name string, data []byte) error {
-	temp := filepath.Join(filepath.Dir(name), "."+filepath.Base(name)+"."+rand.Text()+".tmp")
-	f, err := OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, temp, err := createBeside(name)
 	if err != nil {
 		return err
 	}
@@ -45,6 +46,26 @@ func WriteAtomically(name string, data []byte) error {
 		return err
 	}
 	return Replace(temp, name)
+}
+
+// CheckWritable returns the error that WriteAtomically can be expected to return for name, and leaves
+// nothing behind. Call it before lengthy work whose result would otherwise be lost.
+func CheckWritable(name string) error {
+	if info, err := os.Lstat(name); err == nil && info.IsDir() {
+		return fmt.Errorf("%s is a directory", name)
+	}
+	f, temp, err := createBeside(name)
+	if err != nil {
+		return fmt.Errorf("cannot write %s: %w", name, oserr.WithoutPath(err))
+	}
+	return errors.Join(f.Close(), os.Remove(temp))
+}
+
+// createBeside creates a private temporary file in the directory of name.
+func createBeside(name string) (f *os.File, temp string, err error) {
+	temp = filepath.Join(filepath.Dir(name), "."+filepath.Base(name)+"."+rand.Text()+".tmp")
+	f, err = OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	return f, temp, err
 }
 
 // SyncDir makes the creation, renaming and deletion of files in dir durable.

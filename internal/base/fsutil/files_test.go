@@ -100,3 +100,19 @@ func TestFree(t *testing.T) {
 		t.Errorf("Free of a missing directory: %v", err)
 	}
 }
+
+func TestCheckWritableLeavesNothingBehind(t *testing.T) {
+	dir := t.TempDir()
+	if err := CheckWritable(filepath.Join(dir, "new")); err != nil {
+		t.Error(err)
+	}
+	if err := CheckWritable(filepath.Join(dir, "missing", "new")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("in a missing directory: %v", err)
+	}
+	if CheckWritable(dir) == nil {
+		t.Error("a directory counts as a writable file")
+	}
+	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
+		t.Errorf("the directory contains %v: %v", entries, err)
+	}
+}
