@@ -173,8 +173,8 @@ func TestArmKeepsDeadlineWithinRange(t *testing.T) {
 		t.Fatalf("%v lies in the range and was set anew to %v", testTimeout, left)
 	}
 	c.Arm(now, 2*testTimeout, 3*testTimeout)
-	if left := c.readUntil.Sub(now); left != 3*testTimeout {
-		t.Fatalf("too short, but left at %v", left)
+	if want := now.Add(3 * testTimeout).Truncate(25 * time.Millisecond); !c.readUntil.Equal(want) {
+		t.Fatalf("too short, but set to %v instead of %v", c.readUntil, want)
 	}
 	c.Arm(now, time.Millisecond, 10*time.Millisecond)
 	if left := c.readUntil.Sub(now); left != 10*time.Millisecond {

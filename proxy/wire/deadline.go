@@ -11,12 +11,23 @@ func (c *Conn) SetWriteTimeout(d time.Duration) { c.writeTimeout = d }
 
 // Arm ensures that the time left until the read deadline is within the range [least, most]. A
 // deadline already in that range is kept, which avoids the cost of updating the timer. Otherwise
-// the deadline is set to now.Add(most).
+// the deadline is set to now.Add(most), or slightly earlier within the range.
 func (c *Conn) Arm(now time.Time, least, most time.Duration) {
 	if left := c.readUntil.Sub(now); least <= left && left <= most {
 		return
 	}
-	_ = c.SetReadDeadline(now.Add(most)) // fails only on a closed connection, which the next read reports
+	_ = c.SetReadDeadline(alignDeadline(now.Add(most), most-least)) // fails only on a closed connection, which the next read reports
+}
+
+// alignDeadline moves a deadline that may be earlier by up to slack, so that it coincides with those of
+// other connections. Much of the cost of a periodic check, such as that for a disconnect, is in waking the
+// process, which a batch of checks does only once. Batches stay short, because requests wait behind them.
+func alignDeadline(deadline time.Time, slack time.Duration) time.Time {
+	const step = 25 * time.Millisecond
+	if slack < step {
+		return deadline
+	}
+	return deadline.Add(-time.Duration(deadline.UnixNano()) % step) // unlike Truncate, Add keeps the monotonic clock
 }
 
 // SetReadDeadline sets the read deadline; the zero time means none. Only the reading goroutine may
