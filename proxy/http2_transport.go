@@ -186,8 +186,8 @@ func (t *http2Transport) mayHaveUnreadBody() bool {
 	case !x.pump.sentAll():
 		return true
 	}
-	streamed := x.pump.conn != nil
-	return !x.grpc && (streamed || x.resp.Status >= 400)
+	streamed := x.pump.conn != nil && !x.grpc // for a gRPC call, a streamed body is normal
+	return streamed || x.resp.Status >= 400
 }
 
 // classifyError converts an error before the response headers into an attemptError.

@@ -343,14 +343,17 @@ func TestFalseGRPCCalls(t *testing.T) {
 // The worker reads every body here, but the proxy cannot know that.
 func TestHTTP2ConnectionIsNotReusedIfBodyMayBeUnread(t *testing.T) {
 	for name, x := range map[string]struct {
+		mediaType    string
 		size, status int
 		reused       bool
 	}{
-		"short body, accepted":   {100, 200, true},
-		"short body, redirected": {100, 399, true},
-		"short body, rejected":   {100, 400, false},
-		"no body, rejected":      {0, 400, true},
-		"long body, accepted":    {40_000, 200, false},
+		"short body, accepted":   {"text/plain", 100, 200, true},
+		"short body, redirected": {"text/plain", 100, 399, true},
+		"short body, rejected":   {"text/plain", 100, 400, false},
+		"no body, rejected":      {"text/plain", 0, 400, true},
+		"long body, accepted":    {"text/plain", 40_000, 200, false},
+		"gRPC call, accepted":    {"application/grpc", 100, 200, true},
+		"gRPC call, rejected":    {"application/grpc", 100, 400, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := startForCalls(t, nil)
@@ -364,7 +367,7 @@ func TestHTTP2ConnectionIsNotReusedIfBodyMayBeUnread(t *testing.T) {
 				}
 			})
 			for range 2 {
-				got := finish(c.send(t.Context(), "text/plain", "/upload", strings.NewReader(strings.Repeat("x", x.size))))
+				got := finish(c.send(t.Context(), x.mediaType, "/upload", strings.NewReader(strings.Repeat("x", x.size))))
 				if !strings.HasPrefix(got, fmt.Sprint(x.status)) {
 					t.Fatalf("got %q, want status %d", got, x.status)
 				}
