@@ -71,6 +71,15 @@ func (m *bodyPump) watchesClient() bool {
 // uploading reports whether the body is being streamed or has not fully arrived.
 func (m *bodyPump) uploading() bool { return m.conn != nil || m.x.body.present && !m.x.body.complete }
 
+// receivedAll reports whether the whole body has been read from the client. The final write to the
+// worker may still be in progress.
+func (m *bodyPump) receivedAll() bool {
+	if m.conn == nil {
+		return m.x.body.complete
+	}
+	return m.finalWrite.Load()
+}
+
 // sentAll reports whether the whole body has been sent to the worker.
 func (m *bodyPump) sentAll() bool {
 	if m.conn == nil {

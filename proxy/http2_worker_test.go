@@ -30,13 +30,16 @@ type h2Worker struct {
 	connections atomic.Int64
 }
 
-func (r *rig) startH2Worker(name string, handler http.HandlerFunc) *h2Worker {
+func (r *rig) startH2Worker(name string, handler http.HandlerFunc, change ...func(*http.Server)) *h2Worker {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	w := &h2Worker{Server: &http.Server{Handler: handler, Protocols: onlyHTTP2()}}
 	w.ConnContext = func(ctx context.Context, _ net.Conn) context.Context { w.connections.Add(1); return ctx }
+	for _, f := range change {
+		f(w.Server)
+	}
 	go w.Serve(l)
 	r.t.Cleanup(func() { w.Close() })
 	r.register(name, &worker{addr: l.Addr().String()})
@@ -400,4 +403,26 @@ func TestHTTP2ConnectionIsNotReusedAfterEarlyResponse(t *testing.T) {
 	if !strings.HasPrefix(first, "200 ") || !strings.HasPrefix(second, "200 ") || first == second {
 		t.Errorf("got %q and %q, want responses from two connections", first, second)
 	}
+}
+
+// The worker's small window blocks the final write of the body. On a busy host, the same state
+// occurs if a worker responds before the goroutine that wrote the last byte is scheduled again.
+func TestClientConnectionOutlivesAnUnfinishedFinalWrite(t *testing.T) {
+	r := startProxy(t, nil)
+	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	started := make(chan struct{})
+	r.startH2Worker("w1", func(w http.ResponseWriter, q *http.Request) {
+		if q.Method == "POST" {
+			close(started)
+			q.Body.Read(make([]byte, 1))
+		}
+		io.WriteString(w, q.Method)
+	}, func(s *http.Server) { s.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 100} })
+	c := dial(t, r.addr)
+	c.get().want(t, 200, "GET") // the replica now knows the worker's window
+	c.send("POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n")
+	<-started
+	c.send("3e8\r\n" + strings.Repeat("x", 1000) + "\r\n0\r\n\r\n")
+	c.read("POST").want(t, 200, "POST")
+	c.get().want(t, 200, "GET")
 }

@@ -37,8 +37,8 @@ func (w *roundTrip) relayResponse() (complete bool) {
 	default: // any other response without a body is sent with Content-Length: 0
 		declared = 0
 	}
-	if x.body.present && !x.pump.sentAll() {
-		x.client.closing, x.client.lingering = true, true // the worker responded before the upload was complete
+	if x.body.present && !x.pump.receivedAll() {
+		x.client.closing, x.client.lingering = true, true // the worker responded before the client had sent its body
 	}
 	if x.p.keepAliveDisabled(x.peer.Socket) {
 		x.client.closing = true
