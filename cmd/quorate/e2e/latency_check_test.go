@@ -52,5 +52,5 @@ func TestCheckLatencyBlackHoleWorkerCostsOneConnectTimeout(t *testing.T) {
 
 // Data that a worker flushes reaches the client immediately, even with many streams.
 func TestCheckLatencyServerSentEventsAreNotDelayed(t *testing.T) {
-	testEventLatency(t, 500, 4, e2ekit.Scale(100*time.Millisecond), time.Second)
+	testEventLatency(t, 500, 10, e2ekit.Scale(5*time.Millisecond), 2*time.Second)
 }

@@ -15,8 +15,4 @@ func TestCheckBulkTransfersUseConstantMemory(t *testing.T) {
 	testLargeBodies(t, 50, 50<<20, 10*time.Second)
 }
 
-func TestCheckServerSentEvents(t *testing.T) {
-	testEventLatency(t, 500, 10, 5*time.Millisecond, 2*time.Second)
-}
-
 func TestCheckClientLeaves(t *testing.T) { testClientDisconnect(t, 50, time.Second) }
