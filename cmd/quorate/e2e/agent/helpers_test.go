@@ -82,9 +82,26 @@ func (w *worker) start() *worker {
 // up starts the agent, and waits until all replicas use the worker.
 func (w *worker) up() *worker {
 	w.c.T.Helper()
-	w.start().awaitLog("msg=registered")
-	w.c.AwaitWorkersUp(w.name)
+	w.start().awaitRegistration()
 	return w
+}
+
+func (w *worker) awaitRegistration() {
+	w.c.T.Helper()
+	w.awaitLog("msg=registered")
+	w.c.AwaitWorkersUp(w.name)
+}
+
+// awaitPort waits until the application accepts connections, which precedes its registration.
+func (w *worker) awaitPort() {
+	w.c.T.Helper()
+	e2ekit.WaitFor(w.c.T, e2ekit.Timeout, w.name+" to listen", func() error {
+		conn, err := net.Dial("tcp", w.address)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 // stop sends SIGTERM and returns the agent's exit status.
@@ -190,10 +207,16 @@ func newSessions(c *e2ekit.Cluster, n int) map[string]int {
 
 // testRollingRestarts restarts two workers in turn, while clients post through all replicas. No
 // request may fail, and the worker with --idle may lose no session.
+//
+// The clients run at full speed while a worker stops and while it registers. Until the new process
+// listens, they start only ten sessions per second, because they would otherwise starve a starting JVM.
 func testRollingRestarts(t *testing.T, s server, rounds int) {
 	c := startCluster(t, 3, withCookie)
 	workers := []*worker{s.worker(c, "patient", "--idle", "1s").up(), s.worker(c, "hasty").up()}
 	var requests, failures, sessions, moved atomic.Int64
+	var starting atomic.Bool
+	pace := time.NewTicker(100 * time.Millisecond)
+	defer pace.Stop()
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
 	defer clients.Wait()
@@ -201,6 +224,9 @@ func testRollingRestarts(t *testing.T, s server, rounds int) {
 	for range 6 {
 		clients.Go(func() {
 			for ; ctx.Err() == nil; sessions.Add(1) {
+				if starting.Load() {
+					<-pace.C
+				}
 				client, owner := newClient(), ""
 				for i := range 9 {
 					name, visits, err := visit(client, c.Replicas[i%3])
@@ -227,7 +253,10 @@ func testRollingRestarts(t *testing.T, s server, rounds int) {
 			if status := w.stop(); status != 143 || !strings.Contains(w.Said(1000), "msg=unregistered") {
 				t.Errorf("%s exited with %d", w.name, status)
 			}
-			w.up()
+			starting.Store(true)
+			w.start().awaitPort()
+			starting.Store(false)
+			w.awaitRegistration()
 		}
 	}
 	if moved.Load() == 0 {
