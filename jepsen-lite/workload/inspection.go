@@ -85,6 +85,12 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 		var err error
 		o.Claim, err = w.Why(ctx, p)
 		o.Note = textfmt.ErrorText(err)
+		if !slices.Contains(answers, o.Claim) {
+			// Even in a steady state, the replica can have moved its new sessions to another zone.
+			if current, required, _ := sampleAnswers(ctx, w, p, least); slices.Equal(current, required) {
+				answers, o.Saw = current, strings.Join(current, " ")
+			}
+		}
 		return slices.Contains(answers, o.Claim)
 	})
 	if p.App == "" {
