@@ -135,8 +135,9 @@ func (l *localRunner) startSessions(r *localcluster.Replica) {
 	u.HangUp()
 }
 
-// provokeTrials overloads the zone of one replica that has ejected a worker of another zone. The
-// replica would otherwise keep its new sessions, and wait minutes for the worker's trial requests.
+// provokeTrials overloads the zone of one replica that has ejected a worker of another zone, or reports
+// it as an outlier. The replica would otherwise keep its new sessions, and learn of the recovery only
+// after minutes.
 func (l *localRunner) provokeTrials(ctx context.Context, workers []*worker) {
 	for _, w := range workers {
 		if w.zone() == "" {
@@ -146,7 +147,7 @@ func (l *localRunner) provokeTrials(ctx context.Context, workers []*worker) {
 		if err != nil || listed == nil || len(listed.Contexts) == 0 {
 			continue // the caller reports what it cannot read
 		}
-		if h := listed.Contexts[0].Health; h != nil && h.State == "ejected" {
+		if h := listed.Contexts[0].Health; h != nil && (h.State == "ejected" || h.State == "outlier") {
 			isRemote := func(r *localcluster.Replica) bool {
 				return slices.Contains(h.Replicas, r.Name) && !slices.Contains(l.replicasIn(w.zone()), r.Name)
 			}
