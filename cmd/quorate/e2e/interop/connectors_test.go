@@ -68,8 +68,8 @@ func newMatrix(t *testing.T, dir string, set ...string) *matrix {
 		t.Fatal(err)
 	}
 	// Over AJP, Tomcat 10.1 and 11 do not signal that an application aborted a response. Such a
-	// request fails only when the response timeout expires, so keep that timeout short.
-	c, secure, how := e2ekit.StartStandalone(t, append(set, "upstream.response_timeout=6s")...)
+	// request fails only when the response timeout expires, so keep its timeout short.
+	c, secure, how := e2ekit.StartStandalone(t, append(set, "shared.rules[0].path_regex=/broken$", "shared.rules[0].response_timeout=6s")...)
 	return &matrix{t: t, c: c, secure: secure, tlsConfig: how, dir: dir}
 }
 
