@@ -112,7 +112,7 @@ SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
 CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v
 
 # A plus sign joins suites that run at the same time. One of each pair mostly waits.
-gate: STEPS ?= lint test test-e2e test-race self-test every-fault+check-interop check-cluster+check-packaging \
+gate: STEPS ?= lint test test-e2e test-race self-test every-fault check-interop check-cluster+check-packaging \
 	check-grpc check-agent soak-sim check-bystanders check-latency
 gate: export SEEDS ?= 100
 gate:           ## Run the release check, or resume it (needs Debian, root and an idle machine); STEPS selects some
