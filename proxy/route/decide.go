@@ -215,7 +215,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		// deterministically, because the application may once have been deployed on its worker.
 		e.foreign = t.hasApplications && e.belongsElsewhere(g.path)
 		if t.zones.byName != nil {
-			d.preferZone(&e)
+			d.preferZone(&e, g.path)
 		}
 		preferred := e.zone
 		best, d.Why = e.failOver(g.path)
@@ -232,7 +232,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		}
 		if tr != nil {
 			if t.zones.byName != nil {
-				tr.addZone(&e, preferred, d.flow, best)
+				tr.addZone(&e, g.path, preferred, d.flow, best)
 			}
 			tr.addSelection(&e, best, d.Why)
 		}

@@ -436,6 +436,9 @@ func TestAllReplicasFailOverIntoTheZoneOfTheWorker(t *testing.T) {
 		want("while the worker is up", "dc2-1")
 		c.apply(statusCommand("dc2-1", -1))
 		want("while it is down", "dc2-2", "dc2-3")
+		c.apply(statusCommand("dc2-1", 100), appCommand(fsm.OpEnable, "dc2-1", "localhost", "/other"),
+			appCommand(fsm.OpRemove, "dc2-1", "localhost", "/shop"))
+		want("after it has removed the context, as during a shutdown", "dc2-2", "dc2-3")
 		c.remove("dc2-1")
 		time.Sleep(time.Minute)
 		c.apply()

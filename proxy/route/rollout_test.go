@@ -89,6 +89,20 @@ func TestRolloutSelectsTheVersion(t *testing.T) {
 	}
 }
 
+// A worker that shuts down removes its contexts one by one, and then itself.
+func TestSessionStaysOnItsVersionAfterItsContextIsRemoved(t *testing.T) {
+	w := startRollout(t, 2)
+	w.act(t, fsm.RolloutPromote)
+	w.act(t, fsm.RolloutPromote)
+	w.start(t, 4, "localhost", 100, "/portal")
+	w.apply(t, appCommand(fsm.OpEnable, "w2", "localhost", "/other"), appCommand(fsm.OpRemove, "w2", "localhost", "/shop"))
+	for cookie, want := range map[string]float64{"JSESSIONID=a.w2": 0, "JSESSIONID=a.w4": 100} {
+		if got := math.Round(w.percentAtNew(withCookies(cookie))); got != want {
+			t.Errorf("%s: the new version receives %v%%, want %v%%", cookie, got, want)
+		}
+	}
+}
+
 func TestVersionCookieKeepsAClientOnItsVersion(t *testing.T) {
 	w := startRollout(t, 1)
 	w.act(t, fsm.RolloutPromote)
