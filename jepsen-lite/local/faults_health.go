@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -55,11 +56,15 @@ func (l *localRunner) awaitHealth(ctx context.Context, workers []*worker, state 
 		}
 		observers := map[string][]string{} // the replicas that observe the state, by worker
 		for _, k := range list {
+			isAwaited := slices.ContainsFunc(workers, func(w *worker) bool { return w.Name == k.Route })
 			for _, c := range k.Contexts {
-				if c.Health == nil && state == "" {
+				switch h := c.Health; {
+				case h == nil && state == "":
 					observers[k.Route] = l.replicasIn("")
-				} else if c.Health != nil && c.Health.State == state {
-					observers[k.Route] = c.Health.Replicas
+				case h != nil && state == "" && isAwaited:
+					return fmt.Errorf("%s is still %s on %s: %s", k.Route, h.State, strings.Join(h.Replicas, ", "), h.Reason)
+				case h != nil && h.State == state:
+					observers[k.Route] = h.Replicas
 				}
 			}
 		}
