@@ -140,9 +140,9 @@ func (l *localRunner) startSessions(r *localcluster.Replica) {
 	u.HangUp()
 }
 
-// provokeTrials overloads the zone of one replica that has ejected a worker of another zone, or reports
-// it as an outlier. The replica would otherwise keep its new sessions, and learn of the recovery only
-// after minutes.
+// provokeTrials overloads the zone of one replica that has ejected a worker, or reports it as an outlier.
+// With zones, the replica would otherwise send the worker few or no new sessions, and learn of the
+// recovery only after minutes.
 func (l *localRunner) provokeTrials(ctx context.Context, workers []*worker) {
 	for _, w := range workers {
 		if w.zone() == "" {
@@ -153,10 +153,8 @@ func (l *localRunner) provokeTrials(ctx context.Context, workers []*worker) {
 			continue // the caller reports what it cannot read
 		}
 		if h := listed.Contexts[0].Health; h != nil && (h.State == "ejected" || h.State == "outlier") {
-			isRemote := func(r *localcluster.Replica) bool {
-				return slices.Contains(h.Replicas, r.Name) && !slices.Contains(l.replicasIn(w.zone()), r.Name)
-			}
-			if i := slices.IndexFunc(l.replicas, isRemote); i >= 0 {
+			reportsIt := func(r *localcluster.Replica) bool { return slices.Contains(h.Replicas, r.Name) }
+			if i := slices.IndexFunc(l.replicas, reportsIt); i >= 0 {
 				l.startSessions(l.replicas[i])
 			}
 		}
