@@ -205,7 +205,7 @@ func (s *dispatch) lostOnlyConnection(f *attemptError) bool {
 // workerCheckTimeout limits how long a request waits to learn whether its session's worker is healthy.
 const workerCheckTimeout = 2 * time.Second
 
-// isWorkerHealthy reports whether the current worker passes a health check now. A check that sends no request is
+// isWorkerHealthy reports whether the current worker passes a health check now. A check that gets no response is
 // no evidence, because a port forwarder also accepts the connections for a worker that has died.
 func (s *dispatch) isWorkerHealthy() bool {
 	x := s.x
@@ -214,7 +214,8 @@ func (s *dispatch) isWorkerHealthy() bool {
 	}
 	ctx, cancel := context.WithTimeout(x.p.shutdown.lifetime, workerCheckTimeout)
 	defer cancel()
-	return x.attempt.target.health.Check(ctx) == nil
+	h := x.attempt.target.health
+	return h.Check(ctx) == nil && ctx.Err() == nil && h.SilentSince().IsZero()
 }
 
 // shouldRetry reports whether the request may be sent to another worker after the failure f. A

@@ -197,7 +197,7 @@ func TestWorkerDiesUnderLoad(t *testing.T) {
 	t.Logf("%d requests, %d failed", clients*each, bad)
 }
 
-// A session moves after a lost connection only if its worker fails a health check as well.
+// A session moves after a lost connection only if its worker does not pass a health check.
 func TestLostConnectionKeepsSession(t *testing.T) {
 	for name, c := range map[string]struct {
 		losses   int64
@@ -229,6 +229,28 @@ func TestLostConnectionKeepsSession(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A port forwarder accepts the connection of the health check, even if the worker's host is lost.
+func TestUnansweredCheckDoesNotKeepSession(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "" })
+	var lost atomic.Int64
+	r.register("w1", startWorker(t, func(conn net.Conn, q *receivedRequest) bool {
+		if q.target() == "/cart" {
+			lost.Add(1)
+			return false
+		}
+		if lost.Load() > 0 {
+			<-t.Context().Done()
+			return false
+		}
+		return respondWithName("w1")(conn, q)
+	}))
+	r.register("w2", startWorker(t, respondWithName("w2")))
+	if err := r.workers.targetOf("w1").health.Check(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.get("/cart", "Cookie: JSESSIONID=x.w1").want(t, 200, "w2")
 }
 
 // A request that crashes its worker reaches only as many further workers as Maxattempts allows.
