@@ -104,11 +104,12 @@ func (t *faultPeriods) mayAvoid(replica, worker string, s span) bool {
 	return t.maySuspect(replica, worker, s) || t.sick[worker].overlaps(s)
 }
 
-// resetsDuring reports whether the connections between a replica and a worker were reset during the span s.
-func (t *faultPeriods) resetsDuring(replica, worker string, s span) bool {
+// losesOnlyConnections reports whether a replica can have lost connections to a worker during the span s, and
+// still have reached it at the end: the connections were reset, or a cut healed before the end of s.
+func (t *faultPeriods) losesOnlyConnections(replica, worker string, s span) bool {
 	for i := range t.cuts {
 		cut := &t.cuts[i]
-		if cut.What == cutkind.Resets && cut.Concerns(replica, worker, history.Workers) && (spans{spanOf(cut)}).overlaps(s) {
+		if (cut.What == cutkind.Resets || cut.Ended.Before(s.to)) && cut.Concerns(replica, worker, history.Workers) && (spans{spanOf(cut)}).overlaps(s) {
 			return true
 		}
 	}

@@ -57,6 +57,12 @@ func TestUnexcusedRequestFailuresAreViolations(t *testing.T) {
 		{name: "the connections of the session's worker were reset", build: func(s *runBuilder) { good(s); s.addFailedSession("w1", cutkind.Resets) }},
 		{"the connections of another worker were reset", "GET /shop/", func(s *runBuilder) { s.addFailedSession("w2", cutkind.Resets) }, nil},
 		{"the session's worker was cut off, and nobody tried another one", "GET /shop/", func(s *runBuilder) { s.addFailedSession("w1", "") }, nil},
+		{name: "the cut of the session's worker healed before its health check", build: func(s *runBuilder) {
+			good(s)
+			s.addFailedSession("w1", "")
+			request, cut := &s.history[len(s.history)-2], &s.history[len(s.history)-1]
+			cut.Ended = request.Ended.Add(-step / 2)
+		}},
 		{name: "a worker was killed with a POST", build: func(s *runBuilder) {
 			good(s)
 			s.addFailedRequest("POST /shop/", "lb2", history.Refused)
