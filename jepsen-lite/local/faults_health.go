@@ -35,7 +35,12 @@ func (l *localRunner) whileSick(ctx context.Context, workers []*worker, f func()
 		w.unready.Store(false)
 		w.failing.Store(false)
 	}
-	err = errors.Join(err, l.awaitHealth(ctx, workers, "", func() { l.provokeTrials(ctx, workers) }))
+	repaired := time.Now()
+	err = errors.Join(err, l.awaitHealth(ctx, workers, "", func() {
+		for _, w := range workers {
+			l.hastenRecovery(ctx, w, repaired)
+		}
+	}))
 	for _, w := range workers {
 		l.record.Add(history.Operation{Kind: history.Sick, Who: w.Name, Began: began, Ended: time.Now()})
 	}
@@ -92,10 +97,7 @@ func (l *localRunner) sickenWorker(ctx context.Context) (string, error) {
 			return err
 		}
 		detected := time.Now()
-		err := errors.Join(
-			l.insist(ctx, l.rng, intentOrder("hold", w.Name, "")),
-			syncutil.Sleep(ctx, reportDelay),
-			l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
+		err := l.holdBriefly(ctx, w)
 		l.inspectAfterDelay(ctx, w)
 		l.record.Add(history.Operation{Kind: history.Sick, Who: w.Name, What: history.Detected, Began: detected, Ended: time.Now()})
 		return err
@@ -140,23 +142,37 @@ func (l *localRunner) startSessions(r *localcluster.Replica) {
 	u.HangUp()
 }
 
-// provokeTrials overloads the zone of one replica that has ejected a worker, or reports it as an outlier.
-// With zones, the replica would otherwise send the worker few or no new sessions, and learn of the
-// recovery only after minutes.
-func (l *localRunner) provokeTrials(ctx context.Context, workers []*worker) {
-	for _, w := range workers {
-		if w.zone() == "" {
-			continue
-		}
-		listed, err := l.replicas[0].Worker(ctx, w.Name)
-		if err != nil || listed == nil || len(listed.Contexts) == 0 {
-			continue // the caller reports what it cannot read
-		}
-		if h := listed.Contexts[0].Health; h != nil && (h.State == "ejected" || h.State == "outlier") {
-			reportsIt := func(r *localcluster.Replica) bool { return slices.Contains(h.Replicas, r.Name) }
-			if i := slices.IndexFunc(l.replicas, reportsIt); i >= 0 {
-				l.startSessions(l.replicas[i])
-			}
-		}
+// remoteRecovery is how long a repaired worker may remain an outlier on the replicas of other zones.
+const remoteRecovery = 30 * time.Second
+
+// hastenRecovery helps a replica that has ejected a repaired worker, or reports it as an outlier. With
+// zones, the replica would otherwise send the worker few or no new sessions, and learn of the recovery
+// only after minutes. A burst of sessions overloads the replica's zone, unless that has most of the
+// capacity. In that case, a brief hold makes the replica forget the errors.
+func (l *localRunner) hastenRecovery(ctx context.Context, w *worker, repaired time.Time) {
+	if w.zone() == "" {
+		return
 	}
+	listed, err := l.replicas[0].Worker(ctx, w.Name)
+	if err != nil || listed == nil || len(listed.Contexts) == 0 {
+		return // the caller reports what it cannot read
+	}
+	h := listed.Contexts[0].Health
+	if h == nil || h.State != "ejected" && h.State != "outlier" {
+		return
+	}
+	reportsIt := func(replica string) bool { return slices.Contains(h.Replicas, replica) }
+	if time.Since(repaired) > remoteRecovery && !slices.ContainsFunc(l.replicasIn(w.zone()), reportsIt) {
+		l.holdBriefly(ctx, w) // if this fails, the worker does not recover, which the caller reports
+	} else if i := slices.IndexFunc(l.replicas, func(r *localcluster.Replica) bool { return reportsIt(r.Name) }); i >= 0 {
+		l.startSessions(l.replicas[i])
+	}
+}
+
+// holdBriefly holds a worker until all replicas have stopped monitoring it, and then releases it.
+func (l *localRunner) holdBriefly(ctx context.Context, w *worker) error {
+	return errors.Join(
+		l.insist(ctx, l.rng, intentOrder("hold", w.Name, "")),
+		syncutil.Sleep(ctx, reportDelay),
+		l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
 }
