@@ -135,7 +135,7 @@ func (a *attempt) sendToWorker(u *upstream) *attemptError {
 // sendOnConn, and reports a closed connection to the pool.
 func (a *attempt) shouldResend(f *attemptError) bool {
 	x := a.x
-	if f == nil {
+	if f == nil || x.trip.pooled {
 		return false
 	}
 	u, c := x.trip.u, x.trip.c

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -413,4 +414,21 @@ func TestBodyLostInPipe(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A refused request returns its connection to the pool. The race detector reports any later use of it.
+func TestRefusedRequestLeavesItsConnectionToOthers(t *testing.T) {
+	r := startProxy(t, func(c *Config) { c.Limits.Headers = 20 })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	tooMany := strings.Repeat("X: a\r\n", 16) + "X: a" // only with the headers that the proxy adds
+	var clients sync.WaitGroup
+	for range 8 {
+		clients.Go(func() {
+			for range 50 {
+				r.get("/").want(t, 200, "w1")
+				r.get("/", tooMany).want(t, 431, "")
+			}
+		})
+	}
+	clients.Wait()
 }

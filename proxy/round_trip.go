@@ -33,6 +33,7 @@ type roundTrip struct {
 	// the request is parked as soon as it has nothing to do.
 	quiet     bool
 	streaming bool // the connection is detached from its pool; see beginStream
+	pooled    bool // the connection is back in its pool, so another request may be using it
 }
 
 // release returns the connection to its pool, or closes it if it is not reusable. The arguments are
@@ -51,6 +52,7 @@ func (w *roundTrip) release(reusable bool, keepAlive int) {
 	case reusable && w.c.Private:
 		x.pinned.pin(pinnedConn{w.u, w.c, x.origin.Address}, keepAlive)
 	case reusable:
+		w.pooled = true
 		w.u.pool.Put(w.c, keepAlive)
 	default:
 		// Reset the connection after an incomplete body: a worker that is not reading would not see
