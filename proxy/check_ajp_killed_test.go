@@ -32,10 +32,9 @@ func TestCheckAJPKilled(t *testing.T) {
 	end := time.Now().Add(4 * time.Second)
 	for range 20 {
 		users.Go(func() {
-			for time.Now().Before(end) {
+			for time.Now().Before(end) { // without a pause, so that the worker has requests when it is killed
 				r.get("/work").want(t, 200, "done")
 				asked.Add(1)
-				time.Sleep(50 * time.Millisecond)
 			}
 		})
 	}
