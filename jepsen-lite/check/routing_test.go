@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -112,6 +113,8 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 			s.clock = s.clock.Add(-900 * time.Millisecond)
 			s.addRequest("user1", get, "lb3", "", "w1")
 		}},
+		{name: "removed by an operator during a long partition of the replica", build: func(s *runBuilder) { dropDuringCut(s, "lb1", 20) }},
+		{"removed during a short partition", "reached w1, which must not receive", func(s *runBuilder) { dropDuringCut(s, "lb1", 3) }, nil},
 		{name: "disabled, with a session of its own", build: func(s *runBuilder) {
 			s.addMessage("w1", "DISABLE /shop", "lb1")
 			s.addRequest("user1", get, "lb1", "8F3A.w1", "w1")
@@ -277,4 +280,16 @@ func TestStopReplyMustCountInFlightRequests(t *testing.T) {
 		x.run(t, checkDrained)
 	}
 	expectOnEmptyRun(t, checkDrained, LeftOut)
+}
+
+// dropDuringCut removes w1 at the end of a partition of a replica, which then sends w1 a request.
+func dropDuringCut(s *runBuilder, replica string, seconds int) {
+	s.clock = s.clock.Add(time.Minute)
+	s.addRequest("user1", "GET /shop/", replica, "", "w2")
+	s.addEntry(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
+	s.add(history.Operation{Kind: history.Order, Who: "operator", What: "remove w1", Via: replica})
+	s.addSince(seconds, history.Operation{Kind: history.Cut, Who: replica, Via: history.Replicas})
+	s.clock = s.clock.Add(30 * time.Second)
+	s.addMessage("w2", "DISABLE /shop", replica)
+	s.addRequest("user1", "GET /shop/", replica, "", "w1")
 }

@@ -2,8 +2,10 @@ package check
 
 import (
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
 // checkStopped verifies, for each request that reached a worker, that the application's status
@@ -24,6 +26,9 @@ func checkStopped(f *analysis) Verdict {
 			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) || f.mayHaveEnabled(o, worker, app) {
 				continue
 			}
+			if f.mayTakeForExpiry(o, s) {
+				continue
+			}
 			checked++
 			owner := history.SessionWorker(o.Session)
 			switch {
@@ -37,6 +42,23 @@ func checkStopped(f *analysis) Verdict {
 		}
 	}
 	return findings.verdict(checked, "requests that reached applications")
+}
+
+// expiredKeptFor is how long a replica keeps routing to a worker that expired during a partition.
+const expiredKeptFor = time.Minute
+
+// mayTakeForExpiry reports whether the change is an operator's removal of a worker that the request's replica
+// can have taken for an expiry. After a long partition, it may catch up from a snapshot, which shows no reason.
+func (f *analysis) mayTakeForExpiry(o *history.Operation, change *statusChange) bool {
+	removal := spans{{f.commits.from[change.position], f.commits.to[change.position]}}
+	return change.by == "DROP" && slices.ContainsFunc(f.faults.cuts, func(cut history.Operation) bool {
+		isolates := slices.ContainsFunc(f.Copies, func(c Copy) bool {
+			return c.Replica != o.Via && cut.Concerns(o.Via, c.Replica, history.Replicas)
+		})
+		isLong := cut.Ended.Sub(cut.Began) >= sites.ExpireAfter
+		isMissed := removal.overlaps(spanOf(&cut))
+		return isolates && isLong && isMissed && o.Began.Before(cut.Ended.Add(expiredKeptFor))
+	})
 }
 
 // workersReached returns the workers that received a request.
