@@ -210,7 +210,7 @@ func (t *routeCounters) contextFor(p contextID) *Context {
 	c := t.contexts[p]
 	if c == nil {
 		c = &Context{Path: p.path}
-		c.ended.Store(t.removed.slot(t.route, p.path).ended.Load())
+		c.ended.Store(t.removed.endedSlot(t.route, p.path).Load())
 		t.contexts[p] = c
 	}
 	return c
@@ -237,9 +237,7 @@ func (t *routeCounters) dropContext(p contextID, now int64) {
 	if c.InFlight() == 0 {
 		delete(t.contexts, p)
 	}
-	slot := t.removed.slot(t.route, p.path)
-	slot.ended.Store(max(slot.ended.Load(), c.ended.Load()))
-	slot.removed.Store(now)
+	t.removed.add(t.route, c, now)
 }
 
 // activity returns the number of in-flight requests at path, or at all paths if path is empty. It

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,24 +12,51 @@ import (
 )
 
 // removedContexts remembers contexts that have left the table, because their sessions outlive them.
-// All versions of a table share it. Its size is fixed: contexts whose hashes collide share the later
-// times, which can only prolong a drain or the time for which a session counts as one that fails over.
-type removedContexts [1024]removedContext
+// All versions of a table share it.
+type removedContexts struct {
+	// ended holds Context.Ended for as long as the process runs, and therefore has a fixed size.
+	// Contexts whose hashes collide share the later time, which can only prolong a drain.
+	ended [1024]atomic.Int64
+
+	mu        sync.RWMutex
+	removedAt map[removedContext]int64 // leader time of the removal, in Unix ms
+	prunedAt  int64                    // leader time at which old entries were last deleted from removedAt
+}
 
 type removedContext struct {
-	ended   atomic.Int64 // see Context.Ended
-	removed atomic.Int64 // leader time of the removal, in Unix ms
+	route fsm.JVMRoute
+	path  fsm.Path
 }
 
 // failoverMemory is how long the sessions of a removed context are told apart from foreign ones.
 const failoverMemory = 5 * time.Minute
 
-func (s *removedContexts) slot(r fsm.JVMRoute, p fsm.Path) *removedContext {
-	return &s[mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r)))%uint64(len(s))]
+func isRecent(at, now int64) bool { return now-at < failoverMemory.Milliseconds() }
+
+func (s *removedContexts) endedSlot(r fsm.JVMRoute, p fsm.Path) *atomic.Int64 {
+	return &s.ended[mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r)))%uint64(len(s.ended))]
+}
+
+// add records the removal of a worker's context at the leader time now.
+func (s *removedContexts) add(r fsm.JVMRoute, c *Context, now int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ended := s.endedSlot(r, c.Path)
+	ended.Store(max(ended.Load(), c.ended.Load()))
+	if s.removedAt == nil {
+		s.removedAt = map[removedContext]int64{}
+	}
+	if !isRecent(s.prunedAt, now) {
+		maps.DeleteFunc(s.removedAt, func(_ removedContext, at int64) bool { return !isRecent(at, now) })
+		s.prunedAt = now
+	}
+	s.removedAt[removedContext{r, c.Path}] = now
 }
 
 // recentlyHad reports whether a worker had a context within failoverMemory.
 func (t *Table) recentlyHad(route, path string) bool {
-	at := t.removed.slot(fsm.JVMRoute(route), fsm.Path(path)).removed.Load()
-	return at != 0 && t.state.Time()-at < failoverMemory.Milliseconds()
+	t.removed.mu.RLock()
+	defer t.removed.mu.RUnlock()
+	at, ok := t.removed.removedAt[removedContext{fsm.JVMRoute(route), fsm.Path(path)}]
+	return ok && isRecent(at, t.state.Time())
 }

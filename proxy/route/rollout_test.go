@@ -103,6 +103,25 @@ func TestSessionStaysOnItsVersionAfterItsContextIsRemoved(t *testing.T) {
 	}
 }
 
+func TestRemovedContextsOfAnotherSiteDoNotAffectSessions(t *testing.T) {
+	w := startRollout(t, 2)
+	w.act(t, fsm.RolloutPromote)
+	w.act(t, fsm.RolloutPromote)
+	w.start(t, 4, "localhost", 100, "/portal")
+	w.start(t, 5, "other.example", 100, "/")
+	w.apply(t, appCommand(fsm.OpEnable, "w2", "localhost", "/other"), appCommand(fsm.OpRemove, "w2", "localhost", "/shop"))
+	for i := range 8000 {
+		path := fmt.Sprint("/preview-", i)
+		w.apply(t, appCommand(fsm.OpEnable, "w5", "other.example", path))
+		w.apply(t, appCommand(fsm.OpRemove, "w5", "other.example", path))
+	}
+	for cookie, want := range map[string]float64{"JSESSIONID=a.w2": 0, "JSESSIONID=a.w4": 100} {
+		if got := math.Round(w.percentAtNew(withCookies(cookie))); got != want {
+			t.Errorf("%s: the new version receives %v%%, want %v%%", cookie, got, want)
+		}
+	}
+}
+
 func TestVersionCookieKeepsAClientOnItsVersion(t *testing.T) {
 	w := startRollout(t, 1)
 	w.act(t, fsm.RolloutPromote)
