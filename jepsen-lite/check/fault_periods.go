@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/cutkind"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
 // faultPeriods records when each part of the system was faulty. A failure that was unavoidable
@@ -104,12 +105,14 @@ func (t *faultPeriods) mayAvoid(replica, worker string, s span) bool {
 	return t.maySuspect(replica, worker, s) || t.sick[worker].overlaps(s)
 }
 
-// losesOnlyConnections reports whether a replica can have lost connections to a worker during the span s, and
-// still have reached it at the end: the connections were reset, or a cut healed before the end of s.
-func (t *faultPeriods) losesOnlyConnections(replica, worker string, s span) bool {
+// losesOnlyConnections reports whether a request can have lost its connections to a worker during the span s,
+// although the worker was reachable at the end. Either the connections were reset, or they timed out in a
+// cut that healed before the end of s. A timeout explains only an error response.
+func (t *faultPeriods) losesOnlyConnections(request *history.Operation, worker string, s span) bool {
 	for i := range t.cuts {
 		cut := &t.cuts[i]
-		if (cut.What == cutkind.Resets || cut.Ended.Before(s.to)) && cut.Concerns(replica, worker, history.Workers) && (spans{spanOf(cut)}).overlaps(s) {
+		timedOut := request.Outcome == history.Refused && cut.Ended.Sub(cut.Began) >= sites.SilenceTimeout && cut.Ended.Before(s.to)
+		if (cut.What == cutkind.Resets || timedOut) && cut.Concerns(request.Via, worker, history.Workers) && (spans{spanOf(cut)}).overlaps(s) {
 			return true
 		}
 	}

@@ -62,7 +62,7 @@ func (f *analysis) isExcused(o *history.Operation) bool {
 	if o.Outcome == history.Refused && f.faults.sick[o.Worker].overlaps(now) {
 		return true // the error is the worker's own; checkHealth judges whether it was avoidable
 	}
-	if owner := history.SessionWorker(o.Session); owner != "" && f.faults.losesOnlyConnections(o.Via, owner, now) {
+	if owner := history.SessionWorker(o.Session); owner != "" && f.faults.losesOnlyConnections(o, owner, now) {
 		return true // a session does not leave a worker that loses connections but passes its health check
 	}
 	app := f.applicationOf(o)

@@ -3,6 +3,7 @@ package check
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/cutkind"
@@ -18,6 +19,14 @@ func (s *runBuilder) addFailedRequest(what, via string, how history.Outcome) {
 func (s *runBuilder) addFailedSession(worker, cut string) {
 	s.add(history.Operation{Kind: history.Request, Who: "user1", What: "GET /shop/", Via: "lb2", Session: "a.w1", Outcome: history.Refused, Note: "502"})
 	s.addSince(5, history.Operation{Kind: history.Cut, What: cut, Who: history.Replicas, Via: worker})
+}
+
+// addSessionAtHeal adds a failed request of a session, during which a cut of the session's worker heals.
+func (s *runBuilder) addSessionAtHeal(cutFor time.Duration) {
+	s.addFailedSession("w1", "")
+	request, cut := &s.history[len(s.history)-2], &s.history[len(s.history)-1]
+	cut.Ended = request.Ended.Add(-step / 2)
+	cut.Began = cut.Ended.Add(-cutFor)
 }
 
 // addRequestDuringStop adds a request that fails now. The arguments are how many seconds ago the
@@ -59,10 +68,9 @@ func TestUnexcusedRequestFailuresAreViolations(t *testing.T) {
 		{"the session's worker was cut off, and nobody tried another one", "GET /shop/", func(s *runBuilder) { s.addFailedSession("w1", "") }, nil},
 		{name: "the cut of the session's worker healed before its health check", build: func(s *runBuilder) {
 			good(s)
-			s.addFailedSession("w1", "")
-			request, cut := &s.history[len(s.history)-2], &s.history[len(s.history)-1]
-			cut.Ended = request.Ended.Add(-step / 2)
+			s.addSessionAtHeal(6 * time.Second)
 		}},
+		{"the cut that healed was too short to end a connection", "GET /shop/", func(s *runBuilder) { s.addSessionAtHeal(time.Second) }, nil},
 		{name: "a worker was killed with a POST", build: func(s *runBuilder) {
 			good(s)
 			s.addFailedRequest("POST /shop/", "lb2", history.Refused)

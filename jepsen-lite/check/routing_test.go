@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -115,6 +116,11 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 		}},
 		{name: "removed by an operator during a long partition of the replica", build: func(s *runBuilder) { dropDuringCut(s, "lb1", 20) }},
 		{"removed during a short partition", "reached w1, which must not receive", func(s *runBuilder) { dropDuringCut(s, "lb1", 3) }, nil},
+		{"removed during a long partition of two other replicas", "reached w1, which must not receive", func(s *runBuilder) {
+			dropDuringCut(s, "lb1", 20)
+			cut := &s.history[slices.IndexFunc(s.history, func(o history.Operation) bool { return o.Kind == history.Cut })]
+			cut.Who, cut.Via = "lb2", "lb3"
+		}, nil},
 		{name: "disabled, with a session of its own", build: func(s *runBuilder) {
 			s.addMessage("w1", "DISABLE /shop", "lb1")
 			s.addRequest("user1", get, "lb1", "8F3A.w1", "w1")

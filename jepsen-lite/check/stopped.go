@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
@@ -26,7 +27,7 @@ func checkStopped(f *analysis) Verdict {
 			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) || f.mayHaveEnabled(o, worker, app) {
 				continue
 			}
-			if f.mayTakeForExpiry(o, s) {
+			if f.mayTakeForExpiry(o, worker, s) {
 				continue
 			}
 			checked++
@@ -49,9 +50,12 @@ const expiredKeptFor = time.Minute
 
 // mayTakeForExpiry reports whether the change is an operator's removal of a worker that the request's replica
 // can have taken for an expiry. After a long partition, it may catch up from a snapshot, which shows no reason.
-func (f *analysis) mayTakeForExpiry(o *history.Operation, change *statusChange) bool {
+func (f *analysis) mayTakeForExpiry(o *history.Operation, worker string, change *statusChange) bool {
+	isDrop := slices.ContainsFunc(f.Log[change.position].Commands, func(c Command) bool {
+		return c.Op == fsm.OpDrop && c.Who == worker
+	})
 	removal := spans{{f.commits.from[change.position], f.commits.to[change.position]}}
-	return change.by == "DROP" && slices.ContainsFunc(f.faults.cuts, func(cut history.Operation) bool {
+	return isDrop && slices.ContainsFunc(f.faults.cuts, func(cut history.Operation) bool {
 		isolates := slices.ContainsFunc(f.Copies, func(c Copy) bool {
 			return c.Replica != o.Via && cut.Concerns(o.Via, c.Replica, history.Replicas)
 		})

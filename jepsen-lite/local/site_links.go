@@ -11,15 +11,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
-// The relay stands in for the kernels on both sides of a cut.
-const (
-	// retransmitInterval is how late an MCMP message can arrive after the heal. It exceeds the time
-	// in which a worker registers again, so that an obsolete message can follow its correction.
-	retransmitInterval = 5 * time.Second
-	// silenceTimeout ends a replica's connection to a worker in another site, like its connect
-	// timeout or TCP_USER_TIMEOUT. Without it, the worker would only appear to be slow.
-	silenceTimeout = 5 * time.Second
-)
+// retransmitInterval is how late an MCMP message can arrive after the heal. It exceeds the time
+// in which a worker registers again, so that an obsolete message can follow its correction. The relay
+// delays it in place of the kernels on both sides of the cut.
+const retransmitInterval = 5 * time.Second
 
 // newWorkerName is the worker that can start in a site while that is cut off.
 const newWorkerName = "new1"
@@ -46,7 +41,7 @@ func siteCutFaults(cut sites.Cut[*location]) func(link) linkFault {
 		case !blocked[[2]string{w.From, w.To}]:
 			return linkFault{}
 		case w.Requests:
-			return linkFault{Cut: true, Timeout: silenceTimeout}
+			return linkFault{Cut: true, Timeout: sites.SilenceTimeout}
 		case isClusterLink(w) || isClientLink(w):
 			return partition
 		}

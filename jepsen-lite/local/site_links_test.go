@@ -19,7 +19,7 @@ func TestSiteCutBlocksOnlyLinksBetweenItsSites(t *testing.T) {
 		{From: "user1", To: "lb2"}:              partition,
 		{From: "w1", To: "lb2"}:                 late,
 		{From: newWorkerName, To: "lb2"}:        late,
-		{From: "lb1", To: "w2", Requests: true}: {Cut: true, Timeout: silenceTimeout},
+		{From: "lb1", To: "w2", Requests: true}: {Cut: true, Timeout: sites.SilenceTimeout},
 		{From: "lb2", To: "lb1", Raft: true}:    {}, // the other direction
 		{From: "lb1", To: "lb3", Raft: true}:    {}, // a site that is spared
 		{From: "lb1", To: "w1", Requests: true}: {}, // within the site

@@ -14,6 +14,10 @@ import (
 // ExpireAfter is upstream.health.remove_after in a run with sites. Only long cuts outlast it.
 const ExpireAfter = 15 * time.Second
 
+// SilenceTimeout ends a replica's connection to a worker in another site, like its connect
+// timeout or TCP_USER_TIMEOUT. Without it, the worker would only appear to be slow.
+const SilenceTimeout = 5 * time.Second
+
 // A Cut partitions one site from others. S is the runner's type for a site.
 type Cut[S any] struct {
 	Site   S
