@@ -15,17 +15,20 @@ import (
 // All versions of a table share it.
 type removedContexts struct {
 	// ended holds Context.Ended for as long as the process runs, and therefore has a fixed size.
-	// Contexts whose hashes collide share the later time, which can only prolong a drain.
+	// Contexts that share a slot share the later time, which can only prolong a drain.
 	ended [1024]atomic.Int64
 
 	mu        sync.RWMutex
-	removedAt map[removedContext]int64 // leader time of the removal, in Unix ms
-	prunedAt  int64                    // leader time at which old entries were last deleted from removedAt
+	removedAt map[contextHash]int64 // leader time of the removal, in Unix ms
+	prunedAt  int64                 // leader time at which old entries were last deleted from removedAt
 }
 
-type removedContext struct {
-	route fsm.JVMRoute
-	path  fsm.Path
+// contextHash identifies a worker's context in 64 bits, so that a removal costs little memory
+// however long its path is.
+type contextHash uint64
+
+func hashContext(r fsm.JVMRoute, p fsm.Path) contextHash {
+	return contextHash(mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r))))
 }
 
 // failoverMemory is how long the sessions of a removed context are told apart from foreign ones.
@@ -34,7 +37,7 @@ const failoverMemory = 5 * time.Minute
 func isRecent(at, now int64) bool { return now-at < failoverMemory.Milliseconds() }
 
 func (s *removedContexts) endedSlot(r fsm.JVMRoute, p fsm.Path) *atomic.Int64 {
-	return &s.ended[mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r)))%uint64(len(s.ended))]
+	return &s.ended[hashContext(r, p)%contextHash(len(s.ended))]
 }
 
 // add records the removal of a worker's context at the leader time now.
@@ -44,19 +47,19 @@ func (s *removedContexts) add(r fsm.JVMRoute, c *Context, now int64) {
 	ended := s.endedSlot(r, c.Path)
 	ended.Store(max(ended.Load(), c.ended.Load()))
 	if s.removedAt == nil {
-		s.removedAt = map[removedContext]int64{}
+		s.removedAt = map[contextHash]int64{}
 	}
 	if !isRecent(s.prunedAt, now) {
-		maps.DeleteFunc(s.removedAt, func(_ removedContext, at int64) bool { return !isRecent(at, now) })
+		maps.DeleteFunc(s.removedAt, func(_ contextHash, at int64) bool { return !isRecent(at, now) })
 		s.prunedAt = now
 	}
-	s.removedAt[removedContext{r, c.Path}] = now
+	s.removedAt[hashContext(r, c.Path)] = now
 }
 
 // recentlyHad reports whether a worker had a context within failoverMemory.
 func (t *Table) recentlyHad(route, path string) bool {
 	t.removed.mu.RLock()
 	defer t.removed.mu.RUnlock()
-	at, ok := t.removed.removedAt[removedContext{fsm.JVMRoute(route), fsm.Path(path)}]
+	at, ok := t.removed.removedAt[hashContext(fsm.JVMRoute(route), fsm.Path(path))]
 	return ok && isRecent(at, t.state.Time())
 }
