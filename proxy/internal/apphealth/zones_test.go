@@ -73,3 +73,31 @@ func TestEjectedWorkersDoNotCountAsCapacity(t *testing.T) {
 		}
 	})
 }
+
+// jepsen-lite cannot show this, because it ends a lasting ejection in another zone with a hold.
+func TestEjectedWorkerOfAnotherZoneReturns(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		workers       int
+		broken        string
+		returnsWithin int // seconds
+	}{
+		{"overflow provides trial requests", 6, "w6", 30},
+		{"the ejection ends the overflow", 2, "w2", 330},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			runInZones(t, tt.workers, 0, fsm.Application{OutlierDetection: true}, func(r *rig) {
+				r.traffic(5, "/shop")
+				before := r.traffic(5, "/shop")[tt.broken]
+				r.traffic(13, "/shop", tt.broken)
+				r.want(tt.broken + " /shop ejected")
+
+				r.traffic(tt.returnsWithin, "/shop")
+				r.want("")
+				if got := r.traffic(5, "/shop")[tt.broken]; got < before*9/10 {
+					r.t.Errorf("%s receives %d sessions, and received %d before the fault", tt.broken, got, before)
+				}
+			})
+		})
+	}
+}
