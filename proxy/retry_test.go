@@ -233,24 +233,31 @@ func TestLostConnectionKeepsSession(t *testing.T) {
 
 // A port forwarder accepts the connection of the health check, even if the worker's host is lost.
 func TestUnansweredCheckDoesNotKeepSession(t *testing.T) {
-	r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "" })
-	var lost atomic.Int64
-	r.register("w1", startWorker(t, func(conn net.Conn, q *receivedRequest) bool {
-		if q.target() == "/cart" {
-			lost.Add(1)
-			return false
-		}
-		if lost.Load() > 0 {
-			<-t.Context().Done()
-			return false
-		}
-		return respondWithName("w1")(conn, q)
-	}))
-	r.register("w2", startWorker(t, respondWithName("w2")))
-	if err := r.workers.targetOf("w1").health.Check(t.Context()); err != nil {
-		t.Fatal(err)
+	for name, probeTimeout := range map[string]time.Duration{
+		"the request stops waiting": 5 * workerCheckTimeout,
+		"the probe times out first": workerCheckTimeout / 2,
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "" })
+			var lost atomic.Int64
+			r.register("w1", startWorker(t, func(conn net.Conn, q *receivedRequest) bool {
+				if q.target() == "/cart" {
+					lost.Add(1)
+					return false
+				}
+				if lost.Load() > 0 {
+					<-t.Context().Done()
+					return false
+				}
+				return respondWithName("w1")(conn, q)
+			}), func(n *fsm.NodeConfig) { n.Ping = probeTimeout.Milliseconds() })
+			r.register("w2", startWorker(t, respondWithName("w2")))
+			if err := r.workers.targetOf("w1").health.Check(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			r.get("/cart", "Cookie: JSESSIONID=x.w1").want(t, 200, "w2")
+		})
 	}
-	r.get("/cart", "Cookie: JSESSIONID=x.w1").want(t, 200, "w2")
 }
 
 // A request that crashes its worker reaches only as many further workers as Maxattempts allows.

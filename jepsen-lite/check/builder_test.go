@@ -92,12 +92,12 @@ func parseCommand(worker, what string) fsm.Command {
 	return c
 }
 
-func (s *runBuilder) addEntry(c fsm.Command) {
+func (s *runBuilder) addEntry(commands ...fsm.Command) {
 	last := uint64(len(s.log))
-	e := fsm.Entry{Schema: 1, Time: s.clock.UnixMilli(), Commands: []fsm.Command{c}}
+	e := fsm.Entry{Schema: 1, Time: s.clock.UnixMilli(), Commands: commands}
 	next, results, err := fsm.Apply(s.state, e)
-	if err != nil || results[0].Code != fsm.OK {
-		panic(fmt.Sprint(c, results, err))
+	if err != nil || slices.ContainsFunc(results, func(r fsm.Result) bool { return r.Code != fsm.OK }) {
+		panic(fmt.Sprint(commands, results, err))
 	}
 	s.state = next
 	s.log = append(s.log, archive.Record{Index: last + 1, Previous: last, Entry: e, Results: results})

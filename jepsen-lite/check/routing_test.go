@@ -115,6 +115,13 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 			s.addRequest("user1", get, "lb3", "", "w1")
 		}},
 		{name: "removed by an operator during a long partition of the replica", build: func(s *runBuilder) { dropDuringCut(s, "lb1", 20) }},
+		{"stopped by the entry that removes another worker during a long partition", "reached w1, which must not receive", func(s *runBuilder) {
+			s.addMessage("w9", "CONFIG", "lb1")
+			commitDuringCut(s, "lb1", 20, func() {
+				s.addEntry(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w9"}, parseCommand("w1", "STOP /shop"))
+				s.add(history.Operation{Kind: history.Message, Who: "w1", What: "STOP /shop", Via: "lb1", Once: true})
+			})
+		}, nil},
 		{"removed during a short partition", "reached w1, which must not receive", func(s *runBuilder) { dropDuringCut(s, "lb1", 3) }, nil},
 		{"removed during a long partition of two other replicas", "reached w1, which must not receive", func(s *runBuilder) {
 			dropDuringCut(s, "lb1", 20)
@@ -290,10 +297,17 @@ func TestStopReplyMustCountInFlightRequests(t *testing.T) {
 
 // dropDuringCut removes w1 at the end of a partition of a replica, which then sends w1 a request.
 func dropDuringCut(s *runBuilder, replica string, seconds int) {
+	commitDuringCut(s, replica, seconds, func() {
+		s.addEntry(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
+		s.add(history.Operation{Kind: history.Order, Who: "operator", What: "remove w1", Via: replica})
+	})
+}
+
+// commitDuringCut calls commit while a replica is partitioned. That replica later routes a request to w1.
+func commitDuringCut(s *runBuilder, replica string, seconds int, commit func()) {
 	s.clock = s.clock.Add(time.Minute)
 	s.addRequest("user1", "GET /shop/", replica, "", "w2")
-	s.addEntry(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
-	s.add(history.Operation{Kind: history.Order, Who: "operator", What: "remove w1", Via: replica})
+	commit()
 	s.addSince(seconds, history.Operation{Kind: history.Cut, Who: replica, Via: history.Replicas})
 	s.clock = s.clock.Add(30 * time.Second)
 	s.addMessage("w2", "DISABLE /shop", replica)
