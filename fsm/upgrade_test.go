@@ -226,14 +226,6 @@ func schema6Commands(start int64) [][]Command {
 	}
 }
 
-func TestLogToRecordHasTheFeaturesOfSchema6(t *testing.T) {
-	s := writeLog(t, filepath.Join(t.TempDir(), "log.gz"), logToRecord())
-	wiki := s.Rollout("/wiki")
-	if len(s.Settings().Applications) != 3 || len(s.Rolls()) != 1 || s.Intent("plain2") == nil || wiki == nil || wiki.Deadline == 0 || !s.HasHost("kept.example") {
-		t.Errorf("the final state lacks a feature:\n%s", printState(s))
-	}
-}
-
 // This binary computes the same states from a log as the binary that recorded it. Replicas
 // therefore agree during a rolling upgrade, while the state has the schema version of the oldest
 // binary.
@@ -267,6 +259,11 @@ func TestRecordedSnapshots(t *testing.T) {
 		5: func(s *State) bool {
 			return len(s.Settings().Applications) == 2 && len(s.Tokens()) == 1 && len(s.Rollouts()) == 3 && s.Rollout("/pay") == nil &&
 				s.Rollout("/search").State == RolloutRolledBack && s.Intent("absent") != nil && s.Node("old2").Resync
+		},
+		6: func(s *State) bool {
+			wiki := s.Rollout("/wiki")
+			return len(s.Settings().Applications) == 3 && len(s.Rolls()) == 1 && s.Intent("plain2") != nil && wiki != nil && wiki.Deadline != 0 &&
+				s.HasHost("kept.example")
 		},
 	} {
 		recorded, err := os.ReadFile(fmt.Sprintf("testdata/schema%d.snapshot", version))

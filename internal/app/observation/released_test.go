@@ -1,0 +1,34 @@
+package observation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/golden"
+)
+
+// The store of release 0.5.0 wrote these files, with every operation and field. One replica ran for more
+// than an hour, so one of its files is compressed, and the other was killed. Never regenerate them.
+func TestFilesOfReleaseOpenWhole(t *testing.T) {
+	r := NewReader("testdata/release-0.5.0")
+	var got strings.Builder
+	for e := range r.Events(time.Time{}, time.Time{}) {
+		texts := []string{e.Route, e.Context, e.Alias, e.Peer, e.Code, e.Source, e.Detail, e.Brief}
+		fmt.Fprintf(&got, "%s %s %s index=%d term=%d flapping=%t %q\n", e.Time.Format(time.TimeOnly), e.Replica, e.Op, e.Index, e.Term, e.Flapping, texts)
+	}
+	for _, minute := range r.Minutes(r.First(), r.Last()) {
+		for _, a := range minute.Traffic {
+			fmt.Fprintf(&got, "%s %q requests=%d 4xx=%d 5xx=%d abandoned=%d\n", minute.Start.Format(time.TimeOnly), a.Host+a.Context,
+				a.Requests, a.ClientErrors, a.ServerErrors, a.Abandoned)
+		}
+	}
+	for _, n := range []int{30, 3650, 3699, 3701} {
+		fmt.Fprintf(&got, "second %d: %s\n", n, describeAt(r, n))
+	}
+	golden.Equal(t, "release-0.5.0", got.String())
+	if warnings := r.Warnings(); len(warnings) > 0 {
+		t.Errorf("warnings: %q", warnings)
+	}
+}
