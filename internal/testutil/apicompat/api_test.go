@@ -2,9 +2,10 @@
 
 // Package apicompat checks that the exported Go API of every importable package is still compatible
 // with the last release. The baseline is stored in testdata, so the check needs no Git history.
-// It compiles every package, and is therefore part of `make test-e2e`.
+// A released name can never be removed, so each new one needs a reason in testdata/additions.txt.
+// The check compiles every package, and is therefore part of `make test-e2e`.
 //
-// To record the baseline of a new release, check that release out and run:
+// To record the baseline of a new release, check that release out, empty the list of additions, and run:
 //
 //	go test -tags e2e ./internal/testutil/apicompat -record /path/to/checkout
 package apicompat
@@ -27,8 +28,9 @@ import (
 )
 
 const (
-	modulePath   = "github.com/quorate/quorate"
-	baselineFile = "testdata/baseline.gz"
+	modulePath    = "github.com/quorate/quorate"
+	baselineFile  = "testdata/baseline.gz"
+	additionsFile = "testdata/additions.txt"
 )
 
 var record = flag.String("record", "", "record the baseline from the checkout in this directory")
@@ -40,7 +42,15 @@ func TestAPIIsCompatibleWithLastRelease(t *testing.T) {
 	if *record != "" {
 		writeBaseline(t, loadPackages(t, *record))
 	}
-	for _, change := range incompatibleChanges(readBaseline(t), loadPackages(t, ".")) {
+	released, current := readBaseline(t), loadPackages(t, ".")
+	list, err := os.ReadFile(additionsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, complaint := range checkAdditions(released, current, string(list)) {
+		t.Errorf("%s: %s", additionsFile, complaint)
+	}
+	for _, change := range incompatibleChanges(released, current) {
 		if !strings.Contains(change, "fsm.SchemaVersion: value changed") {
 			t.Error(change)
 		}
