@@ -92,12 +92,14 @@ var releasedCommands = []releasedCommand{
 	{"replicas remove lb3", 0, "lb3 removed"},
 }
 
-// The CLI of the last release works with this server, and this CLI with a server of the last release.
+// The CLI of a release works with this server, and this CLI with a server of that release.
 func TestCheckUpgradeKeepsCommandsWorking(t *testing.T) {
 	t.Parallel()
-	released := releasedBinary(t, schema5Release)
-	t.Run("released CLI", func(t *testing.T) { runReleasedCommands(t, released, true) })
-	t.Run("released server", func(t *testing.T) { runReleasedCommands(t, released, false) })
+	forRecentReleases(t, func(t *testing.T, commit string) {
+		released := releasedBinary(t, commit)
+		t.Run("released CLI", func(t *testing.T) { runReleasedCommands(t, released, true) })
+		t.Run("released server", func(t *testing.T) { runReleasedCommands(t, released, false) })
+	})
 }
 
 func runReleasedCommands(t *testing.T, released string, upgradeServers bool) {

@@ -17,12 +17,16 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// All three replicas of release 0.4.0 are upgraded, downgraded, upgraded again and finalized, while clients
+// All three replicas of a release are upgraded, downgraded, upgraded again and finalized, while clients
 // send requests and a worker registers contexts. No request fails, no session moves, and every replica
 // keeps every acknowledged change, whichever version wrote it to the log or to a snapshot.
 func TestCheckUpgradeDowngradeAndUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
-	c, clients := startReleasedCluster(t, schema5Release, "cluster.snapshot_threshold=20")
+	forRecentReleases(t, testUpgradeRoundTrip)
+}
+
+func testUpgradeRoundTrip(t *testing.T, commit string) {
+	c, clients := startReleasedCluster(t, commit, "cluster.snapshot_threshold=20")
 	released := c.Replicas[0].Command
 	registerWorker(c, "busy", e2ekit.StartStubWorkers(t, 1)[0])
 	stopRegistering := startRegisteringContexts(c, "busy")
@@ -39,10 +43,11 @@ func TestCheckUpgradeDowngradeAndUpgradeLosesNothing(t *testing.T) {
 			awaitCLI(t, c, fmt.Sprintf("workers weight busy %d%% --reason %s", 10*len(reasons), reason), 0)
 		}
 	}
-	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 6")
+	finalized := map[string]string{schema5Release: "from log schema 5 to 6", schema6Release: "Nothing to finalize"}
+	awaitCLI(t, c, "upgrade finalize", 0, finalized[commit])
 	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
 	contexts := stopRegistering()
-	checkUpgraded(t, c, clients, schema5Release)
+	checkUpgraded(t, c, clients, commit)
 
 	for i, r := range c.Replicas {
 		info := c.Info(i)
