@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/dnscache"
 )
 
 // resolveTimeout limits one DNS lookup.
@@ -136,14 +138,7 @@ func isLocalAddr(ip netip.Addr) bool {
 func resolveAll(ctx context.Context, host string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return nil, err
-	}
-	for i := range ips {
-		ips[i] = ips[i].Unmap()
-	}
-	return ips, nil
+	return dnscache.System.Resolve(ctx, host)
 }
 
 // resolveOne returns the first address of host, preferring IPv4.
@@ -156,9 +151,6 @@ func resolveOne(ctx context.Context, host string) (netip.Addr, error) {
 		if ip.Is4() {
 			return ip, nil
 		}
-	}
-	if len(ips) == 0 {
-		return netip.Addr{}, errNoAddress
 	}
 	return ips[0], nil
 }

@@ -436,5 +436,3 @@ func (d debugLog) Write(line []byte) (int, error) {
 	d.log.Debug("gossip", "line", string(line[:max(0, len(line)-1)]))
 	return len(line), nil
 }
-
-var errNoAddress = errors.New("has no address")

@@ -16,8 +16,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/dnstest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.uber.org/goleak"
 )
@@ -375,4 +377,16 @@ func TestAdvertiseHost(t *testing.T) {
 			t.Errorf("got %q, want a refusal", got)
 		}
 	})
+}
+
+func TestSeedIsJoinedWhileDNSFails(t *testing.T) {
+	dns, a := dnstest.Install(t), openMember(t, "a", nil)
+	start(t, a)
+	seed := withSeeds(strings.Replace(a.Addr(), "127.0.0.1", "localhost", 1))
+	start(t, openMember(t, "b", seed))
+	testenv.Eventually(t, "b to join", seesMembers(a, "a", "b"))
+	dns.Fail()
+	start(t, openMember(t, "c", seed))
+	testenv.Eventually(t, "c to join", seesMembers(a, "a", "b", "c"))
+	testenv.Eventually(t, "the failure to be reported", func() bool { return len(dnscache.System.Failures()) == 1 })
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -130,12 +131,10 @@ func (s *seedJoiner) joinSeed(ctx context.Context, list *memberlist.Memberlist, 
 		}
 		joined = true
 	}
-	switch {
-	case joined:
+	if joined {
 		return nil
-	case refused == nil:
-		return fmt.Errorf("join %s: %w", seed, errNoAddress)
 	}
+	dnscache.System.DialFailed(host)
 	return refused
 }
 

@@ -80,7 +80,6 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol, v
 		ConnectTimeout: conf.connectTimeout(&c),
 		Spread:         c.Fixed,
 		DNSTTL:         dnsTTL,
-		Lookup:         s.lookup,
 		WriteTimeout:   u.timeout,
 		Sent:           &t.sent,
 		Received:       &t.received,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,7 +25,6 @@ type workerSet struct {
 	log      *slog.Logger
 	started  time.Time
 	hour     *hour.Traffic
-	lookup   func(ctx context.Context, host string) ([]netip.Addr, error) // resolves workers' host names; nil means the system resolver
 
 	health       *health.Checker
 	applications *apphealth.Monitor
@@ -151,9 +149,6 @@ func (s *workerSet) upstream(t *target) *upstream {
 // replaceUpstream gives t a new upstream and closes the old one. t.mu must be held.
 func (s *workerSet) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
 	old, u := t.current.Load(), s.newUpstream(config, t, protocolOf(&config), s.settings().TLS.verifyMode())
-	if old != nil && old.config == config {
-		u.pool.InheritAddresses(old.pool)
-	}
 	t.current.Store(u)
 	if t.retired.Load() {
 		u.close()

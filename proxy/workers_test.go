@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/dnscache"
 )
 
 // Restarted containers can swap their addresses. When one registers, its host name is resolved
@@ -21,12 +22,13 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	defer p.shutdown.stop()
 	var mu sync.Mutex
 	asked := map[string]int{}
-	p.workers.lookup = func(_ context.Context, host string) ([]netip.Addr, error) {
+	defer func(original *dnscache.Cache) { dnscache.System = original }(dnscache.System)
+	dnscache.System = dnscache.New(func(_ context.Context, host string) ([]netip.Addr, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		asked[host]++
 		return []netip.Addr{netip.MustParseAddr("127.0.0.1")}, nil
-	}
+	})
 	s, now := fsm.New(), int64(0)
 	apply := func(commands ...fsm.Command) {
 		now += 10_000

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -185,7 +186,7 @@ func (w *Worker) SlowDial(since time.Time) {
 	w.checker.goProbe(func() {
 		ctx, cancel := context.WithTimeout(w.checker.ctx, max(limit-waited, limit/3))
 		defer cancel()
-		c, err := dialHost(ctx, Address(config.Host, config.Port))
+		c, err := dnscache.System.Dial(ctx, "tcp", Address(config.Host, config.Port))
 		if err != nil {
 			w.recordResult(err, 1)
 			return

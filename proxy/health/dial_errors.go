@@ -107,8 +107,11 @@ func CauseWithoutAddress(err error) string {
 
 func causeOf(err error) (address, cause string) {
 	var op *net.OpError
+	var dns *net.DNSError
 	number, isSystem := oserr.Errno(err)
 	switch {
+	case errors.As(err, &dns):
+		return "", "DNS " + dns.Error()
 	case errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err):
 		return "", "timeout"
 	case errors.As(err, &op) && op.Addr != nil && isSystem:

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
 )
 
@@ -67,7 +68,7 @@ func (w *Worker) ConfirmDown() bool {
 func connectToLiveProcess(ctx context.Context, address string) error {
 	var closed error
 	for range 2 {
-		c, err := dialHost(ctx, address)
+		c, err := dnscache.System.Dial(ctx, "tcp", address)
 		if err != nil {
 			return err
 		}

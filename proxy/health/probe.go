@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/forwarded"
 )
@@ -174,7 +175,7 @@ func (c *Checker) detectReplica(ctx context.Context, address string, secure bool
 
 // dialProbe connects to address. Cancelling ctx aborts the connection's reads and writes.
 func dialProbe(ctx context.Context, address string) (net.Conn, error) {
-	c, err := dialHost(ctx, address)
+	c, err := dnscache.System.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,8 @@ package health
 import (
 	"context"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/dnscache"
 )
 
 // connectInterval is how long TryConnect remembers that a worker has accepted a connection.
@@ -37,7 +39,7 @@ func (w *Worker) connectForWaiting() {
 	config := &w.node.Record().Config
 	ctx, cancel := context.WithTimeout(w.checker.ctx, w.checker.ConnectTimeout(config))
 	defer cancel()
-	conn, err := dialHost(ctx, Address(config.Host, config.Port))
+	conn, err := dnscache.System.Dial(ctx, "tcp", Address(config.Host, config.Port))
 	if err == nil {
 		conn.Close()
 	} else {

@@ -64,7 +64,8 @@ type Config struct {
 	Spread bool
 
 	DNSTTL time.Duration // interval between DNS lookups; default 1 min
-	// Lookup resolves a host name. The default is the system resolver.
+	// Lookup resolves a host name. The default is the system resolver, whose results all pools and
+	// health checks share.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	Sent, Received *atomic.Int64 // optional counters of the bytes sent and received, including TLS overhead
@@ -161,9 +162,6 @@ func New(c Config) *Pool {
 	if c.MaxDials <= 0 {
 		c.MaxDials = 32
 	}
-	if c.Lookup == nil {
-		c.Lookup = systemLookup
-	}
 	if c.TLS != nil && c.TLS.ClientSessionCache == nil {
 		c.TLS = c.TLS.Clone()
 		c.TLS.ClientSessionCache = tls.NewLRUClientSessionCache(maxCachedSessions)
@@ -173,6 +171,7 @@ func New(c Config) *Pool {
 	p.dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter
+	p.followSharedResolver()
 	p.queue.byName = map[string]demand{}
 	return p
 }

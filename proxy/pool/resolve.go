@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/dnscache"
 )
 
 const (
@@ -23,7 +25,7 @@ type resolver struct {
 	port uint16
 	err  error // set if the configured address is invalid; every dial then fails
 
-	list          []netip.Addr  // result of the last successful lookup; nil before the first
+	list          []netip.Addr  // result of the last successful lookup; nil if no address is known
 	current       int           // index in list of the preferred address
 	generation    int           // incremented when an address change invalidates existing connections
 	registeredAt  time.Duration // when the worker last registered, as far as the pool knows
@@ -66,47 +68,46 @@ func (w *resolver) destination() destination {
 	return destination{w.list, w.current, w.port, w.generation}
 }
 
-func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}
-
 // resolveDestination returns the addresses to dial. It blocks on a lookup only if the name has
-// never been resolved. net.Resolver deduplicates concurrent lookups.
+// no known address.
 func (p *Pool) resolveDestination(ctx context.Context) (destination, error) {
-	p.mu.Lock()
-	to := p.nextDestination()
-	p.mu.Unlock()
-	if to.list != nil {
-		return to, nil
-	}
 	if p.resolver.err != nil {
 		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: p.resolver.err}
 	}
-	list, err := p.queryDNS(ctx)
-	if err != nil {
-		p.Doubt()
-		return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	for ctx.Err() == nil {
+		p.mu.Lock()
+		to := p.nextDestination()
+		p.mu.Unlock()
+		if to.list != nil {
+			return to, nil
+		}
+		if err := p.lookUp(ctx); err != nil {
+			p.Doubt()
+			return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+		}
 	}
-	p.updateAddresses(list)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.nextDestination(), nil
+	return destination{}, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 }
 
-func (p *Pool) queryDNS(ctx context.Context) ([]netip.Addr, error) {
-	name := p.resolver.name
-	list, err := p.cfg.Lookup(ctx, name)
-	if err != nil {
-		return nil, err
+// followSharedResolver makes the pool use the same addresses as the worker's health checks and its other
+// pools, until it is closed.
+func (p *Pool) followSharedResolver() {
+	if p.cfg.Lookup == nil && p.resolver.name != "" {
+		context.AfterFunc(p.ctx, dnscache.System.Watch(p.resolver.name, p.updateAddresses))
 	}
-	if len(list) == 0 {
-		return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+}
+
+// lookUp queries DNS and updates the addresses.
+func (p *Pool) lookUp(ctx context.Context) error {
+	if p.cfg.Lookup == nil {
+		_, err := dnscache.System.Resolve(ctx, p.resolver.name) // calls updateAddresses; see followSharedResolver
+		return err
 	}
-	list = slices.Clone(list)
-	for i := range list {
-		list[i] = list[i].Unmap()
+	list, err := dnscache.Query(ctx, p.cfg.Lookup, p.resolver.name)
+	if err == nil {
+		p.updateAddresses(list)
 	}
-	return list, nil
+	return err
 }
 
 // Registered starts a DNS lookup immediately. Call it when the worker registers again, because its
@@ -156,10 +157,7 @@ func (p *Pool) startLookup(at time.Duration) {
 func (p *Pool) refreshAddresses() {
 	ctx, cancel := context.WithTimeout(p.ctx, lookupTimeout)
 	defer cancel()
-	list, err := p.queryDNS(ctx)
-	if err == nil {
-		p.updateAddresses(list)
-	}
+	err := p.lookUp(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.resolver.lookupRunning = false
@@ -174,6 +172,9 @@ func (p *Pool) updateAddresses(list []netip.Addr) {
 	w := &p.resolver
 	var gone []*Conn
 	switch {
+	case list == nil:
+		w.generation++
+		w.list, w.current, gone = nil, 0, p.takeAll()
 	case p.cfg.Spread:
 		gone = p.updateSpread(list)
 	case w.list == nil:
@@ -193,7 +194,8 @@ func (p *Pool) updateAddresses(list []netip.Addr) {
 }
 
 // InheritAddresses copies the resolved addresses from a pool that p replaces, if both have the same
-// host name. The first requests then do not depend on a DNS lookup.
+// host name. The first requests then do not depend on a DNS lookup. Only pools with their own
+// Config.Lookup need this.
 func (p *Pool) InheritAddresses(from *Pool) {
 	from.mu.Lock()
 	old := from.resolver.destination()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -69,7 +70,10 @@ func Run(ctx context.Context, c Config) (status int, err error) {
 			return 0, err
 		}
 	}
-	return newAgent(c, new(net.Dialer).DialContext).run(ctx, child), nil
+	if c.Dial == nil {
+		c.Dial = c.dialReplica
+	}
+	return newAgent(c, dnscache.System.Dial).run(ctx, child), nil
 }
 
 func newAgent(c Config, dialApp dialFunc) *agent {

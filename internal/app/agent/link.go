@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -65,6 +67,21 @@ func dialLink(ctx context.Context, c *Config, base string) (*link, error) {
 	return l, nil
 }
 
+// dialReplica connects to a replica, and logs it if DNS has failed to confirm the address.
+func (c *Config) dialReplica(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := dnscache.System.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	host, _, _ := net.SplitHostPort(address)
+	for _, f := range dnscache.System.Failures() {
+		if f.Host == host {
+			c.Log.Warn("DNS lookup failed; using the last known address", "replica", address, "error", f.Cause)
+		}
+	}
+	return conn, nil
+}
+
 // send sends a message, to which it adds the route, and returns the body of the response. Errors do not
 // contain the token.
 func (l *link) send(ctx context.Context, method, target string, fields url.Values) (string, error) {
@@ -115,7 +132,10 @@ func responseField(body, name string) string {
 // adviceFor returns what the user should check after a link has failed.
 func adviceFor(err error) string {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, unresolved := errors.AsType[*net.DNSError](err)
 	switch text := err.Error(); {
+	case unresolved:
+		return "check the host name in --mcmp, and this host's name servers"
 	case strings.Contains(text, "tokens_file"):
 		return "set --token-file to a file with one of the replica's MCMP tokens"
 	case strings.Contains(text, "allowed_cidrs"):

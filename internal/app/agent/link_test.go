@@ -4,11 +4,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/dnstest"
 )
 
 func TestLinkClassifiesTheResponseToPing(t *testing.T) {
@@ -92,5 +95,20 @@ func TestAdviceNamesTheFlagToCheck(t *testing.T) {
 		if got := adviceFor(err); !strings.Contains(got, flag) {
 			t.Errorf("%v: got %q, want advice on %s", err, got, flag)
 		}
+	}
+}
+
+func TestReplicaIsReachedWhileDNSFails(t *testing.T) {
+	var log strings.Builder
+	c := Config{Log: slog.New(slog.NewTextHandler(&log, nil))}
+	dnstest.CheckOutage(t, func(address string) error {
+		conn, err := c.dialReplica(t.Context(), "tcp", address)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+	if strings.Count(log.String(), "DNS lookup failed") != 1 {
+		t.Errorf("the log should report one failure:\n%s", &log)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -137,7 +138,7 @@ func localAddress(ctx context.Context, replicas []string) string {
 	for i, base := range replicas {
 		all.Go(func() {
 			_, hostPort, _ := strings.Cut(base, "://")
-			if conn, err := new(net.Dialer).DialContext(ctx, "udp", hostPort); err == nil { // only selects a route
+			if conn, err := dnscache.System.Dial(ctx, "udp", hostPort); err == nil { // only selects a route
 				local[i] = conn.LocalAddr().(*net.UDPAddr).IP
 				conn.Close()
 			}

@@ -1,13 +1,16 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
@@ -117,7 +120,7 @@ func (s *Server) drainingReport(all []proxy.Draining) (list []raftnode.Draining)
 const maxAuthFailures = 10
 
 // localFailures lists this replica's unusable roots, password files, authentication services, TLS
-// files and trace collector, and its recent panics, for its report.
+// files, name servers and trace collector, and its recent panics, for its report.
 func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
 		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
@@ -134,6 +137,14 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	}
 	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
 		add(problem.TraceExportFailing, "cannot export traces: "+f.Err.Error(), f.Since)
+	}
+	if failures := dnscache.System.Failures(); len(failures) > 0 {
+		var hosts []string
+		for _, f := range failures {
+			hosts = append(hosts, f.Host)
+		}
+		first := slices.MinFunc(failures, func(a, b dnscache.Failure) int { return a.Since.Compare(b.Since) })
+		add(problem.DNSFailing, "cannot resolve "+textfmt.Some(hosts, 3)+" in DNS ("+first.Cause+"), and uses the last known addresses", first.Since)
 	}
 	return append(list, recentPanics()...)
 }

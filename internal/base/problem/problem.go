@@ -42,6 +42,7 @@ const (
 	Overloaded         = "application_overloaded"
 	RootUnusable       = "root_unusable"
 	AuthFailing        = "auth_failing"
+	DNSFailing         = "dns_failing"
 	TraceExportFailing = "trace_export_failing"
 	AllChecksFailing   = "all_health_checks_failing"
 	ApplicationFailing = "application_failing"
@@ -228,6 +229,9 @@ var kinds = []Kind{
 	{AuthFailing, Warning, false,
 		"A replica cannot use the password file, CA file or header file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
 		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
+	{DNSFailing, Warning, false,
+		"A replica cannot resolve the host name of a worker, a replica or a service. It keeps using the last addresses, but would not notice a new one.",
+		"Check the name servers of that host, and the records of the names. Do not restart the replica meanwhile, because it would forget the addresses.", "", "health-checks.md#host-names"},
 	{TraceExportFailing, Warning, false,
 		"A replica has not been able to send its spans to `tracing.endpoint` for ten seconds or more. Spans are dropped; requests are not affected.",
 		"Check the collector, and run `quorate doctor` on that replica to test the endpoint and its credentials.", "", "tracing.md"},

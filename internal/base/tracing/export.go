@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -86,7 +87,7 @@ func New(log *slog.Logger) *Tracer { return &Tracer{log: log, full: make(chan st
 func (t *Tracer) Configure(s Settings) {
 	var next *exporter
 	if s.Endpoint != "" {
-		next = &exporter{s, encodeResource(&s), &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.RootCAs}, IdleConnTimeout: time.Minute}}
+		next = &exporter{s, encodeResource(&s), &http.Transport{DialContext: dnscache.System.Dial, TLSClientConfig: &tls.Config{RootCAs: s.RootCAs}, IdleConnTimeout: time.Minute}}
 	}
 	old := t.exporter.Swap(next)
 	if old != nil {
@@ -243,7 +244,7 @@ func (t *Tracer) note(e *exporter, err error) {
 
 // Probe sends an export without spans, to test the endpoint and the credentials.
 func Probe(ctx context.Context, s Settings) error {
-	e := &exporter{s, nil, &http.Transport{TLSClientConfig: &tls.Config{RootCAs: s.RootCAs}, DisableKeepAlives: true}}
+	e := &exporter{s, nil, &http.Transport{DialContext: dnscache.System.Dial, TLSClientConfig: &tls.Config{RootCAs: s.RootCAs}, DisableKeepAlives: true}}
 	return e.send(ctx, new(compressor).body(s.Gzip)).err
 }
 

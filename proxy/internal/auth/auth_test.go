@@ -3,6 +3,7 @@ package auth
 import (
 	"encoding/base64"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/testutil/dnstest"
 )
 
 func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
@@ -52,5 +54,13 @@ func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
 		expect("alice:secret", nil)
 		write(strings.Replace(alice, "5", "6", 1))
 		expect("alice:secret", ErrBusy)
+	})
+}
+
+func TestServiceIsReachedWhileDNSFails(t *testing.T) {
+	a := New(new(allowdir.Policy), slog.New(slog.DiscardHandler))
+	dnstest.CheckOutage(t, func(address string) error {
+		_, err := a.Forward(t.Context(), &fsm.Auth{URL: "http://" + address, Timeout: 20_000}, http.Header{})
+		return err
 	})
 }

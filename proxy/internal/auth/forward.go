@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -26,7 +27,7 @@ const (
 
 func newTransport(roots *x509.CertPool) *http.Transport {
 	return &http.Transport{
-		DialContext:            (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext:            dialService,
 		TLSClientConfig:        &tls.Config{RootCAs: roots},
 		TLSHandshakeTimeout:    connectTimeout,
 		DisableCompression:     true,
@@ -35,6 +36,12 @@ func newTransport(roots *x509.CertPool) *http.Transport {
 		IdleConnTimeout:        30 * time.Second,
 		MaxResponseHeaderBytes: maxResponseHeaders,
 	}
+}
+
+func dialService(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	return dnscache.System.Dial(ctx, network, address)
 }
 
 // A Response is a service's decision. A 2xx status grants access.

@@ -79,6 +79,9 @@ func (e *DialError) Error() string {
 	if timeout, ok := errors.AsType[net.Error](e.cause); errors.Is(e.cause, os.ErrDeadlineExceeded) || ok && timeout.Timeout() {
 		why = "timeout"
 	}
+	if dns, ok := errors.AsType[*net.DNSError](e.cause); ok {
+		why = "DNS " + dns.Error()
+	}
 	return e.Address + ": " + why
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/dnscache"
 )
 
 // A Network listens on the cluster port and dials those of other replicas. Addresses are host:port.
@@ -25,5 +27,5 @@ func (tcpNetwork) Listen(addr string) (net.Listener, error) {
 }
 
 func (tcpNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	return dnscache.System.Dial(ctx, "tcp", addr)
 }

@@ -1,7 +1,8 @@
-package health
+package dnscache
 
 import (
 	"context"
+	"errors"
 	"net"
 	"syscall"
 	"time"
@@ -13,18 +14,29 @@ import (
 // section 5).
 const attemptDelay = 250 * time.Millisecond
 
-// dialHost connects to any address of a host:port. Unlike with net.Dialer, an address that drops
+// Dial connects to any address of a host:port. Unlike with net.Dialer, an address that drops
 // packets does not use up the time of the others.
-func dialHost(ctx context.Context, address string) (net.Conn, error) {
-	host, port, _ := net.SplitHostPort(address)
-	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+func (c *Cache) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	var d net.Dialer
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || host == "" {
+		return d.DialContext(ctx, network, address)
 	}
-	d := net.Dialer{KeepAlive: -1} // probe connections are too short-lived to need TCP keep-alive
-	return dialFirst(ctx, addresses, func(ctx context.Context, ip string) (net.Conn, error) {
-		return d.DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+	ips, err := c.Resolve(ctx, host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	var addresses []string
+	for _, ip := range ips {
+		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
+	}
+	conn, err := dialFirst(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
+		return d.DialContext(ctx, network, address)
 	})
+	if err != nil && !errors.Is(err, context.Canceled) {
+		c.DialFailed(host)
+	}
+	return conn, err
 }
 
 // dialFirst dials the addresses in order, with overlapping attempts, and returns the first

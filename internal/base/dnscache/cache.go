@@ -1,0 +1,109 @@
+// Package dnscache resolves host names, and keeps their last addresses while DNS fails.
+//
+// Everything that connects to a name shares one entry, so that a worker's requests and health checks
+// always use the same addresses. The cache has no TTL: every call queries DNS, and uses the last
+// addresses only if the query fails or is late.
+package dnscache
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// failureLifetime is how long a failure is reported if nothing queries the name again.
+	failureLifetime = 35 * time.Second
+	// A cache with at least minPruneSize names forgets those that have not been queried for maxIdle.
+	minPruneSize = 256
+	maxIdle      = 24 * time.Hour
+)
+
+// System is the cache of the operating system's resolver.
+var System = New(func(ctx context.Context, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+})
+
+// A LookupFunc queries DNS.
+type LookupFunc = func(ctx context.Context, host string) ([]netip.Addr, error)
+
+// A Cache holds the last addresses of host names. It is safe for concurrent use.
+type Cache struct {
+	lookup LookupFunc
+
+	mu        sync.Mutex
+	entries   map[string]*entry
+	pruneSize int // the number of entries at which the unused ones are next deleted
+}
+
+// New returns an empty cache.
+func New(lookup LookupFunc) *Cache {
+	return &Cache{lookup: lookup, entries: map[string]*entry{}, pruneSize: minPruneSize}
+}
+
+func (c *Cache) entryFor(host string) *entry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[host]; e != nil {
+		return e
+	}
+	if len(c.entries) >= c.pruneSize {
+		maps.DeleteFunc(c.entries, func(_ string, e *entry) bool { return e.isUnused() })
+		c.pruneSize = max(minPruneSize, 2*len(c.entries))
+	}
+	e := &entry{host: strings.Clone(host), lookup: c.lookup, queried: time.Now()}
+	c.entries[e.host] = e
+	return e
+}
+
+// Resolve returns the addresses of a host name or an IP address. It fails only if none is known. The
+// result must not be modified.
+func (c *Cache) Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	if literal, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{literal.Unmap()}, nil
+	}
+	return c.entryFor(host).resolve(ctx)
+}
+
+// Watch calls update with a copy of the name's addresses, now and whenever they change, until stop is
+// called. The list is nil if no address is known. update must not call the cache.
+func (c *Cache) Watch(host string, update func([]netip.Addr)) (stop func()) {
+	return c.entryFor(host).watch(&watcher{update})
+}
+
+// DialFailed records that no address of a host has accepted a connection. If DNS also says that the name
+// does not exist, its addresses are forgotten, because another server may receive them. That response
+// alone is not enough: a name server that has lost its zone gives it too.
+func (c *Cache) DialFailed(host string) {
+	c.mu.Lock()
+	e := c.entries[host]
+	c.mu.Unlock()
+	if e != nil {
+		e.forgetIfNotFound()
+	}
+}
+
+// A Failure describes a name that DNS does not resolve, so that its last addresses are used.
+type Failure struct {
+	Host  string
+	Cause string // such as "server misbehaving"
+	Since time.Time
+}
+
+// Failures returns the current failures, sorted by host name.
+func (c *Cache) Failures() (list []Failure) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.entries {
+		if f, ok := e.failure(); ok {
+			list = append(list, f)
+		}
+	}
+	slices.SortFunc(list, func(a, b Failure) int { return strings.Compare(a.Host, b.Host) })
+	return list
+}

@@ -1,0 +1,154 @@
+package dnscache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func answer(address string, delay time.Duration) LookupFunc {
+	return func(ctx context.Context, _ string) ([]netip.Addr, error) {
+		select {
+		case <-time.After(delay):
+			return []netip.Addr{netip.MustParseAddr(address)}, nil
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func failWith(err error) LookupFunc {
+	return func(context.Context, string) ([]netip.Addr, error) { return nil, err }
+}
+
+// A fixture is a cache that has resolved "worker" to 127.0.0.1.
+type fixture struct {
+	*Cache
+	t      *testing.T
+	server LookupFunc
+}
+
+func run(t *testing.T, test func(*fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t: t, server: answer("127.0.0.1", time.Second)}
+		f.Cache = New(func(ctx context.Context, host string) ([]netip.Addr, error) { return f.server(ctx, host) })
+		f.want("[127.0.0.1]", time.Second)
+		test(f)
+		time.Sleep(queryTimeout)
+	})
+}
+
+func (f *fixture) want(addresses string, after time.Duration) {
+	f.t.Helper()
+	began := time.Now()
+	got, err := f.Resolve(f.t.Context(), "worker")
+	if fmt.Sprint(got) != addresses || (err == nil) != (got != nil) || time.Since(began) != after {
+		f.t.Errorf("got %v, %v after %s, want %s after %s", got, err, time.Since(began), addresses, after)
+	}
+}
+
+func TestFailureKeepsTheAddressesAndIsReported(t *testing.T) {
+	for cause, c := range map[string]struct {
+		server LookupFunc
+		wait   time.Duration
+	}{
+		"server misbehaving": {failWith(&net.DNSError{Err: "server misbehaving"}), 0},
+		"connection refused": {failWith(&net.DNSError{Err: "read udp 127.0.0.1:4711->127.0.0.1:53: read: connection refused"}), 0},
+		"no such host":       {failWith(nil), 0},
+		"i/o timeout":        {answer("127.0.0.9", time.Hour), maxQueryWait},
+	} {
+		run(t, func(f *fixture) {
+			f.server = c.server
+			began := time.Now()
+			for range 2 {
+				f.want("[127.0.0.1]", c.wait)
+				f.want("[127.0.0.1]", 0)
+				time.Sleep(queryTimeout)
+			}
+			if got := f.Failures(); len(got) != 1 || got[0] != (Failure{"worker", cause, began}) {
+				t.Errorf("%s: the failures are %v", cause, got)
+			}
+			f.server = answer("127.0.0.2", 0)
+			f.want("[127.0.0.2]", 0)
+			if got := f.Failures(); got != nil {
+				t.Errorf("%s: after the recovery, the failures are %v", cause, got)
+			}
+		})
+	}
+}
+
+func TestFailureOfAnUnusedNameEnds(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.server = failWith(nil)
+		f.want("[127.0.0.1]", 0)
+		time.Sleep(failureLifetime + time.Second)
+		if got := f.Failures(); got != nil {
+			t.Errorf("the failures are %v", got)
+		}
+	})
+}
+
+func TestLateResponseReachesTheWatchers(t *testing.T) {
+	run(t, func(f *fixture) {
+		var seen []netip.Addr
+		stop := f.Watch("worker", func(list []netip.Addr) { seen = append(seen, list...) })
+		f.server = answer("127.0.0.2", time.Second)
+		f.want("[127.0.0.1]", maxQueryWait)
+		time.Sleep(time.Second)
+		stop()
+		f.server = answer("127.0.0.3", 0)
+		f.want("[127.0.0.3]", 0)
+		if fmt.Sprint(seen) != "[127.0.0.1 127.0.0.2]" {
+			t.Errorf("the watcher has seen %v", seen)
+		}
+	})
+}
+
+func TestSilentServerLeavesTimeToConnect(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.server = answer("127.0.0.9", time.Hour)
+		ctx, cancel := context.WithTimeout(f.t.Context(), maxQueryWait/2)
+		defer cancel()
+		if _, err := f.Resolve(ctx, "worker"); err != nil || ctx.Err() != nil {
+			t.Errorf("got %v, and the context has %v", err, ctx.Err())
+		}
+		if _, err := f.Resolve(ctx, "new"); err == nil || err.Error() != "lookup new: i/o timeout" {
+			t.Errorf("for a new name, got %v", err)
+		}
+	})
+}
+
+func TestAddressesAreForgottenOnlyIfNameAndServerAreGone(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.server = failWith(errors.New("server misbehaving"))
+		f.want("[127.0.0.1]", 0)
+		f.DialFailed("worker")
+		f.server = failWith(nil)
+		f.want("[127.0.0.1]", 0)
+		f.DialFailed("worker")
+		f.want("[]", 0)
+		if got := f.Failures(); got != nil {
+			t.Errorf("the failures are %v", got)
+		}
+	})
+}
+
+func TestUnusedNamesAreForgotten(t *testing.T) {
+	run(t, func(f *fixture) {
+		defer f.Watch("worker", func([]netip.Addr) {})()
+		for i := range 4 * minPruneSize {
+			f.Resolve(f.t.Context(), fmt.Sprint("pod-", i))
+			time.Sleep(time.Hour)
+		}
+		if len(f.entries) > minPruneSize {
+			t.Errorf("the cache has %d names", len(f.entries))
+		}
+		f.server = failWith(nil)
+		f.want("[127.0.0.1]", 0)
+	})
+}
