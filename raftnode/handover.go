@@ -56,9 +56,7 @@ func (r *Replica) transferLeadership(ctx context.Context, to string) error {
 	}
 	start := time.Now()
 	done := make(chan error, 1)
-	r.transfers.Add(1)
 	go func() {
-		defer r.transfers.Add(-1)
 		if successor.ID == "" {
 			done <- r.raft.LeadershipTransfer().Error()
 		} else {

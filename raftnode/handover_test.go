@@ -20,14 +20,6 @@ func TestHandOver(t *testing.T) {
 		leader, others := c.awaitLeader(trio)
 		register(t, leader, "w1")
 
-		leader.transfers.Add(1) // simulate a transfer in progress, during which leadership cannot be verified
-		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-		defer cancel()
-		if _, err := leader.Read(ctx); err == nil && leader.leading.Load() != nil {
-			t.Error("read while leadership is on its way to another")
-		}
-		leader.transfers.Add(-1)
-
 		start := time.Now()
 		if err := leader.HandOver(context.Background()); err != nil {
 			t.Fatal(err)

@@ -76,7 +76,7 @@ func (r *Replica) startLeadership(ctx context.Context, term uint64) *leadership 
 		upToDateSince: make(map[string]time.Time),
 	}
 	l.ctx, l.cancel = context.WithCancel(ctx)
-	l.verifier = newVerifier(l.verifyLeader, r.pauses, r.timing.lease)
+	l.verifier = newVerifier(l.verifyLeader)
 	l.wg.Go(l.run)
 	return l
 }
@@ -221,17 +221,6 @@ func (l *leadership) readIndex(ctx context.Context) (uint64, error) {
 	case <-l.ctx.Done():
 		return 0, errNotLeader
 	}
-}
-
-// verifyLeader confirms with Raft that this replica is still the leader. During a leadership
-// transfer the confirmation proves nothing, because the successor starts its election without
-// waiting for this leader's lease to expire.
-func (l *leadership) verifyLeader(context.Context) error {
-	err := l.waitFuture(l.r.raft.VerifyLeader())
-	if err == nil && l.r.transfers.Load() > 0 {
-		return errTransfer
-	}
-	return err
 }
 
 // waitFuture returns the error of f, or ErrLeadershipLost if the term ends first. hashicorp/raft

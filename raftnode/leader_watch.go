@@ -132,18 +132,25 @@ func (r *Replica) remoteLeader() (leaderView, error) {
 // quorumReachable reports whether a quorum of voters may be reachable. Voters that have not been
 // contacted yet are assumed to be reachable.
 func (r *Replica) quorumReachable(now time.Time) bool {
-	voters, there := 0, 0
-	for _, s := range r.servers() {
+	return isQuorum(r.servers(), func(id raft.ServerID) bool {
+		c, _ := r.peers.snapshotOf(string(id))
+		return string(id) == r.id || c.firstFailure.IsZero() || c.isReachable(now)
+	})
+}
+
+// isQuorum reports whether the predicate holds for a majority of the voters.
+func isQuorum(servers []raft.Server, counts func(raft.ServerID) bool) bool {
+	voters, counted := 0, 0
+	for _, s := range servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		c, _ := r.peers.snapshotOf(string(s.ID))
-		if string(s.ID) == r.id || c.firstFailure.IsZero() || c.isReachable(now) {
-			there++
+		if counts(s.ID) {
+			counted++
 		}
 	}
-	return voters > 0 && there > voters/2
+	return counted > voters/2
 }
 
 // watchLeadership keeps the leader view up to date, and starts and stops this replica's leader

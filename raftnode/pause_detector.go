@@ -11,36 +11,30 @@ import (
 
 // A pauseDetector detects that the process was suspended, for example by SIGSTOP or in a frozen
 // virtual machine, by noticing that a ticker fires late.
-//
-// Linearizable reads depend on it. VerifyLeader in hashicorp/raft counts heartbeat responses that
-// were sent before the call, so a leader that resumes after a pause could be confirmed by responses
-// from before the pause, although another leader has been elected since.
 type pauseDetector struct {
-	interval  time.Duration // time between two ticks
-	tolerance time.Duration // a tick delayed by more than this indicates a pause
-	now       func() time.Time
+	now func() time.Time
 
-	mu    sync.Mutex
-	tick  time.Time // time of the last tick; zero until the detector is running
-	pause time.Time // when the last pause was detected
-	woke  time.Time // when the last pause of at least longPause was detected
-	long  int       // number of pauses of at least longPause
+	mu   sync.Mutex
+	tick time.Time // time of the last tick; zero until the detector is running
+	woke time.Time // when the last pause of at least longPause was detected
+	long int       // number of pauses of at least longPause
 }
 
 // longPause is long enough for the other replicas to elect a new leader, which makes this replica's
 // view of the cluster stale.
 const longPause = time.Second
 
-func newPauseDetector(lease time.Duration) *pauseDetector {
-	return &pauseDetector{interval: 50 * time.Millisecond, tolerance: lease / 2, now: time.Now}
-}
+// pauseCheckInterval is the time between two ticks.
+const pauseCheckInterval = 50 * time.Millisecond
+
+func newPauseDetector() *pauseDetector { return &pauseDetector{now: time.Now} }
 
 // run ticks until ctx is done.
 func (p *pauseDetector) run(ctx context.Context) {
 	p.mu.Lock()
 	p.tick = p.now()
 	p.mu.Unlock()
-	for range syncutil.Every(ctx, p.interval) {
+	for range syncutil.Every(ctx, pauseCheckInterval) {
 		p.mu.Lock()
 		p.detectLocked()
 		p.tick = p.now()
@@ -60,9 +54,6 @@ func (p *pauseDetector) detectLocked() {
 	if gap >= longPause {
 		p.woke = now
 		p.long++
-	}
-	if gap > p.interval+p.tolerance {
-		p.pause = now
 		p.tick = now
 	}
 }
@@ -86,12 +77,4 @@ func (r *Replica) Pauses() int {
 	defer r.pauses.mu.Unlock()
 	r.pauses.detectLocked()
 	return r.pauses.long
-}
-
-// pausedSince reports whether the process was suspended at any time after t.
-func (p *pauseDetector) pausedSince(t time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.detectLocked()
-	return p.pause.After(t)
 }

@@ -12,7 +12,7 @@ import (
 
 func TestAwakeTimeRestartsAfterPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPauseDetector(testLease)
+		p := newPauseDetector()
 		var jump atomic.Int64
 		p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
 		time.Sleep(time.Minute)

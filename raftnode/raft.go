@@ -67,6 +67,7 @@ func (r *Replica) raftTransport() peerTransport {
 	if r.cfg.RaftRPCs != nil {
 		t = interceptedTransport{t, r.cfg.RaftRPCs}
 	}
+	t = confirmingTransport{t, &r.confirmations}
 	t = newCommitTransport(t, func() uint64 { return r.raft.CommitIndex() }, r.replicatesTo)
 	patient := &backoffTransport{peerTransport: t, replicatesTo: r.replicatesTo, lastHeartbeat: map[raft.ServerID]time.Time{}}
 	return newVotingTransport(patient, r.servers, r.followsIn, followerGuard{r.store})

@@ -56,11 +56,12 @@ type Replica struct {
 	pending      pendingRoutes              // workers with a locally proposed command in flight
 	pauses       *pauseDetector
 
+	confirmations confirmations // see confirmingTransport
+
 	stopping    atomic.Bool                // the shutdown has been announced to the peers
 	resigned    atomic.Bool                // this replica declines leadership
 	leaving     atomic.Bool                // this replica asks the leader to remove it
 	removed     atomic.Bool                // a peer reported that this replica was removed
-	transfers   atomic.Int32               // leadership transfers in progress
 	behind      atomic.Pointer[time.Time]  // when this replica started to lag; nil if it is up to date
 	diverged    atomic.Pointer[Divergence] // set if the state differs from the majority's
 	slowDisk    atomic.Pointer[time.Time]  // start time of a blocked write; nil if there is none
@@ -99,7 +100,7 @@ func Open(c Config) (*Replica, error) {
 	r.SetExpireAfter(c.ExpireAfter)
 	r.bootstrapper = bootstrapper{r: r, done: make(chan struct{}), mu: syncutil.NewMutex()}
 	r.forwarder = forwarder{leader: r.remoteLeader, call: r.callLeader, queue: make(chan *forwardedProposal, maxQueue)}
-	r.pauses = newPauseDetector(r.timing.lease)
+	r.pauses = newPauseDetector()
 	r.done, r.cancel = context.WithCancelCause(context.Background())
 	r.leader = newLeaderWatch(r.done, now)
 	if err := r.open(now); err != nil {

@@ -3,22 +3,19 @@ package raftnode
 import (
 	"context"
 	"fmt"
-	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/hashicorp/raft"
 )
 
 // A verifier confirms that this replica is still the leader. It batches requests: all callers that
 // are queued when a verification starts share its result.
 type verifier struct {
-	verify func(context.Context) error // calls Raft's VerifyLeader
-	pauses *pauseDetector
-	lease  time.Duration
+	verify func(context.Context) error // see leadership.verifyLeader
 	queue  chan func(error)
 }
 
-func newVerifier(question func(context.Context) error, p *pauseDetector, lease time.Duration) *verifier {
-	return &verifier{verify: question, pauses: p, lease: lease, queue: make(chan func(error), 1024)}
+func newVerifier(verify func(context.Context) error) *verifier {
+	return &verifier{verify: verify, queue: make(chan func(error), 1024)}
 }
 
 // enqueue registers a callback for the result of the next verification. The callback receives nil
@@ -47,7 +44,7 @@ func (v *verifier) run(ctx context.Context) {
 		waiting = append(waiting, v.drainQueue()...)
 		err := error(errNotLeader)
 		if ctx.Err() == nil {
-			err = v.verifyWithoutPause(ctx)
+			err = v.verify(ctx)
 		}
 		for _, answer := range waiting {
 			answer(err)
@@ -70,24 +67,21 @@ func (v *verifier) drainQueue() []func(error) {
 	}
 }
 
-// verifyWithoutPause repeats the verification until it completes without a process pause; see
-// pauseDetector. After a pause it first waits for one leader lease, by which time Raft has stepped
-// down unless it has heard from a quorum.
-func (v *verifier) verifyWithoutPause(ctx context.Context) error {
-	for {
-		asked := v.pauses.now()
-		// A pause shortly before the verification also matters, because stale heartbeat responses
-		// may still be unread.
-		if !v.pauses.pausedSince(asked.Add(-v.lease)) {
-			if err := v.verify(ctx); err != nil {
-				return fmt.Errorf("%w: %w", errNotLeader, err) // errNotLeader tells the caller that nothing was logged and a retry is safe
-			}
-			if !v.pauses.pausedSince(asked) {
-				return nil
-			}
+// verifyLeader returns nil if this replica was the leader at some time after the call. Otherwise it
+// returns an error that wraps errNotLeader, which tells the caller that a retry is safe.
+//
+// Raft's VerifyLeader sends heartbeats and waits for responses, but may count outdated ones. It is
+// therefore repeated until a quorum has responded to new requests; see confirmingTransport.
+func (l *leadership) verifyLeader(ctx context.Context) error {
+	r := l.r
+	v := r.confirmations.begin(l.term)
+	for ctx.Err() == nil && r.raft.CurrentTerm() == l.term {
+		if err := l.waitFuture(r.raft.VerifyLeader()); err != nil {
+			return fmt.Errorf("%w: %w", errNotLeader, err)
 		}
-		if syncutil.Sleep(ctx, v.lease) != nil {
-			return errNotLeader
+		if r.confirmations.hasQuorum(v, raft.ServerID(r.id), r.servers()) {
+			return nil
 		}
 	}
+	return errNotLeader
 }

@@ -14,17 +14,13 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-const testLease = 250 * time.Millisecond
-
 func TestConfirmationIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		verify := func(ctx context.Context) error { asked++; return syncutil.Sleep(ctx, 10*time.Millisecond) }
-		p := newPauseDetector(testLease)
-		c := newVerifier(verify, p, testLease)
+		c := newVerifier(verify)
 		ctx, end := context.WithCancel(t.Context())
 		var all sync.WaitGroup
-		all.Go(func() { p.run(ctx) })
 		all.Go(func() { c.run(ctx) })
 		time.Sleep(time.Second)
 
@@ -60,88 +56,83 @@ func TestConfirmationIsShared(t *testing.T) {
 	})
 }
 
-// After a process pause, heartbeat responses from before the pause must not confirm leadership.
-func TestConfirmationAfterPause(t *testing.T) {
-	for _, test := range []struct {
-		name  string
-		pause time.Duration // how far the clock jumps
-		takes time.Duration
-	}{
-		{"none", 0, 0},
-		{"a late tick", testLease/2 - time.Millisecond, 0},
-		{"a pause", testLease, testLease},
-		{"a long one", time.Hour, testLease},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				p := newPauseDetector(testLease)
-				var jump atomic.Int64 // clock offset that simulates a pause of this process
-				p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
-				ctx, end := context.WithCancel(t.Context())
-				var all sync.WaitGroup
-				all.Go(func() { p.run(ctx) })
-				time.Sleep(time.Second)
-				synctest.Wait()
-
-				jump.Store(int64(test.pause))
-				c := newVerifier(func(context.Context) error { return nil }, p, testLease)
-				start := time.Now()
-				if err := c.verifyWithoutPause(ctx); err != nil {
-					t.Error(err)
+// The followers have shorter timeouts than the leader, as during an upgrade from 0.5.0, and replace it
+// within its lease. Responses that they sent before that must not confirm a read.
+func TestDelayedResponsesDoNotConfirmAReplacedLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var isDelaying atomic.Bool
+		delivery := make(chan struct{})
+		c := newSiteCluster(t, func(c *Config) {
+			if c.Name != "lb1" {
+				return
+			}
+			c.Multiplier = 10
+			c.RaftRPCs = func(_ RPCKind, _ string, send func() error) error {
+				err := send()
+				if isDelaying.Load() {
+					<-delivery
 				}
-				took := time.Since(start)
-				if min := test.takes; took < min || min == 0 && took > 0 {
-					t.Errorf("confirmed after %v, not %v", took, test.takes)
-				}
-				end()
-				all.Wait()
-			})
+				return err
+			}
 		})
-	}
+		trio := c.startTrio()
+		old, others := trio[0], trio[1:]
+		if _, err := old.Transfer(t.Context(), old.name); err != nil {
+			t.Fatal(err)
+		}
+		register(t, old, "w1")
+
+		isDelaying.Store(true)
+		old.raft.VerifyLeader() // sends a heartbeat to each follower
+		time.Sleep(100 * time.Millisecond)
+		heal := c.cut(old, others...)
+		defer heal()
+		next, _ := c.awaitLeader(others)
+		mustPropose(t, next, statusCommand("w1", 7))
+
+		time.AfterFunc(100*time.Millisecond, func() { close(delivery) })
+		if state, err := old.Read(t.Context()); err == nil {
+			t.Errorf("the replaced leader confirmed the load factor %d after 7 was acknowledged", state.Node("w1").Load)
+		}
+	})
 }
 
-// A verification is invalid if the process was paused while it ran.
-func TestPauseDuringVerificationRepeatsIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPauseDetector(testLease)
-		var jump atomic.Int64
-		p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
-		ctx, end := context.WithCancel(t.Context())
-		var all sync.WaitGroup
-		all.Go(func() { p.run(ctx) })
-		time.Sleep(time.Second)
-		asked := 0
-		c := newVerifier(func(context.Context) error {
-			if asked++; asked == 1 {
-				jump.Store(int64(time.Second))
-			}
-			return nil
-		}, p, testLease)
-		start := time.Now()
-		if err := c.verifyWithoutPause(ctx); err != nil || asked != 2 || time.Since(start) < testLease {
-			t.Errorf("believed after %d questions and %v: %v", asked, time.Since(start), err)
+func TestOnlyVotersConfirmTheCurrentVerification(t *testing.T) {
+	servers := []raft.Server{{ID: "leader"}, {ID: "a"}, {ID: "b"}, {ID: "standby", Suffrage: raft.Nonvoter}}
+	var c confirmations
+	earlier, current := c.begin(2), c.begin(2)
+	for _, step := range []struct {
+		name      string
+		follower  raft.ServerID
+		confirmed verification
+		want      bool
+	}{
+		{"an earlier round", "a", earlier, false},
+		{"another term", "b", verification{term: 1, round: current.round}, false},
+		{"a non-voter", "standby", current, false},
+		{"a voter", "a", current, true},
+		{"its overtaken response", "a", earlier, true},
+	} {
+		c.record(step.follower, step.confirmed)
+		if got := c.hasQuorum(current, "leader", servers); got != step.want {
+			t.Errorf("after %s: quorum %t, want %t", step.name, got, step.want)
 		}
-		end()
-		all.Wait()
-	})
+	}
 }
 
 // If the term ends during a verification, nothing has been written, so the caller can retry on the
 // next leader.
-func TestTermEndsAfterAPause(t *testing.T) {
+func TestFailedVerificationCanBeRetried(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		p := newPauseDetector(testLease)
-		p.pause = time.Now().Add(time.Second) // as if a pause was detected during the verification
-		ctx, end := context.WithTimeout(t.Context(), testLease/2)
-		defer end()
-		c := newVerifier(func(context.Context) error { return nil }, p, testLease)
-		if err := c.verifyWithoutPause(ctx); !errors.Is(err, errNotLeader) || outcomeOf(decodeReason(encodeReason(err))) != outcomeNotAccepted {
-			t.Errorf("got %v", err)
-		}
-		c.verify = func(context.Context) error { return raft.ErrLeadershipLost }
-		p.pause = time.Time{}
-		if err := c.verifyWithoutPause(t.Context()); outcomeOf(err) != outcomeNotAccepted {
-			t.Errorf("got %v", err)
+		c := newSiteCluster(t, nil)
+		leader, others := c.awaitLeader(c.startTrio())
+		heal := c.cut(leader, others...)
+		defer heal()
+		err := leader.leading.Load().verifyLeader(t.Context())
+		if !errors.Is(err, errNotLeader) || outcomeOf(decodeReason(encodeReason(err))) != outcomeNotAccepted {
+			t.Errorf("got %v, want an error that allows a retry", err)
 		}
 	})
 }
