@@ -16,7 +16,7 @@ const (
 	typeGeneral = "GENERAL"
 )
 
-// ErrNoLeader is returned by Propose if no leader has been known for 3 s or the leader is
+// ErrNoLeader is returned by Propose if no leader has been known for 4 s or the leader is
 // unreachable. Waiting longer would only delay the worker's messages to the other replicas.
 var ErrNoLeader = errors.New("no leader")
 

@@ -65,7 +65,7 @@ type Config struct {
 	Log       *slog.Logger // default: discard
 
 	// Propose commits a command, and returns once it has been applied on this replica or ctx is
-	// done. It returns ErrNoLeader if no leader has been known for 3 s or the leader is
+	// done. It returns ErrNoLeader if no leader has been known for 4 s or the leader is
 	// unreachable. Other errors are sent to the worker as MEM. A STATUS that changes nothing needs
 	// no leader, provided that no other command for that worker is pending, because liveness is not
 	// recorded in the Raft log.

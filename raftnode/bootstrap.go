@@ -59,7 +59,12 @@ type Waiting struct {
 func (f *bootstrapper) run(ctx context.Context) {
 	r := f.r
 	for range syncutil.Every(ctx, bootstrapInterval) {
-		if len(r.servers()) > 0 {
+		if members := len(r.servers()); members > 0 {
+			if members == 1 || !r.hadLog { // a single replica and a new cluster have no leader to wait for
+				if err := r.skipElectionWait(); err != nil {
+					r.fail(fmt.Errorf("start the first election: %w", err))
+				}
+			}
 			close(f.done)
 			return
 		}

@@ -73,7 +73,7 @@ func (r *Replica) handleDivergence(s Divergence) {
 	}
 	r.resigned.Store(true)
 	if r.raft.State() == raft.Leader {
-		ctx, cancel := context.WithTimeout(r.done, 2*time.Second*time.Duration(r.cfg.Multiplier))
+		ctx, cancel := context.WithTimeout(r.done, 2*r.raftTimeout())
 		defer cancel()
 		if err := r.transferLeadership(ctx, ""); err != nil {
 			r.log.Warn("leadership transfer failed", "error", err)

@@ -23,7 +23,7 @@ func (r *Replica) HandOver(ctx context.Context) error {
 	default:
 		return nil
 	}
-	handing, cancel := context.WithTimeout(ctx, 2*time.Second*time.Duration(r.cfg.Multiplier))
+	handing, cancel := context.WithTimeout(ctx, 2*r.raftTimeout())
 	defer cancel()
 	r.resigned.Store(true)
 	// Replicas that stop simultaneously must know about each other, or they would pass leadership

@@ -36,7 +36,7 @@ func (l *leadership) yieldToBetterLeader(now time.Time) {
 	id := l.better.id
 	l.better = betterLeader{}
 	r.log.Info("transferring leadership to a better-connected voter", "name", r.peers.nameOf(id), "id", id)
-	ctx, cancel := context.WithTimeout(l.ctx, 2*time.Second*time.Duration(r.cfg.Multiplier))
+	ctx, cancel := context.WithTimeout(l.ctx, 2*r.raftTimeout())
 	defer cancel()
 	err := l.transferTo(ctx, id)
 	if err != nil && l.ctx.Err() == nil {

@@ -20,7 +20,10 @@ const defaultTimeout = 5 * time.Second
 // maxLeaderWait is how long a replica waits for an election. After that, proposals fail
 // immediately: a worker sends each message to the replicas sequentially, so one slow replica would
 // delay its STOP-APP to all the others. The wait starts again after a process pause.
-const maxLeaderWait = 3 * time.Second
+//
+// It exceeds the 3 s in which followers notice the loss of a leader, and leaves a second of the time
+// allowed for an MCMP message. Config.Multiplier therefore does not scale it.
+const maxLeaderWait = 4 * time.Second
 
 // Propose commits cmd and returns its result and log index once that index is applied on this
 // replica. It assigns an ID to a command that has none. A command that changes nothing is not

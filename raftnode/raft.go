@@ -1,30 +1,38 @@
 package raftnode
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// timing holds Raft's timeouts, scaled by Config.Multiplier.
-type timing struct {
-	heartbeat, election, lease time.Duration
+// raftTimeout returns Raft's heartbeat timeout, election timeout and leader lease. It must cover a round
+// trip, the pause between two heartbeats, and TCP's retransmission of lost packets. A follower notices
+// the loss of its leader after one to three timeouts. See docs/decisions/0067-raft-timing.md.
+func (r *Replica) raftTimeout() time.Duration {
+	return time.Duration(r.cfg.Multiplier) * time.Second
 }
 
-func timingOf(multiplier int) timing {
-	m := time.Duration(multiplier)
-	return timing{heartbeat: 500 * time.Millisecond * m, election: 500 * time.Millisecond * m, lease: 250 * time.Millisecond * m}
+// skipElectionWait makes a follower that has never heard from a leader start an election now. Raft has
+// no call for that, but checks for a leader whenever its heartbeat timeout is lowered.
+func (r *Replica) skipElectionWait() error {
+	normal := r.raft.ReloadableConfig()
+	raised := normal
+	raised.HeartbeatTimeout++
+	raised.ElectionTimeout++
+	return errors.Join(r.raft.ReloadConfig(raised), r.raft.ReloadConfig(normal))
 }
 
 func (r *Replica) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(r.id)
-	c.HeartbeatTimeout = r.timing.heartbeat
-	c.ElectionTimeout = r.timing.election
-	c.LeaderLeaseTimeout = r.timing.lease
-	// An idle leader repeats its commit index every CommitTimeout. A new index does not wait for that;
-	// see commitTransport.
-	c.CommitTimeout = 500 * time.Millisecond
+	c.HeartbeatTimeout = r.raftTimeout()
+	c.ElectionTimeout = r.raftTimeout()
+	c.LeaderLeaseTimeout = r.raftTimeout()
+	// An idle leader repeats its commit index after one to two CommitTimeouts, which also renews its lease
+	// while TCP retransmits a heartbeat. A new index does not wait for that; see commitTransport.
+	c.CommitTimeout = 250 * time.Millisecond
 	c.MaxAppendEntries = 256
 	c.ShutdownOnRemove = false
 	c.SnapshotThreshold = r.cfg.SnapshotThreshold
@@ -53,17 +61,16 @@ func (r *Replica) raftTransport() peerTransport {
 	}
 	var t peerTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  r.port.Raft(),
-		MaxPool: 5, // for replication, commit announcements, and heartbeats with their repetitions
+		MaxPool: 3, // for replication, commit announcements and heartbeats
 		// Disable pipelining. If a follower rejects an entry, hashicorp/raft v1.8.0 can block in
 		// the pipeline indefinitely (hashicorp/raft#612): the follower then receives only
 		// heartbeats, and Shutdown never returns. Commands are batched, so this costs little
 		// throughput. See docs/decisions/0027-no-pipeline.md.
 		MaxRPCsInFlight:         1,
-		Timeout:                 5 * time.Second * time.Duration(r.cfg.Multiplier),
+		Timeout:                 5 * r.raftTimeout(),
 		Logger:                  newTransportLogger(r.log),
 		MsgpackUseNewTimeFormat: true,
 	})
-	t = &hedgingTransport{peerTransport: t, delay: r.timing.lease / 5}
 	if r.cfg.RaftRPCs != nil {
 		t = interceptedTransport{t, r.cfg.RaftRPCs}
 	}

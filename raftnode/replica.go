@@ -27,7 +27,6 @@ type Replica struct {
 	id         string
 	standalone bool // the replica runs alone, without a cluster port
 	log        *slog.Logger
-	timing     timing
 	started    time.Time
 	hadLog     bool                   // a log or snapshot existed at startup
 	address    atomic.Pointer[string] // advertised address of the cluster port; nil when standalone
@@ -90,7 +89,6 @@ func Open(c Config) (*Replica, error) {
 		cfg:        c,
 		standalone: c.Listen == "",
 		log:        c.Log,
-		timing:     timingOf(c.Multiplier),
 		started:    now,
 		ballast:    ballast{dir: c.Dir, log: c.Log},
 		metrics:    newMetrics(),

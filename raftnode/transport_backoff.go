@@ -36,7 +36,7 @@ const (
 	maxRejectionAttempts = 40 // after this many attempts, the rejection is returned to Raft
 )
 
-// heartbeatPollInterval is how often awaitHeartbeat polls. It matches Raft's heartbeat interval.
+// heartbeatPollInterval is how often awaitHeartbeat polls.
 const heartbeatPollInterval = 50 * time.Millisecond
 
 func (t *backoffTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {

@@ -45,7 +45,7 @@ func isHeartbeat(q *raft.AppendEntriesRequest) bool {
 func (r *Replica) followsIn(term uint64) bool {
 	select {
 	case <-r.ready:
-		return isSettledFollower(r.raft, term, r.timing.heartbeat)
+		return isSettledFollower(r.raft, term, r.raftTimeout())
 	default:
 		return false // Raft is still starting
 	}

@@ -220,7 +220,6 @@ var goals = map[string][]goal{
 	"tls-burst":      {{longestWait, "haproxy", 3}},
 	"https-workers":  {{opened, "", 5}},
 	"h2-upload":      {{duration, "nginx", 1.2}},
-	"idle-trio":      {{idleCPU, against, 0.2}}, // if -against is release 0.4.0
 	"get1k":          {{cpu, bestPeer, 0.95}},
 	"get100k":        {{cpu, bestPeer, 1}},
 	"post10k":        {{cpu, bestPeer, 0.95}},

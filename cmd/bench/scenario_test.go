@@ -210,8 +210,12 @@ func TestScenariosReportTheirOwnMetrics(t *testing.T) {
 			}
 		}
 		r := &Report{Outcomes: []*Outcome{o}}
-		if page := string(r.markdown()); r.exitCode() != 3 || !strings.Contains(page, row) {
-			t.Errorf("%s: exit code %d, want 3 and the row %s in\n%s", name, r.exitCode(), row, page)
+		wantCode := 3
+		if s.trio { // it has no goal to miss
+			wantCode = 0
+		}
+		if page := string(r.markdown()); r.exitCode() != wantCode || !strings.Contains(page, row) {
+			t.Errorf("%s: exit code %d, want %d and the row %s in\n%s", name, r.exitCode(), wantCode, row, page)
 		}
 	}
 }

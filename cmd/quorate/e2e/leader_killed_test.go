@@ -18,6 +18,12 @@ import (
 // the new leader and gets its reply before the worker times out.
 func TestLeaderKillGoesUnnoticed(t *testing.T) {
 	t.Parallel()
+	measureLeaderKill(t)
+}
+
+// measureLeaderKill kills the leader of a new cluster under load, and checks that no request or MCMP
+// message fails at the other replicas. It returns how long the messages waited for the next leader.
+func measureLeaderKill(t *testing.T) time.Duration {
 	const budget = 5 * time.Second
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")
@@ -83,6 +89,7 @@ func TestLeaderKillGoesUnnoticed(t *testing.T) {
 	waitStatusOutput(c, leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
 	c.AwaitWorkersUp("w1", "w2")
 	checkSameState(c)
+	return max(answers[0].Took, answers[1].Took)
 }
 
 // waitStatusOutput waits until `quorate status` for replica i exits with the given code and its

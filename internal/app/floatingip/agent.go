@@ -20,9 +20,9 @@ const (
 	tick         = 50 * time.Millisecond  // the interval between decisions
 	scanInterval = 250 * time.Millisecond // how often the links are checked and the lifetimes renewed
 	idleInterval = 250 * time.Millisecond // how often the settings are checked while they list no address
-	// quorumGrace is how long a replica without a leader still counts as part of the quorum, so that
-	// an election moves nothing.
-	quorumGrace = 1500 * time.Millisecond
+	// quorumGrace is how long a replica without a leader still counts as part of the quorum. It covers
+	// most elections, and minorityGrace covers the rest.
+	quorumGrace = time.Second
 )
 
 // Config connects an Agent to its replica.

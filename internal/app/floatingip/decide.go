@@ -21,8 +21,8 @@ const (
 	// process pause makes a replica briefly not ready, which must move nothing.
 	notReadyGrace = 3 * time.Second
 	// minorityGrace is how long a holder can lack a quorum that another candidate has. Replicas
-	// learn the result of an election at slightly different times.
-	minorityGrace = 1500 * time.Millisecond
+	// notice the loss of a leader up to 3 s apart, which must move nothing.
+	minorityGrace = 3500 * time.Millisecond
 	// minReachGrace is the shortest time for which a standby must reach more workers than the holder.
 	// Replicas notice the failure or the recovery of a worker at different times.
 	minReachGrace = 10 * time.Second

@@ -12,7 +12,7 @@ import (
 )
 
 // catchUpTimeout is how long a restarted replica tries to catch up with a leader before it can
-// become ready without one. An election takes about a second.
+// become ready without one. An election takes about two seconds.
 const catchUpTimeout = 3 * time.Second
 
 // catchUpState freezes the routing table until this replica has applied everything that was

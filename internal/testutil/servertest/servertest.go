@@ -5,7 +5,7 @@
 //	s.Call(t, "POST /api/v1/workers/w1/hold", "").Want(t, 200)
 //	s.Get(t, "/shop/").Want(t, 503)
 //
-// A replica waits 0.5 to 1 s for its election. Tests should therefore call t.Parallel, and subtests
+// A replica takes a fraction of a second to start. Tests should therefore call t.Parallel, and subtests
 // should share a replica, each with its own worker names and context paths. That is why every
 // method takes the test that calls it.
 //

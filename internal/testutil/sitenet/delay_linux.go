@@ -2,6 +2,7 @@ package sitenet
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"os"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ func (n *Network) delayForwarding(delay time.Duration) {
 
 	var running sync.WaitGroup
 	packets := make(chan delayedPacket, maxDelayedPackets)
-	running.Go(func() { readPackets(device, delay, packets) })
+	running.Go(func() { n.readPackets(device, delay, packets) })
 	running.Go(func() { writePackets(device, packets) })
 	n.t.Cleanup(func() {
 		device.Close()
@@ -43,19 +44,30 @@ func (n *Network) delayForwarding(delay time.Duration) {
 	}
 }
 
+// SetLoss makes the router drop a random share of the packets between sites, in each direction. It
+// needs a round-trip time above zero.
+func (n *Network) SetLoss(percent int32) { n.lossPercent.Store(percent) }
+
+// LostPackets returns the number of packets that were dropped because of SetLoss.
+func (n *Network) LostPackets() int64 { return n.lostPackets.Load() }
+
 type delayedPacket struct {
 	data []byte
 	due  time.Time
 }
 
 // readPackets queues the device's packets until it is closed, and then closes the queue.
-func readPackets(device *os.File, delay time.Duration, packets chan<- delayedPacket) {
+func (n *Network) readPackets(device *os.File, delay time.Duration, packets chan<- delayedPacket) {
 	defer close(packets)
 	buffer := make([]byte, 1<<16)
 	for {
 		size, err := device.Read(buffer)
 		if err != nil {
 			return
+		}
+		if rand.Int32N(100) < n.lossPercent.Load() {
+			n.lostPackets.Add(1)
+			continue
 		}
 		packets <- delayedPacket{bytes.Clone(buffer[:size]), time.Now().Add(delay)}
 	}

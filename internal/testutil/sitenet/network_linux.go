@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -43,6 +44,9 @@ type Network struct {
 	dropRules []string // the routing rules of the current cuts
 	hostCount int
 	hostsFile string // the content of /etc/hosts
+
+	lossPercent atomic.Int32
+	lostPackets atomic.Int64
 }
 
 // New creates the sites, with the given round-trip time between any two of them. It must be called in

@@ -18,7 +18,7 @@ import (
 // reasons. After a replica fails, the charts mark their data as partial.
 func TestCheckConsoleShowsOutage(t *testing.T) {
 	t.Parallel()
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=10"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=5"}})
 	c.StartAll()
 	admin := c.Replicas[c.LeaderIndex()].Admin
 	b := startBrowser(t)

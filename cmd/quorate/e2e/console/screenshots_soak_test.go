@@ -22,7 +22,7 @@ func TestSoakConsolePicture(t *testing.T) {
 		t.Skip("PICTURES is not set")
 	}
 	// Lengthen the Raft timeouts, so that a busy host does not cause a leader election.
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=10"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=5"}})
 	c.StartAll()
 	c.StartWorker("app-1", "/shop", "/api", "/search")
 	c.StartWorker("app-2", "/shop", "/api", "/search")

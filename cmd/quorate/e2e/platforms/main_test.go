@@ -17,7 +17,7 @@ import (
 func TestMain(m *testing.M) { e2ekit.Main(m) }
 
 // slowElections lengthens the Raft timeouts, because emulated replicas are slow.
-const slowElections = "cluster.raft_multiplier=10"
+const slowElections = "cluster.raft_multiplier=5"
 
 // emulated is a quorate binary for another platform, with the program that runs it.
 type emulated struct{ emulator, binary string }

@@ -1,0 +1,24 @@
+//go:build check
+
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestCheckLatencyOfLeaderFailover(t *testing.T) {
+	const kills, maxMedian = 10, 3 * time.Second
+	waits := make([]time.Duration, kills)
+	for i := range waits {
+		t.Run(fmt.Sprint("kill ", i+1), func(t *testing.T) { waits[i] = measureLeaderKill(t).Round(time.Millisecond) })
+	}
+	slices.Sort(waits)
+	median := waits[kills/2]
+	t.Logf("figure: a new leader acknowledged messages after %s to %s, with a median of %s", waits[0], waits[kills-1], median)
+	if median >= maxMedian {
+		t.Errorf("the median is %s, want less than %s", median, maxMedian)
+	}
+}
