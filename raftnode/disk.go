@@ -19,10 +19,13 @@ const (
 	// connections, so that the others elect a new leader. Raft cannot transfer leadership in this
 	// situation, because its main loop is waiting for the write.
 	diskIsolateAfter = 5 * time.Second
-	// diskExitAfter is how long a write may block before Run returns an error.
-	diskExitAfter = 30 * time.Second
+	// diskReopenAfter is how long a write may keep returning errors, although new files can be written,
+	// before Run returns an error so that a restart reopens the log.
+	diskReopenAfter = 30 * time.Second
 	// diskShutdownTimeout is how long a write may block during shutdown.
 	diskShutdownTimeout = 3 * time.Second
+	// maxShutdownTime limits a shutdown that waits for any other file than the Raft log.
+	maxShutdownTime = 30 * time.Second
 )
 
 var errDiskHangs = errors.New("the disk hangs or returns errors")
@@ -74,9 +77,10 @@ func (r *Replica) probeWritable() bool {
 }
 
 // watchDisk monitors writes to the Raft log until ctx is done. It isolates the replica while a
-// write is blocked, and stops it if the log is corrupt or the write does not complete.
+// write is blocked, however long that lasts: routing needs no disk, and a restart would need the same
+// one. It stops the replica only if a restart can help.
 func (r *Replica) watchDisk(ctx context.Context) {
-	failed := false
+	failed, wasSlow := false, false
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if err := r.store.Damaged(); err != nil {
 			r.fail(fmt.Errorf("read %s/raft/log.db: %w", r.cfg.Dir, err)) // the next start recovers from the corruption
@@ -98,25 +102,47 @@ func (r *Replica) watchDisk(ctx context.Context) {
 		// A write that keeps returning errors does not affect traffic and may succeed later. In
 		// that case a restart helps only if new files can be written, for example after the disk
 		// has been replaced.
-		if hangs >= diskExitAfter && (!r.store.Failing() || r.probeWritable()) {
+		if hangs >= diskReopenAfter && r.store.Failing() && r.probeWritable() {
 			r.fail(fmt.Errorf("write %s/raft: %w for %s", r.cfg.Dir, errDiskHangs, hangs.Round(time.Second)))
 			return
 		}
-		was := r.slowDisk.Load()
-		switch {
-		case hangs >= diskIsolateAfter && was == nil:
-			r.slowDisk.Store(&since)
-			r.log.Warn("disk slow", "took", hangs.Round(time.Millisecond), "silent", true)
-		case hangs < diskIsolateAfter && was != nil:
-			r.slowDisk.Store(nil)
-			r.log.Warn("disk slow", "took", time.Since(*was).Round(time.Millisecond), "silent", false)
-		default:
-			continue
+		r.setBlocked(hangs >= diskIsolateAfter, since)
+		took := r.recentWrites.median(time.Now())
+		isSlow := took >= slowWriteTime
+		if isSlow && !wasSlow {
+			r.log.Warn("disk slow", "took", took.Round(time.Millisecond), "silent", r.isBlocked())
 		}
-		if r.port != nil {
-			r.port.Silence(was == nil)
-		}
+		wasSlow = isSlow
 	}
+}
+
+// setBlocked records whether the write that began at the given time is blocked, and suspends or resumes
+// Raft's connections accordingly.
+func (r *Replica) setBlocked(blocked bool, since time.Time) {
+	if blocked == r.isBlocked() {
+		return
+	}
+	if blocked {
+		r.blockedSince.Store(&since)
+	} else {
+		since = *r.blockedSince.Swap(nil)
+	}
+	r.log.Warn("disk slow", "took", time.Since(since).Round(time.Millisecond), "silent", blocked)
+	if r.port != nil {
+		r.port.Silence(blocked)
+	}
+}
+
+// isBlocked reports whether a write to the Raft log has been in progress for diskIsolateAfter.
+func (r *Replica) isBlocked() bool { return r.blockedSince.Load() != nil }
+
+// errIfUnwritable returns an error that wraps ErrUnwritable if writes to the Raft log fail or are blocked.
+func (r *Replica) errIfUnwritable() error {
+	err := r.store.Unwritten()
+	if err == nil && r.isBlocked() {
+		return fmt.Errorf("%w: a write is blocked", ErrUnwritable)
+	}
+	return err
 }
 
 // awaitShutdown waits for the result of Replica.run on the given channel. It stops waiting if a
@@ -133,7 +159,7 @@ func (r *Replica) awaitShutdown(ended <-chan error) error {
 		}
 		waits := time.Since(began)
 		since, writing := r.store.Writing()
-		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || waits < diskExitAfter && (!writing || time.Since(since) < diskShutdownTimeout) {
+		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || waits < maxShutdownTime && (!writing || time.Since(since) < diskShutdownTimeout) {
 			continue
 		}
 		if r.port != nil {
@@ -156,9 +182,12 @@ func (r *Replica) diskProblems() []Problem {
 			why = errno
 		}
 		list = append(list, Problem{Code: problem.DiskFails, Replica: r.cfg.Name, Detail: fmt.Sprintf("%s cannot be written: %v", r.cfg.Dir, why)})
-	} else if t := r.slowDisk.Load(); t != nil {
+	} else if t := r.blockedSince.Load(); t != nil {
 		list = append(list, Problem{Code: problem.DiskSlow, Replica: r.cfg.Name, Since: *t,
 			Detail: fmt.Sprintf("a write to %s is blocked", r.cfg.Dir)})
+	} else if took := r.recentWrites.median(time.Now()); took >= slowWriteTime {
+		list = append(list, Problem{Code: problem.DiskSlow, Replica: r.cfg.Name,
+			Detail: fmt.Sprintf("writes to %s take %s", r.cfg.Dir, took.Round(100*time.Millisecond))})
 	}
 	for _, u := range r.archiver.Undone() {
 		list = append(list, Problem{Code: problem.ChangesUndone, Replica: r.cfg.Name, Since: u.At, Detail: fmt.Sprintf("%s; see %s", u, u.Dir)})

@@ -48,23 +48,94 @@ func TestHangingDisk(t *testing.T) {
 	})
 }
 
-// A faultyDisk simulates disk faults. Appends fail while d.full is set, and block while d.hung is
-// set.
+// While shared storage stalls, the replicas keep their state and reject commands without a delay. They
+// resume when it returns.
+func TestReplicasOutlastStalledStorage(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testCluster) []*testReplica{
+		"trio": (*testCluster).startTrio,
+		"standalone": func(c *testCluster) []*testReplica {
+			return []*testReplica{c.start("lb1", func(c *Config) { c.Listen, c.Secrets, c.Join, c.BootstrapExpect = "", nil, nil, 1 })}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var storage faultyDisk
+				c := newTestCluster(t, func(c *Config) { c.LogWrites = storage.write })
+				replicas := start(c)
+				leader, _ := c.awaitLeader(replicas)
+				register(t, leader, "w1")
+				equalStates(t, replicas)
+
+				storage.hung.Store(true)
+				if _, _, err := leader.Propose(t.Context(), statusCommand("w1", 7)); !errors.Is(err, ErrUnknown) {
+					t.Errorf("the command whose write blocks: %v", err)
+				}
+				time.Sleep(2 * time.Minute)
+				for _, r := range replicas {
+					began := time.Now()
+					_, _, err := r.Propose(t.Context(), statusCommand("w1", 8))
+					if !errors.Is(err, ErrUnwritable) && !errors.Is(err, ErrNoLeader) || time.Since(began) > 0 {
+						t.Errorf("%s: a command returned %v after %s, want an immediate rejection", r.name, err, time.Since(began))
+					}
+					if r.done.Err() != nil || r.Lags() || loadOf(r, "w1") != 50 || !hasProblem(r, "disk_slow") {
+						t.Errorf("%s: exit %v, load factor %d, problems %v", r.name, context.Cause(r.done), loadOf(r, "w1"), r.Problems())
+					}
+					// A replica that still claimed a quorum would attract the floating IP addresses.
+					if name := r.Status().LeaderName; name != "" && !r.standalone {
+						t.Errorf("%s still reports the leader %s", r.name, name)
+					}
+				}
+
+				storage.hung.Store(false)
+				for i, r := range replicas {
+					mustPropose(t, r, statusCommand("w1", 10+i))
+					eventually(t, r.name+" has no problems", func() bool { return len(r.Problems()) == 0 })
+				}
+				equalStates(t, replicas)
+			})
+		})
+	}
+}
+
+// A restart reopens the log, which helps if only the open file is unwritable.
+func TestUnwritableLogOnAWorkingDiskStopsTheReplica(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var reopened atomic.Bool
+		c := newTestCluster(t, func(c *Config) {
+			c.LogWrites = func(kind LogWrite, write func() error) error {
+				if kind == WriteVote && !reopened.Load() {
+					return syscall.ESTALE
+				}
+				return write()
+			}
+		})
+		r := c.start("lb1")
+		time.Sleep(diskReopenAfter + time.Second)
+		reopened.Store(true) // lets Raft's goroutines exit
+		if err := c.awaitExit(r); !errors.Is(err, errDiskHangs) {
+			t.Errorf("Run returned %v", err)
+		}
+	})
+}
+
+// A faultyDisk simulates disk faults. Appends fail while d.full is set, and all writes block while
+// d.hung is set.
 type faultyDisk struct {
 	full    atomic.Bool
 	errno   syscall.Errno // error to return (default ENOSPC); set it before setting the full flag
 	refused atomic.Int64  // number of failed writes
 	hung    atomic.Bool
+	delay   atomic.Int64 // the time.Duration of each write
 }
 
 func (d *faultyDisk) write(kind LogWrite, write func() error) error {
-	if kind != WriteEntries {
-		return write()
-	}
+	time.Sleep(time.Duration(d.delay.Load()))
 	for d.hung.Load() {
 		time.Sleep(10 * time.Millisecond) // waiting for a mutex would stop the virtual clock
 	}
-	if d.full.Load() { // write anyway, because the data of a failed write can still reach the file
+	if kind == WriteEntries && d.full.Load() { // write anyway, because the data of a failed write can still reach the file
 		d.refused.Add(1)
 		return errors.Join(write(), cmp.Or(d.errno, syscall.ENOSPC))
 	}
@@ -301,7 +372,7 @@ func TestStopWhileDiskFails(t *testing.T) {
 				if !errors.Is(err, errDiskHangs) {
 					t.Errorf("it ended with %v", err)
 				}
-			case <-time.After(testTimeout + diskExitAfter):
+			case <-time.After(testTimeout + maxShutdownTime):
 				t.Error("it does not end")
 			}
 			fails.Store(false)

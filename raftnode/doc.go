@@ -28,7 +28,7 @@
 //	rpc.go, report*.go, peer*.go                 RPCs and reports between replicas
 //	divergence.go                                comparison of state hashes
 //	status.go, metrics.go                        status, problems and metrics
-//	disk.go, ballast.go                          hung and full disks
+//	disk*.go, ballast.go                         slow, blocked and full disks
 //	readonly_disk.go                             starting on a read-only file system
 //
 // Package internal/transport implements the cluster port, internal/logstore stores the log, and

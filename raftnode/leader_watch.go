@@ -200,6 +200,9 @@ func (r *Replica) watchLeadership(ctx context.Context) {
 // refreshLeader reads the current leader from Raft and logs any change.
 func (r *Replica) refreshLeader() {
 	_, id := r.raft.LeaderWithID()
+	if r.isBlocked() && !r.standalone {
+		id = "" // Raft's main loop waits for the disk, so it cannot notice that its connections are closed
+	}
 	before, took := r.leader.setLeader(string(id), time.Now())
 	switch {
 	case string(id) == before:

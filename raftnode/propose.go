@@ -140,7 +140,7 @@ func (r *Replica) retryOnLeader(ctx context.Context, attempt func(ctx context.Co
 	again := false
 	wait := 2 * time.Millisecond
 	for {
-		if err := r.store.Unwritten(); err != nil {
+		if err := r.errIfUnwritable(); err != nil {
 			return wrapUnknown(again, err) // fail early: even if the command committed, this replica could not store and apply it
 		}
 		if r.IsRemoved() {

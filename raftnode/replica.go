@@ -57,14 +57,16 @@ type Replica struct {
 
 	confirmations confirmations // see confirmingTransport
 
-	stopping    atomic.Bool                // the shutdown has been announced to the peers
-	resigned    atomic.Bool                // this replica declines leadership
-	leaving     atomic.Bool                // this replica asks the leader to remove it
-	removed     atomic.Bool                // a peer reported that this replica was removed
-	behind      atomic.Pointer[time.Time]  // when this replica started to lag; nil if it is up to date
-	diverged    atomic.Pointer[Divergence] // set if the state differs from the majority's
-	slowDisk    atomic.Pointer[time.Time]  // start time of a blocked write; nil if there is none
-	probingDisk atomic.Bool                // a probeWritable probe is running
+	stopping atomic.Bool                // the shutdown has been announced to the peers
+	resigned atomic.Bool                // this replica declines leadership
+	leaving  atomic.Bool                // this replica asks the leader to remove it
+	removed  atomic.Bool                // a peer reported that this replica was removed
+	behind   atomic.Pointer[time.Time]  // when this replica started to lag; nil if it is up to date
+	diverged atomic.Pointer[Divergence] // set if the state differs from the majority's
+
+	recentWrites recentWrites
+	blockedSince atomic.Pointer[time.Time] // start time of a blocked write; nil if there is none
+	probingDisk  atomic.Bool               // a probeWritable probe is running
 
 	storedServers []raft.Server // the membership in a read-only data directory; see runReadOnly
 
@@ -193,7 +195,7 @@ func (r *Replica) loadStore() (b bootState, err error) {
 		Raft:     newRaftLogger(r.log),
 		Disk:     func(d logstore.Disk) logstore.Disk { return hookedLog{d, r.cfg.LogWrites} },
 		Check:    r.cfg.CheckLog,
-		Wrote:    func(d time.Duration) { r.metrics.fsync.Observe(d.Seconds()) },
+		Wrote:    r.recordWrite,
 		Fatal:    r.fail,
 	})
 	if err != nil {

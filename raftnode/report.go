@@ -74,6 +74,10 @@ type Report struct {
 	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
 	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
 
+	// WriteTime is the median duration of the recent writes to the Raft log, and at least 1. It is 0 in the
+	// reports of release 0.5.0 and earlier.
+	WriteTime int64 `json:"write_time_ms,omitempty"`
+
 	// Links holds the results of this replica's calls to the other members. Release 0.4.0 does not
 	// report them.
 	Links []connectivity.Link `json:"links,omitempty"`

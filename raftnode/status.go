@@ -129,6 +129,7 @@ func (r *Replica) localReport() Report {
 	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), r.isBootState(a)
 	rep.Addresses.Cluster, rep.Zone = r.Address(), r.cfg.Zone
 	rep.Links = r.links(time.Now())
+	rep.WriteTime = max(1, r.recentWrites.median(time.Now()).Milliseconds())
 	rep.Trouble, rep.Leaving = r.diskProblems(), r.leaving.Load()
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
 		return string(s.ID) == r.id && s.Suffrage == raft.Voter

@@ -246,13 +246,13 @@ groups:
             replica stops accepting MCMP messages from workers. `quorate doctor` checks the disk.
 
       - alert: QuorateDiskFails
-        # Looks back 5 minutes, because a replica with a failing disk exits after 30 s.
+        # Looks back 5 minutes, because these problems can come and go with the writes.
         expr: max by (job, code) (max_over_time(quorate_problems{code=~"disk_full|disk_slow|disk_fails"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: a replica cannot write to its disk ({{ $labels.code }})"
+          summary: "{{ $labels.job }}: a replica has a full, slow or failing disk ({{ $labels.code }})"
           description: >-
-            The replica does not accept MCMP messages from workers; the other replicas still do. Identify it with
+            The replica serves traffic, but rejects or delays MCMP messages from workers. Identify it with
             `quorate status`, then free up space or check the disk for errors.
 
       - alert: QuorateDiskSlow

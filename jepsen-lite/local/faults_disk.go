@@ -21,7 +21,7 @@ var diskFaults = []Fault{
 	{"disk-full", "a replica's disk is full for up to 3 s", (*localRunner).diskFull, requireIntercept},
 	{"disk-fails", "a replica's writes and syncs fail for up to 2 s; it is restarted if it exits", (*localRunner).diskFails, requireIntercept},
 	{"disk-hangs", "the leader's writes and syncs block for up to 8 s", (*localRunner).diskHangs, requireIntercept},
-	{"disk-dies", "a replica's writes and syncs block until it exits after 30 s and is restarted", (*localRunner).diskDies, requireIntercept},
+	{"disk-dies", "a replica's writes and syncs block for 40 s, which it must survive", (*localRunner).diskDies, requireIntercept},
 	{"power-cut", "all replicas crash and lose some unsynced writes", (*localRunner).powerCut, requireIntercept},
 	{"flipped-bits", "bits are flipped in a stopped replica's Raft log", (*localRunner).flippedBits, nil},
 	{"empty-disk", "a replica restarts with an empty disk, and its old ID is removed", (*localRunner).emptyDisk, nil},
@@ -129,9 +129,9 @@ func (l *localRunner) diskFails(ctx context.Context) (string, error) {
 }
 
 func (l *localRunner) diskDies(ctx context.Context) (string, error) {
-	who, gaveUp, err := l.failDisk(ctx, stateHanging, stepTimeout+15*time.Second)
-	if err == nil && !gaveUp {
-		err = errors.New("the replica did not exit")
+	who, gaveUp, err := l.failDisk(ctx, stateHanging, 40*time.Second)
+	if err == nil && gaveUp && l.programs[who] == "" { // releases up to 0.5.0 exit after 30 s
+		err = errors.New("the replica exited")
 	}
 	return who, err
 }

@@ -131,7 +131,7 @@ var kinds = []Kind{
 		"A replica cannot write to its data directory. It serves traffic from its last known state and rejects registrations.",
 		"Check the system log for disk errors (`dmesg` on Linux, the System event log on Windows). If the file system is read-only, stop the replica, repair the file system and make it writable, then start the replica.", "", "troubleshooting.md#disk-full-slow-or-failing"},
 	{DiskSlow, Error, true,
-		"A write to a replica's data directory has taken over 5 seconds. The cluster continues without the replica, which exits after 30 seconds.",
+		"Three of a replica's last five Raft log writes, within the last minute, took a second or more, or one has been blocked for 5 seconds. The replica keeps serving traffic, but changes can time out.",
 		"Check the disk and other processes that write to it.", "", "troubleshooting.md#disk-full-slow-or-failing"},
 	{ClockSkew, Error, true,
 		"A replica's clock differs by a second or more from another replica's clock or from the Raft log's time.",
