@@ -101,7 +101,7 @@ var kinds = []Kind{
 		"Run `quorate requests --context PATH --status 5xx` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
 	{NoLeader, Error, true,
 		"The cluster has no leader. Traffic continues, but registrations are rejected.",
-		"A leader election takes about two seconds. If the problem persists, start the unreachable replicas. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
+		"A leader election takes about two seconds. If the problem persists, start the unreachable replicas and resolve any disk problems. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
 	{Removed, Error, true,
 		"This replica was removed from the cluster. It is not ready and rejects registrations.",
 		"Stop the replica. To rejoin, start it with an empty data directory.", "", "cluster.md#replacing-a-host"},
