@@ -10,8 +10,8 @@ const maxCompared = 16
 
 // leastBusy returns the least busy of the drawn candidate and its peers in the pass. A worker with a
 // lower share limit than the drawn worker is never chosen. Otherwise a canary or a cold worker
-// would attract traffic precisely because it has few requests. The same goes for a suspected
-// outlier, which may be failing fast.
+// would attract traffic precisely because it has few requests. The same goes for a worker that
+// may be failing fast.
 func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate {
 	best, requests, capacity := drawn, drawn.node.activeRequests(), drawn.node.capacity()
 	if requests == 0 {
@@ -20,7 +20,7 @@ func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate 
 	limit, compared := drawn.shareLimit(now), 0
 	for c := range e.peers(pass, mix(uint64(e.cursorUpdate.next), drawn.node.routeHash)) {
 		r, k := c.node.activeRequests(), c.node.capacity()
-		if (r+1)*capacity < (requests+1)*k && c.shareLimit(now) >= limit && !c.isSuspectedOutlier() {
+		if (r+1)*capacity < (requests+1)*k && c.shareLimit(now) >= limit && !c.mayFailFast() {
 			best, requests, capacity = c, r, k
 		}
 		if compared++; compared == maxCompared {
@@ -28,6 +28,12 @@ func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate 
 		}
 	}
 	return best
+}
+
+// mayFailFast reports whether errors could be the reason why c has few in-flight requests.
+func (c *candidate) mayFailFast() bool {
+	isOutlier := c.context.Health() != nil && !c.failsCheck() // an eligible worker's failing check is being ignored
+	return isOutlier || c.context.failsOften.Load()
 }
 
 // activeRequests returns the number of the node's in-flight requests, excluding streams.
