@@ -128,13 +128,13 @@ func (k *ajpTransport) prepareRequest() *attemptError {
 // down, so the worker is not marked unreachable.
 //
 // If the connection is new and leads to the worker that holds the request's session, ping waits for
-// the full response timeout. Otherwise, after a timeout, the request tries only one more connection
-// to this worker and then moves to another worker.
+// the full response timeout. Otherwise, after a timeout, the request tries one more connection to this
+// worker. Only a request without a session on it then moves to another worker.
 func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 	x, c := k.x, k.c
 	limit := shorterTimeout(milliseconds(k.u.config.Ping), maxPingTimeout)
-	fresh := c.Exchanges == 0
-	own := fresh && x.result.sessionRoute != "" && x.result.sessionRoute == d.Node.Route
+	hasSession := x.result.sessionRoute != "" && x.result.sessionRoute == d.Node.Route
+	own := hasSession && c.Exchanges == 0
 	if own {
 		limit = k.timeout
 	}
@@ -156,11 +156,14 @@ func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 		}
 		switch err := k.checkAbort(now, k.began, limit); {
 		case err == errResponseTimeout && own:
-			return k.fail(attemptError{kind: failedTimeout, err: errNoPong})
+			return k.fail(attemptError{kind: failedTimeout, bodyIntact: true, err: errNoPong})
 		case err == errResponseTimeout:
 			first := x.attempt.pingTimedOut != k.u
 			x.attempt.pingTimedOut = k.u
-			return k.fail(attemptError{kind: failedDial, dial: health.Broken, bodyIntact: true, unsent: first, err: errNoPong})
+			if hasSession {
+				k.u.pool.Orphaned() // so that the next connection is new
+			}
+			return k.fail(attemptError{kind: failedDial, dial: health.Broken, bodyIntact: true, unsent: first || hasSession, err: errNoPong})
 		case err == errHostUnreachable:
 			return k.notSent(err)
 		case err != nil:

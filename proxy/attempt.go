@@ -107,6 +107,11 @@ func (a *attempt) sendToWorker(u *upstream) *attemptError {
 		c := x.pinned.take(u, want.ServerName, x.origin.Address)
 		if c == nil {
 			c = u.pool.GetMatching(want)
+			if c != nil && a.mayBeForgotten(c) {
+				u.pool.Orphaned()
+				u.pool.Drop(c, true)
+				c = nil
+			}
 		}
 		if c == nil {
 			began := time.Now()
@@ -129,6 +134,13 @@ func (a *attempt) sendToWorker(u *upstream) *attemptError {
 			return f
 		}
 	}
+}
+
+// mayBeForgotten reports whether c has been idle since before another connection went silent under this
+// request. A firewall that has forgotten one idle connection has probably forgotten those to other workers too.
+func (a *attempt) mayBeForgotten(c *workerConn) bool {
+	f := a.x.dispatch.lastErr
+	return f != nil && f.err == errHostUnreachable && c.Rested > time.Since(a.x.timing.start)
 }
 
 // shouldResend reports whether to send the request to the same worker again after the result f of
@@ -167,12 +179,13 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 }
 
 // shouldRedial reports whether to dial the session's worker again after its TLS handshake or HTTP/2
-// preface timed out. That worker accepted the connection, so it is only busy, and no other worker has the
-// session. The request therefore waits for up to the response timeout.
+// preface timed out, or the listen queue of a slow worker was full. That worker is only busy, and no other
+// worker has the session. The request therefore waits for up to the response timeout.
 func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 	x := a.x
 	var dial *pool.DialError
-	late := err == h2pool.ErrLatePreface || errors.As(err, &dial) && dial.Handshake && health.ReasonOf(dial.Err) == health.Late
+	isBusy := err != nil && d.Node.Slow() && !d.Node.Suspect()
+	late := err == h2pool.ErrLatePreface || errors.As(err, &dial) && (dial.Handshake || isBusy) && health.ReasonOf(dial.Err) == health.Late
 	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !late {
 		return false
 	}

@@ -16,7 +16,8 @@ import (
 type dispatch struct {
 	x               *exchange
 	retries         int           // retries that count towards Maxattempts
-	failedDials     int           // failed dials, which do not count as retries
+	rechecked       bool          // see recheckSessionWorker
+	failedDials     int32         // failed dials, which do not count as retries
 	firstFailedDial time.Time     // the time of the first failed dial
 	lastErr         *attemptError // the previous attempt's error
 }
@@ -95,6 +96,9 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		return false
 	}
 	s.lastErr = f
+	if f.kind == failedTimeout {
+		x.attempt.target.health.TimedOut(x.trip.began)
+	}
 	switch {
 	case s.shouldRepeat(d, f):
 		x.attempt.repeated = true
@@ -102,10 +106,7 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		x.p.stats.counts.Add(x.shard, countRetries, 1)
 	case s.shouldRetry(d, f):
 		x.attempt.repeated = false
-		x.facts.Avoid(d.Node)
-		if f.isSilence() {
-			s.avoidSilentWorkers()
-		}
+		s.excludeFailedWorker(d, f)
 	default:
 		s.writeAttemptError(f)
 		return false
@@ -125,6 +126,9 @@ func (s *dispatch) selectWorker(d *route.Decision) *local.Response {
 		x.result.index = x.p.index.Load()
 		t := x.p.table.Load()
 		d.Decide(t, &x.facts)
+		if d.Changed && s.recheckBeforeFailover(d) {
+			continue
+		}
 		x.result.sessionRoute = d.Wanted
 		if d.Balancer != nil {
 			x.result.balancer = d.Balancer.Name
@@ -188,9 +192,13 @@ func (s *dispatch) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 // shouldRepeat reports whether to send the request to its session's worker again after the failure f. A lost
 // connection does not show that the worker has failed, and no other worker has the session. If it has failed,
 // the next dial does show it, and the session fails over. This happens once. The repetition and that
-// failover together count as one retry.
+// failover together count as one retry. After silence on a connection, the same applies to a request
+// for which there is no other worker.
 func (s *dispatch) shouldRepeat(d *route.Decision, f *attemptError) bool {
-	if s.x.attempt.repeated || !d.Sticky || !s.lostOnlyConnection(f) {
+	if s.x.attempt.repeated || !s.lostOnlyConnection(f) {
+		return false
+	}
+	if !d.Sticky && (f.err != errHostUnreachable || s.nextDecision().Node != nil) {
 		return false
 	}
 	return s.isReplayable(d) && !s.x.clientGone() && s.spendRetryBudget(f)
@@ -224,6 +232,7 @@ func (s *dispatch) isWorkerHealthy() bool {
 //   - If the connection could not be established, any request is retried, on each worker once and
 //     for up to 3 s. This does not count as a retry, because no worker received the request.
 //   - If connecting timed out, any request is retried, within Maxattempts and the retry budget.
+//     So is one whose CPING timed out, if its worker has lost its sessions meanwhile.
 //   - If the connection closed before a response, the worker may have processed the request. It is
 //     retried only if isRetrySafe allows it, and within the same limits. A session stays with a
 //     worker that proves to be healthy; see also shouldRepeat.
@@ -242,8 +251,9 @@ func (s *dispatch) shouldRetry(d *route.Decision, f *attemptError) bool {
 			s.firstFailedDial = time.Now()
 		}
 		s.failedDials++
-		return s.failedDials <= len(x.p.table.Load().Nodes()) && time.Since(s.firstFailedDial) < 3*time.Second
+		return int(s.failedDials) <= len(x.p.table.Load().Nodes()) && time.Since(s.firstFailedDial) < 3*time.Second
 	case f.kind == failedDial:
+	case f.err == errNoPong && route.Decide(x.p.table.Load(), &x.facts).Changed:
 	case f.kind == failedClosed && s.isRetrySafe():
 	default:
 		return false
@@ -273,11 +283,11 @@ func (s *dispatch) spendRetryBudget(f *attemptError) bool {
 		f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown()
 }
 
-// nextDecision excludes the current worker, and returns where a retry would go.
+// nextDecision returns where a retry would go instead of the current worker.
 func (s *dispatch) nextDecision() route.Decision {
-	x := s.x
-	x.facts.Avoid(x.attempt.decision.Node)
-	return route.Decide(x.p.table.Load(), &x.facts)
+	request := s.x.facts
+	request.Avoid(s.x.attempt.decision.Node)
+	return route.Decide(s.x.p.table.Load(), &request)
 }
 
 // maxRetries returns how often a request may be retried.

@@ -232,6 +232,7 @@ func (s *dispatch) leaveFullPool(d *route.Decision) *local.Response {
 	s.lastErr = x.attempt.fail(attemptError{kind: failedFull, err: fmt.Errorf("%s: %w", d.Node.Route, pool.ErrFull)})
 	if !d.Sticky && d.Node != x.facts.Prefer {
 		if next := s.nextDecision(); next.Node != nil && !x.isFull(next.Node, next.Context) {
+			x.facts.Avoid(d.Node)
 			return nil
 		}
 	}

@@ -20,9 +20,10 @@ type probeRun struct {
 	accepted atomic.Bool // the worker has accepted the connection
 	// limit is the number of consecutive failures that make the worker suspect. It is the lowest
 	// value that any caller sharing this probe has requested. Guarded by Worker.mu.
-	limit int
-	done  chan struct{}
-	err   error // nil if the worker is healthy or merely slow
+	limit   int
+	silence *time.Timer // see watchSilence; guarded by Worker.mu
+	done    chan struct{}
+	err     error // nil if the worker is healthy or merely slow
 }
 
 // Check runs an active health check suited to the worker's type (CPING for AJP) and updates the
@@ -81,35 +82,28 @@ func (w *Worker) runProbe(run *probeRun) {
 	c, config := w.checker, w.node.Record().Config
 	ctx, cancel := context.WithTimeout(c.ctx, c.probeTimeout(&config))
 	defer cancel()
-	early := time.AfterFunc(c.slowAfter, func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.probe == run && run.accepted.Load() {
-			w.setSlow(true)
-			w.silentSince.CompareAndSwap(0, run.began.UnixNano())
-		}
-	})
+	w.mu.Lock()
+	w.watchSilence(run, c.slowAfter)
+	w.mu.Unlock()
 	err := w.probeAnyProtocol(ctx, &config, &run.accepted)
+	w.mu.Lock()
+	run.silence.Stop()
+	w.mu.Unlock()
 	err = w.detectLoopOnce(ctx, &config, err)
-	early.Stop()
+
 	w.mu.Lock()
 	w.probe = nil
-	limit := run.limit
-	w.mu.Unlock()
-
-	if _, ok := errors.AsType[*responseTimeoutError](err); ok {
-		w.setSlow(true)
-		w.silentSince.CompareAndSwap(0, run.began.UnixNano())
-		silent := time.Since(time.Unix(0, w.silentSince.Load()))
-		if silent < c.ResponseTimeout(&config) {
-			return
-		}
-	} else {
-		w.silentSince.Store(0)
-		w.setSlow(err == nil && time.Since(run.began) > c.slowAfter)
+	limit, isSilence := run.limit, w.isSilence(err)
+	if isSilence && w.recordSilence(run.began) <= 0 {
+		run.err = err
 	}
-	run.err = err
-	w.recordResult(err, limit)
+	w.mu.Unlock()
+	if !isSilence {
+		w.recordResponse()
+		w.setSlow(err == nil && time.Since(run.began) > c.slowAfter)
+		run.err = err
+		w.recordResult(err, limit)
+	}
 }
 
 // probeVirtualHost probes the worker with the configured Host header, or else with a host that the worker

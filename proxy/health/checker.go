@@ -9,6 +9,8 @@
 // A worker that accepts connections but responds late to probes is marked as slow and stays in
 // service. It becomes suspect only after it has responded to nothing for the duration of the
 // response timeout.
+//
+// A suspect worker receives no new sessions. Package failure decides whether it keeps those that it has.
 package health
 
 import (

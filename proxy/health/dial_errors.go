@@ -49,6 +49,11 @@ func ReasonOf(err error) Reason {
 	return Broken
 }
 
+// isUnroutable reports whether a dial has failed without a response from the worker's host.
+func isUnroutable(err error) bool {
+	return oserr.Is(err, syscall.EHOSTUNREACH) || oserr.Is(err, syscall.ENETUNREACH) || oserr.Is(err, syscall.EHOSTDOWN)
+}
+
 // Address joins a worker's host and port in the format of package net.
 func Address(host string, port int) string {
 	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
@@ -84,6 +89,9 @@ func ExplainTLS(err error) error {
 func describeFailure(err error) string {
 	if wrong, ok := errors.AsType[*AnswerError](err); ok {
 		return wrong.Error()
+	}
+	if err == errSilent {
+		return "accepts connections, but responds to neither requests nor health checks"
 	}
 	return "this replica cannot connect (" + Cause(err) + ")"
 }

@@ -37,7 +37,7 @@ func isClosedByPeer(err error) bool {
 // ConfirmDown connects to the worker and probes it, records a sign that it is down, and returns IsDown.
 // Concurrent callers share one attempt.
 func (w *Worker) ConfirmDown() bool {
-	w.confirmDown.Do("", func() (any, error) {
+	w.confirmations.Do("down", func() (any, error) {
 		if time.Since(w.confirmedUp) < confirmDownInterval {
 			return nil, nil
 		}

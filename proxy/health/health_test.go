@@ -184,12 +184,13 @@ func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 			if !w.Checked() || w.SilentSince().IsZero() {
 				t.Errorf("after a probe: checked %t, silent since %v", w.Checked(), w.SilentSince())
 			}
-			w.silentSince.Store(time.Now().Add(-time.Minute).UnixNano())
+			w.responded.Store(int64(-time.Minute))
+			w.silentSince.Store(new(time.Now().Add(-time.Minute)))
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("silent for a minute: %v, suspect %t", err, w.node.Suspect())
 			}
 			// Simulate a worker restart. The worker must stay suspect until it responds.
-			w.silentSince.Store(0)
+			w.silentSince.Store(nil)
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("still silent: %v, suspect %t", err, w.node.Suspect())
 			}
@@ -198,6 +199,31 @@ func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A long poll times out while the worker is briefly silent. Its last response limits the silence.
+func TestTimeoutOfOneRequestDoesNotMakeAWorkerSuspect(t *testing.T) {
+	address := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
+	w := register(t, newChecker(t, Settings{Timeout: 500 * time.Millisecond}), "http", address)
+	longAgo := time.Now().Add(-time.Hour)
+	w.responded.Store(int64(-time.Hour))
+	if w.TimedOut(longAgo); w.node.Suspect() || w.node.Slow() {
+		t.Error("a timeout alone has marked the worker")
+	}
+	w.Answered()
+	w.Check(t.Context())
+	if w.TimedOut(longAgo); w.node.Suspect() {
+		t.Error("the worker is suspect, although it has just responded")
+	}
+}
+
+func TestSilentWorkerBecomesSuspectBeforeItsProbeEnds(t *testing.T) {
+	address := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
+	c := newChecker(t, Settings{Timeout: time.Hour})
+	c.slowAfter, c.ResponseTimeout = time.Second, func(*fsm.NodeConfig) time.Duration { return 1200 * time.Millisecond }
+	w := register(t, c, "http", address)
+	go w.Check(t.Context())
+	testenv.Eventually(t, "the worker to be suspect", w.node.Suspect)
 }
 
 // A caller of Check can time out before the probe does. The worker then stays reachable, but is

@@ -46,7 +46,7 @@ func (g *restartGate) admit(now time.Time) bool {
 // CheckAfterStatus is Check for a worker that has just sent an MCMP STATUS or PING message.
 func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 	w.mu.Lock()
-	w.restart.closed = false
+	w.restart.closed, w.lastStatus = false, time.Now()
 	w.mu.Unlock()
 	err := w.Check(ctx)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -17,15 +18,19 @@ type Worker struct {
 	node    *route.Node
 
 	connectFailures atomic.Uint64
-	retired         atomic.Bool  // the node is no longer in any routing table
-	badResponse     atomic.Bool  // suspect because of an unhealthy response to a probe
-	silentSince     atomic.Int64 // start of the first unanswered probe, in Unix ns; reset to 0 by any response
-	checked         atomic.Bool  // at least one probe has finished
-	onlyHTTP2       atomic.Int64 // consecutive probes that passed only with HTTP/2
-	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
-	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
-	confirmDown     *singleflight.Group
-	confirmedUp     time.Time // when ConfirmDown last connected; guarded by confirmDown
+	retired         atomic.Bool         // the node is no longer in any routing table
+	badResponse     atomic.Bool         // suspect because of an unhealthy response to a probe
+	isLost          atomic.Bool         // Recheck has failed, and the worker has not been reachable since
+	checked         atomic.Bool         // at least one probe has finished
+	onlyHTTP2       atomic.Int64        // consecutive probes that passed only with HTTP/2
+	confirmingDial  atomic.Bool         // a probe triggered by a failed dial is running
+	slowDialProbed  atomic.Int64        // when SlowDial last started a probe, in Unix ns
+	confirmations   *singleflight.Group // of ConfirmDown and Recheck
+	confirmedUp     time.Time           // when ConfirmDown last connected; guarded by confirmations
+
+	responded          atomic.Int64              // when a request last got a response or a probe a result, since Checker.epoch
+	silentSince        atomic.Pointer[time.Time] // see SilentSince; nil unless the worker is silent
+	acceptsWhileSilent atomic.Bool               // its host has accepted a connection after the silence was noticed
 
 	mu    sync.Mutex // guards the following fields
 	probe *probeRun  // the running probe, if any
@@ -35,6 +40,7 @@ type Worker struct {
 	fails              int       // consecutive failed probes
 	err                error     // why the worker is suspect
 	since              time.Time // when the worker last became reachable or unreachable
+	lastStatus         time.Time // when this replica last received STATUS from the worker
 	restart            restartGate
 	connect            *connectAttempt
 
@@ -43,18 +49,19 @@ type Worker struct {
 
 // Worker returns a new, empty health state for n.
 func (c *Checker) Worker(n *route.Node) *Worker {
-	return &Worker{checker: c, node: n, confirmDown: new(singleflight.Group), connect: new(connectAttempt)}
+	return &Worker{checker: c, node: n, confirmations: new(singleflight.Group), connect: new(connectAttempt)}
 }
 
 // recordResult updates the worker's state with the result of a probe, ignoring errors caused by
-// this host. The worker becomes suspect when the number of consecutive failures reaches the limit
+// this host and those that recordSilence handles.
+// The worker becomes suspect when the number of consecutive failures reaches the limit
 // argument, or immediately if its address belongs to a replica.
 func (w *Worker) recordResult(err error, limit int) {
 	if err == nil {
 		w.markReachable()
 		return
 	}
-	if ReasonOf(err) == Local {
+	if ReasonOf(err) == Local || w.isSilence(err) {
 		return
 	}
 	w.mu.Lock()
@@ -69,18 +76,40 @@ func (w *Worker) recordResult(err error, limit int) {
 // Suspect marks the worker as unreachable from this replica.
 func (w *Worker) Suspect(err error) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.markSuspect(err)
+}
+
+// markSuspect implements Suspect. w.mu must be held.
+func (w *Worker) markSuspect(err error) {
 	w.err = err
 	w.restart.recordFailure(err)
+	if !w.isSilence(err) {
+		w.silentSince.Store(nil)
+	}
+	w.node.Failure.Fail(w.kindOf(err), time.Now(), w.checker.settings().Interval)
 	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica))
 	var wrong *AnswerError
 	w.badResponse.Store(errors.As(err, &wrong))
 	if changed {
 		w.since = w.checker.Now()
 	}
-	w.mu.Unlock()
 	if changed && !w.retired.Load() {
 		w.checker.Log.Warn("worker unreachable", "worker", w.node.Route, "address", w.url(), "error", err.Error())
 	}
+}
+
+// kindOf returns what the error of a probe or a dial shows about the worker. w.mu must be held.
+func (w *Worker) kindOf(err error) failure.Kind {
+	switch {
+	case w.isSilence(err):
+		return w.kindOfSilence()
+	case isResponseKind(err, unhealthy), isResponseKind(err, clientError):
+		return failure.Alive
+	case ReasonOf(err) == Late, isUnroutable(err):
+		return failure.NoConnection
+	}
+	return failure.Dead
 }
 
 // markReachable clears the suspect state, unless the worker may still be starting.
@@ -96,7 +125,9 @@ func (w *Worker) markReachable() {
 	}
 	w.fails, w.err = 0, nil
 	w.badResponse.Store(false)
+	w.isLost.Store(false)
 	changed := w.node.Trust()
+	w.node.Failure.End(time.Now())
 	after := now.Sub(w.since)
 	if changed {
 		w.since = now
@@ -124,10 +155,7 @@ func (w *Worker) url() string { return w.node.Record().Config.URL() }
 
 // Answered records that the worker has responded to a client request, as a passive health check.
 func (w *Worker) Answered() {
-	if w.silentSince.Load() != 0 {
-		w.silentSince.Store(0)
-	}
-	if w.node.Suspect() && !w.badResponse.Load() {
+	if wasSilent := w.recordResponse(); (wasSilent || w.node.Suspect()) && !w.badResponse.Load() {
 		w.markReachable()
 	}
 }
@@ -171,15 +199,6 @@ func (w *Worker) Reachable() (bool, error) {
 // Checked reports whether a probe has finished or probes are disabled. Call it before Reachable, so
 // that the result of Reachable includes that probe.
 func (w *Worker) Checked() bool { return w.checked.Load() || w.checker.settings().Probe == "none" }
-
-// SilentSince returns the start of the first unanswered probe, or the zero time if the worker has
-// responded since.
-func (w *Worker) SilentSince() time.Time {
-	if at := w.silentSince.Load(); at != 0 {
-		return time.Unix(0, at)
-	}
-	return time.Time{}
-}
 
 // Since returns the time at which the worker last became reachable or unreachable, or the zero time
 // if that has not happened since it registered.

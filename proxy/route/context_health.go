@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 )
 
@@ -37,6 +38,8 @@ type contextHealth struct {
 	failsOften atomic.Bool
 	// Outcomes of the requests that can take part in an experiment, and of all others.
 	newSessions, others outlier.Counter
+
+	Failure failure.Tracker // of the application's health check
 }
 
 // Health returns why the context is unhealthy, or nil if it is healthy.
@@ -133,7 +136,7 @@ func (e *selection) verdict() checkVerdict {
 	return e.checks
 }
 
-// failsCheck reports whether c loses its sessions because it fails the health check of its application.
+// failsCheck reports whether c fails the health check of its application, and that check is not ignored.
 func (e *selection) failsCheck(c *candidate) bool {
 	return e.table.hasApplications && c.failsCheck() && e.verdict() != verdictNonePass
 }

@@ -445,7 +445,7 @@ func (e *selection) lookUpRoute(r string) bool {
 }
 
 // findOwn checks whether the session's worker can accept the request, and if so sets e.own. If the
-// only obstacle is that the worker is unreachable or fails its health check, it sets e.lastResort
+// only obstacle is that the worker has lost its sessions because it fails a check, it sets e.lastResort
 // instead. For a ranked session ID, e.own is the first listed worker that can accept the request.
 func (e *selection) findOwn() {
 	if e.session.route == "" {
@@ -455,7 +455,7 @@ func (e *selection) findOwn() {
 		c := e.nodeContext
 		switch class := e.node.class(); {
 		case c == nil || class >= classOut || e.isExcluded(c):
-		case class <= classStandby && !e.failsCheck(c):
+		case class <= classStandby && !e.failsCheck(c), e.keepsSessions(c):
 			e.own = c
 			return
 		default:

@@ -231,7 +231,10 @@ func (tr *trace) addSessionWorker(e *selection, path string) {
 		return
 	case e.own != nil:
 		state := e.own.node.describeState()
-		if state == "is up" && e.own.statusWord() == StatusDraining {
+		if e.isFailing(e.own) {
+			grace := max(e.own.workerFailure().Grace, e.own.contextFailure().Grace)
+			state = e.own.describeState() + "; it keeps its sessions until it has failed for " + textfmt.Duration(grace) + " while another worker passes"
+		} else if state == "is up" && e.own.statusWord() == StatusDraining {
 			state = "is draining and keeps its existing sessions"
 		}
 		tr.add("route", "%s %s", e.own.node.Route, state)

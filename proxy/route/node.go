@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/failure"
 )
 
 // A Node holds a replica's runtime data for one registration of a worker. All versions of a table
@@ -29,6 +30,8 @@ type Node struct {
 	elected    atomic.Uint64
 	denied     atomic.Int64   // number of consecutive denied requests; see Denies
 	counters   *routeCounters // shared with earlier registrations of the route
+
+	Failure failure.Tracker // of the worker's reachability
 
 	mu            sync.Mutex // guards the fields below and writes to rank
 	load          int        // load factor, which can be uncommitted while there is no leader; -1 for a new worker

@@ -230,6 +230,9 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 		}
 		return status, why
 	case len(yes) == 0:
+		if since := w.probeOf(n.Route).SilentSince; !since.IsZero() {
+			return statusUnreachable, "accepts connections, but has not responded for " + textfmt.Duration(w.Now.Sub(since))
+		}
 		err := w.probeOf(n.Route).Err
 		var wrong *health.AnswerError
 		if errors.As(err, &wrong) {

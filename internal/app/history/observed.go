@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -64,6 +65,7 @@ func markObserved(t *route.Table, p observation.Picture) string {
 	if unhealthy := markUnhealthy(t, p); unhealthy != nil {
 		parts = append(parts, "unhealthy: "+someNames(unhealthy))
 	}
+	markGrace(t, p)
 	var overrides []string
 	for _, f := range p.Findings() {
 		if f.Op == observation.Override {
@@ -127,6 +129,17 @@ func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
 		}
 	}
 	return names
+}
+
+// markGrace makes sessions stay on the failing workers on which all replicas kept them.
+func markGrace(t *route.Table, p observation.Picture) {
+	for d := range t.Deployments() {
+		if f := p.Find(observation.GraceOf(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path)); f.IsUnanimous() {
+			interval := time.Duration(d.Context.Application().Check().Interval) * time.Millisecond
+			d.Node.Failure.Fail(failure.Alive, f.Time, 0)
+			d.Context.Failure.Fail(failure.Alive, f.Time, interval)
+		}
+	}
 }
 
 // Workers lists the workers in the format of GET /api/v1/workers, with what each replica observed. Counters are

@@ -41,6 +41,7 @@ const (
 
 	// These only keep the conditions right, and are not listed.
 	Unchecked, Checked = "UNCHECKED", "CHECKED" // a replica that has just started does not know yet whether it reaches a worker
+	Grace, GraceEnded  = "GRACE", "GRACE_ENDED" // a worker that fails a check keeps the sessions of an application
 	Gone               = "GONE"                 // ends all conditions of a worker or a replica that was removed
 )
 
@@ -48,14 +49,16 @@ const (
 // the condition of Leader.
 var endOf = map[string]string{
 	Lost: Back, Failing: Cleared, Outlier: Cleared, Ejected: Cleared, Overload: Relieved, Unavailable: Available, Problem: Solved,
-	Slow: Responsive, Override: Settled, Unchecked: Checked, Leader: Leader,
+	Slow: Responsive, Override: Settled, Unchecked: Checked, Grace: GraceEnded, Leader: Leader,
 }
 
 // EndOf returns the operation that ends the condition that op begins, or "".
 func EndOf(op string) string { return endOf[op] }
 
 // IsListed reports whether an observation is shown to people.
-func IsListed(e *admin.Event) bool { return e.Op != Unchecked && e.Op != Checked && e.Op != Gone }
+func IsListed(e *admin.Event) bool {
+	return !slices.Contains([]string{Unchecked, Checked, Grace, GraceEnded, Gone}, e.Op)
+}
 
 // IsOfObserver reports whether an observation is about the replica that made it.
 func IsOfObserver(e *admin.Event) bool {

@@ -88,6 +88,11 @@ func (p Picture) Health(worker fsm.JVMRoute, aliases []string, path fsm.Path) Fi
 	return p.Find(admin.Event{Op: Failing, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)})
 }
 
+// GraceOf returns the event that begins the grace period of an application on a virtual host of a worker.
+func GraceOf(worker fsm.JVMRoute, aliases []string, path fsm.Path) admin.Event {
+	return admin.Event{Op: Grace, Route: string(worker), Context: string(path), Alias: FirstAlias(aliases)}
+}
+
 // FirstAlias returns the alias by which reports and events identify a virtual host, or "".
 func FirstAlias(aliases []string) string {
 	if len(aliases) == 0 || aliases[0] == "*" {

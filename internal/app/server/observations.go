@@ -73,12 +73,18 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 		conditions = append(conditions, admin.Event{Op: observation.Unchecked, Route: string(r)})
 	}
 	peers, now, table := s.replica.Peers(), s.replica.Status(), s.proxy.Table()
+	unreachable, unhealthy := s.proxy.Unreachable(), unhealthyContexts(s.proxy)
+	if len(unreachable)+len(unhealthy) > 0 {
+		for d := range table.InGrace() {
+			conditions = append(conditions, observation.GraceOf(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path))
+		}
+	}
 	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}
 	return &eventlog.View{
 		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince,
 		Members:     append(slices.Clip(peers), self),
-		Unreachable: s.proxy.Unreachable(),
-		Unhealthy:   unhealthyContexts(s.proxy),
+		Unreachable: unreachable,
+		Unhealthy:   unhealthy,
 		Overloaded:  s.overloadedApplications(peers),
 		Conditions:  conditions,
 		Cause: func(r fsm.JVMRoute) string {

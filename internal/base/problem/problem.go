@@ -197,7 +197,7 @@ var kinds = []Kind{
 		"The contact address or the key of the ACME account could not be changed. Certificates are still ordered and renewed.",
 		"Correct the reported cause, such as `shared.acme.email`. The leader retries automatically.", "", "acme.md#the-account"},
 	{HealthCheckFailing, Warning, false,
-		"An application fails its health check on a worker. Its requests go to workers that pass the check, if there are any.",
+		"An application fails its health check on a worker. If other workers pass the check, they receive its new sessions, and after a grace period also the existing ones.",
 		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},
 	{WorkerOutlier, Warning, false,
 		"An application's error rate on one worker is much higher than on its other workers.",

@@ -19,6 +19,7 @@ type Worker struct {
 	Contexts []string // at least one context path
 	Domain   string
 	Zone     string
+	Host     string           // the name under which it registers; defaults to its address
 	Alias    string           // defaults to localhost
 	Balancer string           // defaults to shared.default_balancer
 	Handler  http.HandlerFunc // defaults to an empty response with status 200
@@ -47,7 +48,7 @@ func (s *Server) AddWorker(t testing.TB, w Worker) (stop func()) {
 	t.Cleanup(stop)
 
 	host, port, _ := net.SplitHostPort(backend.Listener.Addr().String())
-	node := url.Values{"Type": {"http"}, "Host": {host}, "Port": {port}, "StickySessionForce": {"No"}}
+	node := url.Values{"Type": {"http"}, "Host": {cmp.Or(w.Host, host)}, "Port": {port}, "StickySessionForce": {"No"}}
 	if w.Domain != "" {
 		node.Set("Domain", w.Domain)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 	"github.com/quorate/quorate/proxy/route"
@@ -83,9 +84,26 @@ func (m *Monitor) probe(ctx context.Context, x *member, d *route.Deployment, set
 	if ctx.Err() != nil {
 		return
 	}
-	wasFailing := x.check.failure != ""
+	wasFailing, isFirst := x.check.failure != "", !x.check.probed
 	if x.check.record(err); wasFailing && x.check.failure == "" && !x.tracker.Ejected() {
 		x.tracker = outlier.Tracker{} // the errors from before the recovery no longer describe the worker
 	}
+	if err != nil && x.check.failure != "" {
+		x.recordFailure(isFirst, wasFailing)
+	}
 	m.publish(x, time.Now())
+}
+
+// recordFailure records a failed probe for the rule that decides when the sessions of x leave it.
+func (x *member) recordFailure(isFirst, wasFailing bool) {
+	kind := failure.Alive
+	switch worker := x.Node.Failure.Latest(); {
+	case worker.Is(failure.Dead):
+		kind = failure.Dead
+	case isFirst:
+		kind = failure.NeverPassed
+	case wasFailing && worker.Is(failure.Silent):
+		return // the whole worker is paused, and has a response timeout to resume
+	}
+	x.Context.Failure.Fail(kind, time.Now(), time.Duration(x.check.settings.Interval)*time.Millisecond)
 }

@@ -226,6 +226,9 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 		x.Node.StartRamp(x.Context)
 	}
 	x.Context.SetHealth(h)
+	if x.check.failure == "" {
+		x.Context.Failure.End(now)
+	}
 	x.Context.SetChecked(x.check.probed)
 	return h
 }

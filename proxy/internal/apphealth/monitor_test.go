@@ -249,7 +249,7 @@ func TestHealthCheckTakesOutOneApplication(t *testing.T) {
 		r.awaitFailedProbes(check.Fall)
 		r.want("w1 /shop failing")
 		session := request("localhost", "/shop", "JSESSIONID=a.w1")
-		if shop, blog := r.traffic(1, "/shop"), r.traffic(1, "/blog"); shop["w1"] != 0 || blog["w1"] != 100 || r.send(session) != "w2" {
+		if shop, blog := r.traffic(1, "/shop"), r.traffic(1, "/blog"); shop["w1"] != 0 || blog["w1"] != 100 || r.send(session) != "w1" {
 			t.Errorf("/shop: %v, /blog: %v, session: %s", shop, blog, r.send(session))
 		}
 		if why := fmt.Sprint(route.Explain(r.Table(), session).Steps); !strings.Contains(why, "w1 fails the health check of /shop") {

@@ -1,0 +1,56 @@
+package server_test
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/testutil/dnstest"
+	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func TestStatusReportsAFailureOfDNS(t *testing.T) {
+	dns, s := dnstest.Install(t), servertest.Start(t, "upstream.health.interval=100ms")
+	s.AddWorker(t, servertest.Worker{Name: "w1", Host: "w1.test", Contexts: []string{"/shop"}})
+	dns.Fail()
+	testenv.Eventually(t, "a problem", func() bool { return len(s.Status(t).Problems) > 0 })
+	problems := s.Status(t).Problems
+	if p := problems[0]; len(problems) != 1 || p.Code != problem.DNSFailing || !strings.Contains(p.Detail, "w1.test in DNS (server misbehaving)") {
+		t.Errorf("the problems are %+v", problems)
+	}
+	dns.Answer("127.0.0.1")
+	testenv.Eventually(t, "its end", func() bool { return len(s.Status(t).Problems) == 0 })
+}
+
+func TestWhyKnowsTheGracePeriodNowAndInThePast(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	s := servertest.Start(t, "upstream.health.interval=100ms", "upstream.health.probe=get")
+	var isFailing atomic.Bool
+	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/shop"}, Handler: func(w http.ResponseWriter, _ *http.Request) {
+		if isFailing.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}})
+	s.AddWorker(t, servertest.Worker{Name: "w2", Contexts: []string{"/shop"}})
+	says := func(at, text string) bool {
+		return strings.Contains(s.Call(t, "GET /api/v1/why?path=/shop/&cookie=JSESSIONID%3Da.w1&at="+at, "").Body, text)
+	}
+	now := func() string { return time.Now().UTC().Format(time.RFC3339Nano) }
+	const stays, leaves = "it keeps its sessions until it has failed for 10s", "rendezvous hash of session a: w2"
+
+	isFailing.Store(true)
+	var during string
+	testenv.Eventually(t, "the grace period", func() bool {
+		during = now()
+		return says("", stays) && says(during, stays)
+	})
+	testenv.Eventually(t, "its end", func() bool { return says("", leaves) && says(now(), leaves) })
+	if !says(during, stays) {
+		t.Error("the history has lost the grace period")
+	}
+}
