@@ -39,7 +39,7 @@ func TestCheckDiskThatFailsForLong(t *testing.T) {
 		}
 	}
 	eventually(t, "it says why", func() bool { return hasProblem(r, "disk_fails") })
-	time.Sleep(diskExitAfter + 2*time.Second)
+	time.Sleep(diskReopenAfter + 2*time.Second)
 	if r.done.Err() != nil || loadOf(r, "w1") != 50 {
 		t.Fatalf("it ended, or lost its state: %v", r.done.Err())
 	}
