@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -149,9 +148,6 @@ func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, int,
 		}
 	}
 	p.Doubt()
-	if p.ctx.Err() == nil {
-		dnscache.System.DialFailed(p.resolver.name)
-	}
 	return nil, 0, failed
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// failureLifetime is how long a failure is reported if nothing queries the name again.
-	failureLifetime = 35 * time.Second
+	// resultLifetime is how long a failed query or an accepted connection counts if it is not repeated.
+	resultLifetime = 35 * time.Second
 	// A cache with at least minPruneSize names forgets those that have not been queried for maxIdle.
 	minPruneSize = 256
 	maxIdle      = 24 * time.Hour
@@ -56,7 +56,7 @@ func (c *Cache) entryFor(host string) *entry {
 		maps.DeleteFunc(c.entries, func(_ string, e *entry) bool { return e.isUnused() })
 		c.pruneSize = max(minPruneSize, 2*len(c.entries))
 	}
-	e := &entry{host: strings.Clone(host), lookup: c.lookup, queried: time.Now()}
+	e := &entry{host: strings.Clone(host), lookup: c.lookup, queried: time.Now(), openPorts: map[string]time.Time{}}
 	c.entries[e.host] = e
 	return e
 }
@@ -76,15 +76,15 @@ func (c *Cache) Watch(host string, update func([]netip.Addr)) (stop func()) {
 	return c.entryFor(host).watch(&watcher{update})
 }
 
-// DialFailed records that no address of a host has accepted a connection. If DNS also says that the name
-// does not exist, its addresses are forgotten, because another server may receive them. That response
-// alone is not enough: a name server that has lost its zone gives it too.
-func (c *Cache) DialFailed(host string) {
+// RecordDial records whether a port of a host has accepted a connection. If none does, and DNS says that
+// the name does not exist, its addresses are forgotten, because another server may receive them. That
+// response alone is not enough: a name server that has lost its zone gives it too.
+func (c *Cache) RecordDial(host, port string, accepted bool) {
 	c.mu.Lock()
 	e := c.entries[host]
 	c.mu.Unlock()
 	if e != nil {
-		e.forgetIfNotFound()
+		e.recordDial(port, accepted)
 	}
 }
 

@@ -86,7 +86,7 @@ func TestFailureOfAnUnusedNameEnds(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.server = failWith(nil)
 		f.want("[127.0.0.1]", 0)
-		time.Sleep(failureLifetime + time.Second)
+		time.Sleep(resultLifetime + time.Second)
 		if got := f.Failures(); got != nil {
 			t.Errorf("the failures are %v", got)
 		}
@@ -127,10 +127,13 @@ func TestAddressesAreForgottenOnlyIfNameAndServerAreGone(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.server = failWith(errors.New("server misbehaving"))
 		f.want("[127.0.0.1]", 0)
-		f.DialFailed("worker")
+		f.RecordDial("worker", "8080", false)
 		f.server = failWith(nil)
 		f.want("[127.0.0.1]", 0)
-		f.DialFailed("worker")
+		f.RecordDial("worker", "8081", true)
+		f.RecordDial("worker", "8080", false)
+		f.want("[127.0.0.1]", 0)
+		f.RecordDial("worker", "8081", false)
 		f.want("[]", 0)
 		if got := f.Failures(); got != nil {
 			t.Errorf("the failures are %v", got)

@@ -33,8 +33,8 @@ func (c *Cache) Dial(ctx context.Context, network, address string) (net.Conn, er
 	conn, err := dialFirst(ctx, addresses, func(ctx context.Context, address string) (net.Conn, error) {
 		return d.DialContext(ctx, network, address)
 	})
-	if err != nil && !errors.Is(err, context.Canceled) {
-		c.DialFailed(host)
+	if !errors.Is(err, context.Canceled) {
+		c.RecordDial(host, port, err == nil)
 	}
 	return conn, err
 }

@@ -3,6 +3,7 @@ package dnscache
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -30,6 +31,7 @@ type entry struct {
 	queried      time.Time     // when the last query started
 	done         chan struct{} // closed when the running query ends; nil if there is none
 	watchers     []*watcher
+	openPorts    map[string]time.Time // when each port last accepted a connection, unless it has failed since
 }
 
 type watcher struct{ update func([]netip.Addr) }
@@ -137,10 +139,14 @@ func (e *entry) watch(w *watcher) (stop func()) {
 	}
 }
 
-func (e *entry) forgetIfNotFound() {
+func (e *entry) recordDial(port string, accepted bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.err != nil && e.err.IsNotFound {
+	maps.DeleteFunc(e.openPorts, func(p string, at time.Time) bool { return p == port || time.Since(at) > resultLifetime })
+	if accepted {
+		e.openPorts[port] = time.Now()
+	}
+	if len(e.openPorts) == 0 && e.err != nil && e.err.IsNotFound {
 		e.setAddresses(nil)
 	}
 }
@@ -148,7 +154,7 @@ func (e *entry) forgetIfNotFound() {
 func (e *entry) failure() (f Failure, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.err == nil || e.addresses == nil || time.Since(e.queried) > failureLifetime {
+	if e.err == nil || e.addresses == nil || time.Since(e.queried) > resultLifetime {
 		return f, false
 	}
 	// The text of a socket error includes its local port, which differs for each query.
