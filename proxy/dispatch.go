@@ -105,8 +105,8 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		s.retries++
 		x.p.stats.counts.Add(x.shard, countRetries, 1)
 	case s.shouldRetry(d, f):
-		x.attempt.repeated = false
 		s.excludeFailedWorker(d, f)
+		x.attempt.repeated = false
 	default:
 		s.writeAttemptError(f)
 		return false
@@ -195,7 +195,7 @@ func (s *dispatch) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 // failover together count as one retry. After silence on a connection, the same applies to a request
 // for which there is no other worker.
 func (s *dispatch) shouldRepeat(d *route.Decision, f *attemptError) bool {
-	if s.x.attempt.repeated || !s.lostOnlyConnection(f) {
+	if s.x.attempt.repeated || s.rechecked || !s.lostOnlyConnection(f) {
 		return false
 	}
 	if !d.Sticky && (f.err != errHostUnreachable || s.nextDecision().Node != nil) {

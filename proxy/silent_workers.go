@@ -21,8 +21,9 @@ const (
 // stays there.
 func (s *dispatch) excludeFailedWorker(d *route.Decision, f *attemptError) {
 	x, t := s.x, s.x.attempt.target
+	failsNewConnections := x.attempt.repeated && f.kind == failedClosed
 	switch {
-	case d.Sticky && (f.isSilence() || t.node.Failure.Latest().Is(failure.NoConnection)):
+	case d.Sticky && !failsNewConnections && (f.isSilence() || t.node.Failure.Latest().Is(failure.NoConnection)):
 		if s.recheckSessionWorker(t) {
 			return
 		}

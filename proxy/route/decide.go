@@ -464,7 +464,7 @@ func (e *selection) findOwn() {
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
 		if n := e.balancerMember(r); n != nil {
-			if c := e.candidateOf(n); c != nil && n.class() <= classStandby && !e.failsCheck(c) && !e.isExcluded(c) {
+			if c := e.candidateOf(n); c != nil && n.class() < classOut && !e.isExcluded(c) && e.keepsSessions(c) {
 				e.node, e.route, e.own = n, r, c
 				return
 			}

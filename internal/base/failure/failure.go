@@ -61,13 +61,14 @@ func (r Record) YieldsTo(other Record) bool {
 	return true
 }
 
-// isSharedWith reports whether the two failures may have one cause. A failure that began after the
-// grace period does not count, because it must not bring back sessions that have left.
+// isSharedWith reports whether the two failures may have one cause. A brief silence of the other worker
+// that began after the grace period does not count, because it must not bring back sessions that have left.
 func (r Record) isSharedWith(other Record) bool {
 	if r.Kind == NoConnection && other.Kind != NoConnection {
 		return false // the network has worked for the other worker
 	}
-	return (other.lasts() || other.Ended.After(r.Began)) && other.Began.Before(r.Confirmed.Add(r.Grace))
+	overlaps := other.lasts() || other.Ended.After(r.Began)
+	return overlaps && (!other.Confirmed.IsZero() || other.Began.Before(r.Confirmed.Add(r.Grace)))
 }
 
 // A Tracker holds the Record of one check. Latest takes no lock, and the caller must serialize the
@@ -82,8 +83,20 @@ func (t *Tracker) Latest() Record {
 	return Record{}
 }
 
-// Notice records a sign of a failure, for which the worker is not yet marked.
-func (t *Tracker) Notice(kind Kind, since time.Time) { t.latest.Store(t.extended(kind, since)) }
+// Notice records a sign of a failure, unless the worker is already marked.
+func (t *Tracker) Notice(kind Kind, since time.Time) {
+	if r := t.extended(kind, since); r.Confirmed.IsZero() {
+		t.latest.Store(r)
+	}
+}
+
+// RestartGrace starts the grace period of a marked worker again, unless it has ended.
+func (t *Tracker) RestartGrace(now time.Time) {
+	if r := t.Latest(); r.LastSeen.Sub(r.Confirmed) < r.Grace {
+		r.Confirmed, r.LastSeen = now, now
+		t.latest.Store(new(r))
+	}
+}
 
 // Fail records a failed check of a worker that is marked as unreachable or failing. The checks of two
 // workers can be an interval apart, so the grace period is at least two intervals.

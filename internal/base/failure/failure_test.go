@@ -11,6 +11,7 @@ func second(n int) time.Time { return time.Unix(int64(1000+n), 0) }
 type step func(*Tracker)
 
 func silentSince(n int) step { return func(t *Tracker) { t.Notice(Silent, second(n)) } }
+func pausedUntil(n int) step { return func(t *Tracker) { t.RestartGrace(second(n)) } }
 func passes(n int) step      { return func(t *Tracker) { t.End(second(n)) } }
 
 func fails(kind Kind, times ...int) step {
@@ -54,8 +55,12 @@ func TestWhenSessionsLeave(t *testing.T) {
 		"the other keeps passing":        {after(fails(Alive, 0, 70)), after(fails(Alive, 3), passes(60), passes(65)), leave},
 		"dead after a shared failure":    {after(fails(NeverPassed, 0), fails(Dead, 61)), recovered, leave},
 		"replica started in the failure": {after(fails(NeverPassed, 0, 65)), recovered, stay},
-		"the other has had a relapse":    {after(fails(Alive, 0, 75)), after(fails(Alive, 3), passes(60), fails(Alive, 65), passes(70)), stay},
-		"the other fails later":          {after(fails(Alive, 0, 60)), after(fails(Alive, 10), passes(59)), leave},
+		"the other has had a relapse":    {after(fails(Alive, 0, 75)), after(fails(Alive, 3), passes(60), silentSince(65), passes(70)), stay},
+		"the other fails later":          {after(fails(Alive, 0, 60)), after(fails(Alive, 30), passes(59)), stay},
+		"the other pauses later":         {after(fails(Alive, 0, 60)), after(silentSince(10), passes(59)), leave},
+		"a late check within the grace":  {after(fails(Alive, 0), silentSince(5)), healthy, stay},
+		"a pause within the grace":       {after(fails(Alive, 0, 5), pausedUntil(30), fails(Alive, 39)), healthy, stay},
+		"a pause after the grace":        {after(fails(Alive, 0, 10), pausedUntil(30)), healthy, leave},
 		"the other failed earlier":       {after(fails(Silent, 61)), recovered, leave},
 		"both were paused":               {after(silentSince(0), fails(Silent, 60)), after(silentSince(20), passes(57)), stay},
 		"the link has returned":          {after(fails(NoConnection, 0, 62)), after(fails(NoConnection, 3), passes(60)), stay},

@@ -88,7 +88,9 @@ func (m *Monitor) probe(ctx context.Context, x *member, d *route.Deployment, set
 	if x.check.record(err); wasFailing && x.check.failure == "" && !x.tracker.Ejected() {
 		x.tracker = outlier.Tracker{} // the errors from before the recovery no longer describe the worker
 	}
-	if err != nil && x.check.failure != "" {
+	// The wait for the first result counts as a failure, so that the other workers' grace periods run
+	// from the time at which this one passes.
+	if isFirst || err != nil && x.check.failure != "" {
 		x.recordFailure(isFirst, wasFailing)
 	}
 	m.publish(x, time.Now())
@@ -103,7 +105,8 @@ func (x *member) recordFailure(isFirst, wasFailing bool) {
 	case isFirst:
 		kind = failure.NeverPassed
 	case wasFailing && worker.Is(failure.Silent):
-		return // the whole worker is paused, and has a response timeout to resume
+		x.Context.Failure.RestartGrace(time.Now()) // the whole worker is paused, and has a response timeout to resume
+		return
 	}
 	x.Context.Failure.Fail(kind, time.Now(), time.Duration(x.check.settings.Interval)*time.Millisecond)
 }

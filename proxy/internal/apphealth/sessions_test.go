@@ -107,6 +107,7 @@ func TestPausedWorkerKeepsItsSessionsAlthoughItsCheckFails(t *testing.T) {
 		r.wantSessionsToStay(50 * time.Second)
 		r.want("w1 /shop failing")
 		w1.Failure.End(time.Now())
+		r.wantSessionsToStay(4 * time.Second) // it works off its backlog
 		r.failing.Delete("w1")
 		r.wantSessionsToStay(20 * time.Second)
 	})
@@ -114,6 +115,7 @@ func TestPausedWorkerKeepsItsSessionsAlthoughItsCheckFails(t *testing.T) {
 
 func TestStartingApplicationHasNoGracePeriod(t *testing.T) {
 	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
 		r.failing.Store("new", true)
 		r.register("new", "localhost")
 		if time.Sleep(2 * time.Second); r.keepsSessions("new") {
@@ -146,4 +148,20 @@ func TestLeastRequestsDoesNotRewardFastFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWorkerThatStartsAfterASharedFailureTakesNoSessions(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.failing.Store("w1", true)
+		r.failing.Store("w2", true)
+		time.Sleep(time.Minute)
+		r.register("new", "localhost")
+		r.wantSessionsToStay(5 * time.Second)
+		if got := r.send(request("localhost", "/shop", "JSESSIONID=a.gone.w2")); got != "w2" {
+			t.Errorf("a session with a ranked list went to %s", got)
+		}
+		r.failing.Clear()
+		r.wantSessionsToStay(time.Minute)
+	})
 }
