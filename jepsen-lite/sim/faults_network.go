@@ -50,9 +50,9 @@ func (sr *simRunner) clusterLinksOf(r *Replica, port int) (links []memnet.Link) 
 }
 
 // expectLeaderless waits for a few seconds, and returns an error if the partitioned replica r still
-// has a leader.
+// has a leader. A follower needs up to 3 s to notice the partition.
 func (sr *simRunner) expectLeaderless(ctx context.Context, r *Replica) error {
-	if err := sr.randomDelay(ctx, 2*time.Second, 5*time.Second); err != nil {
+	if err := sr.randomDelay(ctx, 3500*time.Millisecond, 6500*time.Millisecond); err != nil {
 		return err
 	}
 	if s := r.Node().Status(); s.Leader != "" {
