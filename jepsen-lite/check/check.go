@@ -61,6 +61,7 @@ var Checks = []Check{
 	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", checkDrained},
 	{"sessions", "sessions stay sticky while their worker is available", checkSessions},
 	{"local-sessions", "a session whose client, replica and worker stay connected and running never fails or moves, during a partition or after it", checkLocalSessions},
+	{"shared-faults", "no session moves during or after a fault that all workers or all replicas share", checkSharedFaults},
 	{"beliefs", "soon after a partition and after the last fault, the stored registrations equal what each running worker believes", checkBeliefs},
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},

@@ -42,7 +42,7 @@ func (w *worker) describeBelief() string {
 	if w.release != "" {
 		contexts = append(contexts, w.release+" "+fsm.Enabled.String())
 	}
-	return sites.DescribeRegistration(w.Address.String(), contexts)
+	return sites.DescribeRegistration(w.advertisedAddress(), contexts)
 }
 
 // describeStored describes the named worker in a replica's list of workers.

@@ -41,9 +41,11 @@ func (l *localRunner) startGuests(ctx context.Context, n int) ([]*localcluster.R
 		l.guests = &visitors
 	}
 	for len(l.guests.Replicas) < n {
-		if _, err := l.guests.Add("lb" + strconv.Itoa(len(l.replicas)+len(l.guests.Replicas)+1)); err != nil {
+		r, err := l.guests.Add("lb" + strconv.Itoa(len(l.replicas)+len(l.guests.Replicas)+1))
+		if err != nil {
 			return nil, err
 		}
+		l.useNameServer(r)
 	}
 	list, now := l.guests.Replicas[:n], time.Now()
 	l.recordGuestDowntime(now)

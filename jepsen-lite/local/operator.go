@@ -54,7 +54,7 @@ func (l *localRunner) setUpOperator(ctx context.Context) error {
 	l.operator.addresses = map[string]string{}
 	for _, w := range l.allWorkers() {
 		if w.spec.Static {
-			l.operator.addresses[w.Name] = w.Address.String()
+			l.operator.addresses[w.Name] = w.advertisedAddress()
 		}
 	}
 	rng := rand.New(rand.NewPCG(l.Seed, 2001))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
@@ -50,6 +51,8 @@ type localRunner struct {
 	replicas []*localcluster.Replica // the initial replicas; faults can add others to the cluster
 	record   *history.Writer
 	rng      *rand.Rand // random source of the current fault
+
+	nameServer *nameserver.Server // nil unless the run includes dnsFault
 
 	// The following maps are keyed by replica name.
 	disks    map[string]*disk  // disk interceptor of the current process
@@ -114,6 +117,12 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	if hasSiteFaults(c.Faults) {
 		set = append(set, "upstream.health.remove_after="+sites.ExpireAfter.String())
 	}
+	if slices.Contains(c.Faults, dnsFault) {
+		if err := l.startNameServer(); err != nil {
+			return err
+		}
+		defer l.nameServer.Close()
+	}
 	// Disable the per-source MCMP rate limit. All workers share one source address, and together
 	// they would exceed the limit.
 	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: append(set,
@@ -127,6 +136,9 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	l.replicas = slices.Clone(l.cluster.Replicas)
 	if err := l.installStartHooks(ctx); err != nil {
 		return err
+	}
+	for _, r := range l.replicas {
+		l.useNameServer(r)
 	}
 	defer func() {
 		if l.guests != nil {

@@ -35,6 +35,8 @@ type worker struct {
 	spec  feature.Worker
 	named bool // the worker also registers the name of its machine as an alias
 
+	isKnownByName bool // its address has workersHostName in place of an IP address
+
 	unready atomic.Bool // the health page fails
 	failing atomic.Bool // all other pages fail
 	hanging atomic.Bool // all other pages never respond
@@ -124,7 +126,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		}
 	}
 	name := spec.Name
-	w = &worker{spec: spec, named: named, release: start.release, onlyReplica: start.onlyReplica}
+	w = &worker{spec: spec, named: named, isKnownByName: l.isKnownByName(spec), release: start.release, onlyReplica: start.onlyReplica}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
@@ -139,6 +141,9 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		Intercept: w.servePage,
 		Registration: func(c *client.Config) {
 			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
+			if w.isKnownByName {
+				c.Node.Host = workersHostName
+			}
 			c.Hosts[0].Aliases = w.aliases()
 			if start.release != "" {
 				c.Hosts[0].Contexts = append(c.Hosts[0].Contexts, client.Context{Path: start.release})
