@@ -24,7 +24,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-interop check-sites check-zones check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-interop check-sites check-zones check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -108,6 +108,7 @@ LATENCY         = ^TestCheckLatency
 OLDER_SERVERS   = ^TestCheckOlderServers
 SITES           = ^TestCheckSites
 ZONES           = ^TestCheckZones
+SHARED_FAULTS   = ^TestCheckSharedFaults
 SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
 CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v
 
@@ -119,7 +120,7 @@ gate:           ## Run the release check, or resume it (needs Debian, root and a
 	.ci/install check
 	.ci/gate $(STEPS)
 
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
+check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones check-shared-faults check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
 check: export FUZZTIME ?= 3s
 soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -134,7 +135,7 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
 	.ci/install check
-	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(ZONES)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(ZONES)|$(SHARED_FAULTS)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
 
 check-sites:    ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
 	.ci/install sites
@@ -143,6 +144,10 @@ check-sites:    ## Test partitions between two sites with real Tomcat and WildFl
 check-zones:    ## Test locality and site maintenance, and compare partitions with httpd; CUTS (10s,7m) selects their durations (needs root)
 	.ci/install zones
 	QUORATE_CUTS=$(CUTS) $(CHECK) -parallel 2 -run '$(ZONES)' $(E2E)/interop
+
+check-shared-faults: ## Compare failures of DNS, databases and storage with HAProxy; FAULTS='dns|link-5s' selects some (needs root)
+	.ci/install zones
+	$(CHECK) -run '$(SHARED_FAULTS)$(if $(FAULTS),/($(FAULTS)))' $(E2E)/interop
 
 check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
 	.ci/install check

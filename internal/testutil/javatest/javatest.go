@@ -163,6 +163,9 @@ func (p *Program) waitExit() error {
 	return nil
 }
 
+// Signal sends a signal to the program.
+func (p *Program) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+
 // Kill sends SIGKILL and waits for the program to exit.
 func (p *Program) Kill() {
 	p.cmd.Process.Kill()

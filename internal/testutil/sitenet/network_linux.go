@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/testutil/nameserver"
 )
 
 // RoundTrip is a typical round-trip time between distant data centers.
@@ -112,6 +114,16 @@ func (n *Network) addName(address, name string) {
 	n.must(os.WriteFile("/etc/hosts", []byte(n.hostsFile), 0o644))
 }
 
+// StartNameServer starts the name server of all hosts. It runs on the router, so no cut affects it.
+func (n *Network) StartNameServer() *nameserver.Server {
+	n.t.Helper()
+	s, err := nameserver.Start(n.sites[0].gateway())
+	n.must(err)
+	n.t.Cleanup(s.Close)
+	n.must(os.WriteFile("/etc/resolv.conf", s.ResolvConf(), 0o644)) // New has mounted a file of the test there
+	return s
+}
+
 // Cut makes the router drop all packets between two sites. It sends no ICMP errors, so the senders
 // keep retransmitting.
 func (n *Network) Cut(a, b Site) {
@@ -165,6 +177,20 @@ func (n *Network) AddHost(s Site) *Host {
 	n.ip("-n %s route add default via %s", h.name, s.gateway())
 	n.addName(h.Address, h.name)
 	return h
+}
+
+// AddAddress gives the host a further address, and returns it. The host's own connections do not use it.
+func (h *Host) AddAddress() string {
+	n := h.network
+	n.hostCount++
+	address := fmt.Sprint(h.Site.prefix, ".", n.hostCount)
+	n.ip("-n %s addr add %s/32 dev eth0", h.name, address)
+	return address
+}
+
+// RemoveAddress removes an address that AddAddress has returned.
+func (h *Host) RemoveAddress(address string) {
+	h.network.ip("-n %s addr del %s/32 dev eth0", h.name, address)
 }
 
 // Run calls f on the host. The processes and sockets that f itself creates stay there, unlike those

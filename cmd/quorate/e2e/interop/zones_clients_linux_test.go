@@ -77,7 +77,7 @@ func (z *zoneClients) runSession(ctx context.Context, d demand, address string) 
 		}
 		o := reply{sent: time.Now(), zone: d.zone.Name, isFirst: session == ""}
 		var newSession string
-		o.worker, newSession, o.err = z.get(address, session)
+		o.worker, newSession, o.err = getSession(z.client, address, session)
 		o.took = time.Since(o.sent)
 		if newSession != "" && newSession != session {
 			o.isMoved, session = !o.isFirst, newSession
@@ -88,8 +88,8 @@ func (z *zoneClients) runSession(ctx context.Context, d demand, address string) 
 	}
 }
 
-// get sends one request. It returns the worker, and the session ID if the response sets one.
-func (z *zoneClients) get(address, session string) (worker, newSession string, err error) {
+// getSession sends one request. It returns the worker, and the session ID if the response sets one.
+func getSession(client *http.Client, address, session string) (worker, newSession string, err error) {
 	request, err := http.NewRequest(http.MethodGet, "http://"+address+"/shop/session", nil)
 	if err != nil {
 		return "", "", err
@@ -98,7 +98,7 @@ func (z *zoneClients) get(address, session string) (worker, newSession string, e
 	if session != "" {
 		request.Header.Set("Cookie", "JSESSIONID="+session)
 	}
-	response, err := z.client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return "", "", err
 	}

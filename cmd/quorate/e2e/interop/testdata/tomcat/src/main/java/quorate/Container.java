@@ -144,7 +144,8 @@ final class Container implements Server {
         @Override
         public InetAddress getAddress() {
             try {
-                return InetAddress.getByName(Worker.ADDRESS);
+                InetAddress address = InetAddress.getByName(Worker.ADDRESS);
+                return Worker.HOST_NAME == null ? address : InetAddress.getByAddress(Worker.HOST_NAME, address.getAddress());
             } catch (UnknownHostException e) {
                 throw new IllegalStateException(e);
             }

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -37,16 +38,19 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
+ * With the property hostName, it registers that name and listens on all addresses.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
- * "repair /shop". The answer to each is "done LINE".
+ * "repair /shop", "hang" (occupy all request threads), "resume". The answer to each is "done LINE".
  */
 public final class Worker {
     static final String ADDRESS = System.getProperty("address", "127.0.0.1");
+    static final String HOST_NAME = System.getProperty("hostName");
 
     private static final Set<String> broken = ConcurrentHashMap.newKeySet();
     private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
     private static final AtomicLong requests = new AtomicLong();
+    private static final Semaphore resumed = new Semaphore(0);
 
     public static void main(String[] args) throws Exception {
         String route = args[0];
@@ -56,7 +60,7 @@ public final class Worker {
         tomcat.setBaseDir(Files.createTempDirectory("quorate-tomcat").toString());
         Connector connector = new Connector(System.getProperty("protocol", "HTTP/1.1"));
         connector.setPort(Integer.getInteger("port", 0));
-        connector.setProperty("address", ADDRESS);
+        connector.setProperty("address", HOST_NAME == null ? ADDRESS : "0.0.0.0");
         if (connector.getProtocol().startsWith("AJP")) {
             connector.setProperty("secretRequired", "false");
         }
@@ -126,6 +130,8 @@ public final class Worker {
                 case "reload" -> reload(service, server.context(words[1]), route);
                 case "break" -> broken.add(server.context(words[1]).getPath());
                 case "repair" -> broken.remove(server.context(words[1]).getPath());
+                case "hang" -> occupyThreads(connector);
+                case "resume" -> resumed.release(maxThreads(connector));
                 case "load" -> load.setLoadBalanceFactor(Integer.parseInt(words[1]));
                 default -> throw new IOException("no such command: " + line);
             }
@@ -137,6 +143,16 @@ public final class Worker {
         System.out.println("done stop");
         tomcat.stop();
         System.exit(0);
+    }
+
+    private static int maxThreads(Connector connector) {
+        return (Integer) connector.getProperty("maxThreads");
+    }
+
+    private static void occupyThreads(Connector connector) {
+        for (int i = 0; i < maxThreads(connector); i++) {
+            connector.getProtocolHandler().getExecutor().execute(resumed::acquireUninterruptibly);
+        }
     }
 
     private static InetSocketAddress address(String hostAndPort) {
@@ -180,10 +196,12 @@ public final class Worker {
         context.tomcat.removeLifecycleListener(listener);
     }
 
-    /** Answers with what it saw: session, release, slow, drip, echo, once, headers. */
+    /** Answers with what it saw: session, release, slow, drip, echo, once, addresses, headers. */
     private static final class App extends HttpServlet {
         private final String route;
         private final ConcurrentHashMap<String, Integer> arrived = new ConcurrentHashMap<>();
+        /** The local address of each replica's last health check, by the replica's address. */
+        private final ConcurrentHashMap<String, String> checkedAt = new ConcurrentHashMap<>();
 
         App(String route) {
             this.route = route;
@@ -233,6 +251,10 @@ public final class Worker {
                 String body = new String(request.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
                 String id = request.getHeader("X-Id");
                 response.getWriter().print(id + " " + arrived.merge(id, 1, Integer::sum) + " " + body);
+            } else if (path.equals("/health") && "quorate".equals(request.getHeader("User-Agent"))) {
+                checkedAt.put(request.getRemoteAddr(), request.getLocalAddr());
+            } else if (path.startsWith("/addresses")) {
+                response.getWriter().print(request.getLocalAddr() + " " + checkedAt.get(request.getRemoteAddr()));
             } else if (path.startsWith("/sum")) {
                 response.getWriter().print(arrived.size() + " " + arrived.values().stream().mapToInt(Integer::intValue).sum());
             } else {
