@@ -33,7 +33,7 @@ func (e *ExpiryTracker) ExpiredButReachable(t *route.Table, next *fsm.State, res
 		return nil
 	}
 	isSameGap := e.hadSnapshot || time.Since(e.catchUpBegan) < min(maxCatchUp, expireAfter/2)
-	if !isSameGap {
+	if !isSameGap || e.gapStart == 0 { // the empty state of a new replica has no time
 		e.gapStart, e.catchUpBegan = t.State().Time(), time.Now()
 	}
 	e.hadSnapshot = results == nil

@@ -60,9 +60,10 @@ func TestEverythingThatArrivesAtTheHealCountsAsOneGap(t *testing.T) {
 		steps []step
 		kept  int
 	}{
-		"two snapshots":               {[]step{{50, 70, register("w2"), true}, {70, 200, expire, true}}, 1},
-		"delayed entries, a snapshot": {[]step{{20, 70, register("w2"), false}, {50, 71, register("w3"), false}, {70, 72, expire, true}}, 1},
-		"timely entries, a snapshot":  {[]step{{40, 40, register("w2"), false}, {75, 75, register("w3"), false}, {80, 80, expire, true}}, 0},
+		"two snapshots":                 {[]step{{50, 70, register("w2"), true}, {70, 200, expire, true}}, 1},
+		"delayed entries, a snapshot":   {[]step{{20, 70, register("w2"), false}, {50, 71, register("w3"), false}, {70, 72, expire, true}}, 1},
+		"timely entries, a snapshot":    {[]step{{40, 40, register("w2"), false}, {75, 75, register("w3"), false}, {80, 80, expire, true}}, 0},
+		"the empty state starts no gap": {[]step{{60, 2, expire, true}}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
