@@ -93,7 +93,10 @@ func (w *Worker) runProbe(run *probeRun) {
 
 	w.mu.Lock()
 	w.probe = nil
-	limit, isSilence := run.limit, w.isSilence(err)
+	// A tunnel or a sidecar accepts connections while its link is down, and resets them later. If the
+	// worker has died instead, the next connection shows that.
+	isLateReset := isClosedByPeer(err) && time.Since(run.began) > c.slowAfter && w.silentSince.Load() != nil
+	limit, isSilence := run.limit, w.isSilence(err) || isLateReset
 	if isSilence && w.recordSilence(run.began) <= 0 {
 		run.err = err
 	}

@@ -217,6 +217,24 @@ func TestTimeoutOfOneRequestDoesNotMakeAWorkerSuspect(t *testing.T) {
 	}
 }
 
+func TestResetAfterSilenceDoesNotProveDeath(t *testing.T) {
+	reset := make(chan bool)
+	address := listen(t, func(net.Conn) { <-reset })
+	c := newChecker(t, Settings{})
+	c.slowAfter = time.Second
+	w := register(t, c, "http", address)
+	result := make(chan error)
+	go func() { result <- w.Check(t.Context()) }()
+	testenv.Eventually(t, "the worker to be slow", w.node.Slow)
+	close(reset)
+	if err := <-result; err != nil {
+		t.Errorf("after a late reset: %v", err)
+	}
+	if w.Check(t.Context()); !w.IsDown() {
+		t.Error("the worker closes new connections immediately, but is not down")
+	}
+}
+
 func TestSilentWorkerBecomesSuspectBeforeItsProbeEnds(t *testing.T) {
 	address := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	c := newChecker(t, Settings{Timeout: time.Hour})

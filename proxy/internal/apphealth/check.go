@@ -100,9 +100,7 @@ func (m *Monitor) probe(ctx context.Context, x *member, d *route.Deployment, set
 func (x *member) recordFailure(isFirst, wasFailing bool) {
 	kind := failure.Alive
 	switch worker := x.Node.Failure.Latest(); {
-	case worker.Is(failure.Dead):
-		kind = failure.Dead
-	case isFirst:
+	case isFirst, worker.Is(failure.Dead): // it is starting, or will have to
 		kind = failure.NeverPassed
 	case wasFailing && worker.Is(failure.Silent):
 		x.Context.Failure.RestartGrace(time.Now()) // the whole worker is paused, and has a response timeout to resume

@@ -165,3 +165,17 @@ func TestWorkerThatStartsAfterASharedFailureTakesNoSessions(t *testing.T) {
 		r.wantSessionsToStay(time.Minute)
 	})
 }
+
+func TestOneLostConnectionDoesNotEndASharedFailure(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.failing.Store("w1", true)
+		r.failing.Store("w2", true)
+		w1 := r.Table().Node("w1")
+		w1.Failure.Fail(failure.Dead, time.Now(), 0)
+		time.Sleep(20 * time.Second)
+		w1.Failure.End(time.Now())
+		r.failing.Delete("w2")
+		r.wantSessionsToStay(14 * time.Second)
+	})
+}
