@@ -179,3 +179,18 @@ func TestOneLostConnectionDoesNotEndASharedFailure(t *testing.T) {
 		r.wantSessionsToStay(14 * time.Second)
 	})
 }
+
+// The application passes on w3 all the time, as it can on a management port.
+func TestUnreachableWorkerDoesNotEndTheGracePeriodOfOthers(t *testing.T) {
+	run(t, 3, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(2 * time.Second)
+		r.Table().Node("w3").Doubt("connection refused", false)
+		r.failing.Store("w1", true)
+		r.failing.Store("w2", true)
+		time.Sleep(time.Minute)
+		r.failing.Delete("w2")
+		if time.Sleep(14 * time.Second); !r.keepsSessions("w1") {
+			t.Error("w1 has lost its sessions within the grace period")
+		}
+	})
+}
