@@ -2,10 +2,13 @@ package proxy
 
 import (
 	"net"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -133,5 +136,57 @@ func TestRequestWithoutSessionSurvivesForgottenConnections(t *testing.T) {
 		}
 		testenv.Eventually(t, "idle connections", func() bool { return r.Stats().InFlight == 0 })
 		r.get("/").want(t, 200, "ok")
+	}
+}
+
+func TestEarlierPauseDoesNotHideALostHost(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	r, paused := startProxy(t, quickConnect), new(atomic.Bool)
+	cut := r.startCuttable("w1", paused)
+	paused.Store(true)
+	r.Check(t.Context(), "w1")
+	r.workers.health.Wait()
+	paused.Store(false)
+	r.wantChecksToPass("w1")
+
+	// The host fails just after it has accepted a check.
+	paused.Store(true)
+	time.AfterFunc(100*time.Millisecond, func() { cut(true) })
+	r.Check(t.Context(), "w1")
+	if r.Check(t.Context(), "w1") == nil {
+		t.Error("the lost host counts as a paused worker")
+	}
+}
+
+// The path to w1 drops large packets, so w1 passes its checks but never receives the request.
+func TestSessionLeavesAWorkerWhoseNewConnectionsGoSilent(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	const mtu = 900
+	dropLarge := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_LEN},
+		{Code: unix.BPF_JMP | unix.BPF_JGT, K: mtu, Jf: 1},
+		{Code: unix.BPF_RET, K: 0},
+		{Code: unix.BPF_RET, K: mtu},
+	}
+	filtered := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		program := unix.SockFprog{Len: uint16(len(dropLarge)), Filter: &dropLarge[0]}
+		raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &program)
+		})
+		return err
+	}}
+	filtered.SetMultipathTCP(false)
+	l, err := filtered.Listen(t.Context(), "tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Skip("this host allows no socket filter:", err)
+	}
+	r := startProxy(t, func(c *Config) { quickConnect(c); c.Upstream.Health.Probe = "tcp" })
+	r.register("w1", startWorkerOn(t, l, respondWithName("w1")), quickPing)
+	r.register("w2", startWorker(t, respondWithName("w2")))
+	r.get("/", sessionOfW1, "X-Padding: "+strings.Repeat("a", mtu)).want(t, 200, "w2")
+	if tried := r.Counters("w1").Elected; tried != 2 {
+		t.Errorf("w1 was tried %d times, want 2", tried)
 	}
 }
