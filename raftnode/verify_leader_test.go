@@ -136,3 +136,29 @@ func TestFailedVerificationCanBeRetried(t *testing.T) {
 		}
 	})
 }
+
+// A fixedResponseTransport gives the same response to every AppendEntries request.
+type fixedResponseTransport struct {
+	peerTransport
+	response raft.AppendEntriesResponse
+}
+
+func (t fixedResponseTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, _ *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+	*a = t.response
+	return nil
+}
+
+func TestRejectedHeartbeatDoesNotConfirmLeadership(t *testing.T) {
+	servers := []raft.Server{{ID: "leader"}, {ID: "a"}, {ID: "b"}}
+	for _, response := range []raft.AppendEntriesResponse{{Term: 2, Success: true}, {Term: 3}} {
+		var c confirmations
+		current := c.begin(2)
+		peers := confirmingTransport{fixedResponseTransport{response: response}, &c}
+		if err := peers.AppendEntries("a", "", &raft.AppendEntriesRequest{Term: 2}, new(raft.AppendEntriesResponse)); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.hasQuorum(current, "leader", servers); got != response.Success {
+			t.Errorf("after a response in term %d: quorum %t, want %t", response.Term, got, response.Success)
+		}
+	}
+}
