@@ -87,3 +87,18 @@ func TestAddressOfADeletedWorkerIsNotUsed(t *testing.T) {
 		t.Errorf("got %d %q, want 503", got.StatusCode, got.text)
 	}
 }
+
+// Without health checks, only a request can show that the worker is gone.
+func TestFailedRequestForgetsTheAddressOfADeletedWorker(t *testing.T) {
+	dns, w1 := dnstest.Install(t), startWorker(t, respondWithName("w1"))
+	r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "none" })
+	r.register("w1", w1, byName)
+	r.get("/").want(t, 200, "w1")
+	dns.DeleteNames()
+	w1.kill()
+	testenv.Eventually(t, "DNS to be the cause", func() bool {
+		r.get("/")
+		_, err := r.workers.targetOf("w1").health.Reachable()
+		return err != nil && health.Cause(err) == "DNS lookup worker.test: no such host"
+	})
+}

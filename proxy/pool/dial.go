@@ -7,9 +7,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -86,6 +88,9 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	}
 	for name := serverName; ; {
 		w, n, err := p.connectTCP(ctx, to)
+		if p.resolver.name != "" && p.ctx.Err() == nil {
+			dnscache.System.RecordDial(p.resolver.name, strconv.Itoa(int(to.port)), err == nil)
+		}
 		if err != nil {
 			return nil, p.dialError(err)
 		}
