@@ -36,7 +36,7 @@ type Unserved struct {
 func (t *Table) Unserved(isAvailable func(Deployment) bool) []Unserved {
 	serves := func(x Deployment) bool { return isAvailable(x) && !t.isWithheld(x) }
 	s := survey{table: t, isAvailable: serves, doubtful: map[string][]string{}, large: map[*pathGroup]largeGroup{},
-		sites: map[string]site{}, hostClasses: map[string]hostClass{}, outcomes: map[sample]outcome{}, findings: map[findingKey]*Unserved{}, served: map[string]bool{}}
+		sites: map[string]site{}, hostClasses: map[string]hostClass{}, outcomes: map[sample]sampleResult{}, findings: map[findingKey]*Unserved{}, served: map[string]bool{}}
 	s.findDoubtfulPaths()
 	for _, path := range s.doubtful[""] {
 		s.checkPath(origin{}, path)
@@ -64,7 +64,7 @@ type survey struct {
 
 	sites       map[string]site // by alias set key and route
 	hostClasses map[string]hostClass
-	outcomes    map[sample]outcome
+	outcomes    map[sample]sampleResult
 	siteHosts   []string // see sortedSiteHosts
 
 	findings map[findingKey]*Unserved
@@ -83,8 +83,8 @@ type sample struct {
 	host, path, balancer string
 }
 
-// An outcome is the result of routing a sample. It is the zero value if no worker is meant to serve it.
-type outcome struct {
+// A sampleResult is the result of routing a sample. It is the zero value if no worker is meant to serve it.
+type sampleResult struct {
 	served  bool
 	failure *Unserved
 }
@@ -190,11 +190,11 @@ func (s *survey) hostGroupsToSample(o origin, g *pathGroup) []hostGroup {
 
 // check routes the request that clients of the origin send for a path. It returns the action that
 // applies to the request, which can be nil.
-func (s *survey) check(o origin, host, path string) (outcome, *rule) {
+func (s *survey) check(o origin, host, path string) (sampleResult, *rule) {
 	s.budget--
 	f, action, ok := s.table.sampleRequest(o.rule, host, path)
 	if !ok {
-		return outcome{}, nil
+		return sampleResult{}, nil
 	}
 	key := sample{f.host, f.Path.Match, f.matched.requiredBalancer()}
 	result, known := s.outcomes[key]
@@ -203,39 +203,39 @@ func (s *survey) check(o origin, host, path string) (outcome, *rule) {
 		s.outcomes[key] = result
 	}
 	if u := result.failure; u != nil && u.Misrouted && (!o.needsContext || action != o.rule) {
-		return outcome{}, nil // a rule can confine a host or some clients to the applications of one balancer
+		return sampleResult{}, nil // a rule can confine a host or some clients to the applications of one balancer
 	}
 	return result, action
 }
 
 // route makes the decision for f, and finds out whether the chosen balancer has an available worker.
 // The selected worker itself is not conclusive, because reachability is local to this replica.
-func (s *survey) route(f *Request) outcome {
+func (s *survey) route(f *Request) sampleResult {
 	t, balancer := s.table, f.matched.requiredBalancer()
 	d := Decide(t, f)
 	switch d.Why {
 	case None, NoWorker, Unavailable:
 	case NoContext:
 		if balancer == "" {
-			return outcome{}
+			return sampleResult{}
 		}
 		g, filter := t.matchGroup(f, "")
 		return s.failure(findingKey{balancer: balancer}, g, s.listContexts(g, &filter, nil))
 	default:
-		return outcome{}
+		return sampleResult{}
 	}
 	g, filter := t.matchGroup(f, balancer)
 	if d.Balancer == nil && d.Why == NoWorker { // first, because a host without workers matches the contexts of all others
 		if a := t.missingApp(f, g, balancer); a != nil {
 			key := findingKey{missing: a}
 			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
-			return outcome{failure: s.findings[key]}
+			return sampleResult{failure: s.findings[key]}
 		}
 	}
 	deployments := s.listContexts(g, &filter, d.Balancer)
 	if d.Balancer != nil && slices.ContainsFunc(deployments, func(x Deployment) bool { return x.Enabled && s.isAvailable(x) }) {
 		s.served[d.Path] = true
-		return outcome{served: true}
+		return sampleResult{served: true}
 	}
 	return s.failure(findingKey{}, g, deployments)
 }
@@ -273,16 +273,16 @@ func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balan
 // held; see builder.fillEntries.
 func (c *candidate) isUndeployed() bool { return c.key&(1<<(keyShift-1)) != 0 }
 
-// failure returns the outcome of a sample that none of the given contexts of g serves.
-func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment) outcome {
+// failure returns the result of a sample that none of the given contexts of g serves.
+func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment) sampleResult {
 	if len(deployments) == 0 {
-		return outcome{}
+		return sampleResult{}
 	}
 	key.first, key.count = deployments[0].Context, len(deployments)
 	if s.findings[key] == nil {
 		s.findings[key] = &Unserved{Path: g.path, Misrouted: key.balancer != "", Deployments: deployments}
 	}
-	return outcome{failure: s.findings[key]}
+	return sampleResult{failure: s.findings[key]}
 }
 
 // report adds u to the result, as the failure of a sample with the given host and action.

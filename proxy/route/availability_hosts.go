@@ -118,7 +118,7 @@ func (s *survey) checkSite(o origin, x site, path string) {
 		others, _ := s.check(o, anyHost, path)
 		names, served = x.machine, others.served
 	}
-	var results [maxSampleHosts]outcome
+	var results [maxSampleHosts]sampleResult
 	var actions [maxSampleHosts]*rule
 	for i, name := range names {
 		results[i], actions[i] = s.check(o, name, path)
