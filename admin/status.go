@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/problem"
 )
@@ -217,9 +218,10 @@ type FailingApplication struct {
 	// Requests is the number of requests that the reachable replicas completed in the last 45 to 60
 	// seconds.
 	Requests uint64 `json:"requests"`
-	// Errors is the number of those with a 5xx response that a worker sent, or caused by its failure
-	// to respond.
+	// Errors is the number of those that [failed](monitoring.md#outcomes).
 	Errors uint64 `json:"errors"`
+	// Cause is the most frequent [outcome](monitoring.md#outcomes) of the failed requests, if it is known.
+	Cause outcome.Kind `json:"cause,omitempty"`
 	// Workers lists the workers that caused the latest errors.
 	Workers []string `json:"workers"`
 	// Since is when this replica first found the application failing.

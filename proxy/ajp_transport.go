@@ -139,6 +139,7 @@ func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 		limit = k.timeout
 	}
 	k.began = time.Now()
+	k.since = k.began
 	k.setDeadline(k.began, k.began.Add(limit))
 	_, n, err := c.WriteRead([]byte(ajp.Ping), k.in)
 	for {
@@ -149,7 +150,7 @@ func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 		now := time.Now()
 		switch {
 		case k.n == len(ajp.Pong):
-			k.n = 0
+			k.n, k.since = 0, time.Time{}
 			return nil
 		case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
 			return k.notSent(err)

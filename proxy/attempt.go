@@ -3,9 +3,11 @@ package proxy
 import (
 	"cmp"
 	"errors"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/proxy/health"
@@ -209,6 +211,10 @@ func (a *attempt) dialFailed(t *target, u *upstream, err error) *attemptError {
 	case errors.As(err, &dial):
 		err = health.ExplainTLS(dial.Err)
 		f.dial = health.ReasonOf(err)
+		if oserr.Is(err, syscall.EMFILE, syscall.ENFILE) {
+			a.x.p.reclaimIdle()
+			a.x.p.recordRefusal(errFilesScarce)
+		}
 		if !u.isUpgradeConnector { // a separate upgrade connector does not reflect the worker's health
 			t.health.DialFailed(f.dial, err)
 		}
@@ -257,9 +263,6 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 		if f.kind == failedClientGone && planted.BlamedWorker.On() {
 			t.health.Suspect(f.err)
 		}
-		if a.isAbandoned(f) {
-			d.Record(true)
-		}
 		x.pump.stop()
 		w.release(false, 0)
 		return f
@@ -290,7 +293,7 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 // recordResponse counts the status in x.resp for the worker.
 func (a *attempt) recordResponse() {
 	status := a.x.resp.Status
-	a.decision.RecordStatus(status)
+	a.decision.Responded(status)
 	a.target.hour.Answered(statusClass(status), a.decision.Session)
 }
 
@@ -307,7 +310,6 @@ func (a *attempt) completeResponse(complete bool) *attemptError {
 	x.timing.ended = x.timing.now()
 	took := x.timing.ended.Sub(w.began)
 	t.duration.Add(int64(took))
-	t.hour.Completed(x.resp.Status, took)
 	w.release(reusable, keepAlive)
 	if x.result.status == 0 { // responseWriter.abort has withdrawn the response
 		x.timing.ended = time.Time{}
@@ -334,17 +336,6 @@ func (a *attempt) upstream() *upstream {
 		return x.p.workers.http2Upstream(a.target, u)
 	}
 	return u
-}
-
-// minAbandonedWait is how long a client must have waited for its departure to count against the worker.
-const minAbandonedWait = time.Second
-
-// isAbandoned reports whether the client gave up on a worker that had the whole request and sent no
-// response. That counts towards the worker's error rate, because the clients of a hung application
-// usually leave before the response timeout.
-func (a *attempt) isAbandoned(f *attemptError) bool {
-	x := a.x
-	return f.kind == failedClientGone && (!x.facts.PartialBody || x.pump.sentAll()) && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
 }
 
 // recordSession counts the request's session for drains, and notes new sessions without a route for

@@ -58,9 +58,3 @@ func withdrawalError(err error, bodyIntact bool) attemptError {
 func (f *attemptError) isSilence() bool {
 	return f.kind == failedDial && f.dial == health.Late || f.err == errHostUnreachable
 }
-
-// isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
-// do not, because they make the whole worker unreachable.
-func (f *attemptError) isWorkerFault() bool {
-	return f.kind == failedClosed || f.kind == failedResponse || f.kind == failedTimeout
-}

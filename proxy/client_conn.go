@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
@@ -36,6 +37,8 @@ type clientConn struct {
 	spot      parking.Spot
 	idleSince time.Time     // when the last request completed
 	idle      atomic.Bool   // no request has started, so the connection can be closed
+	lastUsed  atomic.Int64  // idleSince in Unix ns, for other goroutines; 0 before the first request
+	reclaimed atomic.Bool   // see reclaimIdle
 	in, out   atomic.Uint64 // bytes already added to the metrics
 
 	local       netip.Addr   // the socket's local address; other goroutines use arrivedOn
@@ -206,7 +209,7 @@ func (c *clientConn) serveRequest() bool {
 	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) {
 		x.client.closing = true
 	}
-	if p.keepAliveDisabled(c.local) {
+	if p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
 		x.client.closing = true
 	}
 	x.serve()
@@ -221,6 +224,7 @@ func (c *clientConn) afterRequest(x *exchange) bool {
 		return false
 	}
 	c.idleSince = x.timing.ended
+	c.lastUsed.Store(c.idleSince.UnixNano())
 	c.countBytes(x.shard)
 	if x.client.tunnelled || x.client.broken {
 		return c.finishLastRequest(x, false)
@@ -404,9 +408,9 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	if bytes.HasPrefix(x.req.buf[:x.req.buffered], []byte("HEAD ")) {
 		x.req.method = "HEAD"
 	}
-	r := &local.Response{Status: 503, Message: "Too many connections.", Headers: []string{"Retry-After: 1"}, Close: true, Cause: errTooManyConns}
+	r := &local.Response{Status: 503, Message: "Too many connections.", Headers: []string{"Retry-After: 1"}, Close: true, Cause: errTooManyConns, Outcome: outcome.ProxyError}
 	if c.admission == ratelimit.Refused {
-		r.Status, r.Cause = 429, errTooManyClientConns
+		r.Status, r.Cause, r.Outcome = 429, errTooManyClientConns, outcome.Refused
 	}
 	x.refuse(r)
 }

@@ -1,10 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/local"
@@ -43,9 +43,6 @@ func (s *dispatch) beginAttempt() bool {
 		return false
 	}
 	if d.Node == nil {
-		if d.Why != route.OnHold {
-			x.result.unserved = d.Path
-		}
 		if s.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
 			s.writeAttemptError(s.lastErr) // no worker is left to try, so report why the last attempt failed
 		} else {
@@ -85,12 +82,10 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		}
 		d.Context.Ended(x.timing.ended.Sub(x.p.started))
 	case f.kind != failedDial && f.kind != failedFull: // otherwise the worker never saw the request
-		if f.isWorkerFault() {
-			d.Record(true)
-		}
 		d.Context.Ended(time.Since(x.p.started))
 	}
 	x.attempt.logEnd(f)
+	x.attempt.countOutcome(f)
 	x.attempt.end()
 	if f == nil {
 		return false
@@ -312,11 +307,9 @@ func (s *dispatch) isReplayable(d *route.Decision) bool {
 
 // writeAttemptError responds to a request whose last attempt failed.
 func (s *dispatch) writeAttemptError(f *attemptError) {
-	x := s.x
-	x.response.writeLocal(f.response())
-	if t := x.p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
-		t.hour.Failed()
-	}
+	r := f.response()
+	r.Outcome = cmp.Or(r.Outcome, s.x.result.outcome)
+	s.x.response.writeLocal(r)
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/grpcwire"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -114,14 +115,14 @@ type result struct {
 	balancer        string
 	worker          string
 	context         string
-	unserved        string // the matching context, if it had no available worker and is not in maintenance mode
 	sessionRoute    string // the route in the session ID
 	index           uint64 // the Raft log index of the routing table
 	attempts        int
-	failedOver      bool // the session failed over to another worker
-	fromFiles       bool // a rule with action: files produced the response
-	streamed        bool // the response is a tunnel or an event stream
-	probe           bool // a readiness check or a health check, which is neither kept nor traced
+	failedOver      bool         // the session failed over to another worker
+	fromFiles       bool         // a rule with action: files produced the response
+	streamed        bool         // the response is a tunnel or an event stream
+	probe           bool         // a readiness check or a health check, which is neither kept nor traced
+	outcome         outcome.Kind // see outcome.go
 	hasGRPCStatus   bool
 	grpcStatus      grpcwire.Code
 	status          int    // as sent to the client; 0 until the response starts
@@ -308,10 +309,10 @@ func (x *exchange) recoverPanic() {
 	x.attempt.end()
 	x.dispatch.endWait()
 	if x.result.status == 0 {
-		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true})
+		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true, Outcome: outcome.ProxyError})
 		return
 	}
-	x.result.closedBy = "quorate"
+	x.result.closedBy, x.result.outcome = "quorate", outcome.ProxyError
 	x.downstream.abort()
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/local"
@@ -48,7 +49,11 @@ func checkFiles(x *exchange) (r *local.Response) {
 	case l.Err == fs.ErrNotExist: // requests with a cause bypass access log sampling
 		return &local.Response{Status: l.Status}
 	}
-	return &local.Response{Status: l.Status, Cause: fmt.Errorf("static files: %w", l.Err)}
+	r = &local.Response{Status: l.Status, Cause: fmt.Errorf("static files: %w", l.Err)}
+	if l.Status != 403 && l.Status != 404 {
+		r.Outcome = outcome.ProxyError
+	}
+	return r
 }
 
 // authorizeFile applies the access rules for the own path of an index file or a fallback.

@@ -241,7 +241,7 @@ func (t *http2Transport) await() error {
 	if x.grpc {
 		t.detectStream(true)
 	} else {
-		t.endSpans() // a call's spans wait for its status
+		t.establishStream() // a call's spans wait for its status
 	}
 	if err := t.checkProgress(); err != nil {
 		return err

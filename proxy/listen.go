@@ -178,8 +178,8 @@ func (l *listener) serve() error {
 	}
 }
 
-// admitConn starts serving a new connection. Up to 10% more connections than the limit are served
-// an error response. Beyond that, or if file descriptors are scarce, the connection is closed
+// admitConn starts serving a new connection. If no idle one can make room for it, up to 10% more
+// connections than the limit are served an error response. Beyond that, or if file descriptors are scarce, the connection is closed
 // immediately.
 func (l *listener) admitConn(tcp wire.Socket) {
 	p := l.p
@@ -195,19 +195,24 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	conn.SetWriteTimeout(t.Timeouts.Write)
 	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.shutdown.draining.Load()}
 	limit := int64(t.Limits.Connections)
+	isScarce, isFull := l.files.Scarce(conn), limit > 0 && open-p.exhaustion.closing.Load() > limit
 	switch {
-	case l.files.Scarce(conn):
+	case !isScarce && !isFull, p.reclaimIdle():
+	case isScarce:
+		p.recordRefusal(errFilesScarce)
 		p.stats.acceptFailures.Add(1)
 		p.logAcceptError(errFilesScarce)
 		conn.Close()
 		l.removeConn(nil)
 		return
-	case limit > 0 && open > limit+limit/10+1:
+	case open > limit+limit/10+1:
+		p.recordRefusal(errTooManyConns)
 		p.stats.countLocalResponse(local.Limit)
 		conn.Close()
 		l.removeConn(nil)
 		return
-	case limit > 0 && open > limit:
+	default:
+		p.recordRefusal(errTooManyConns)
 		p.stats.countLocalResponse(local.Limit)
 		c.overLimit = true
 	}
@@ -250,6 +255,9 @@ func (l *listener) removeConn(c *clientConn) {
 		l.mu.Lock()
 		delete(l.clients, c)
 		l.mu.Unlock()
+		if c.reclaimed.Load() {
+			l.p.exhaustion.closing.Add(-1)
+		}
 	}
 }
 
@@ -319,6 +327,9 @@ func (l *listener) accept() (wire.Socket, error) {
 		default:
 			l.p.stats.acceptFailures.Add(1)
 			l.p.logAcceptError(err)
+			if !l.p.reclaimIdle() {
+				l.p.recordRefusal(err)
+			}
 			if syncutil.Sleep(l.p.shutdown.lifetime, acceptBackoff) != nil {
 				return nil, net.ErrClosed
 			}

@@ -12,6 +12,7 @@ import (
 func (w *responseWriter) writeLocal(r *local.Response) {
 	x := w.x
 	x.running.await(awaitsClient)
+	x.result.outcome = x.outcomeOfLocal(r)
 	if r.File != nil {
 		w.writeFile(r.File)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -83,7 +84,7 @@ func refuseLoop(x *exchange, d *route.Decision) *local.Response {
 	if onceAMinute(&x.p.workers.target(d.Node).loopLogged) {
 		x.p.log.Warn("request goes in a circle", "request", x.req.id, "worker", d.Node.Route, "path", x.facts.Path.Match)
 	}
-	return &local.Response{Status: loopdetect.Status, Message: "Proxy loop detected. A worker's address points back to the load balancer.", Reason: local.Loop, Cause: errLoop}
+	return &local.Response{Status: loopdetect.Status, Message: "Proxy loop detected. A worker's address points back to the load balancer.", Reason: local.Loop, Cause: errLoop, Outcome: outcome.ProxyError}
 }
 
 var errLoop = errors.New("proxy loop detected")

@@ -1,8 +1,9 @@
 package proxy
 
 import (
-	"cmp"
 	"slices"
+	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,23 +12,24 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/hour"
 )
 
 // contextStats counts the requests of one application.
 type contextStats struct {
-	responses [len(codes)]atomic.Uint64             // forwarded requests, by status class
-	duration  [len(codes)]atomic.Int64              // nanoseconds
-	latency   [len(latencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
-	local     [len(codes)]atomic.Uint64             // requests for which no worker was available, by status class
-	held      [len(codes)]atomic.Uint64             // requests that were answered in maintenance mode, by status class
+	responses [len(codes)]atomic.Uint64                      // forwarded requests, by status class
+	duration  [len(codes)]atomic.Int64                       // nanoseconds
+	latency   [len(counters.LatencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
+	local     [len(codes)]atomic.Uint64                      // requests that the replica has answered, by status class
+	unlisted  [len(codes)]atomic.Uint64                      // tunnels and responses in maintenance mode, which have no series by status class
 	abandoned atomic.Uint64
 	meter     *hour.Meter
 	pathMeter *hour.Meter // shared by the applications at the same path
-}
 
-// latencyBounds are the inclusive upper bounds of the latency buckets, in seconds.
-var latencyBounds = [...]float64{0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}
+	mu      sync.Mutex
+	trouble map[string]counters.Trouble // by worker, since the last TakeTrouble
+}
 
 // Each application adds Prometheus series. The paths after the first maxContexts share one label, and the
 // applications after the first maxApplications share one label for each path.
@@ -62,53 +64,112 @@ func (s *stats) forApplication(id appid.ID) *contextStats {
 func (p *Proxy) ApplicationErrors() []errorrate.Application {
 	now := time.Now()
 	list := p.stats.hour.ApplicationErrors(now, now.Sub(p.started))
+	for i := range list {
+		if a := &list[i]; !p.undeployed.has(appid.ID{Host: a.Host, Path: fsm.Path(a.Context)}) {
+			a.Outcomes[outcome.Vanished] = 0 // it is back
+			a.SetOutcomes(a.Outcomes)
+		}
+	}
 	return slices.DeleteFunc(list, func(a errorrate.Application) bool { return a.Context == otherLabel || a.Host == otherLabel })
 }
 
-// ApplicationResponses returns the totals of each application that has its own counters. They include the requests
-// for which no worker was available, even in maintenance mode.
+// outcomesOf returns the totals of an application.
+func (s *stats) outcomesOf(id appid.ID) outcome.Counts {
+	if c := s.contexts.snapshot()[id]; c != nil {
+		return c.meter.Outcomes()
+	}
+	return outcome.Counts{}
+}
+
+// ApplicationResponses returns the totals of each application that has its own counters. The zero ID has all
+// other requests, except for readiness checks.
 func (p *Proxy) ApplicationResponses() map[appid.ID]counters.Responses {
-	totals := map[appid.ID]counters.Responses{}
+	totals := map[appid.ID]counters.Responses{{}: p.stats.unmatched.addTo(counters.Responses{})}
 	for id, c := range p.stats.contexts.snapshot() {
 		if id.Path == otherLabel || id.Host == otherLabel {
-			continue
+			id = appid.ID{}
 		}
-		r := counters.Responses{Abandoned: c.abandoned.Load()}
-		for i := range r.Class {
-			r.Class[i] = c.responses[i].Load() + c.local[i].Load() + c.held[i].Load()
-		}
-		totals[id] = r
+		totals[id] = c.addTo(totals[id])
 	}
 	return totals
 }
 
-// countForContext records a completed request, unless it matched no context.
-func (s *stats) countForContext(r *record) {
-	path := cmp.Or(r.Context, r.unserved)
-	if path == "" {
-		if r.held != "" { // maintenance is no error in the metrics, but the history counts it
-			s.forApplication(appid.ID{Host: r.applicationHost, Path: fsm.Path(r.held)}).held[statusClass(r.Status)].Add(1)
-		}
+func (c *contextStats) addTo(r counters.Responses) counters.Responses {
+	r.Abandoned += c.abandoned.Load()
+	r.Outcomes.Add(c.meter.Outcomes())
+	for i := range r.Class {
+		r.Class[i] += c.responses[i].Load() + c.local[i].Load() + c.unlisted[i].Load()
+	}
+	for i := range r.Latency {
+		r.Latency[i] += c.latency[i].Load()
+	}
+	return r
+}
+
+// TakeTrouble returns and resets an application's failed and slow requests, by worker.
+func (p *Proxy) TakeTrouble(id appid.ID) (byWorker map[string]counters.Trouble) {
+	if c := p.stats.contexts.snapshot()[id]; c != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		byWorker, c.trouble = c.trouble, nil
+	}
+	return byWorker
+}
+
+// countForApplication records a completed request.
+func (s *stats) countForApplication(r *record) {
+	if r.probe {
 		return
 	}
-	c := s.forApplication(appid.ID{Host: r.applicationHost, Path: fsm.Path(path)})
-	if r.Context == "" {
-		c.local[statusClass(r.Status)].Add(1)
-	} else {
-		c.observe(statusClass(r.Status), r.Duration)
+	c, class, took := &s.unmatched, statusClass(r.Status), r.Duration
+	if r.application.Path != "" {
+		c = s.forApplication(r.application)
+	}
+	switch {
+	case r.Status == 101 || r.Outcome == outcome.Maintenance:
+		c.unlisted[class].Add(1)
+		took = -1
+	case r.Context == "" || r.Outcome == outcome.Vanished:
+		c.local[class].Add(1)
+	default:
+		c.observe(class, took)
+		if r.failedWorker != nil || r.Response >= outcome.SlowAfter && r.Outcome.IsAnswered() {
+			c.countTrouble(r)
+		}
 	}
 	if r.Status == statusAbandoned {
 		c.abandoned.Add(1)
 	}
-	c.meter.Count(r.Status, r.Duration, r.failedWorker)
-	c.pathMeter.Count(r.Status, r.Duration, r.failedWorker)
+	c.meter.Add(r.Outcome, took, r.failedWorker)
+	if c.pathMeter != nil {
+		c.pathMeter.Add(r.Outcome, took, r.failedWorker)
+	}
+}
+
+// maxTroubledWorkers limits contextStats.trouble, in case nothing takes it.
+const maxTroubledWorkers = 10_000
+
+func (c *contextStats) countTrouble(r *record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.trouble == nil || len(c.trouble) > maxTroubledWorkers {
+		c.trouble = map[string]counters.Trouble{}
+	}
+	t := c.trouble[r.Worker]
+	if r.Outcome.FailsUser() {
+		t.Failed++
+	} else {
+		t.Slow++
+		t.SlowTime += r.Response
+	}
+	c.trouble[r.Worker] = t
 }
 
 func (c *contextStats) observe(class int, took time.Duration) {
 	c.responses[class].Add(1)
 	c.duration[class].Add(int64(max(took, 0)))
 	bucket := 0
-	for bucket < len(latencyBounds) && float64(took) > latencyBounds[bucket]*float64(time.Second) {
+	for bucket < len(counters.LatencyBounds) && float64(took) > counters.LatencyBounds[bucket]*float64(time.Second) {
 		bucket++
 	}
 	c.latency[bucket].Add(1)
@@ -117,7 +178,8 @@ func (c *contextStats) observe(class int, took time.Duration) {
 var descContext = newDesc("context_request_duration_seconds", "Time from receiving the request headers to the end of the response, for requests forwarded to a worker.", "context", "host", "code")
 
 var (
-	descAppRequests = newDesc("application_requests_total", "Requests to the application, including those for which no worker was available.", "context", "host", "code")
+	descAppRequests = newDesc("application_requests_total", "Requests to the application, including those that the replica has answered itself.", "context", "host", "code")
+	descAppOutcomes = newDesc("application_outcomes_total", "Requests to the application by how they ended, and whether that is a failure.", "context", "host", "outcome", "failed")
 	descAppDuration = newDesc("application_request_duration_seconds", "Latency of the application's forwarded requests.", "context", "host")
 )
 
@@ -134,11 +196,16 @@ func (c *contextStats) collect(ch chan<- prometheus.Metric, path, host string) {
 			ch <- prometheus.MustNewConstMetric(descAppRequests, prometheus.CounterValue, float64(n), path, host, codes[class])
 		}
 	}
-	count, buckets := uint64(0), make(map[float64]uint64, len(latencyBounds))
-	for i, bound := range latencyBounds {
+	for i, n := range c.meter.Outcomes() {
+		if kind := outcome.Kind(i); n > 0 || kind == outcome.WorkerError {
+			ch <- prometheus.MustNewConstMetric(descAppOutcomes, prometheus.CounterValue, float64(n), path, host, kind.String(), strconv.FormatBool(kind.FailsUser()))
+		}
+	}
+	count, buckets := uint64(0), make(map[float64]uint64, len(counters.LatencyBounds))
+	for i, bound := range counters.LatencyBounds {
 		count += c.latency[i].Load()
 		buckets[bound] = count
 	}
-	count += c.latency[len(latencyBounds)].Load()
+	count += c.latency[len(counters.LatencyBounds)].Load()
 	ch <- prometheus.MustNewConstHistogram(descAppDuration, count, total.Seconds(), buckets, path, host)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // gatherSeries returns the value of every metric of p, keyed by "name{label=value}".
-func gatherSeries(t *testing.T, p *Proxy) map[string]float64 {
+func gatherSeries(t testing.TB, p *Proxy) map[string]float64 {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()
 	if err := registry.Register(p); err != nil {

@@ -72,7 +72,11 @@ func (x *exchange) park() {
 			x.shrinkRequestBuf() // otherwise keep the body, because the worker can still refuse the stream
 		}
 		input, poll := w.transport.input()
-		wait = x.watchClient(parking.Earliest(w.since.Add(w.timeout), x.timing.deadline), poll)
+		silence := w.timeout
+		if !w.overdue {
+			silence = w.overdueAfter()
+		}
+		wait = x.watchClient(parking.Earliest(w.since.Add(silence), x.timing.deadline), poll)
 		wait.Input = input
 	}
 	x.p.parking.Park(&x.spot, (*parkedRequest)(x), wait)

@@ -60,6 +60,9 @@ type Proxy struct {
 	exchanges  sync.Pool // reusable *exchange values
 	goroutines *goroutines.Pool
 	parking    *parking.Lot
+
+	undeployed undeployments
+	exhaustion exhaustion
 }
 
 // New returns a Proxy with an empty routing table, which Reset and Apply fill. It starts no
@@ -101,6 +104,7 @@ func New(c Config) (*Proxy, error) {
 	}
 	p.requests.running = make([]runningList, p.stats.shards)
 	p.observers = p.newObservers()
+	p.undeployed = undeployments{records: map[fsm.JVMRoute]*fsm.Node{}, byPath: map[fsm.Path]map[string]*undeployment{}}
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
 	p.loadClusterName()
@@ -189,5 +193,6 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.started))
 		p.workers.sweepTargets(now)
+		p.undeployed.sweep(now, p.Table().State(), p.stats)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
@@ -165,7 +166,6 @@ func (s *dispatch) resumeQueued() {
 	if w.halfClosed = x.gone(); w.halfClosed && x.clientGone() {
 		x.slots.release()
 		s.endWait()
-		x.result.unserved = x.attempt.decision.Path
 		x.response.writeLocal(&local.Response{Cause: errClientGone})
 		return
 	}
@@ -212,7 +212,7 @@ func (s *dispatch) recordWait(app *overload.Application, rejected bool) {
 // refuseOverloaded returns the response to a request for which app has no slot. mayWait means that it still had time.
 func (s *dispatch) refuseOverloaded(d *route.Decision, app *overload.Application, mayWait bool) *local.Response {
 	s.recordWait(app, true)
-	r := &local.Response{Status: 503, Message: msgOverloaded, Headers: retryLater(), Reason: local.Overloaded, Cause: errNewSessionTimeout}
+	r := &local.Response{Status: 503, Message: msgOverloaded, Headers: retryLater(), Reason: local.Overloaded, Cause: errNewSessionTimeout, Outcome: outcome.Overloaded}
 	if mayWait {
 		r.Cause = errQueueFull
 	} else if d.HasSession() {
@@ -237,6 +237,6 @@ func (s *dispatch) leaveFullPool(d *route.Decision) *local.Response {
 		}
 	}
 	x.result.worker = d.Node.Route
-	x.attempt.target.hour.Failed()
+	x.attempt.target.hour.Add(outcome.Overloaded, 0, 0)
 	return s.lastErr.response()
 }

@@ -1,34 +1,35 @@
 package proxy
 
 import (
-	"cmp"
+	"net/http"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // A record describes a completed request. It is valid only during the call of an observer, because
 // its strings alias the request's buffers.
 type record struct {
 	accesslog.Record
-	summary         requestlog.Request // the part for the request log and for traces
-	trace           *tracing.Trace     // nil unless the request's spans are to be exported
-	traceState      string
-	traceID         [32]byte     // the memory of TraceID
-	probe           bool         // see result.probe
-	shard           int          // the index of the metrics shard to update
-	unserved        string       // see result.unserved
-	held            string       // the matching context, if it is in maintenance mode
-	applicationHost string       // the host name in the application's identity
-	fromFiles       bool         // see result.fromFiles
-	failedWorker    *hour.Worker // the counters of the worker, if the status is 5xx
+	summary      requestlog.Request // the part for the request log and for traces
+	trace        *tracing.Trace     // nil unless the request's spans are to be exported
+	traceState   string
+	traceID      [32]byte     // the memory of TraceID
+	probe        bool         // see result.probe
+	shard        int          // the index of the metrics shard to update
+	application  appid.ID     // the one that the host and path select; its path is "" if there is none
+	fromFiles    bool         // see result.fromFiles
+	failedWorker *hour.Worker // the counters of the worker, if the request has failed on one
 }
 
 // statusAbandoned is recorded if the client disconnected before the response.
@@ -58,7 +59,7 @@ func (x *exchange) finishRequest() {
 		x.timing.ended = time.Now()
 	}
 	if x.result.closedBy == "client" && x.p.isAborting() { // abortAll has closed the client's connection
-		x.result.closedBy, x.result.cause = "quorate", errAborted
+		x.result.closedBy, x.result.cause, x.result.outcome = "quorate", errAborted, outcome.ProxyError
 	}
 	x.matched.Count()
 	x.l.requests.Add(1)
@@ -118,11 +119,13 @@ func (r *record) describeRequest(x *exchange) {
 func (r *record) describeResult(x *exchange) {
 	t, res := &x.timing, &x.result
 	r.Duration, r.Queue, r.Connect, r.Response = t.ended.Sub(t.start), t.queued, t.connecting, t.firstByte
-	r.Balancer, r.Context, r.Worker, r.unserved, r.fromFiles = res.balancer, res.context, res.worker, res.unserved, res.fromFiles
-	r.applicationHost = x.p.table.Load().ApplicationOf(&x.facts, &x.attempt.decision).Host
-	r.held = ""
-	if d := &x.attempt.decision; d.OnHold != nil {
-		r.held = d.Path
+	r.Balancer, r.Context, r.Worker, r.fromFiles = res.balancer, res.context, res.worker, res.fromFiles
+	table, d := x.p.table.Load(), &x.attempt.decision
+	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
+	if d.Why == route.NoContext || res.status == http.StatusNotFound && d.Node != nil {
+		if id, ok := x.p.undeployed.find(table, &x.facts, r.application.Path); ok {
+			r.Outcome, r.application = outcome.Vanished, id
+		}
 	}
 	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
@@ -138,7 +141,7 @@ func (r *record) describeResult(x *exchange) {
 	} else {
 		r.HeaderBytesOut, r.ResponseHeaders = int64(res.sentHeaderBytes), bytesconv.UnsafeString(x.response.loggedHeaders)
 	}
-	if res.status >= 500 {
+	if res.outcome.FailsUser() {
 		if t := x.p.workers.targetOf(fsm.JVMRoute(res.worker)); t != nil {
 			r.failedWorker = t.hour
 		}
@@ -152,8 +155,8 @@ func (r *record) summarize(x *exchange) {
 	s.Method, s.Host, s.Path, s.HTTPS = r.Method, r.Host, r.Path, x.origin.HTTPS
 	s.Status, s.Duration, s.ClosedBy, s.Error = r.Status, requestlog.Seconds(r.Duration), r.ClosedBy, r.Error
 	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
-	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, cmp.Or(r.Context, d.Path), r.Worker, r.RouteChanged || d.Changed
-	s.GRPCStatus, s.Site = r.GRPCStatus, r.applicationHost
+	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, string(r.application.Path), r.Worker, r.RouteChanged || d.Changed
+	s.GRPCStatus, s.Site, s.Kind = r.GRPCStatus, r.application.Host, r.Outcome
 	s.SessionRoute, s.TraceID = "", ""
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID

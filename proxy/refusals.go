@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
@@ -92,7 +93,7 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 		return badRequest(r.Cause)
 	case route.NoContext:
 		if learning := x.p.cfg.Learning; learning != nil && learning() {
-			return &local.Response{Status: 503, Message: msgTableNotLoaded, Headers: []string{"Retry-After: 1"}, Reason: local.Unavailable, Cause: errTableNotLoaded}
+			return &local.Response{Status: 503, Message: msgTableNotLoaded, Headers: []string{"Retry-After: 1"}, Reason: local.Unavailable, Cause: errTableNotLoaded, Outcome: outcome.ProxyError}
 		}
 		r.Message, r.Reason = msgNoContext, local.NoContext
 	case route.Rejected, route.NotAllowed, route.NoCertificate:
@@ -102,9 +103,11 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 	case route.ToHTTPS:
 		return redirectToHTTPS(x)
 	case route.OnHold:
-		r.Message, r.Reason, r.Page = msgOnHold, local.Unavailable, d.OnHold.Page
+		r.Message, r.Reason, r.Page, r.Outcome = msgOnHold, local.Unavailable, d.OnHold.Page, outcome.Maintenance
+	case route.Forced:
+		r.Message, r.Reason, r.Outcome = msgNoWorker, local.Unavailable, outcome.NoFailover
 	default:
-		r.Message, r.Reason = msgNoWorker, local.Unavailable
+		r.Message, r.Reason, r.Outcome = msgNoWorker, local.Unavailable, outcome.NoWorker
 	}
 	return r
 }
@@ -135,7 +138,7 @@ func (f *attemptError) response() *local.Response {
 	case f.kind == failedClientGone:
 		return &local.Response{Cause: f.err}
 	case f.kind == failedFull:
-		return &local.Response{Status: 503, Message: msgNoWorker, Headers: retryLater(), Reason: local.ConnectFailed, Cause: f.err}
+		return &local.Response{Status: 503, Message: msgNoWorker, Headers: retryLater(), Reason: local.ConnectFailed, Cause: f.err, Outcome: outcome.Overloaded}
 	case f.kind == failedDial:
 		return &local.Response{Status: 503, Message: msgNoWorker, Reason: local.ConnectFailed, Cause: f.err}
 	case f.kind == failedTimeout:

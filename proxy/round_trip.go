@@ -33,6 +33,7 @@ type roundTrip struct {
 	// the request is parked as soon as it has nothing to do.
 	quiet     bool
 	streaming bool // the connection is detached from its pool; see beginStream
+	overdue   bool // see noteIfOverdue
 	pooled    bool // the connection is back in its pool, so another request may be using it
 }
 
@@ -213,7 +214,7 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 		w.since = now
 	}
 	if w.streaming && x.result.sent > 0 {
-		w.endSpans()
+		w.establishStream()
 	}
 	for ; ; now = time.Now() {
 		if x.timing.expired(now) {
@@ -234,7 +235,7 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 			return 0, err
 		}
 		w.quiet = false
-		w.endSpans()
+		w.establishStream()
 		if err = w.checkBodyProgress(w.since); err == nil && mayPark {
 			err = w.tryParking()
 		}
@@ -280,6 +281,7 @@ func (w *roundTrip) checkBodyProgress(since time.Time) error {
 // argument is the time of the last progress.
 func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) error {
 	x := w.x
+	w.noteIfOverdue(since)
 	switch {
 	case x.p.isAborting():
 		return errAborted

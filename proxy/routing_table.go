@@ -87,6 +87,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	}
 	p.loadClusterName()
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
+		p.followContexts(r, t)
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.auth.SetRules(t.State().Settings())

@@ -70,10 +70,9 @@ func (p *Proxy) exportSpans(r *record) {
 	}
 }
 
-// endSpans exports the spans of a stream, which can last for days, as if it had ended with its response
-// headers. Call it when the response can no longer be withdrawn.
+// endSpans exports the spans of a stream as if it had ended with its response headers.
 func (w *roundTrip) endSpans() {
-	if x := w.x; w.streaming && x.result.status != 0 && x.trace.Sampled() && !x.trace.exported {
+	if x := w.x; x.trace.Sampled() && !x.trace.exported {
 		x.timing.ended = w.began.Add(x.timing.firstByte)
 		x.attempt.logEnd(nil)
 		x.report(0, x.p.exportSpans) // an upload may still be counting its bytes

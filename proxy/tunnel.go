@@ -49,7 +49,7 @@ func (w *roundTrip) runTunnel() {
 	w.tunnel = x.p.streams.tunnels.New(tunnel.Config{Client: client, Worker: w.c.Conn, WebSocket: strings.EqualFold(x.upgrade, "websocket"), Request: &x.spot,
 		IdleTimeout: settings.IdleTimeout, HalfClosedTimeout: settings.HalfClosedTimeout, HostTimeout: w.u.hostTimeout}, first)
 	w.beginStream()
-	w.endSpans()
+	w.establishStream()
 	x.out = append(x.out, first...)
 	x.result.sent += int64(len(first))
 	if _, err := client.Write(x.out); err != nil {

@@ -1,10 +1,12 @@
 package accesslog
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // A Record describes a completed request. Its strings can alias buffers that are reused, because
@@ -40,10 +42,14 @@ type Record struct {
 	Peer, Local                     netip.Addr // the ends of the client connection
 	PeerPort                        uint16
 	Aborted, KeepAlive              bool // the response is incomplete; the connection stays open
+
+	Outcome outcome.Kind // if unknown, the status code decides
 }
 
-// failed reports whether the request failed, which exempts it from sampling.
-func (r *Record) failed() bool { return r.Status >= 500 || r.Error != "" }
+// failed reports whether the request failed or has an error to explain, which exempts it from sampling.
+func (r *Record) failed() bool {
+	return cmp.Or(r.Outcome, outcome.OfStatus(r.Status)).FailsUser() || r.Error != ""
+}
 
 // A formatter holds the buffers for formatting one record at a time. It caches the formatted time,
 // so it must always be used with the same format.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // windowSteps is the number of steps, including the current one, that make up the last minute.
@@ -16,7 +17,8 @@ const windowSteps = 4
 // counts holds cumulative counters. They wrap around, which keeps their differences correct.
 type counts struct {
 	errors, untimed uint32
-	workerErrors    uint32
+	overdue         uint32
+	outcomes        outcome.Counts
 	times           [buckets]uint32
 }
 
@@ -30,7 +32,7 @@ func (w *window) start(step int) *counts { return &w[(step+1)%windowSteps] }
 // of the current step.
 func (w *window) recent(step int, now counts) Recent {
 	start := w.start(step)
-	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed}
+	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed, Outcomes: now.outcomes.Since(start.outcomes)}
 	for i, n := range now.times {
 		if n -= start.times[i]; n > 0 {
 			r.Requests += n
@@ -46,32 +48,53 @@ type Recent struct {
 	Errors   uint32      `json:"errors,omitempty"`
 	Times    [][2]uint32 `json:"times,omitempty"`   // the number and count of each nonempty latency bucket
 	Failing  []string    `json:"failing,omitempty"` // the workers that caused an application's latest errors
+
+	Outcomes outcome.Counts `json:"outcomes,omitzero"` // of an application or a worker; release 0.5.0 reports none
 }
 
-// A Meter counts the requests of one application or worker. It takes about 2 KB, and 4 KB more with traffic.
+// A Meter counts the requests of one application or worker. It takes about 3 KB, and 4 KB more with traffic.
 type Meter struct {
 	errors, untimed atomic.Uint32
-	workerErrors    atomic.Uint32 // the errors for which Count was given a worker
+	overdue         atomic.Uint32
+	outcomes        [outcome.NumKinds]atomic.Uint64
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
 	series          *series // nil until a step has had requests; guarded by Traffic.mu
 }
 
-// Count records a completed request. It takes one atomic addition unless the request failed. The
-// worker that handled the request can be nil.
+// Count is Add for a worker's complete response.
 func (m *Meter) Count(status int, took time.Duration, worker *Worker) {
-	m.times[bucketOf(took)].Add(1)
-	if status >= 500 {
+	m.Add(outcome.OfStatus(status), max(took, 0), worker)
+}
+
+// Add records a completed request. Its duration is negative if it is no latency, and the worker that
+// handled it can be nil.
+func (m *Meter) Add(kind outcome.Kind, took time.Duration, worker *Worker) {
+	if took < 0 {
+		m.untimed.Add(1)
+	} else {
+		m.times[bucketOf(took)].Add(1)
+	}
+	m.outcomes[kind].Add(1)
+	if kind.FailsUser() {
 		m.blamed[m.errors.Add(1)%uint32(len(m.blamed))].Store(worker)
-		if worker != nil {
-			m.workerErrors.Add(1)
-		}
 	}
 }
 
+// AddOverdue records a request that has used up most of its response timeout, and is still waiting.
+func (m *Meter) AddOverdue() { m.overdue.Add(1) }
+
+// Outcomes returns the totals since the meter was created.
+func (m *Meter) Outcomes() (c outcome.Counts) {
+	for kind := range c {
+		c[kind] = m.outcomes[kind].Load()
+	}
+	return c
+}
+
 func (m *Meter) counts() counts {
-	c := counts{workerErrors: m.workerErrors.Load(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	c := counts{overdue: m.overdue.Load(), outcomes: m.Outcomes(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
 	for i := range c.times {
 		c.times[i] = m.times[i].Load()
 	}
@@ -178,9 +201,13 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 	defer t.mu.Unlock()
 	t.tickLocked(now, up)
 	for id, meter := range t.sites {
-		errors := meter.workerErrors.Load() - meter.window.start(t.count).workerErrors // before the requests, so that it never exceeds them
-		if r := meter.recent(t.count); r.Requests > 0 {
-			list = append(list, errorrate.Application{Context: string(id.Path), Host: id.Host, Requests: r.Requests, Errors: errors, Workers: r.Failing})
+		r, now := meter.recent(t.count), meter.Outcomes()
+		twoSteps, threeSteps := &meter.window[(t.count+windowSteps-1)%windowSteps], &meter.window[(t.count+windowSteps-2)%windowSteps]
+		a := errorrate.Application{Context: string(id.Path), Host: id.Host, Workers: r.Failing,
+			Unanswered: max(uint32(now.Since(twoSteps.outcomes)[outcome.Abandoned]), meter.overdue.Load()-twoSteps.overdue),
+			Answered:   uint32(now.Since(threeSteps.outcomes).Sum(outcome.Kind.IsAnswered))}
+		if a.SetOutcomes(r.Outcomes); a.Requests+a.Unanswered > 0 {
+			list = append(list, a)
 		}
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // Recent figures include the current step, sum over replicas and expire after a minute.
@@ -66,13 +67,14 @@ func TestSeriesHasTheLastHourNewestFirst(t *testing.T) {
 	}
 }
 
-// A response that quorate generates without trying a worker says nothing about the application.
+// A refusal says nothing about the application, and a lack of workers has a problem of its own.
 func TestApplicationErrorsCountOnlyThoseOfWorkersAndExpire(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	traffic := New(1, start)
 	meter := traffic.Site(appid.Parse("/shop"))
 	meter.Count(200, time.Millisecond, nil)
-	meter.Count(503, time.Millisecond, nil)
+	meter.Add(outcome.NoWorker, time.Millisecond, nil)
+	meter.Add(outcome.Refused, time.Millisecond, nil)
 	meter.Count(500, time.Millisecond, traffic.Worker("w1"))
 	for up := time.Duration(0); up < time.Minute; up += Every {
 		got := traffic.ApplicationErrors(start.Add(up), up)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -45,7 +46,7 @@ type Traffic struct {
 
 // A Step holds the counts for one 15-second interval (the constant Every).
 type Step struct {
-	Errors  uint32          `json:"errors"`  // 5xx responses
+	Errors  uint32          `json:"errors"`  // failed requests
 	Tunnels uint32          `json:"tunnels"` // requests that were upgraded to tunnels
 	Times   [buckets]uint32 `json:"times"`   // a latency histogram of all other requests
 
@@ -68,13 +69,18 @@ func stepLength(now time.Time) time.Duration {
 	return left
 }
 
-// Count records a completed request with one atomic addition. shard can be any int.
+// Count is Add for a worker's complete response.
 func (t *Traffic) Count(shard, status int, took time.Duration) {
+	t.Add(shard, outcome.OfStatus(status), took, status == 101)
+}
+
+// Add records a completed request with one atomic addition. shard can be any int.
+func (t *Traffic) Add(shard int, kind outcome.Kind, took time.Duration, isTunnel bool) {
 	cell := bucketOf(took)
 	switch {
-	case status == 101:
+	case isTunnel:
 		cell = tunnelCell
-	case status >= 500:
+	case kind.FailsUser():
 		cell += failedOffset
 	}
 	t.live.Add(shard, cell, 1)

@@ -3,19 +3,22 @@ package hour
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // periods is the number of 15-minute periods that a Worker retains: the current one and four before
 // it. Its figures therefore cover the last 60 to 75 minutes.
 const periods = 5
 
-// A Worker counts the responses that one replica receives from a worker. It takes about 2.5 KB.
+// A Worker counts the responses that one replica receives from a worker. It takes about 3.5 KB.
 type Worker struct {
 	route string
 	meter Meter
 
 	responses [6]atomic.Uint64 // by status class, since the worker first registered
 	failed    atomic.Uint64    // requests that failed because the worker did not respond
+	cutOff    atomic.Uint64    // responses that failed although their status code did not show it
 
 	period        atomic.Int32 // the index of the current period in the arrays below
 	sessions      [periods]sketch
@@ -32,14 +35,24 @@ func (w *Worker) Answered(class int, session string) {
 	}
 }
 
-// Failed counts a request that failed because the worker did not respond.
-func (w *Worker) Failed() {
-	w.failed.Add(1)
-	w.meter.untimed.Add(1)
-	w.meter.errors.Add(1)
+// Add records an attempt that has ended. The class is the one that Answered has received, or 0.
+func (w *Worker) Add(kind outcome.Kind, class int, took time.Duration) {
+	switch {
+	case class == 0 && !kind.FailsUser(), class == 1:
+		return
+	case class == 0:
+		w.failed.Add(1)
+		took = -1
+	case class < 5 && kind.FailsUser():
+		w.cutOff.Add(1)
+	}
+	w.meter.Add(kind, took, nil)
 }
 
-// Completed records the status and duration of a response that has been relayed.
+// Failed is Add for an attempt without a response.
+func (w *Worker) Failed() { w.Add(outcome.NoResponse, 0, 0) }
+
+// Completed is Add for a complete response.
 func (w *Worker) Completed(status int, took time.Duration) { w.meter.Count(status, took, nil) }
 
 // Answers returns the number of responses in a status class since the worker first registered.
@@ -47,7 +60,7 @@ func (w *Worker) Answers(class int) uint64 { return w.responses[class].Load() }
 
 func (w *Worker) totals() (requests, errors uint64) {
 	requests = w.failed.Load()
-	errors = requests + w.Answers(5)
+	errors = requests + w.Answers(5) + w.cutOff.Load()
 	for class := range w.responses {
 		requests += w.Answers(class)
 	}

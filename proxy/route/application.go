@@ -1,6 +1,8 @@
 package route
 
 import (
+	"cmp"
+
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 )
@@ -14,13 +16,14 @@ func (c *Context) Application() *fsm.Application { return c.application.Load() }
 func (c *Context) ID() appid.ID { return appid.ID{Host: *c.host.Load(), Path: c.Path} }
 
 // ApplicationOf returns the identity of the application that the request f is for, according to its
-// decision d, even if no worker is available. The path is empty if no context matches.
+// decision d, even if no worker is available or the request has ended before a decision.
+// The path is empty if no context matches.
 func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 	if d.Context != nil {
 		return d.Context.ID()
 	}
 	id := appid.ID{Path: fsm.Path(d.Path)}
-	if d.Path == "" {
+	if f.Path.Match == "" || d.Why == NoContext {
 		return id
 	}
 	var m *Matched
@@ -28,12 +31,22 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 		f, m = t.rulesFor(f)
 	}
 	g, filter := t.matchGroup(f, m.requiredBalancer())
-	if a := t.missingApp(f, g, m.requiredBalancer()); a != nil {
-		id.Host = a.mainHost
-	} else if g != nil {
-		id.Host = filter.mainHost(g)
+	if g != nil {
+		id = appid.ID{Host: filter.mainHost(g), Path: fsm.Path(cmp.Or(d.Path, g.path))}
+	}
+	if !t.expected.isEmpty() {
+		if a := t.missingApp(f, g, m.requiredBalancer()); a != nil {
+			id = appid.ID{Host: a.mainHost, Path: fsm.Path(cmp.Or(d.Path, a.path))}
+		}
 	}
 	return id
+}
+
+// WouldSelect reports whether the request f would go to an application that is not in the table, given a
+// context path that matches f, and the application's aliases.
+func (t *Table) WouldSelect(f *Request, path string, aliases []string) bool {
+	g, _ := t.matchGroup(f, "")
+	return t.takesPrecedence(newExpectedApp(expectedApp{path: path, outage: new(fsm.Outage)}, aliases), f.host, g)
 }
 
 // mainHost returns the host name in the identity of the first application of g that the filter admits.

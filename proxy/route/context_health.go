@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 )
 
@@ -38,6 +39,8 @@ type contextHealth struct {
 	failsOften atomic.Bool
 	// Outcomes of the requests that can take part in an experiment, and of all others.
 	newSessions, others outlier.Counter
+	abandoned           outlier.Counter // of the others; see TakeOutcomes
+	lastSuccess         atomic.Int64    // when TakeOutcomes last found one, in Unix ns
 
 	Failure failure.Tracker // of the application's health check
 }
@@ -51,35 +54,68 @@ func (c *Context) SetHealth(h *Health) { c.health.Store(h) }
 // SetFailsOften records whether many of the context's new sessions fail, regardless of its peers.
 func (c *Context) SetFailsOften(on bool) { c.failsOften.Store(on) }
 
-// TakeOutcomes returns and resets the outcomes that Decision.Record has counted.
+// TakeOutcomes returns and resets the outcomes that Decision.RecordOutcome has counted. Sessions abandon
+// long polls all the time, and are not spread evenly, so that counts only while nothing succeeds on the worker.
 func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
-	return c.others.Take(), c.newSessions.Take()
+	others, newSessions = c.others.Take(), c.newSessions.Take()
+	if others.Requests+newSessions.Requests > others.Failures+newSessions.Failures {
+		c.lastSuccess.Store(time.Now().UnixNano())
+	}
+	if abandoned := c.abandoned.Take(); abandoned.Requests > 0 && time.Since(time.Unix(0, c.lastSuccess.Load())) >= minHang {
+		others.Requests += abandoned.Requests
+		others.Failures += abandoned.Failures
+	}
+	return others, newSessions
 }
 
-// Record counts the outcome of the request for outlier detection and deployments. Only the first call of
-// Record or RecordStatus has an effect.
-func (d *Decision) Record(failed bool) { d.record(failed, false) }
+// Responded ends the wait for the worker, whose response headers have the given status. The body can take
+// any time, which depends on the client too.
+func (d *Decision) Responded(status int) {
+	if d.assignment.trial != nil || d.inRoll.trial != nil {
+		succeeded := outcome.OfStatus(status) == outcome.Served
+		d.assignment.stopTiming(succeeded)
+		d.inRoll.stopTiming(succeeded)
+	}
+	if d.group != nil && !d.receiving {
+		d.receiving = true
+		d.group.AddReceiving(1)
+	}
+}
 
-// RecordStatus is like Record, for a response with the given status code.
-func (d *Decision) RecordStatus(status int) { d.record(status >= 500, status >= 400) }
-
-func (d *Decision) record(failed, isClientError bool) {
-	switch {
-	case d.recorded:
+// RecordOutcome counts the outcome of the attempt for outlier detection and deployments. Only the first
+// call has an effect.
+func (d *Decision) RecordOutcome(kind outcome.Kind) {
+	if d.recorded {
 		return
+	}
+	d.recorded = true
+	failed := kind.BlamesWorker()
+	isEvidence := failed || kind.IsAnswered()
+	switch {
+	case !isEvidence:
 	case d.newSession:
 		d.Context.newSessions.Add(failed)
+	case kind == outcome.Abandoned:
+		d.Context.abandoned.Add(failed)
 	default:
 		d.Context.others.Add(failed)
 	}
 	if d.assignment.trial != nil {
-		d.assignment.record(failed, isClientError)
+		d.assignment.record(kind)
 	}
 	if d.inRoll.trial != nil {
-		d.inRoll.record(failed, isClientError)
+		d.inRoll.record(kind)
 	}
-	if d.recorded = true; d.group != nil {
+	if d.group == nil {
+		return
+	}
+	if d.receiving {
+		d.group.AddReceiving(-1)
+	}
+	if isEvidence {
 		d.group.Finish(failed)
+	} else {
+		d.group.Abandon()
 	}
 }
 

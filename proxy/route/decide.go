@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/zones"
 	"github.com/quorate/quorate/proxy/internal/outlier"
@@ -21,8 +22,9 @@ type Decision struct {
 	Policy   *Policy   // the balancer's settings at the time of the decision; set if Balancer is set
 	Path     string    // path of the longest matching context, or ""
 
-	flow     *zones.Flow // counts the request if isDemand is set; nil if the application has had no recent demand
-	isDemand bool        // the request counts towards the demand in this replica's zone
+	flow      *zones.Flow // counts the request if isDemand is set; nil if the application has had no recent demand
+	isDemand  bool        // the request counts towards the demand in this replica's zone
+	receiving bool        // group has been told of the response headers
 
 	Why        Reason       // why the replica generates the response; None if Node is set
 	Status     int          // status code of the generated response
@@ -44,7 +46,7 @@ type Decision struct {
 	// client cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
 	newSession bool
 	hasSession bool
-	recorded   bool           // Record has been called
+	recorded   bool           // RecordOutcome has been called
 	disabled   bool           // the context accepts only existing sessions
 	byRoute    bool           // the route in the session ID selected Node
 	assignment assignment     // in a rollout
@@ -83,11 +85,9 @@ func (d *Decision) Begin() {
 func (d *Decision) End() {
 	d.Context.inFlight.Add(-1)
 	d.Node.inFlight.Add(-1)
-	if d.group != nil && !d.recorded {
-		d.group.Abandon()
+	if !d.recorded {
+		d.RecordOutcome(outcome.Unknown)
 	}
-	d.assignment.end()
-	d.inRoll.end()
 }
 
 // SessionCookie returns the name of the session cookie at the time of the decision, even if the

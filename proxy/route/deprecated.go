@@ -1,5 +1,7 @@
 package route
 
+import "github.com/quorate/quorate/internal/base/outcome"
+
 // Facts is the former name of [Request].
 //
 // Deprecated: Use [Request].
@@ -19,3 +21,15 @@ type Opening = RuleBypass
 //
 // Deprecated: Weighted round-robin needs no periodic recalculation. Remove the call.
 func (t *Table) Recalculate() {}
+
+// Record is RecordOutcome for a request that was served, or got no response.
+func (d *Decision) Record(failed bool) {
+	if failed {
+		d.RecordOutcome(outcome.NoResponse)
+	} else {
+		d.RecordOutcome(outcome.Served)
+	}
+}
+
+// RecordStatus is RecordOutcome for a complete response.
+func (d *Decision) RecordStatus(status int) { d.RecordOutcome(outcome.OfStatus(status)) }

@@ -36,7 +36,7 @@ const (
 )
 
 // A pace is the class of a request's time.
-type pace int
+type pace uint8
 
 const (
 	paceUsual pace = iota

@@ -92,6 +92,7 @@ type assignment struct {
 	setsCookie bool   // the response sets the version cookie
 	diverted   bool   // the new version had no free slot for the request
 	watchSlot  uint16 // see latencyWatch.start
+	pace       pace   // of the response headers
 }
 
 // A tallyKey selects the counters for the outcome of a request.

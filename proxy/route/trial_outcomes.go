@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // stepCounters holds this replica's counters for one step of a trial.
@@ -78,27 +79,31 @@ func (a *assignment) begin(n *Node, crossesZones bool) {
 	a.watchSlot = t.watch.start(a.tallyKey, crossesZones)
 }
 
-// record counts the outcome of a request that has begun.
-func (a *assignment) record(failed, isClientError bool) {
+// stopTiming ends the wait for the response headers, unless it has already ended.
+func (a *assignment) stopTiming(succeeded bool) {
+	if a.watchSlot != 0 {
+		a.pace = a.trial.watch.stop(&a.watchSlot, succeeded)
+	}
+}
+
+// record counts the outcome of a request, if it says something about the version.
+func (a *assignment) record(kind outcome.Kind) {
+	a.stopTiming(kind == outcome.Served)
+	if !kind.IsAnswered() && !kind.BlamesVersion() {
+		return
+	}
 	c := a.trial.counters
-	switch a.trial.watch.stop(&a.watchSlot, !failed && !isClientError) {
+	switch a.pace {
 	case paceUsual:
 		c.add(a.tallyKey, tallyRequests)
 	case paceSlow:
 		c.add(a.tallyKey, tallyRequests, tallySlow)
 	case paceHung: // RolloutOutcomes has counted it
 	}
-	if failed {
+	if kind.BlamesVersion() {
 		c.add(a.tallyKey, tallyFailures)
-	} else if isClientError {
+	} else if kind == outcome.ClientError {
 		c.add(a.tallyKey, tallyClientErrors)
-	}
-}
-
-// end stops timing a request that has had no outcome.
-func (a *assignment) end() {
-	if a.watchSlot != 0 {
-		a.trial.watch.stop(&a.watchSlot, false)
 	}
 }
 
@@ -112,7 +117,7 @@ func (d *Decision) RecordRejection() {
 func (a *assignment) recordRejection(n *Node) {
 	if a.trial != nil {
 		a.version = a.trial.versionOf(n)
-		a.trial.counters.add(a.tallyKey, tallyRequests, tallyFailures)
+		a.record(outcome.Overloaded)
 	}
 }
 

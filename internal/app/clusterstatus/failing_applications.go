@@ -9,6 +9,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -46,7 +48,8 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 			starts[failingID(&f)] = f.Since
 		}
 	}
-	for id, sum := range sumErrors(a.Members) {
+	for id, counted := range sumErrors(a.Members) {
+		sum := describeErrors(counted)
 		since, wasFailing := starts[id]
 		if !exceedsThresholds(sum, wasFailing) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
 			continue
@@ -65,25 +68,37 @@ func failingID(f *admin.FailingApplication) appid.ID {
 }
 
 // sumErrors returns the counts of all reachable replicas, by application.
-func sumErrors(members []raftnode.Member) map[appid.ID]*admin.FailingApplication {
-	sums := map[appid.ID]*admin.FailingApplication{}
+func sumErrors(members []raftnode.Member) map[appid.ID]*errorrate.Application {
+	sums := map[appid.ID]*errorrate.Application{}
 	for _, m := range members {
 		if !m.Reachable {
 			continue
 		}
 		for _, counted := range m.Report.Applications {
 			id := appid.ID{Host: counted.Host, Path: fsm.Path(counted.Context)}
-			sum := sums[id]
-			if sum == nil {
-				sum = &admin.FailingApplication{Context: counted.Context, Host: counted.Host, Workers: []string{}}
-				sums[id] = sum
+			if sums[id] == nil {
+				sums[id] = &errorrate.Application{Context: counted.Context, Host: counted.Host, Workers: []string{}}
 			}
-			sum.Requests += uint64(counted.Requests)
-			sum.Errors += uint64(counted.Errors)
-			sum.Workers = append(sum.Workers, counted.Workers...)
+			sums[id].Add(&counted)
 		}
 	}
 	return sums
+}
+
+// describeErrors returns the errors of an application and their main cause.
+func describeErrors(c *errorrate.Application) *admin.FailingApplication {
+	f := &admin.FailingApplication{Context: c.Context, Host: c.Host, Requests: uint64(c.Requests), Errors: uint64(c.Errors), Workers: c.Workers}
+	failures := c.Failures()
+	if c.IsHung() {
+		abandoned := c.Outcomes[outcome.Abandoned]
+		waiting := uint64(c.Unanswered) - min(uint64(c.Unanswered), abandoned+failures[outcome.NoResponse]+failures[outcome.Incomplete])
+		failures[outcome.Abandoned] = abandoned
+		failures[outcome.NoResponse] += waiting
+		f.Errors += abandoned + waiting
+		f.Requests += waiting
+	}
+	f.Cause = failures.MainFailure()
+	return f
 }
 
 func exceedsThresholds(sum *admin.FailingApplication, wasFailing bool) bool {
@@ -102,6 +117,9 @@ func failingProblems(a *analysis) (list []admin.Problem) {
 		detail := fmt.Sprintf("%s: %d of %d requests failed in the last minute", summary, f.Errors, f.Requests)
 		if len(f.Workers) > 0 {
 			detail += ", most recently on " + textfmt.Some(f.Workers, 3)
+		}
+		if f.Cause != outcome.Unknown {
+			detail += "; " + f.Cause.Meaning()
 		}
 		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Since: f.Since, Summary: summary, Detail: detail})
 	}

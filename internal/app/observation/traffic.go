@@ -50,6 +50,7 @@ func (m *TrafficMeter) Flush(now time.Time) {
 
 func (m *TrafficMeter) add(now time.Time, onlyFailing bool) {
 	totals, rest := m.Totals()
+	delete(totals, appid.ID{})
 	for _, responses := range totals {
 		for class, n := range responses.Class {
 			rest.Class[class] -= min(n, rest.Class[class])

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -124,6 +125,9 @@ const maxAuthFailures = 10
 func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
 		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
+	}
+	if r, ok := s.proxy.Refusals(); ok {
+		add(problem.ClientsRefused, fmt.Sprintf("has refused %d clients: %v", r.Count, r.Cause), r.Since)
 	}
 	for _, r := range s.proxy.UnusableRoots() {
 		add(problem.RootUnusable, "cannot serve static files from "+r.Root+": "+r.Reason, r.Since)

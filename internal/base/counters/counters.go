@@ -1,7 +1,11 @@
 // Package counters defines the detailed counters that the web console collects from every replica.
 package counters
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/base/outcome"
+)
 
 // A Query selects the counters of an application or a worker. If both are empty, it selects the rules and
 // the listeners.
@@ -57,4 +61,25 @@ type Listener struct {
 type Responses struct {
 	Class     [6]uint64 // by status class: Class[5] counts 5xx
 	Abandoned uint64    // the part of Class[4] whose clients disconnected before the response
+
+	Outcomes outcome.Counts
+	Latency  [len(LatencyBounds) + 1]uint64 // the forwarded requests, by duration
+}
+
+// Refusals describes the clients that a replica has turned away without a long break.
+type Refusals struct {
+	Count int
+	Since time.Time
+	Cause error // of the last one
+}
+
+// LatencyBounds are the inclusive upper bounds of the latency buckets, in seconds. The history stores the
+// buckets by position.
+var LatencyBounds = [...]float64{0.005, 0.025, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}
+
+// Trouble counts the requests of one application that went badly on one worker.
+type Trouble struct {
+	Failed   uint64
+	Slow     uint64        // answered, but only after outcome.SlowAfter
+	SlowTime time.Duration // the total wait for the slow ones
 }

@@ -4,7 +4,7 @@ package errorrate
 // fractional after they have been weighted. Release 0.4.0 reports only the first two.
 type Tally struct {
 	Requests     float64 `json:"n,omitempty"`
-	Failures     float64 `json:"f,omitempty"` // 5xx responses, missing ones, and rejections by a limit
+	Failures     float64 `json:"f,omitempty"` // see outcome.Kind.BlamesVersion
 	ClientErrors float64 `json:"c,omitempty"` // 4xx responses
 	Slow         float64 `json:"s,omitempty"` // requests that took far longer than usual for the old version
 	Hung         float64 `json:"h,omitempty"` // slow requests that had no response for many seconds

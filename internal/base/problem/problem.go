@@ -42,6 +42,7 @@ const (
 	Overloaded         = "application_overloaded"
 	RootUnusable       = "root_unusable"
 	AuthFailing        = "auth_failing"
+	ClientsRefused     = "clients_refused"
 	DNSFailing         = "dns_failing"
 	TraceExportFailing = "trace_export_failing"
 	AllChecksFailing   = "all_health_checks_failing"
@@ -96,6 +97,9 @@ var kinds = []Kind{
 	{AllChecksFailing, Error, true,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
+	{ClientsRefused, Error, true,
+		"A replica is out of connections or file descriptors, and has no idle connection to close. It has turned away ten or more clients, the last one within 30 seconds.",
+		"Run `quorate requests --in-flight` to see what holds the connections. If that is normal, raise `traffic.limits.connections` or the limit on open files.", "", "overload.md"},
 	{ApplicationFailing, Error, true,
 		"In the last minute, the workers of an application failed at least 10 requests and at least 5% of all its requests: they returned a 5xx status or did not respond. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
 		"Run `quorate requests --context PATH --status 5xx` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},

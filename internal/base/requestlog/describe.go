@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -22,7 +23,9 @@ func (r *Request) Cause() string {
 		return r.Error
 	case failedAttempt >= 0:
 		return "retried after " + r.Attempts[failedAttempt].Target() + " failed: " + r.Attempts[failedAttempt].Error
-	case r.Status >= 500 && r.ClosedBy == "":
+	case r.Kind == outcome.Vanished:
+		return r.Kind.Meaning()
+	case outcome.OfStatus(r.Status) == outcome.WorkerError && r.ClosedBy == "": // also for the access log, which has no outcomes
 		return "the worker's own response"
 	case r.Status == 404 && r.Context == "":
 		return "no application or file is at this path"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // A class is a kind of request. Each class has its own ring, so the rare kinds outlast the others.
@@ -16,22 +17,22 @@ type class uint8
 
 const (
 	succeeded class = iota
-	refused         // a 4xx response, or the client disconnected
+	refused         // any other request with an error status
 	slow
-	failed // a 5xx response, an incomplete response or a failed attempt
+	failed // the request has failed, or one of its attempts
 	classes
 )
 
 const (
 	ringSize     = 2000
-	slowDuration = Seconds(time.Second)
+	slowDuration = Seconds(outcome.SlowAfter)
 	sampleEvery  = 100
 	goldenRatio  = 0x9e3779b97f4a7c15 // its multiples are spread evenly, so periodic traffic is sampled fairly
 )
 
 func classOf(r *Request) class {
 	switch {
-	case r.Status >= 500, r.ClosedBy == "worker" && r.Error != "", len(r.Attempts) > 1 && slices.ContainsFunc(r.Attempts[:len(r.Attempts)-1], hasError):
+	case r.Kind.FailsUser(), len(r.Attempts) > 1 && slices.ContainsFunc(r.Attempts[:len(r.Attempts)-1], hasError):
 		return failed
 	case r.Duration >= slowDuration && !r.Stream:
 		return slow

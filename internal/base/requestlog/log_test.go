@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -25,7 +26,7 @@ var epoch = time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 // numbered returns a request that starts n milliseconds after the epoch.
 func numbered(n int, path string, status int) *Request {
 	return &Request{ID: strconv.Itoa(n), Time: epoch.Add(time.Duration(n) * time.Millisecond), Method: "GET", Client: "10.0.0.7", Path: path, Status: status,
-		Duration: 1000, Context: "/shop", Worker: "w1"}
+		Kind: outcome.OfStatus(status), Duration: 1000, Context: "/shop", Worker: "w1"}
 }
 
 func mustParse(t *testing.T, text string, now time.Time) *Query {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // A Request describes one client request. It is also the format of the admin API.
@@ -43,6 +45,8 @@ type Request struct {
 	HTTPS    bool `json:"https,omitempty"`    // the client used HTTPS
 	Failover bool `json:"failover,omitempty"` // the session belongs to another worker
 	Stream   bool `json:"stream,omitempty"`   // a tunnel or an event stream, whose duration is not a latency
+
+	Kind outcome.Kind `json:"outcome,omitempty"` // how it [ended](monitoring.md#outcomes); absent in flight, or if that was not recorded
 
 	GRPCStatus string `json:"-"` // the grpc-status that was sent with status 200, if any; for spans
 }

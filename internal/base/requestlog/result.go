@@ -60,7 +60,7 @@ func (all pathTotals) add(t PathTotal) {
 
 func (all pathTotals) addRequest(r *Request, weight int) {
 	t := PathTotal{Path: strings.Clone(r.Path), Site: r.Site, Count: weight}
-	if r.Status >= 500 {
+	if r.Kind.FailsUser() {
 		t.Errors = weight
 	}
 	if !r.Stream {

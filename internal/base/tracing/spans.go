@@ -211,6 +211,7 @@ func (m *message) addRequest(t *Trace, r *requestlog.Request, state string) {
 	m.text("quorate.balancer", r.Balancer)
 	m.text("quorate.worker", r.Worker)
 	m.text("quorate.affinity", affinityOf(r))
+	m.text("quorate.outcome", r.Kind.String())
 	m.text("quorate.reason", r.Cause())
 	if !t.Continued && t.caller.span != 0 {
 		link := m.begin(spanLink)
@@ -224,7 +225,7 @@ func (m *message) addRequest(t *Trace, r *requestlog.Request, state string) {
 	case code == 499:
 		code = 0
 	}
-	m.endSpan(at, code, r.Status >= 500 || r.ClosedBy == "worker" && r.Error != "", r.Error)
+	m.endSpan(at, code, r.Kind.FailsUser(), r.Error)
 
 	var resends uint64
 	for i := range r.Attempts {

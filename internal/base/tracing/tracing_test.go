@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/otlptest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -70,7 +71,7 @@ func TestSpans(t *testing.T) {
 		Attempts: []requestlog.Attempt{{Worker: "w1", Address: "[::1]:8009", Span: 1, Error: "refused"}, {Worker: "w2", Span: 2, Start: 1000, Duration: 5000, Connect: 2000, Status: 200}}}, "a=b")
 	hostile := "\xff<" + strings.Repeat("ü", 8<<10)
 	tr = tracer.Start(validParent, false)
-	tracer.Record(&tr, &requestlog.Request{Time: start, Method: hostile, Host: hostile, Path: "/" + hostile, Client: hostile, Error: hostile, Context: hostile, Status: 503}, "")
+	tracer.Record(&tr, &requestlog.Request{Time: start, Method: hostile, Host: hostile, Path: "/" + hostile, Client: hostile, Error: hostile, Context: hostile, Status: 503, Kind: outcome.NoWorker}, "")
 	stop() // flushes
 	s := c.Await(4)
 	for i, want := range []map[string]string{
@@ -101,7 +102,7 @@ func TestSpans(t *testing.T) {
 func TestSpansHaveMethodAndStatusAsSent(t *testing.T) {
 	tracer, c, stop := startTracer(t)
 	record(tracer, requestlog.Request{Method: "PROPFIND", Status: 207})
-	record(tracer, requestlog.Request{Method: "POST", Status: 500, GRPCStatus: "13"})
+	record(tracer, requestlog.Request{Method: "POST", Status: 500, Kind: outcome.WorkerError, GRPCStatus: "13"})
 	stop()
 	s := c.Await(2)
 	if dav := s[0].Values; dav["http.request.method"] != "_OTHER" || dav["http.request.method_original"] != "PROPFIND" {

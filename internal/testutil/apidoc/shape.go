@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
 
@@ -25,6 +26,7 @@ var customShapes = map[reflect.Type]shape{
 	reflect.TypeFor[time.Time]():          {kind: "string", format: "date-time"},
 	reflect.TypeFor[netip.Addr]():         {kind: "string"},
 	reflect.TypeFor[requestlog.Seconds](): {kind: "number"},
+	reflect.TypeFor[outcome.Kind]():       {kind: "string"},
 }
 
 func (api *API) shapeOf(t reflect.Type, inRequest bool) shape {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/proxy/internal/local"
 )
@@ -29,7 +30,7 @@ func parseHeaderValue(text []byte) (*string, error) {
 // CheckHeaderFile returns an error response if the file has no usable value.
 func (a *Authenticator) CheckHeaderFile(file string) *local.Response {
 	if _, err := a.headers.get(file); err != nil {
-		return &local.Response{Status: 503, Message: "The service is temporarily unavailable.", Headers: []string{"Retry-After: 1"},
+		return &local.Response{Status: 503, Outcome: outcome.ProxyError, Message: "The service is temporarily unavailable.", Headers: []string{"Retry-After: 1"},
 			Reason: local.AuthFailed, Cause: fmt.Errorf("request_header_files: %v", err)}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -212,6 +213,6 @@ func (r *Request) relayDenial(rule *route.Auth, denial *Response) *local.Respons
 
 // unavailable returns the response to a request that could not be authenticated through no fault of the client.
 func unavailable(rule *route.Auth, err error) *local.Response {
-	return &local.Response{Status: 503, Message: "Authentication is temporarily unavailable.", Headers: []string{"Retry-After: 1"},
+	return &local.Response{Status: 503, Outcome: outcome.ProxyError, Message: "Authentication is temporarily unavailable.", Headers: []string{"Retry-After: 1"},
 		Reason: local.AuthFailed, Cause: fmt.Errorf("%s.auth: %v", rule.Rule, err)}
 }

@@ -2,7 +2,10 @@
 // response returns a Response instead of writing it, so that `quorate why` can run the same code.
 package local
 
-import "github.com/quorate/quorate/proxy/internal/files"
+import (
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/proxy/internal/files"
+)
 
 // A Response ends a request without a worker.
 type Response struct {
@@ -17,6 +20,8 @@ type Response struct {
 
 	Reason string // the label with which the response is counted; "" if it is not
 	Cause  error  // why the request failed, for the access log
+
+	Outcome outcome.Kind // set unless the response is an intended refusal, a redirect or a file
 }
 
 // Values of the reason label of quorate_http_local_responses_total.

@@ -49,7 +49,7 @@ func (x *Experiment) Assign(random uint32) (g *Group, toWorker bool) {
 	odds := uint32(2)
 	if x.Ejected() {
 		w := &x.worker
-		if x.phase == phaseEjected || w.pending() > 0 || w.failed.Load() > 0 || w.succeeded.Load() >= trialSuccesses {
+		if x.phase == phaseEjected || w.waiting() > 0 || w.failed.Load() > 0 || w.succeeded.Load()+w.receiving.Load() >= trialSuccesses {
 			return nil, false
 		}
 		odds = trialOdds
@@ -83,15 +83,19 @@ func (x *Experiment) trialPassed() bool {
 }
 
 func (x *Experiment) trialFailed() bool {
-	return x.worker.failed.Load() > 0 && x.control.pending() == 0
+	return x.worker.failed.Load() > 0 && x.control.waiting() == 0
 }
 
 // A Group counts the requests on one side of an Experiment. Each call of Start must be followed by one
 // call of Finish or Abandon.
-type Group struct{ started, succeeded, failed, abandoned atomic.Int64 }
+type Group struct{ started, receiving, succeeded, failed, abandoned atomic.Int64 }
 
 // Start counts a request that is about to be sent.
 func (g *Group) Start() { g.started.Add(1) }
+
+// AddReceiving changes the number of unfinished requests whose response has begun. A long download must not
+// hold up a trial.
+func (g *Group) AddReceiving(n int64) { g.receiving.Add(n) }
 
 // Finish records the outcome of a request.
 func (g *Group) Finish(failed bool) {
@@ -105,9 +109,10 @@ func (g *Group) Finish(failed bool) {
 // Abandon records that a request has no outcome, for example because its client disconnected.
 func (g *Group) Abandon() { g.abandoned.Add(1) }
 
-func (g *Group) pending() int64 {
+// waiting returns the number of requests that wait for their response headers.
+func (g *Group) waiting() int64 {
 	ended := g.succeeded.Load() + g.failed.Load() + g.abandoned.Load()
-	return g.started.Load() - ended
+	return g.started.Load() - ended - g.receiving.Load()
 }
 
 func (g *Group) counts() errorrate.Counts {

@@ -1,0 +1,122 @@
+package proxy
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/local"
+)
+
+// This file classifies attempts and requests. Nothing else decides whether one has failed.
+
+// A client that leaves has given up if it has waited this long for the response headers, or for the
+// next part of the body. The clients of a hung application usually leave before the response timeout.
+const (
+	minAbandonedWait     = time.Second
+	minAbandonedBodyWait = 4 * time.Second
+)
+
+// countOutcome classifies an attempt that has ended with the result f of forward, and counts it for its
+// worker and its version. It is also the outcome of the request, unless another attempt follows.
+func (a *attempt) countOutcome(f *attemptError) {
+	x := a.x
+	if f != nil {
+		x.result.outcome = a.outcomeOfError(f)
+	} else {
+		x.result.outcome = a.outcomeOfResponse()
+	}
+	a.decision.RecordOutcome(x.result.outcome)
+	entry := a.logged()
+	a.target.hour.Add(x.result.outcome, statusClass(entry.Status), time.Duration(entry.Duration-entry.Connect))
+}
+
+// outcomeOfError classifies an attempt of which the client has received nothing.
+func (a *attempt) outcomeOfError(f *attemptError) outcome.Kind {
+	x := a.x
+	switch {
+	case f.err == errAborted, f.kind == failedDial && f.dial == health.Local:
+		return outcome.ProxyError
+	case f.kind == failedDial:
+		return outcome.NotConnected
+	case f.kind == failedFull:
+		return outcome.Overloaded
+	case f.kind == failedBody, f.kind == failedLimit:
+		return outcome.Refused
+	case f.kind != failedClientGone:
+		return outcome.NoResponse
+	case x.hasWaited(x.trip.since, minAbandonedWait):
+		return outcome.Abandoned
+	}
+	return outcome.ClientLeft
+}
+
+// outcomeOfResponse classifies an attempt whose response has reached the client, at least in part.
+func (a *attempt) outcomeOfResponse() outcome.Kind {
+	x, res := a.x, &a.x.result
+	byStatus := outcome.OfStatus(res.status)
+	switch {
+	case res.closedBy == "", res.streamed && !x.grpc: // only a gRPC stream has a result at its end
+		return byStatus
+	case res.closedBy == "worker", res.cause == errResponseTimeout && !res.streamed:
+		return outcome.Incomplete
+	case byStatus != outcome.Served, res.streamed:
+		return byStatus
+	case res.cause == errRequestTimeout && x.hasWaited(x.trip.since, minPollInterval):
+		return outcome.Incomplete
+	case res.cause == errRequestTimeout, res.cause == errAborted:
+		return outcome.ProxyError
+	case x.hasWaited(x.trip.since, minAbandonedBodyWait):
+		return outcome.Abandoned
+	}
+	return outcome.ClientLeft
+}
+
+// hasWaited reports whether the client has sent its whole request, and a wait that began at the given time
+// has lasted for a minimum. The time is zero if there is no wait. A stream may be silent.
+func (x *exchange) hasWaited(since time.Time, minimum time.Duration) bool {
+	return !since.IsZero() && time.Since(since) >= minimum && !x.result.streamed && (!x.body.present || x.pump.sentAll())
+}
+
+// outcomeOfLocal classifies a request that the replica ends with r.
+func (x *exchange) outcomeOfLocal(r *local.Response) outcome.Kind {
+	switch {
+	case r.Status == 0 && !x.facts.PartialBody && x.hasWaited(x.timing.start, minAbandonedWait): // also in a queue, or for a connection
+		return outcome.Abandoned
+	case r.Outcome != outcome.Unknown:
+		return r.Outcome
+	case r.Status == 0:
+		return outcome.ClientLeft
+	case r.Status >= 400:
+		return outcome.Refused
+	}
+	return outcome.Local
+}
+
+// establishStream counts a stream for its worker and exports its spans, because it can last for days. Call
+// it when the response can no longer be withdrawn.
+func (w *roundTrip) establishStream() {
+	x := w.x
+	if !w.streaming || x.result.status == 0 {
+		return
+	}
+	x.result.outcome = outcome.OfStatus(x.result.status)
+	if !x.grpc {
+		x.attempt.decision.RecordOutcome(x.result.outcome)
+	}
+	w.endSpans()
+}
+
+// overdueAfter returns how long the worker must be silent before the status hears of a request that is still
+// waiting. If patient clients were counted only at the timeout, a hung application would look idle until then.
+func (w *roundTrip) overdueAfter() time.Duration { return w.timeout - w.timeout/3 }
+
+// noteIfOverdue counts the request for its application if a wait that began at the given time is overdue.
+func (w *roundTrip) noteIfOverdue(since time.Time) {
+	if x := w.x; !w.overdue && time.Since(since) >= w.overdueAfter() {
+		w.overdue = true
+		if x.hasWaited(since, 0) {
+			x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddOverdue()
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package proxy
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// After an undeployment, an application's requests get 404, from the replica or from an application with a
+// shorter path. Only the demand tells a failed redeployment from a retirement. The replica therefore
+// remembers undeployed applications for as long as clients keep asking for them.
+
+const (
+	// An application is retired after a demandPeriod with fewer than minDemand requests.
+	demandPeriod = 10 * time.Minute
+	minDemand    = 10
+)
+
+// An undeployment is an application that a worker has removed. Other workers may still have it.
+type undeployment struct {
+	aliases []string
+	checked time.Time // the start of the current demandPeriod
+	demand  uint64    // the application's vanished requests at that time
+}
+
+// undeployments holds the undeployments by path and host name.
+type undeployments struct {
+	records map[fsm.JVMRoute]*fsm.Node // each worker's last record; guarded by Proxy.mu
+
+	mu     sync.RWMutex
+	byPath map[fsm.Path]map[string]*undeployment
+}
+
+// applicationsOf returns the aliases of each application of a worker, which can be nil.
+func applicationsOf(n *fsm.Node) map[appid.ID][]string {
+	if n == nil || n.Removed != 0 {
+		return nil
+	}
+	all := map[appid.ID][]string{}
+	for _, v := range n.VHosts {
+		host := appid.MainHost(v.Aliases, n.Route, n.Config.Host)
+		for _, c := range v.Contexts {
+			all[appid.ID{Host: host, Path: c.Path}] = v.Aliases
+		}
+	}
+	return all
+}
+
+// followContexts notes the applications that a worker has gained or lost with the table t. Proxy.mu must be held.
+func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
+	u, next := &p.undeployed, t.Record(r)
+	u.update(u.records[r], next, p.stats)
+	if u.records[r] = next; next == nil {
+		delete(u.records, r)
+	}
+}
+
+// update follows the change of a worker's record.
+func (u *undeployments) update(old, next *fsm.Node, s *stats) {
+	if old != nil && next != nil && old.Removed == next.Removed && countContexts(old) == countContexts(next) {
+		return
+	}
+	before, after := applicationsOf(old), applicationsOf(next)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for id := range after {
+		if _, had := before[id]; !had {
+			delete(u.byPath[id.Path], id.Host)
+		}
+	}
+	for id, aliases := range before {
+		if _, has := after[id]; has || !s.hasHadUsers(id) {
+			continue
+		}
+		if u.byPath[id.Path] == nil {
+			u.byPath[id.Path] = map[string]*undeployment{}
+		}
+		u.byPath[id.Path][id.Host] = &undeployment{aliases, time.Now(), s.outcomesOf(id)[outcome.Vanished]}
+	}
+}
+
+func countContexts(n *fsm.Node) (count int) {
+	for i := range n.VHosts {
+		count += len(n.VHosts[i].Contexts)
+	}
+	return count
+}
+
+// hasHadUsers reports whether an application has had requests other than those of a scanner.
+func (s *stats) hasHadUsers(id appid.ID) bool {
+	c := s.outcomesOf(id)
+	return c[outcome.Served]+c.Sum(outcome.Kind.FailsUser) > 0
+}
+
+// sweep forgets the retired applications. It also forgets those that have an outage, which ends when a
+// worker returns or an operator retires the application.
+func (u *undeployments) sweep(now time.Time, state *fsm.State, s *stats) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, o := range state.Outages() {
+		maps.DeleteFunc(u.byPath[o.Path], func(host string, _ *undeployment) bool { return host == "" || slices.Contains(o.Aliases, host) })
+	}
+	for path, byHost := range u.byPath {
+		for host, x := range byHost {
+			if now.Sub(x.checked) < demandPeriod {
+				continue
+			}
+			demand := s.outcomesOf(appid.ID{Host: host, Path: path})[outcome.Vanished]
+			if demand-x.demand < minDemand {
+				delete(byHost, host)
+			}
+			x.checked, x.demand = now, demand
+		}
+		if len(byHost) == 0 {
+			delete(u.byPath, path)
+		}
+	}
+}
+
+func (u *undeployments) has(id appid.ID) bool {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	return u.byPath[id.Path][id.Host] != nil
+}
+
+// find returns the undeployed application that would have received a request. matched is the path of the
+// context that it went to instead, or "".
+func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path) (id appid.ID, ok bool) {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
+	for len(u.byPath) > 0 && len(path) > len(matched) {
+		for host, x := range u.byPath[fsm.Path(path)] {
+			if t.WouldSelect(f, path, x.aliases) {
+				return appid.ID{Host: host, Path: fsm.Path(strings.Clone(path))}, true
+			}
+		}
+		if len(path) == 1 {
+			break
+		}
+		path = path[:max(1, strings.LastIndexByte(path, '/'))]
+	}
+	return id, false
+}

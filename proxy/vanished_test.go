@@ -1,0 +1,78 @@
+package proxy
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// outcomeOf sends a request, and returns its application and outcome.
+func (r *rig) outcomeOf(host, path string) string {
+	r.do("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n")
+	testenv.Eventually(r.t, "the request to end", func() bool { return r.Stats().InFlight == 0 })
+	last := slices.MaxFunc(r.Requests(&requestlog.Query{Limit: 999}).Requests, func(a, b requestlog.Request) int { return a.Time.Compare(b.Time) })
+	return fmt.Sprint(last.Status, " ", last.Site, last.Context, " ", last.Kind)
+}
+
+func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
+	r := startProxy(t, nil)
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if strings.HasSuffix(q.target(), "/ok") {
+			return respondWithName("w1")(c, q)
+		}
+		return respondWith("HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n")(c, q)
+	}))
+	change := func(op fsm.Op, paths ...fsm.Path) {
+		r.apply(fsm.Command{Op: op, Route: "w1", Aliases: []string{"shop.example", "www.shop.example"}, Contexts: paths})
+	}
+	want := func(host, path, result string) {
+		t.Helper()
+		if got := r.outcomeOf(host, path); got != result {
+			t.Errorf("%s%s: got %q, want %q", host, path, got, result)
+		}
+	}
+	wantErrors := func(n uint32) {
+		t.Helper()
+		var got uint32
+		for _, a := range r.ApplicationErrors() {
+			got += a.Errors
+		}
+		if got != n {
+			t.Errorf("the status counts %d errors, want %d", got, n)
+		}
+	}
+	change(fsm.OpEnable, "/", "/cart", "/unused")
+	want("shop.example", "/cart/ok", "200 shop.example/cart served")
+	want("shop.example", "/unused/x", "404 shop.example/unused client_error")
+
+	change(fsm.OpRemove, "/cart", "/unused")
+	want("www.shop.example", "/cart/x", "404 shop.example/cart vanished")
+	want("shop.example", "/cart/ok", "200 shop.example/ served")
+	want("shop.example", "/cartoon", "404 shop.example/ client_error")
+	want("shop.example", "/unused/x", "404 shop.example/ client_error")
+	want("localhost", "/cart/x", "404 / client_error")
+	wantErrors(1)
+
+	change(fsm.OpEnable, "/cart")
+	want("shop.example", "/cart/x", "404 shop.example/cart client_error")
+	wantErrors(0)
+
+	change(fsm.OpRemove, "/", "/cart")
+	for range minDemand {
+		want("shop.example", "/cart", "404 shop.example/cart vanished")
+	}
+	want("shop.example", "/x", "404 shop.example/ vanished")
+	r.undeployed.sweep(time.Now().Add(demandPeriod), r.state, r.stats)
+	want("shop.example", "/x", "404  refused")
+	want("shop.example", "/cart", "404 shop.example/cart vanished")
+	r.undeployed.sweep(time.Now().Add(2*demandPeriod), r.state, r.stats)
+	want("shop.example", "/cart", "404  refused")
+}
