@@ -104,6 +104,15 @@ func (b *cowMap[K, T]) getOrCreate(name K, create func() *T) *T {
 	return list[name]
 }
 
+// deleteFunc deletes the values whose names are selected.
+func (b *cowMap[K, T]) deleteFunc(selects func(K) bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	list := maps.Clone(b.snapshot())
+	maps.DeleteFunc(list, func(name K, _ *T) bool { return selects(name) })
+	b.list.Store(&list)
+}
+
 // noBalancer is the metric label for requests that were not assigned to a balancer.
 const noBalancer = "none"
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -26,6 +27,8 @@ type contextStats struct {
 	abandoned atomic.Uint64
 	meter     *hour.Meter
 	pathMeter *hour.Meter // shared by the applications at the same path
+
+	totalAtPrune uint64 // see pruneApplications
 
 	mu      sync.Mutex
 	trouble map[string]counters.Trouble // by worker, since the last TakeTrouble
@@ -57,6 +60,39 @@ func (s *stats) forApplication(id appid.ID) *contextStats {
 	path := string(id.Path)
 	total := s.paths.getOrCreate(path, func() *hour.Meter { return s.hour.Application(path) })
 	return s.contexts.getOrCreate(id, func() *contextStats { return &contextStats{meter: s.hour.Site(id), pathMeter: total} })
+}
+
+// pruneInterval is long enough for the history to record an application's last requests.
+const pruneInterval = 90 * time.Second
+
+// pruneApplications keeps departed applications from using up the limits, which would hide new ones from the
+// status. From half of a limit on, it deletes the counters of those that have had no request since its last call.
+func (s *stats) pruneApplications(state *fsm.State) {
+	all := s.contexts.snapshot()
+	if len(s.paths.snapshot()) < maxContexts/2 && len(all) < maxApplications/2 {
+		return
+	}
+	deployed, departed, isPathUsed := map[appid.ID][]string{}, map[appid.ID]bool{}, map[string]bool{}
+	for _, n := range state.Nodes() {
+		maps.Copy(deployed, applicationsOf(n))
+	}
+	for id, c := range all {
+		_, isDeployed := deployed[id]
+		total := c.meter.Outcomes().Total()
+		departed[id] = !isDeployed && total == c.totalAtPrune && id.Path != otherLabel && id.Host != otherLabel
+		isPathUsed[string(id.Path)] = isPathUsed[string(id.Path)] || !departed[id]
+		c.totalAtPrune = total
+	}
+	s.contexts.deleteFunc(func(id appid.ID) bool {
+		if departed[id] {
+			s.hour.Forget(id, !isPathUsed[string(id.Path)])
+		}
+		return departed[id]
+	})
+	s.paths.deleteFunc(func(path string) bool {
+		isUsed, isKnown := isPathUsed[path]
+		return isKnown && !isUsed
+	})
 }
 
 // ApplicationErrors returns the last minute's requests and errors of each application that has its own

@@ -175,6 +175,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 // releases memory after a burst, and advances the retry budgets and the traffic history.
 func (p *Proxy) runMaintenance(ctx context.Context) {
 	var bursts burstDetector
+	pruned := time.Now()
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		p.signalAlive()
 		if bursts.ended(p.parking.Turnover(), time.Now()) {
@@ -193,6 +194,10 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.started))
 		p.workers.sweepTargets(now)
-		p.undeployed.sweep(now, p.Table().State(), p.stats)
+		p.undeployed.sweep(now, p.Table().State())
+		if now.Sub(pruned) >= pruneInterval {
+			pruned = now
+			p.stats.pruneApplications(p.Table().State())
+		}
 	}
 }

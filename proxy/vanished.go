@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -26,8 +27,8 @@ const (
 // An undeployment is an application that a worker has removed. Other workers may still have it.
 type undeployment struct {
 	aliases []string
-	checked time.Time // the start of the current demandPeriod
-	demand  uint64    // the application's vanished requests at that time
+	checked time.Time    // the start of the current demandPeriod
+	demand  atomic.Int64 // the requests since then
 }
 
 // undeployments holds the undeployments by path and host name.
@@ -82,7 +83,7 @@ func (u *undeployments) update(old, next *fsm.Node, s *stats) {
 		if u.byPath[id.Path] == nil {
 			u.byPath[id.Path] = map[string]*undeployment{}
 		}
-		u.byPath[id.Path][id.Host] = &undeployment{aliases, time.Now(), s.outcomesOf(id)[outcome.Vanished]}
+		u.byPath[id.Path][id.Host] = &undeployment{aliases: aliases, checked: time.Now()}
 	}
 }
 
@@ -101,7 +102,7 @@ func (s *stats) hasHadUsers(id appid.ID) bool {
 
 // sweep forgets the retired applications. It also forgets those that have an outage, which ends when a
 // worker returns or an operator retires the application.
-func (u *undeployments) sweep(now time.Time, state *fsm.State, s *stats) {
+func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, o := range state.Outages() {
@@ -112,11 +113,10 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State, s *stats) {
 			if now.Sub(x.checked) < demandPeriod {
 				continue
 			}
-			demand := s.outcomesOf(appid.ID{Host: host, Path: path})[outcome.Vanished]
-			if demand-x.demand < minDemand {
+			if x.demand.Swap(0) < minDemand {
 				delete(byHost, host)
 			}
-			x.checked, x.demand = now, demand
+			x.checked = now
 		}
 		if len(byHost) == 0 {
 			delete(u.byPath, path)
@@ -130,7 +130,8 @@ func (u *undeployments) has(id appid.ID) bool {
 	return u.byPath[id.Path][id.Host] != nil
 }
 
-// find returns the undeployed application that would have received a request. matched is the path of the
+// find returns the undeployed application that would have received a request, and counts the demand.
+// matched is the path of the
 // context that it went to instead, or "".
 func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path) (id appid.ID, ok bool) {
 	u.mu.RLock()
@@ -139,6 +140,7 @@ func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path)
 	for len(u.byPath) > 0 && len(path) > len(matched) {
 		for host, x := range u.byPath[fsm.Path(path)] {
 			if t.WouldSelect(f, path, x.aliases) {
+				x.demand.Add(1)
 				return appid.ID{Host: host, Path: fsm.Path(strings.Clone(path))}, true
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -70,9 +72,30 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 		want("shop.example", "/cart", "404 shop.example/cart vanished")
 	}
 	want("shop.example", "/x", "404 shop.example/ vanished")
-	r.undeployed.sweep(time.Now().Add(demandPeriod), r.state, r.stats)
+	r.undeployed.sweep(time.Now().Add(demandPeriod), r.state)
 	want("shop.example", "/x", "404  refused")
 	want("shop.example", "/cart", "404 shop.example/cart vanished")
-	r.undeployed.sweep(time.Now().Add(2*demandPeriod), r.state, r.stats)
+	r.undeployed.sweep(time.Now().Add(2*demandPeriod), r.state)
 	want("shop.example", "/cart", "404  refused")
+}
+
+func TestDepartedApplicationsMakeRoomForNewOnes(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	fail := func(path string) { r.stats.forApplication(appid.Parse(path)).meter.Add(outcome.WorkerError, 0, nil) }
+	fail("/")
+	for i := range maxContexts {
+		fail(fmt.Sprint("/preview-", i))
+	}
+	r.stats.pruneApplications(r.state)
+	fail("/preview-7")
+	r.stats.pruneApplications(r.state)
+	fail("/new")
+	var got []string
+	for _, a := range r.ApplicationErrors() {
+		got = append(got, a.Context)
+	}
+	if slices.Sort(got); !slices.Equal(got, []string{"/", "/new", "/preview-7"}) {
+		t.Errorf("the status knows %.200s", fmt.Sprint(got))
+	}
 }

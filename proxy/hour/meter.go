@@ -121,7 +121,7 @@ type Minute struct {
 	Workers      map[string]Recent `json:"workers"`
 }
 
-// Application returns the meter of a context path. Meters are never removed, so the caller must
+// Application returns the meter of a context path. Only Forget removes a meter, so the caller must
 // bound the number of paths.
 func (t *Traffic) Application(path string) *Meter {
 	t.mu.Lock()
@@ -140,6 +140,16 @@ func (t *Traffic) Site(id appid.ID) *Meter {
 		t.sites[id] = new(Meter)
 	}
 	return t.sites[id]
+}
+
+// Forget removes the meter of an application, and optionally that of its path.
+func (t *Traffic) Forget(id appid.ID, withPath bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.sites, id)
+	if withPath {
+		delete(t.applications, string(id.Path))
+	}
 }
 
 func (t *Traffic) counts() counts {
