@@ -17,6 +17,7 @@ type RequestReport struct {
 // RequestSearch selects requests. Its filters correspond to the flags of `quorate requests`.
 type RequestSearch struct {
 	Status  []string `query:"status" json:"-"`  // status codes or classes, such as `504` or `4xx,5xx`
+	Outcome []string `query:"outcome" json:"-"` // [outcomes](monitoring.md#outcomes), such as `incomplete`, or `failed` for all failures
 	Context string   `query:"context" json:"-"` // the [application](sites.md#naming-an-application)
 	Worker  string   `query:"worker" json:"-"`  // a worker that received the request, even in a failed attempt
 	Replica string   `query:"replica" json:"-"` // the replica that received the request

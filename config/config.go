@@ -223,7 +223,7 @@ type Timeouts struct {
 
 // TrafficLimits limits client connections and request sizes.
 type TrafficLimits struct {
-	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Maximum number of client connections on all listeners. Additional clients get 503"`
+	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Maximum number of client connections on all listeners. At the limit, the longest-idle connections are closed. If none is idle, new clients get 503"`
 	ConnectionsPerClient  int  `key:"connections_per_client" default:"0" reload:"yes" doc:"Maximum number of connections from one IPv4 address or IPv6 /64 network, except trusted proxies. Additional connections get 429"`
 	HeaderBytes           Size `key:"header_bytes" default:"32KiB" reload:"yes" doc:"Maximum size of the request headers (431 if exceeded)"`
 	Headers               int  `key:"headers" default:"100" reload:"yes" doc:"Maximum number of headers in the forwarded request (431 if exceeded). Tomcat accepts 100"`

@@ -93,7 +93,9 @@ func TestConnectionLimit(t *testing.T) {
 	for _, c := range []*rawClient{first, second} {
 		c.send(get)
 		c.read("GET").want(t, 200, "ok")
+		c.send("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n") // an idle connection would make room
 	}
+	testenv.Eventually(t, "both uploads", func() bool { return r.Stats().InFlight == 2 && r.Stats().Requests == 2 && len(r.longestIdle(2)) == 0 })
 	over := dial(t, r.addr)
 	over.send(get)
 	a := over.read("GET")

@@ -183,29 +183,27 @@ func waitServing(c *e2ekit.Cluster, t *testing.T) {
 	t.Logf("figure: served again %s later", time.Since(began).Round(time.Millisecond))
 }
 
-// A client above limits.connections gets a 503 response or is disconnected. It is never queued.
-func TestConnectionsAboveLimitAreRefused(t *testing.T) {
+// Idle keep-alive connections make room for new clients, so limits.connections refuses none of them.
+func TestIdleConnectionsMakeRoomAtTheLimit(t *testing.T) {
 	const limit, comers = 100, 400
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{fmt.Sprintf("traffic.limits.connections=%d", limit)}})
 	c.StartAll()
 	startOrigin(c, "w1", helloHandler, "/shop")
 	w := startControlPoller(c, t)
-	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, e2ekit.Timeout)
-	t.Logf("figure: %d connections at a limit of %d: %s", comers, limit, &y)
-	if y.served < limit || y.served > limit+limit/10+2 || y.refused == 0 || y.waiting > 0 || len(y.other) > 0 {
-		t.Errorf("want about %d served, and the others refused: %s", limit, &y)
+	for i := range comers {
+		y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", 1, e2ekit.Timeout)
+		if y.served != 1 {
+			t.Fatalf("client %d: %s", i, &y)
+		}
+		defer kept[0].HangUp()
 	}
 	checkNotSpinning(c, t, "at the limit of connections")
-	// Accepted clients are still served.
-	for _, me := range kept {
-		if resp, _, err := me.Send(http.MethodGet, "GET /shop/ HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil || resp.StatusCode != http.StatusOK {
-			t.Fatalf("one who was in: %v", err)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "just enough connections to be closed", func() error {
+		if s := c.Status(0); s.Traffic.ClientConnections > limit || s.Traffic.ClientConnections < limit*9/10 || len(s.Problems) > 0 {
+			return fmt.Errorf("%d connections, and the problems %v", s.Traffic.ClientConnections, s.Problems)
 		}
-	}
-	for _, me := range kept {
-		me.HangUp()
-	}
-	waitServing(c, t)
+		return nil
+	})
 	t.Logf("figure: %s", w.finish())
 }
 
@@ -221,7 +219,8 @@ func fileLimitWrapper(t *testing.T, files int) (script string) {
 }
 
 // A replica with a low open-file limit lowers its connection limit, so that descriptors remain for
-// the admin API even if every client needs a worker connection.
+// the admin API even if every client needs a worker connection. A client above the limit gets 503 or is
+// disconnected, but is never queued, and the status reports that.
 func TestLowFileLimitLowersConnectionLimit(t *testing.T) {
 	const files, comers = 256, 400
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Program: fileLimitWrapper(t, files)})
@@ -246,6 +245,7 @@ func TestLowFileLimitLowersConnectionLimit(t *testing.T) {
 		}
 		return nil
 	})
+	awaitCLI(t, c, "status", 3, "traffic.limits.connections")
 	most := c.OpenFDs(0)
 	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d, a worker's for each user", most, files))
 	close(release)

@@ -32,7 +32,7 @@ func requestsCommand(g *globals) *cobra.Command {
 		Long: `Searches the memory of all replicas, which needs neither the access log nor a
 quorum. Failed and slow requests are kept longer than successful ones. The
 newest request is printed last. Requires the drain role.`,
-		Example: `  quorate requests --status 5xx --since 10m
+		Example: `  quorate requests --outcome failed --since 10m
   quorate requests --context /shop --slower 2s --follow
   quorate requests --in-flight --worker app-1
   quorate requests --top errors`,
@@ -76,6 +76,7 @@ newest request is printed last. Requires the drain role.`,
 	f := c.Flags()
 	for _, flag := range [][2]string{
 		{"status", "filter by status `CODES` or classes, such as 504 or 4xx,5xx"},
+		{"outcome", "filter by `OUTCOMES`, such as incomplete, or failed for all failures"},
 		{"context", "filter by the `APPLICATION`, such as /shop or shop.example/"},
 		{"worker", "filter by `WORKER`, including failed attempts"},
 		{"replica", "filter by the `REPLICA` that received the request"},

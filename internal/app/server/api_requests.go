@@ -32,7 +32,7 @@ func (s *Server) searchRequests(ctx context.Context, v url.Values) (requestlog.R
 	}
 	parts, missing := queryAll[requestlog.Result](ctx, s.replica, topicRequests, v)
 	res := requestlog.Merge(q, v.Get("after"), parts)
-	res.Missing = missing
+	res.Missing = append(missing, res.Missing...)
 	return res, nil
 }
 

@@ -224,3 +224,22 @@ func TestFindInAccessLog(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchByOutcome(t *testing.T) {
+	var l Log
+	for i, kind := range []outcome.Kind{outcome.Served, outcome.Incomplete, outcome.Maintenance, outcome.Abandoned} {
+		r := numbered(i, "/", 200)
+		r.Kind = kind
+		l.Add(r)
+	}
+	released := Result{Matched: 1, Requests: []Request{{ID: "9", Replica: "lb2", Status: 200}}}
+	for filter, want := range map[string]string{"failed": "31", "Maintenance, incomplete": "21"} {
+		q := mustParse(t, "outcome="+filter, epoch)
+		if got := Merge(q, "", []Result{l.Search(q), released}); idsOf(got) != want || len(got.Missing) != 1 || got.Missing[0].Replica != "lb2" {
+			t.Errorf("%s: got %+v, want the requests %s", filter, got, want)
+		}
+	}
+	if _, err := ParseQuery(url.Values{"outcome": {"failed,broken"}}, "lb1", epoch); err == nil || !strings.Contains(err.Error(), "incomplete") {
+		t.Errorf("got %v, want a list of the outcomes", err)
+	}
+}

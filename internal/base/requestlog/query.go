@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // Limits on the number of results.
@@ -29,6 +30,7 @@ type Query struct {
 	Since    time.Time
 
 	statuses     [][2]int // inclusive ranges
+	kinds        []outcome.Kind
 	application  appid.ID
 	worker, path string
 	encodedPath  string // the path as browsers send it
@@ -63,8 +65,8 @@ func ParseQuery(v url.Values, replica string, now time.Time) (*Query, error) {
 		}
 	}
 	switch following := !q.cursor.IsZero(); {
-	case q.InFlight && (q.Top != "" || following || q.statuses != nil):
-		return nil, &ParameterError{"in_flight", "true", "cannot be combined with a status, ranking or following"}
+	case q.InFlight && (q.Top != "" || following || q.statuses != nil || q.kinds != nil):
+		return nil, &ParameterError{"in_flight", "true", "cannot be combined with a status, an outcome, ranking or following"}
 	case !q.until.IsZero() && q.until.Before(q.Since):
 		return nil, &ParameterError{"until", v.Get("until"), "must not be before the start of the period"}
 	case q.Top != "" && following:
@@ -101,6 +103,8 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 		return require(value[0] == '/', "must start with a slash")
 	case "status":
 		return require(q.addStatuses(value), "must be status codes or classes, such as 504 or 4xx,5xx")
+	case "outcome":
+		return q.addKinds(value)
 	case "client":
 		if a, bad := netip.ParseAddr(value); bad == nil {
 			q.client, err = a.Unmap().Prefix(a.Unmap().BitLen())
@@ -133,6 +137,23 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 		return require(err == nil, "must be start, or the value of next in the previous response")
 	}
 	return err
+}
+
+// addKinds adds a list of outcomes, in which "failed" stands for all that fail the user.
+func (q *Query) addKinds(list string) error {
+	for name := range strings.SplitSeq(strings.ToLower(list), ",") {
+		name, before, valid := strings.TrimSpace(name), len(q.kinds), []string{"failed"}
+		for k := outcome.Unknown + 1; k < outcome.NumKinds; k++ {
+			valid = append(valid, k.String())
+			if name == k.String() || name == "failed" && k.FailsUser() {
+				q.kinds = append(q.kinds, k)
+			}
+		}
+		if len(q.kinds) == before {
+			return errors.New("must be one or more of " + strings.Join(valid, ", "))
+		}
+	}
+	return nil
 }
 
 func (q *Query) addStatuses(list string) bool {
@@ -170,6 +191,7 @@ func (q *Query) Matches(r *Request) bool {
 	switch {
 	case q.elsewhere, q.ID != "" && r.ID != q.ID,
 		q.statuses != nil && !slices.ContainsFunc(q.statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }),
+		q.kinds != nil && !slices.Contains(q.kinds, r.Kind),
 		q.application.Path != "" && !q.selectsApplicationOf(r),
 		q.worker != "" && r.Worker != q.worker && !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Worker == q.worker }),
 		!strings.HasPrefix(r.Path, q.path) && (q.encodedPath == "" || !strings.HasPrefix(r.Path, q.encodedPath)),
@@ -193,6 +215,9 @@ func (q *Query) selectsApplicationOf(r *Request) bool {
 
 // canMatch reports whether q can select a request of a class.
 func (q *Query) canMatch(c class) bool {
+	if q.kinds != nil && !slices.ContainsFunc(q.kinds, func(k outcome.Kind) bool { return !k.FailsUser() }) {
+		return c == failed
+	}
 	lowest := 100
 	if q.statuses != nil {
 		lowest = slices.MinFunc(q.statuses, func(a, b [2]int) int { return a[0] - b[0] })[0]

@@ -1,12 +1,14 @@
 package deploymatrix
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -169,7 +171,8 @@ func (w *world) complete(r *request, status int) {
 	x, d, c := r.worker, &r.decision, r.client
 	delete(x.inFlight, r)
 	x.lastUsed = time.Now()
-	d.RecordStatus(status)
+	withoutResponse := map[int]outcome.Kind{connectionLost: outcome.NoResponse, clientGaveUp: outcome.Abandoned}
+	d.RecordOutcome(cmp.Or(withoutResponse[status], outcome.OfStatus(status)))
 	d.End()
 	r.ticket.Release()
 	if x.slowFor == forever || status == x.status {

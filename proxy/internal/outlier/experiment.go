@@ -49,7 +49,7 @@ func (x *Experiment) Assign(random uint32) (g *Group, toWorker bool) {
 	odds := uint32(2)
 	if x.Ejected() {
 		w := &x.worker
-		if x.phase == phaseEjected || w.waiting() > 0 || w.failed.Load() > 0 || w.succeeded.Load()+w.receiving.Load() >= trialSuccesses {
+		if x.phase == phaseEjected || w.waiting() > 0 || w.failed.Load() > 0 || max(w.succeeded.Load(), w.receiving.Load()) >= trialSuccesses {
 			return nil, false
 		}
 		odds = trialOdds

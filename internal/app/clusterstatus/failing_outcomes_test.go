@@ -1,0 +1,63 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/proxy/hour"
+)
+
+// Each case repeats the same requests every second, after two minutes of five successes per second.
+func TestWhichOutcomesMakeAnApplicationFail(t *testing.T) {
+	const never = outcome.Unknown
+	for name, c := range map[string]struct {
+		perSecond outcome.Counts
+		overdue   bool
+		want      outcome.Kind
+	}{
+		"cut off":                       {perSecond: outcome.Counts{outcome.Incomplete: 1, outcome.Served: 4}, want: outcome.Incomplete},
+		"hung, and clients leave":       {perSecond: outcome.Counts{outcome.Abandoned: 5, outcome.Local: 50}, want: outcome.Abandoned},
+		"hung, and clients wait":        {overdue: true, want: outcome.NoResponse},
+		"undeployed":                    {perSecond: outcome.Counts{outcome.Vanished: 1}, want: outcome.Vanished},
+		"failing beside a flood of 429": {perSecond: outcome.Counts{outcome.ProxyError: 1, outcome.Refused: 100}, want: outcome.ProxyError},
+		"long polls":                    {perSecond: outcome.Counts{outcome.Abandoned: 5, outcome.Served: 1}, overdue: true, want: never},
+		"scanner":                       {perSecond: outcome.Counts{outcome.ClientError: 50}, want: never},
+		"canceled downloads":            {perSecond: outcome.Counts{outcome.ClientLeft: 5}, want: never},
+		"maintenance":                   {perSecond: outcome.Counts{outcome.Maintenance: 5}, want: never},
+	} {
+		in, traffic, uptime := inputOf(shop.state(t)), hour.New(1, testTime), time.Duration(0)
+		meter := traffic.Site(appid.Parse("/shop"))
+		// play returns the first cause that the status has reported.
+		play := func(seconds int, perSecond outcome.Counts, overdue bool) (cause outcome.Kind) {
+			for range seconds {
+				for kind, n := range perSecond {
+					for range n {
+						meter.Add(outcome.Kind(kind), time.Millisecond, nil)
+					}
+				}
+				if overdue {
+					meter.AddOverdue()
+				}
+				uptime += time.Second
+				in.Members[0].Report.Applications = traffic.ApplicationErrors(testTime.Add(uptime), uptime)
+				for _, f := range Build(in).Workers.Failing {
+					cause = cmp.Or(cause, f.Cause)
+				}
+			}
+			return cause
+		}
+		play(120, outcome.Counts{outcome.Served: 5}, false)
+		if got := play(50, c.perSecond, c.overdue); got != c.want {
+			t.Errorf("%s: the cause is %s, want %s", name, got, c.want)
+		}
+		if got := play(60, outcome.Counts{}, false); got != c.want {
+			t.Errorf("%s: when the requests stop, the cause is %s, want %s", name, got, c.want)
+		}
+		if got := play(1, outcome.Counts{}, false); got != never {
+			t.Errorf("%s: a minute later, the cause is still %s", name, got)
+		}
+	}
+}

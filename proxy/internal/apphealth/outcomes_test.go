@@ -1,0 +1,67 @@
+package apphealth
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// serve routes a request, whose outcome is onW1 if that worker receives it, and otherwise a success.
+func (r *rig) serve(onW1 outcome.Kind, cookies ...string) {
+	d := route.Decide(r.Table(), request("localhost", "/shop", cookies...))
+	d.Begin()
+	defer d.End()
+	d.Responded(200)
+	if d.Node.Route == "w1" {
+		d.RecordOutcome(onW1)
+	} else {
+		d.RecordOutcome(outcome.Served)
+	}
+	time.Sleep(20 * time.Millisecond)
+}
+
+func TestOnlyOutcomesThatBlameAWorkerEjectIt(t *testing.T) {
+	for kind := range outcome.NumKinds {
+		run(t, 2, fsm.Application{OutlierDetection: true}, func(r *rig) {
+			for range 1000 {
+				r.serve(kind)
+			}
+			if kind.BlamesWorker() {
+				r.want("w1 /shop ejected")
+			} else {
+				r.want("")
+			}
+		})
+	}
+}
+
+func TestLongPollsOfOneWorkersSessionsMakeNoOutlier(t *testing.T) {
+	run(t, 2, fsm.Application{OutlierDetection: true}, func(r *rig) {
+		for range 1000 {
+			r.serve(outcome.Served)
+			r.serve(outcome.Abandoned, "JSESSIONID=a.w1")
+		}
+		r.want("")
+	})
+}
+
+func TestLongDownloadDoesNotBlockTheTrialOfAnEjectedWorker(t *testing.T) {
+	run(t, 2, fsm.Application{OutlierDetection: true}, func(r *rig) {
+		r.traffic(5, "/shop", "w1")
+		r.want("w1 /shop ejected")
+		r.traffic(2, "/shop")
+		time.Sleep(15 * time.Second)
+		testenv.Eventually(t, "a trial request", func() bool {
+			d := route.Decide(r.Table(), request("localhost", "/shop"))
+			d.Begin()
+			d.Responded(200) // and it never ends
+			return d.Node.Route == "w1"
+		})
+		r.traffic(5, "/shop")
+		r.want("")
+	})
+}
