@@ -119,6 +119,7 @@ func describeLoss(f *observation.Finding) string {
 // markUnhealthy returns a phrase for each application that some replica found unhealthy on a worker.
 func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
 	for d := range t.Deployments() {
+		d.Context.SetChecked(true) // or routing would ignore the check, because no worker has passed it
 		f := p.Health(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path)
 		switch name := f.Context + " on " + f.Route; {
 		case f.IsUnanimous():

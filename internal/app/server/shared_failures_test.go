@@ -29,10 +29,22 @@ func TestStatusReportsAFailureOfDNS(t *testing.T) {
 func TestWhyKnowsTheGracePeriodNowAndInThePast(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	s := servertest.Start(t, "upstream.health.interval=100ms", "upstream.health.probe=get")
-	var isFailing atomic.Bool
+	t.Run("worker", func(t *testing.T) {
+		t.Parallel()
+		testGracePeriod(t, servertest.Start(t, "upstream.health.interval=100ms", "upstream.health.probe=get"))
+	})
+	t.Run("application", func(t *testing.T) {
+		t.Parallel()
+		s := servertest.Start(t)
+		s.Call(t, "POST /api/v1/settings", "shared: {applications: [{context: /shop, health_check: {path: /shop/, interval: 1s, fall: 1}}]}").Want(t, http.StatusOK)
+		testGracePeriod(t, s)
+	})
+}
+
+func testGracePeriod(t *testing.T, s *servertest.Server) {
+	var checks atomic.Int64
 	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/shop"}, Handler: func(w http.ResponseWriter, _ *http.Request) {
-		if isFailing.Load() {
+		if checks.Add(1) > 2 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}})
@@ -43,7 +55,6 @@ func TestWhyKnowsTheGracePeriodNowAndInThePast(t *testing.T) {
 	now := func() string { return time.Now().UTC().Format(time.RFC3339Nano) }
 	const stays, leaves = "it keeps its sessions until it has failed for 10s", "rendezvous hash of session a: w2"
 
-	isFailing.Store(true)
 	var during string
 	testenv.Eventually(t, "the grace period", func() bool {
 		during = now()
