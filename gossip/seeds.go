@@ -131,10 +131,10 @@ func (s *seedJoiner) joinSeed(ctx context.Context, list *memberlist.Memberlist, 
 		}
 		joined = true
 	}
-	dnscache.System.RecordDial(host, text, joined)
 	if joined {
-		return nil
+		refused = nil
 	}
+	dnscache.System.RecordDial(host, text, refused)
 	return refused
 }
 

@@ -102,3 +102,16 @@ func TestFailedRequestForgetsTheAddressOfADeletedWorker(t *testing.T) {
 		return err != nil && health.Cause(err) == "DNS lookup worker.test: no such host"
 	})
 }
+
+// The replica has started while DNS was failing, so it knows no address.
+func TestSessionStaysWhenDNSReturns(t *testing.T) {
+	dns, r := dnstest.Install(t), startProxy(t, checkOnDemand)
+	dns.DeleteNames()
+	for _, name := range []string{"w1", "w2"} {
+		r.register(name, startWorker(t, respondWithName(name)), byName)
+		r.awaitSuspect(fsm.JVMRoute(name), r.Check)
+	}
+	dns.Answer("127.0.0.1")
+	r.wantChecksToPass("w2")
+	r.get("/", sessionOfW1).want(t, 200, "w1")
+}

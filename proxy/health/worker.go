@@ -2,6 +2,7 @@ package health
 
 import (
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -106,7 +107,7 @@ func (w *Worker) kindOf(err error) failure.Kind {
 		return w.kindOfSilence()
 	case isResponseKind(err, unhealthy), isResponseKind(err, clientError):
 		return failure.Alive
-	case ReasonOf(err) == Late, isUnroutable(err):
+	case ReasonOf(err) == Late, isUnroutable(err), errors.As(err, new(*net.DNSError)):
 		return failure.NoConnection
 	}
 	return failure.Dead

@@ -89,7 +89,7 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	for name := serverName; ; {
 		w, n, err := p.connectTCP(ctx, to)
 		if p.resolver.name != "" && p.ctx.Err() == nil {
-			dnscache.System.RecordDial(p.resolver.name, strconv.Itoa(int(to.port)), err == nil)
+			dnscache.System.RecordDial(p.resolver.name, strconv.Itoa(int(to.port)), err)
 		}
 		if err != nil {
 			return nil, p.dialError(err)

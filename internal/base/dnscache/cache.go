@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,7 +35,8 @@ type LookupFunc = func(ctx context.Context, host string) ([]netip.Addr, error)
 
 // A Cache holds the last addresses of host names. It is safe for concurrent use.
 type Cache struct {
-	lookup LookupFunc
+	lookup   LookupFunc
+	resolved atomic.Int64 // when a query last succeeded, in Unix ns
 
 	mu        sync.Mutex
 	entries   map[string]*entry
@@ -56,7 +58,7 @@ func (c *Cache) entryFor(host string) *entry {
 		maps.DeleteFunc(c.entries, func(_ string, e *entry) bool { return e.isUnused() })
 		c.pruneSize = max(minPruneSize, 2*len(c.entries))
 	}
-	e := &entry{host: strings.Clone(host), lookup: c.lookup, queried: time.Now(), openPorts: map[string]time.Time{}}
+	e := &entry{host: strings.Clone(host), cache: c, queried: time.Now(), openPorts: map[string]time.Time{}}
 	c.entries[e.host] = e
 	return e
 }
@@ -76,15 +78,17 @@ func (c *Cache) Watch(host string, update func([]netip.Addr)) (stop func()) {
 	return c.entryFor(host).watch(&watcher{update})
 }
 
-// RecordDial records whether a port of a host has accepted a connection. If none does, and DNS says that
-// the name does not exist, its addresses are forgotten, because another server may receive them. That
-// response alone is not enough: a name server that has lost its zone gives it too.
-func (c *Cache) RecordDial(host, port string, accepted bool) {
+// RecordDial records the result of connecting to a port of a host. If no port accepts connections, and DNS
+// says that the name does not exist, its addresses are forgotten, because another server may receive them.
+//
+// A name server that has lost its zone says so too, and the link can fail at the same time. It therefore also
+// takes a refusal from the host, or another name that still resolves.
+func (c *Cache) RecordDial(host, port string, err error) {
 	c.mu.Lock()
 	e := c.entries[host]
 	c.mu.Unlock()
 	if e != nil {
-		e.recordDial(port, accepted)
+		e.recordDial(port, err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -127,13 +128,13 @@ func TestAddressesAreForgottenOnlyIfNameAndServerAreGone(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.server = failWith(errors.New("server misbehaving"))
 		f.want("[127.0.0.1]", 0)
-		f.RecordDial("worker", "8080", false)
+		f.RecordDial("worker", "8080", syscall.ECONNREFUSED)
 		f.server = failWith(nil)
 		f.want("[127.0.0.1]", 0)
-		f.RecordDial("worker", "8081", true)
-		f.RecordDial("worker", "8080", false)
+		f.RecordDial("worker", "8081", nil)
+		f.RecordDial("worker", "8080", syscall.ECONNREFUSED)
 		f.want("[127.0.0.1]", 0)
-		f.RecordDial("worker", "8081", false)
+		f.RecordDial("worker", "8081", syscall.ECONNREFUSED)
 		f.want("[]", 0)
 		if got := f.Failures(); got != nil {
 			t.Errorf("the failures are %v", got)
@@ -153,5 +154,19 @@ func TestUnusedNamesAreForgotten(t *testing.T) {
 		}
 		f.server = failWith(nil)
 		f.want("[127.0.0.1]", 0)
+	})
+}
+
+func TestSilentHostIsForgottenOnlyIfAnotherNameResolves(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.server = failWith(nil)
+		f.want("[127.0.0.1]", 0)
+		f.RecordDial("worker", "8080", syscall.EHOSTUNREACH)
+		f.want("[127.0.0.1]", 0)
+		f.server = answer("127.0.0.2", time.Second)
+		f.Resolve(f.t.Context(), "other")
+		f.server = failWith(nil)
+		f.RecordDial("worker", "8080", syscall.EHOSTUNREACH)
+		f.want("[]", 0)
 	})
 }

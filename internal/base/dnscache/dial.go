@@ -34,7 +34,7 @@ func (c *Cache) Dial(ctx context.Context, network, address string) (net.Conn, er
 		return d.DialContext(ctx, network, address)
 	})
 	if !errors.Is(err, context.Canceled) {
-		c.RecordDial(host, port, err == nil)
+		c.RecordDial(host, port, err)
 	}
 	return conn, err
 }

@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 const (
@@ -21,8 +24,8 @@ const (
 
 // An entry holds what is known about one host name.
 type entry struct {
-	host   string
-	lookup LookupFunc
+	host  string
+	cache *Cache
 
 	mu           sync.Mutex
 	addresses    []netip.Addr  // replaced rather than modified; nil if none is known
@@ -71,7 +74,7 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 func (e *entry) query() {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
-	addresses, err := Query(ctx, e.lookup, e.host)
+	addresses, err := Query(ctx, e.cache.lookup, e.host)
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -79,6 +82,7 @@ func (e *entry) query() {
 	e.done = nil
 	if err == nil {
 		e.err = nil
+		e.cache.resolved.Store(time.Now().UnixNano())
 		e.setAddresses(addresses)
 		return
 	}
@@ -139,14 +143,15 @@ func (e *entry) watch(w *watcher) (stop func()) {
 	}
 }
 
-func (e *entry) recordDial(port string, accepted bool) {
+func (e *entry) recordDial(port string, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	maps.DeleteFunc(e.openPorts, func(p string, at time.Time) bool { return p == port || time.Since(at) > resultLifetime })
-	if accepted {
+	if err == nil {
 		e.openPorts[port] = time.Now()
 	}
-	if len(e.openPorts) == 0 && e.err != nil && e.err.IsNotFound {
+	isOwnFault := oserr.Is(err, syscall.ECONNREFUSED) || e.cache.resolved.Load() > e.failingSince.UnixNano()
+	if len(e.openPorts) == 0 && isOwnFault && e.err != nil && e.err.IsNotFound {
 		e.setAddresses(nil)
 	}
 }

@@ -18,7 +18,7 @@ type Kind uint8
 const (
 	Alive        Kind = iota + 1 // it responds with an error, or still sends STATUS
 	Silent                       // it accepts connections, but sends nothing
-	NoConnection                 // its host does not respond, or there is no route to it
+	NoConnection                 // its host does not respond, or there is no route or address for it
 	NeverPassed                  // the first check has failed, so it is probably starting
 	Dead                         // it refuses or closes connections, or something else has its address
 )
