@@ -49,6 +49,8 @@ func (l *localRunner) followSessions(ctx context.Context, fault func() error) er
 	if err := localcluster.Wait(ctx, "the operator's last command to apply", runner.CaughtUp(l.cluster.Running, stateReader(ctx))); err != nil {
 		return err
 	}
+	// A worker that the operator has just released has no grace period until its first check has passed.
+	l.inspectAfterDelay(ctx)
 	sessions := runner.NewWorkload()
 	defer sessions.Stop()
 	for _, w := range slices.Concat(l.workers[:min(len(l.workers), maxFollowedShopWorkers)], l.others) {
