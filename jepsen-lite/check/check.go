@@ -76,6 +76,7 @@ var Checks = []Check{
 	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", checkRecovery},
 	{"convergence", "soon after a fault, every replica sends new sessions to every healthy worker that is neither full nor in another zone, and to no unhealthy one", checkSurveys},
 	{"reports", "in a steady state, status reports an application as unavailable exactly when its clients are not served, and why agrees with real requests", checkReports},
+	{"alarms", "status names an application whose clients get errors for 20 s or no response for 60 s, and reports none as failing without failed requests", checkAlarms},
 	{"zones", "with equal demand, new sessions stay in their zone; the voters end up spread; and status predicts whether the quorum survives a zone", checkZones},
 	{"outages", "after the run, replay shows each steady outage that a replica's clients saw, and no other, within 15 s", checkOutages},
 	{"panics", "no log contains a panic", checkPanics},

@@ -93,6 +93,11 @@ const (
 	// Zoning is an observation of the subject o.Who, which is Locality, Spread or Prediction. o.Via is
 	// the replica that was queried, if only one was. o.Saw must equal o.Want.
 	Zoning Kind = "zoning"
+	// Visit is like Request, for a request that a fault or an inspection sends. It is allowed to fail.
+	Visit Kind = "visit"
+	// Alarms is a status of the replica o.Via. o.Failing and o.Unavailable list the applications for
+	// which it has a problem.
+	Alarms Kind = "alarms"
 	// End is the last operation of a run that was not interrupted.
 	End Kind = "end"
 )
@@ -201,13 +206,18 @@ type Operation struct {
 
 	Provisional bool `json:"provisional,omitempty"` // a replica without a quorum accepted the message, and did not store it
 
+	Status int `json:"status,omitempty"` // the HTTP status of a real replica's response to a Request or Visit
+
+	Failing     []string `json:"failing,omitempty"`     // context paths with the problem application_failing
+	Unavailable []string `json:"unavailable,omitempty"` // context paths with the problem no_usable_worker
+
 	Values map[string]float64 `json:"values,omitempty"` // resource use; set only in Measure operations
 }
 
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

@@ -209,7 +209,7 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w request, id string) h
 		hc.client.CloseIdleConnections()
 	}
 	if resp != nil {
-		o.Worker = resp.Header.Get("X-Worker")
+		o.Worker, o.Status = resp.Header.Get("X-Worker"), resp.StatusCode
 		if hc.keepsSessions {
 			hc.keepSession(key, resp)
 		}

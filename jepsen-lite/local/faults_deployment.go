@@ -27,9 +27,9 @@ var deploymentFaults = []Fault{
 		inject: (*localRunner).rollOutTwoSites, unsupported: requireOneVersion},
 	{Name: "roll", Text: "quorate workers roll restarts three workers, and the leader is killed meanwhile", inject: (*localRunner).rollWorkers,
 		unsupported: func(c Config) error { return cmp.Or(requireShell(), requireFeature(feature.Rollouts)(c)) }},
-	{Name: "bad-roll", Text: "quorate workers roll deploys a version that fails or hangs, and the leader is killed meanwhile",
+	{Name: "bad-roll", Text: "quorate workers roll deploys a version that fails, hangs or cuts off responses, and the leader is killed meanwhile",
 		inject: (*localRunner).rollBadVersion, unsupported: func(c Config) error { return cmp.Or(requireShell(), requireOneVersion(c)) }},
-	{Name: "bad-rollout", Text: "quorate rollout start deploys a version that fails or hangs, and the leader is killed meanwhile",
+	{Name: "bad-rollout", Text: "quorate rollout start deploys a version that fails, hangs or cuts off responses, and the leader is killed meanwhile",
 		inject: (*localRunner).rollOutBadRelease, unsupported: requireOneVersion},
 	{Name: "next-release", Text: "a version loses a rollout, and keeps running through a restore, a leader's crash and the next rollout to its domain",
 		inject: (*localRunner).releaseTwice, unsupported: requireOneVersion},
@@ -63,7 +63,9 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 	if err := l.insist(ctx, l.rng, order{"start " + feature.Shop, admin.StartRollout.Request(start)}); err != nil {
 		return err
 	}
-	w.failing.Store(want == "rolled_back")
+	if want == "rolled_back" {
+		w.version.Store(failingVersion)
+	}
 	last := admin.Rollout{Step: -1}
 	err := localcluster.Wait(ctx, "the end of the rollout", func() error {
 		r := l.replicas[l.rng.IntN(len(l.replicas))]

@@ -33,7 +33,7 @@ func (l *localRunner) whileSick(ctx context.Context, workers []*worker, f func()
 	err := f()
 	for _, w := range workers {
 		w.unready.Store(false)
-		w.failing.Store(false)
+		w.version.Store(goodVersion)
 	}
 	repaired := time.Now()
 	err = errors.Join(err, l.awaitHealth(ctx, workers, "", func() {
@@ -92,7 +92,7 @@ func (l *localRunner) sickenWorker(ctx context.Context) (string, error) {
 	w := l.randomShopWorker()
 	return w.Name, l.whileSick(ctx, []*worker{w}, func() error {
 		w.unready.Store(true)
-		w.failing.Store(true)
+		w.version.Store(failingVersion)
 		if err := l.awaitHealth(ctx, []*worker{w}, "failing", nil); err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func (l *localRunner) failAllChecks(ctx context.Context) (string, error) {
 func (l *localRunner) ejectWorker(ctx context.Context) (string, error) {
 	w := l.randomShopWorker()
 	return w.Name, l.whileSick(ctx, []*worker{w}, func() error {
-		w.failing.Store(true)
+		w.version.Store(failingVersion)
 		// An ejection takes many new sessions. Start more than the clients do, so that it happens on
 		// all replicas before the first trial fails and prolongs it.
 		return l.awaitHealth(ctx, []*worker{w}, "ejected", func() {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -23,15 +22,6 @@ const (
 	newsHost = "news.test"
 	newsPath = "/news"
 	newsApp  = newsHost + newsPath
-)
-
-// A version is the behavior of all pages apart from the health page.
-type version string
-
-const (
-	goodVersion    version = "good"
-	failingVersion version = "failing"
-	hangingVersion version = "hanging"
 )
 
 // newsSite holds the running workers of newsApp. The domain of each is its name without "news-" and the digit.
@@ -63,8 +53,7 @@ func (s newsSite) deploy(ctx context.Context, v version, names ...string) error 
 		if err != nil {
 			return err
 		}
-		w.failing.Store(v == failingVersion)
-		w.hanging.Store(v == hangingVersion)
+		w.version.Store(v)
 		w.Register()
 		s.running[name] = w
 		err = s.awaitRoutable(ctx, w)
@@ -124,7 +113,7 @@ func (l *localRunner) rollOutBadRelease(ctx context.Context) (string, error) {
 }
 
 func (l *localRunner) randomBadVersion() version {
-	return []version{failingVersion, hangingVersion}[l.rng.IntN(2)]
+	return []version{failingVersion, hangingVersion, truncatingVersion}[l.rng.IntN(3)]
 }
 
 // A commandResult is the end of a quorate command. The error is set if it could not run.
@@ -142,7 +131,7 @@ func runCommand(via *localcluster.Replica, args ...string) commandResult {
 // deployBadVersion calls run while visitors arrive, and kills the leader soon after the first worker has the
 // version. It records the result, in which only that worker may have the version.
 func (s newsSite) deployBadVersion(ctx context.Context, method string, v version, first string, run func(deploy func(name string) error) commandResult) error {
-	defer s.startVisitors(ctx)()
+	defer s.startVisitors(ctx, newsHost, newsPath, 25, healTimeout)()
 	o := history.Operation{Kind: history.BadDeployment, Who: "operator", What: method + " of a " + string(v) + " version", Want: first, Began: time.Now()}
 	var updated []string
 	var result commandResult
@@ -177,24 +166,6 @@ func (s newsSite) deployBadVersion(ctx context.Context, method string, v version
 		return errors.Join(killErr, errors.New("the command has failed for another reason than its version: "+result.output))
 	}
 	return killErr
-}
-
-// startVisitors starts 25 sessions per second, which wait for their responses until stop is called.
-func (s newsSite) startVisitors(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var visitors sync.WaitGroup
-	visitors.Go(func() {
-		n := 0
-		for range syncutil.Every(ctx, 40*time.Millisecond) {
-			n++
-			url := "http://" + s.replicas[n%len(s.replicas)].Traffic + newsPath + "/"
-			visitors.Go(func() { findResponder(ctx, url, newsHost) }) // only the replicas judge the responses
-		}
-	})
-	return func() {
-		cancel()
-		visitors.Wait()
-	}
 }
 
 // releaseTwice rolls out to green and then to blue. In between, the first version must get no session,
@@ -264,7 +235,7 @@ func (s newsSite) expectServer(ctx context.Context, want string) error {
 	}
 	for _, r := range s.cluster.Running() {
 		for range 2 * len(s.running) {
-			o := requestSite(ctx, r, newsHost, newsPath)
+			o := s.requestSite(ctx, r, newsHost, newsPath)
 			o.Kind, o.Want = history.RunningSite, want
 			s.record.Add(o)
 		}

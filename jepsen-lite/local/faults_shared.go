@@ -109,11 +109,11 @@ func (l *localRunner) failDatabase(ctx context.Context) (string, error) {
 		return l.followSessions(ctx, func() error {
 			for _, w := range l.workers {
 				w.unready.Store(true)
-				w.failing.Store(true)
+				w.version.Store(failingVersion)
 			}
 			defer l.recoverApart(ctx, func(w *worker) {
 				w.unready.Store(false)
-				w.failing.Store(false)
+				w.version.Store(goodVersion)
 			})
 			return errors.Join(l.awaitHealth(ctx, l.workers, "failing", nil), syncutil.Sleep(ctx, l.randomDuration(0, 22*time.Second)))
 		})

@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -61,37 +60,24 @@ func (l *localRunner) awaitCaughtUp(ctx context.Context) error {
 // Unlike a survey, it does not retry, because a single forwarded request is a leak.
 func (l *localRunner) visitStoppedSite(ctx context.Context) {
 	for _, r := range l.cluster.Running() {
-		o := requestSite(ctx, r, stoppedSite.Host, feature.Shop)
+		o := l.requestSite(ctx, r, stoppedSite.Host, feature.Shop)
 		o.Kind = history.StoppedSite
 		l.record.Add(o)
 	}
 }
 
 // requestSite sends one request without a session, and returns an operation without a kind.
-func requestSite(ctx context.Context, r *localcluster.Replica, host, app string) history.Operation {
+func (l *localRunner) requestSite(ctx context.Context, r *localcluster.Replica, host, app string) history.Operation {
 	o := history.Operation{Who: "visitor", What: "GET " + host + app + "/", Via: r.Name, Began: time.Now(), Outcome: history.OK}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	worker, err := findResponder(ctx, "http://"+r.Traffic+app+"/", host)
+	response, err := l.visit(ctx, oneTimeClient, r, host, app+"/", "")
 	if err != nil {
 		o.Outcome, o.Note = history.Unknown, err.Error()
 	}
-	o.Worker, o.Ended = worker, time.Now()
+	if response != nil {
+		o.Worker = response.Header.Get("X-Worker")
+	}
+	o.Ended = time.Now()
 	return o
-}
-
-// findResponder returns the worker that responded, or "" if the replica did.
-func findResponder(ctx context.Context, url, host string) (worker string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return "", err
-	}
-	request.Host, request.Close = host, true
-	client := http.Client{CheckRedirect: keepRedirect}
-	response, err := client.Do(request)
-	if err != nil {
-		return "", err
-	}
-	defer response.Body.Close()
-	return response.Header.Get("X-Worker"), nil
 }

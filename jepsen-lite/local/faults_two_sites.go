@@ -115,7 +115,7 @@ func (l *localRunner) removePortals(ctx context.Context, workers []*worker) (err
 // visitPortal starts a session at each running replica. An empty want accepts either of the portal's workers.
 func (l *localRunner) visitPortal(ctx context.Context, p portal, want string) {
 	for _, r := range l.cluster.Running() {
-		o := requestSite(ctx, r, p.host, portalPath)
+		o := l.requestSite(ctx, r, p.host, portalPath)
 		o.Kind, o.Want = history.RunningSite, want
 		if want == "" {
 			o.Want = p.oldWorker + " " + p.newWorker

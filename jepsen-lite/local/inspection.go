@@ -3,7 +3,6 @@ package local
 import (
 	"cmp"
 	"context"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -55,7 +54,7 @@ func (l *localRunner) runProbes(ctx context.Context, probes []workload.Probe) {
 	client := &http.Client{Transport: transport, CheckRedirect: keepRedirect, Timeout: 5 * time.Second}
 	var all sync.WaitGroup
 	for i, r := range l.replicas {
-		w := witness{r, client, new(atomic.Bool)}
+		w := witness{l, r, client, new(atomic.Bool)}
 		for _, p := range probes {
 			if r.Running() {
 				p := l.withRemoteWorkers(p, feature.EvenLayout()[i])
@@ -113,25 +112,17 @@ func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
 
 // witness is a workload.Witness for a replica's traffic and admin listeners.
 type witness struct {
+	runner  *localRunner
 	replica *localcluster.Replica
 	client  *http.Client
 	checked *atomic.Bool // checkRecord has been called; once is enough, because it queries all replicas
 }
 
 func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.replica.Traffic+p.Path, nil)
-	if err != nil {
+	resp, err := w.runner.visit(ctx, w.client, w.replica, p.Host, p.Path, p.Cookie)
+	if resp == nil {
 		return "", err
 	}
-	if r.Host = p.Host; p.Cookie != "" {
-		r.Header.Set("Cookie", p.Cookie)
-	}
-	resp, err := w.client.Do(r)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	_, err = io.Copy(io.Discard, resp.Body)
 	got := resp.Header.Get("X-Worker")
 	if resp.StatusCode != http.StatusOK {
 		got = strconv.Itoa(resp.StatusCode)

@@ -81,7 +81,7 @@ type localRunner struct {
 // expectedKinds lists the kinds of operations that every history must contain, regardless of the
 // faults.
 var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order,
-	history.Recovery, history.Leader, history.Measure, history.Survey, history.Report, history.Belief}
+	history.Recovery, history.Leader, history.Measure, history.Survey, history.Report, history.Belief, history.Visit}
 
 // Run performs a run and records its history in c.Dir. If the run cannot be completed, Run returns
 // an error and leaves the partial history.
@@ -94,6 +94,9 @@ func Run(ctx context.Context, c Config) error {
 // withCluster starts the replicas and workers, calls the test function, and stops them again.
 func withCluster(ctx context.Context, c Config, test func(*localRunner, context.Context) error) (err error) {
 	c.Makes = expectedKinds
+	if c.Old == "" {
+		c.Makes = append(slices.Clone(c.Makes), history.Alarms)
+	}
 	l := &localRunner{Config: c, features: c.Features, workload: runner.NewWorkload(), network: localcluster.NewNetwork()}
 	defer l.network.Close()
 	if l.record, err = history.Create(c.Dir, c.About); err != nil {

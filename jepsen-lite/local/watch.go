@@ -3,8 +3,11 @@ package local
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/workload"
@@ -14,30 +17,53 @@ import (
 // the polling of the others.
 const pollTimeout = 500 * time.Millisecond
 
-// runObserver polls the replicas until the workload stops. It records the leader, the reachability
-// of workers, and the registrations that INFO shows.
+// runObserver polls the replicas until the workload stops. It records the leader, the alarms,
+// the reachability of workers, and the registrations that INFO shows.
 func (l *localRunner) runObserver(ctx context.Context) {
 	w, began := workload.NewWatch(l.record), time.Now()
 	defer w.End()
 	for n := 0; l.workload.AwaitDue(began, n, 5); n++ {
-		l.watchLeader(ctx, w)
 		r := l.replicas[n%len(l.replicas)]
+		l.watchStatus(ctx, w, r)
 		l.watchReach(ctx, w, r)
 		l.readInfo(ctx, r)
 	}
 }
 
-func (l *localRunner) watchLeader(ctx context.Context, w *workload.Watch) {
+// watchStatus records the leader that the replicas report, and the alarms of the sampled one.
+func (l *localRunner) watchStatus(ctx context.Context, w *workload.Watch, sampled *localcluster.Replica) {
 	var named []string
 	asked := time.Now()
 	for _, r := range l.replicas {
 		l.timedQuery(ctx, r, "", func(ctx context.Context) {
 			if s, err := r.Status(ctx); err == nil {
 				named = append(named, s.Cluster.Leader)
+				if r == sampled && l.Old == "" { // older versions miss some harm
+					l.recordAlarms(asked, r.Name, s.Problems, &s.Workers)
+				}
 			}
 		})
 	}
 	w.Leader(asked, len(l.replicas), named)
+}
+
+// recordAlarms records the applications that have a problem. The problems name only the first few.
+func (l *localRunner) recordAlarms(asked time.Time, replica string, problems []admin.Problem, sums *admin.WorkerSums) {
+	hasProblem := func(code string) bool {
+		return slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == code })
+	}
+	o := history.Operation{Kind: history.Alarms, Via: replica, Began: asked, Ended: time.Now(), Outcome: history.OK}
+	if hasProblem(problem.ApplicationFailing) {
+		for _, f := range sums.Failing {
+			o.Failing = append(o.Failing, f.Context)
+		}
+	}
+	if hasProblem(problem.NoUsableWorker) {
+		for _, u := range sums.Unavailable {
+			o.Unavailable = append(o.Unavailable, u.Context)
+		}
+	}
+	l.record.Add(o)
 }
 
 func (l *localRunner) watchReach(ctx context.Context, w *workload.Watch, r *localcluster.Replica) {

@@ -29,6 +29,17 @@ func (l *localRunner) statusPeriod() time.Duration {
 	return max(1, time.Duration(l.Workers)/30) * time.Second
 }
 
+// A version is the behavior of all pages apart from the health page.
+type version string
+
+const (
+	goodVersion       version = "good"
+	failingVersion    version = "failing"    // responds with 500
+	hangingVersion    version = "hanging"    // never responds
+	stallingVersion   version = "stalling"   // goes silent in the body
+	truncatingVersion version = "truncating" // closes the connection in the body
+)
+
 // worker is one incarnation of a worker.
 type worker struct {
 	*localcluster.Worker
@@ -37,9 +48,8 @@ type worker struct {
 
 	isKnownByName bool // its address has workersHostName in place of an IP address
 
-	unready atomic.Bool // the health page fails
-	failing atomic.Bool // all other pages fail
-	hanging atomic.Bool // all other pages never respond
+	unready atomic.Bool  // the health page fails
+	version atomic.Value // the version of all other pages; good if unset
 
 	stopAgent func(drain bool) // nil unless an agent has registered the worker
 
@@ -209,16 +219,24 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 		rw.Header().Set("Content-Type", grpcwire.MediaType)
 		rw.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
 	}
+	v := w.version.Load()
 	switch page := path.Base(r.URL.Path); {
 	case page == "ready":
 		if w.unready.Load() {
 			syncutil.Sleep(r.Context(), 300*time.Millisecond) // as if it tried a database
 			rw.WriteHeader(http.StatusServiceUnavailable)
 		}
-	case w.failing.Load():
+	case v == failingVersion:
 		http.Error(rw, "the application has failed", http.StatusInternalServerError)
-	case w.hanging.Load():
+	case v == hangingVersion:
 		<-r.Context().Done()
+	case v == stallingVersion, v == truncatingVersion:
+		io.WriteString(rw, pageText)
+		http.NewResponseController(rw).Flush()
+		if v == stallingVersion {
+			<-r.Context().Done()
+		}
+		panic(http.ErrAbortHandler)
 	case page == "order":
 		if syncutil.Sleep(r.Context(), orderTime) == nil {
 			http.Redirect(rw, r, "http://"+r.Host+w.spec.App+"/orders/1", http.StatusSeeOther)

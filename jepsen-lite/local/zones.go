@@ -97,7 +97,7 @@ func (l *localRunner) sampleLocality(ctx context.Context) ([]string, error) {
 		var round sync.WaitGroup
 		for i, zone := range feature.ZoneNames {
 			round.Go(func() {
-				answer, err := witness{l.replicas[i], client, skipRecord}.Request(ctx, workload.Probe{Host: feature.Host, Path: feature.Zoned + "/"})
+				answer, err := witness{l, l.replicas[i], client, skipRecord}.Request(ctx, workload.Probe{Host: feature.Host, Path: feature.Zoned + "/"})
 				results[i], errs[i] = append(results[i], zone+":"+answer), err
 			})
 		}

@@ -1,0 +1,64 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// pageFaults harm clients while every registered worker is reachable and passes its probes.
+var pageFaults = []Fault{
+	{Name: "broken-pages", Text: "for 75 s, five applications fail, hang, stall in the body, cut off their responses or are undeployed",
+		inject: (*localRunner).breakPages, unsupported: requireOneVersion},
+}
+
+const (
+	// brokenPagesLength exceeds the time in which status must report an application that hangs.
+	brokenPagesLength = 75 * time.Second
+	// visitorPatience is how long the visitors of those applications wait for a whole response.
+	visitorPatience = 5 * time.Second
+)
+
+// breakPages adds an application for each kind of harm, so that they share the wait. Each serves its
+// visitors at first.
+func (l *localRunner) breakPages(ctx context.Context) (who string, err error) {
+	defer l.pauseOperator(ctx)()
+	who = "five applications"
+	versions := []version{"undeployed", failingVersion, hangingVersion, stallingVersion, truncatingVersion}
+	var running []*worker
+	defer func() { err = errors.Join(err, l.removePortals(ctx, running)) }()
+	for _, v := range versions {
+		w, err := l.newWorker(feature.Worker{Name: string(v) + "1", App: "/" + string(v)}, false, workerStart{})
+		if err != nil {
+			return who, err
+		}
+		w.Register()
+		running = append(running, w)
+	}
+	if err := l.awaitRoutable(ctx, running...); err != nil {
+		return who, err
+	}
+	for _, w := range running {
+		defer l.startVisitors(ctx, feature.Host, w.spec.App, 2*len(l.replicas), visitorPatience)()
+	}
+	syncutil.Sleep(ctx, 3*time.Second)
+	for i, w := range running {
+		w.version.Store(versions[i])
+	}
+	err = l.removePortals(ctx, running[:1])
+	running = running[1:]
+	end := time.Now().Add(brokenPagesLength)
+	for _, v := range versions {
+		limited, cancel := context.WithTimeout(ctx, visitorPatience)
+		response, failure := l.visit(limited, oneTimeClient, l.randomReplica(), feature.Host, "/"+string(v)+"/", "")
+		cancel()
+		if failure == nil && response.StatusCode < 400 {
+			err = errors.Join(err, fmt.Errorf("the %s application still works", v))
+		}
+	}
+	return who, errors.Join(err, syncutil.Sleep(ctx, time.Until(end)))
+}

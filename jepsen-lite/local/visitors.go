@@ -1,0 +1,69 @@
+package local
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/history"
+)
+
+// oneTimeClient uses a new connection for each request.
+var oneTimeClient = &http.Client{CheckRedirect: keepRedirect, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// visit sends a GET request, discards the body, and records a history.Visit. It returns the response
+// even if reading the body fails.
+func (l *localRunner) visit(ctx context.Context, client *http.Client, r *localcluster.Replica, host, path, cookie string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.Traffic+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host = host
+	if cookie != "" {
+		request.Header.Set("Cookie", cookie)
+	}
+	o := history.Operation{Kind: history.Visit, Who: "visitor", What: "GET " + path, Via: r.Name, Began: time.Now(), Outcome: history.OK}
+	response, err := client.Do(request)
+	if err == nil {
+		o.Status = response.StatusCode
+		_, err = io.Copy(io.Discard, response.Body)
+		response.Body.Close()
+	}
+	o.Ended = time.Now()
+	switch {
+	case err != nil && ctx.Err() != nil:
+		o.Outcome = history.GaveUp
+	case err != nil:
+		o.Outcome, o.Note = history.Unknown, err.Error()
+	case o.Status >= 400:
+		o.Outcome = history.Refused
+	}
+	l.record.Add(o)
+	return response, err
+}
+
+// startVisitors starts sessions at each replica in turn, until stop is called.
+func (l *localRunner) startVisitors(ctx context.Context, host, app string, perSecond int, patience time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var visitors sync.WaitGroup
+	visitors.Go(func() {
+		n := 0
+		for range syncutil.Every(ctx, time.Second/time.Duration(perSecond)) {
+			n++
+			r := l.replicas[n%len(l.replicas)]
+			visitors.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, patience)
+				defer cancel()
+				l.visit(ctx, oneTimeClient, r, host, app+"/", "")
+			})
+		}
+	})
+	return func() {
+		cancel()
+		visitors.Wait()
+	}
+}
