@@ -3,11 +3,9 @@ package proxy
 import (
 	"cmp"
 	"errors"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/proxy/health"
@@ -183,9 +181,14 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 // shouldRedial reports whether to dial the session's worker again after its TLS handshake or HTTP/2
 // preface timed out, or the listen queue of a slow worker was full. That worker is only busy, and no other
 // worker has the session. The request therefore waits for up to the response timeout.
+//
+// Any worker is dialed again if the replica was out of descriptors, and has closed idle connections.
 func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 	x := a.x
 	var dial *pool.DialError
+	if isOutOfDescriptors(err) {
+		return time.Since(x.timing.start) < time.Second && x.p.freeDescriptors()
+	}
 	isBusy := err != nil && d.Node.Slow() && !d.Node.Suspect()
 	late := err == h2pool.ErrLatePreface || errors.As(err, &dial) && (dial.Handshake || isBusy) && health.ReasonOf(dial.Err) == health.Late
 	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !late {
@@ -211,8 +214,7 @@ func (a *attempt) dialFailed(t *target, u *upstream, err error) *attemptError {
 	case errors.As(err, &dial):
 		err = health.ExplainTLS(dial.Err)
 		f.dial = health.ReasonOf(err)
-		if oserr.Is(err, syscall.EMFILE, syscall.ENFILE) {
-			a.x.p.reclaimIdle()
+		if isOutOfDescriptors(err) {
 			a.x.p.recordRefusal(errFilesScarce)
 		}
 		if !u.isUpgradeConnector { // a separate upgrade connector does not reflect the worker's health

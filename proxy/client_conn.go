@@ -38,7 +38,7 @@ type clientConn struct {
 	idleSince time.Time     // when the last request completed
 	idle      atomic.Bool   // no request has started, so the connection can be closed
 	lastUsed  atomic.Int64  // idleSince in Unix ns, for other goroutines; 0 before the first request
-	reclaimed atomic.Bool   // see reclaimIdle
+	reclaimed atomic.Bool   // see closeAfterRequest
 	in, out   atomic.Uint64 // bytes already added to the metrics
 
 	local       netip.Addr   // the socket's local address; other goroutines use arrivedOn

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // A replica that is out of connections or file descriptors closes its longest-idle connections, and
@@ -18,6 +20,8 @@ const (
 	reclaimShare = 32
 	// reclaimPause is the time between searches that find no idle connection.
 	reclaimPause = 50 * time.Millisecond
+	// closeDelay is about how long reclaimed connections take to close.
+	closeDelay = 2 * time.Millisecond
 	// Refusals are reported from minRefusals on, until there has been none for refusalMemory.
 	minRefusals   = 10
 	refusalMemory = 30 * time.Second
@@ -27,12 +31,23 @@ var descReclaimed = newDesc("client_connections_reclaimed_total", "Idle client c
 
 // exhaustion holds what the replica has done for lack of connections or descriptors.
 type exhaustion struct {
-	closing atomic.Int64 // reclaimed connections that have not closed yet
+	closing   atomic.Int64                  // reclaimed connections that have not closed yet
+	borrowers [4]atomic.Pointer[clientConn] // the connections that use a reserved descriptor, for one request
 
 	mu          sync.Mutex
 	searchAfter time.Time
 	refusals    counters.Refusals
 	lastRefusal time.Time
+}
+
+// replaceBorrower replaces one element of e.borrowers, and reports whether it has found the old one.
+func (e *exhaustion) replaceBorrower(old, next *clientConn) bool {
+	for i := range e.borrowers {
+		if e.borrowers[i].CompareAndSwap(old, next) {
+			return true
+		}
+	}
+	return false
 }
 
 // reclaimIdle closes the connections that have been idle longest, and reports whether there were any.
@@ -49,8 +64,7 @@ func (p *Proxy) reclaimIdle() (found bool) {
 			if !oldest[c] {
 				return false
 			}
-			c.reclaimed.Store(true) // if a request has just arrived, it is the last one
-			e.closing.Add(1)
+			c.closeAfterRequest() // in case one has just arrived
 			p.stats.reclaimed.Add(1)
 			return claimIfIdle(c)
 		})
@@ -59,6 +73,25 @@ func (p *Proxy) reclaimIdle() (found bool) {
 		e.searchAfter = time.Now().Add(reclaimPause)
 	}
 	return len(oldest) > 0
+}
+
+// freeDescriptors is like reclaimIdle, but also gives the connections time to close.
+func (p *Proxy) freeDescriptors() (found bool) {
+	if found = p.reclaimIdle(); found {
+		time.Sleep(closeDelay)
+	}
+	return found
+}
+
+// isOutOfDescriptors reports whether a dial has failed for lack of file descriptors.
+func isOutOfDescriptors(err error) bool {
+	return err != nil && oserr.Is(err, syscall.EMFILE, syscall.ENFILE)
+}
+
+// closeAfterRequest makes the next request on c its last, and stops counting c towards the limit.
+func (c *clientConn) closeAfterRequest() {
+	c.reclaimed.Store(true)
+	c.l.p.exhaustion.closing.Add(1)
 }
 
 // longestIdle returns up to n connections that have served a request and wait for another.

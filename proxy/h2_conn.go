@@ -240,7 +240,7 @@ func (h *h2Conn) startRequest(s *http2.Stream) {
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
 	c.requests++
-	if limit := c.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) || p.keepAliveDisabled(c.local) {
+	if limit := c.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
 		h.Leave()
 	}
 	x := p.getExchange()

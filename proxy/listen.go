@@ -197,7 +197,9 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	limit := int64(t.Limits.Connections)
 	isScarce, isFull := l.files.Scarce(conn), limit > 0 && open-p.exhaustion.closing.Load() > limit
 	switch {
-	case !isScarce && !isFull, p.reclaimIdle():
+	case !isScarce && (!isFull || p.reclaimIdle()):
+	case isScarce && p.freeDescriptors() && p.exhaustion.replaceBorrower(nil, c):
+		c.closeAfterRequest()
 	case isScarce:
 		p.recordRefusal(errFilesScarce)
 		p.stats.acceptFailures.Add(1)
@@ -257,6 +259,7 @@ func (l *listener) removeConn(c *clientConn) {
 		l.mu.Unlock()
 		if c.reclaimed.Load() {
 			l.p.exhaustion.closing.Add(-1)
+			l.p.exhaustion.replaceBorrower(c, nil)
 		}
 	}
 }

@@ -4,6 +4,9 @@ package e2e
 
 import (
 	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"testing"
 	"time"
 
@@ -26,11 +29,27 @@ func TestDescriptorExhaustionSparesAdminAPI(t *testing.T) {
 	at := c.OpenFDs(0) + room
 	before := setOpenFileLimit(t, c.Replicas[0].PID(), uint64(at))
 	w := startControlPoller(c, t)
+	for i := range 2 * room { // idle connections make room
+		browser := &http.Client{Timeout: e2ekit.Timeout, Transport: new(http.Transport)}
+		defer browser.CloseIdleConnections()
+		if err := expectOK(browser, http.MethodGet, "http://"+c.Replicas[0].Traffic+"/shop/"); err != nil {
+			t.Errorf("client %d: %v", i, err)
+		}
+	}
 	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, 2*time.Second)
 	t.Logf("figure: %d connections with room for %d descriptors: %s", comers, room, &y)
 	if y.served < room/4 || y.waiting > 0 || len(y.other) > 0 {
 		t.Errorf("want some served, the others refused: %s", &y)
 	}
+	for range 2 * room { // these never become idle, because they complete no request
+		if conn, err := net.Dial("tcp", c.Replicas[0].Traffic); err == nil {
+			io.WriteString(conn, "GET")
+			me := localcluster.NewUser(c.Replicas[0].Traffic)
+			me.Adopt(conn)
+			kept = append(kept, me)
+		}
+	}
+	awaitCLI(t, c, "status", 3, "descriptors")
 	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d", c.OpenFDs(0), at))
 	watched := w.finish()
 	for _, me := range kept {
