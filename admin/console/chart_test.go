@@ -56,7 +56,7 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 		"<span>500</span><span>250</span><span>0</span>",
 		">21:12</text>",
 		`aria-current="true">5 min</a>`,
-		`<a href="/requests?status=5xx">Total: 30</a> · `,
+		`<a href="/requests?outcome=failed">Total: 30</a> · `,
 		"<title>Latency, peak 1.5 s</title>",
 		`<path class="partial" d="M1 0h1V400h-1ZM2 0h1V400h-1Z"/>`,
 		"lack the traffic of <bdi>lb2</bdi>",

@@ -72,7 +72,7 @@ func (q *request) Linked(r admin.Rate, filter ...string) linkedRate {
 
 // ErrorsURL returns the URL of the list of failed requests.
 func (q *request) ErrorsURL(filter ...string) string {
-	return q.To("/requests", append(filter, "status", "5xx")...)
+	return q.To("/requests", append(filter, "outcome", "failed")...)
 }
 
 // counters returns the counters of all replicas, or nil in a historical view.
