@@ -28,7 +28,7 @@ func BenchmarkRegistrations(b *testing.B) {
 	for range b.N {
 		b.StopTimer()
 		c := e2ekit.NewCluster(b, localcluster.Config{Set: []string{
-			"mcmp.rate.per_source=0",     // all messages come from one address
+			"mcmp.rate.per_source=0",    // all messages come from one address
 			"cluster.raft_multiplier=5", // longer Raft timeouts, so that a busy host causes no election
 		}})
 		c.StartAll()

@@ -133,8 +133,9 @@ func (s *shop) startHAProxyOn(h *sitenet.Host) string {
 const (
 	// visitInterval is the time between two requests of a shopper.
 	visitInterval = time.Second
-	// shopperPatience is how long a shopper waits for a response.
-	shopperPatience = 10 * time.Second
+	// shopperPatience is how long a shopper waits for a response. It differs from the ten seconds for
+	// which a short fault lasts on the last worker.
+	shopperPatience = 15 * time.Second
 )
 
 // A shopper is a client of one replica or HAProxy. It keeps its session ID whatever happens.
