@@ -309,8 +309,8 @@ func (a *attempt) completeResponse(complete bool) *attemptError {
 	w, t := &x.trip, a.target
 	reusable, keepAlive := w.transport.finish(complete)
 	t.responses.Add(1)
-	x.timing.ended = x.timing.now()
-	took := x.timing.ended.Sub(w.began)
+	took := time.Since(w.began)
+	x.timing.ended = w.began.Add(took)
 	t.duration.Add(int64(took))
 	w.release(reusable, keepAlive)
 	if x.result.status == 0 { // responseWriter.abort has withdrawn the response

@@ -62,6 +62,20 @@ func (s *stats) forApplication(id appid.ID) *contextStats {
 	return s.contexts.getOrCreate(id, func() *contextStats { return &contextStats{meter: s.hour.Site(id), pathMeter: total} })
 }
 
+// A statsCache holds the last result of forApplication, because consecutive requests are often for one application.
+type statsCache struct {
+	from  *map[appid.ID]*contextStats // the result is valid until stats.contexts changes
+	id    appid.ID
+	stats *contextStats
+}
+
+func (c *statsCache) find(s *stats, id appid.ID) *contextStats {
+	if from := s.contexts.list.Load(); from == nil || from != c.from || id != c.id {
+		*c = statsCache{from, id, s.forApplication(id)}
+	}
+	return c.stats
+}
+
 // pruneInterval is long enough for the history to record an application's last requests.
 const pruneInterval = 90 * time.Second
 
@@ -159,7 +173,7 @@ func (s *stats) countForApplication(r *record) {
 	}
 	c, class, took := &s.unmatched, statusClass(r.Status), r.Duration
 	if r.application.Path != "" {
-		c = s.forApplication(r.application)
+		c = r.lastCounted.find(s, r.application)
 	}
 	switch {
 	case r.Status == 101 || r.Outcome == outcome.Maintenance:

@@ -20,7 +20,7 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendString(b, `,"method":"`, r.Method)
 	b = appendString(b, `,"path":"`, r.Path)
 	b = appendString(b, `,"query":"`, r.Query)
-	b = appendString(b, `,"protocol":"`, r.Protocol)
+	b = appendProtocol(b, r.Protocol)
 	b = appendInt(b, `,"status":`, int64(r.Status))
 	if r.GRPCStatus != "" {
 		b = append(append(b, `,"grpc_status":`...), r.GRPCStatus...)
@@ -60,6 +60,17 @@ func appendString(b []byte, key, value string) []byte {
 		return b
 	}
 	return append(appendJSONEscaped(append(b, key...), value), '"')
+}
+
+// appendProtocol skips the search for characters to escape in the usual values.
+func appendProtocol(b []byte, protocol string) []byte {
+	switch protocol {
+	case "HTTP/1.1":
+		return append(b, `,"protocol":"HTTP/1.1"`...)
+	case "HTTP/2.0":
+		return append(b, `,"protocol":"HTTP/2.0"`...)
+	}
+	return appendString(b, `,"protocol":"`, protocol)
 }
 
 func appendInt(b []byte, key string, value int64) []byte {
