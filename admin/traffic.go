@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
@@ -40,6 +41,9 @@ type RecentTraffic struct {
 type RecentRate struct {
 	Rate
 	Failing []string `json:"failing,omitempty"` // the workers that caused an application's latest errors
+	// Outcomes has the number of requests for each [outcome](monitoring.md#outcomes) that has occurred.
+	// The requests of replicas with release 0.5.0 are `unknown`.
+	Outcomes outcome.Counts `json:"outcomes,omitzero"`
 }
 
 // ReplicaHour is the traffic of one replica.
@@ -52,7 +56,7 @@ type ReplicaHour struct {
 // Rate is the traffic during one interval.
 type Rate struct {
 	Requests float64 `json:"requests"`          // requests per second
-	Errors   float64 `json:"errors"`            // 5xx responses per second, including those that quorate generates
+	Errors   float64 `json:"errors"`            // [failed requests](monitoring.md#outcomes) per second
 	P50      float64 `json:"p50"`               // the median latency in seconds, within 25% and without WebSockets; 0 without requests
 	P99      float64 `json:"p99"`               // the 99th percentile, measured in the same way
 	Partial  bool    `json:"partial,omitempty"` // a replica has no data, because it was not running, frozen or unreachable
@@ -61,7 +65,7 @@ type Rate struct {
 // WorkerHour is one worker's traffic in the last hour, summed over all replicas.
 type WorkerHour struct {
 	Requests uint64 `json:"requests"` // the number of requests
-	Errors   uint64 `json:"errors"`   // the 5xx responses that the worker sent, or caused by its failure to respond
+	Errors   uint64 `json:"errors"`   // the number of those that [failed](monitoring.md#outcomes)
 	// Sessions estimates how many distinct session IDs the requests carried, with a standard error of
 	// about 9%. Sessions identified only by quorate's affinity cookie are not counted.
 	Sessions int              `json:"sessions"`

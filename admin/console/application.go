@@ -18,7 +18,8 @@ type applicationPage struct {
 	Name     string // the selector
 	Path     string
 	Hosts    []*application // one for each virtual host that has the path
-	Recent   admin.Rate
+	Recent   admin.RecentRate
+	Outcomes []outcomeRow
 	Rollouts []admin.Rollout  // empty in a historical view
 	Queues   []overload.Usage // one for each item of shared.applications with a limit
 	Charts   *charts          // nil in a historical view
@@ -39,7 +40,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	id := appid.Parse(q.URL.Query().Get("path"))
 	isSelected := contextFilter(list.Workers, id)
 	p := &applicationPage{Name: id.String(), Path: string(id.Path)}
-	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path].Rate
+	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path]
 	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return !isSelected(a.Context) })
 	if len(p.Hosts) == 0 {
 		return p, nil
@@ -47,8 +48,9 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	query := counters.Query{Context: p.Path}
 	if id.Host != "" {
 		site := slices.MaxFunc(p.Hosts, func(a, b *application) int { return cmp.Compare(a.Host, b.Host) }) // not one that serves all hosts
-		query.Host, p.Recent = site.Host, site.Recent.Rate
+		query.Host, p.Recent = site.Host, site.Recent
 	}
+	p.Outcomes = outcomeRows(p.Recent.Outcomes)
 	if details := q.counters(query); details != nil {
 		p.Charts = new(q.seriesCharts(details, "context", p.Name))
 	}

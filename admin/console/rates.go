@@ -1,11 +1,15 @@
 package console
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
-// The shares of 5xx responses from which a figure is shown in yellow and in red.
+// The shares of failed requests from which a figure is shown in yellow and in red.
 const (
 	noticeableErrorShare = 0.01
 	highErrorShare       = 0.05
@@ -51,7 +55,7 @@ func errorClass(r admin.Rate) string {
 	return ""
 }
 
-// formatErrorShare formats the share of 5xx responses, such as "2.5%".
+// formatErrorShare formats the share of failed requests, such as "2.5%".
 func formatErrorShare(r admin.Rate) string {
 	if r.Requests == 0 {
 		return "–"
@@ -73,6 +77,24 @@ func (q *request) Linked(r admin.Rate, filter ...string) linkedRate {
 // ErrorsURL returns the URL of the list of failed requests.
 func (q *request) ErrorsURL(filter ...string) string {
 	return q.To("/requests", append(filter, "outcome", "failed")...)
+}
+
+// An outcomeRow describes the recent requests that have ended in one way.
+type outcomeRow struct {
+	Kind     outcome.Kind
+	Requests uint64
+	Percent  float64
+}
+
+// outcomeRows returns the outcomes that have occurred, the most frequent first.
+func outcomeRows(counts outcome.Counts) (rows []outcomeRow) {
+	for kind := range outcome.NumKinds {
+		if n := counts[kind]; n > 0 {
+			rows = append(rows, outcomeRow{kind, n, 100 * float64(n) / float64(counts.Total())})
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b outcomeRow) int { return cmp.Compare(b.Requests, a.Requests) })
+	return rows
 }
 
 // counters returns the counters of all replicas, or nil in a historical view.

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // siteWorker returns a worker that serves the host at /, with and without "www.".
@@ -55,4 +57,19 @@ func TestPageOfASiteShowsOnlyItsWorkersAndItsRollout(t *testing.T) {
 	assertPageContains(t, url+"*.blog.example/", "any-1")
 	assertPageLacks(t, url+"*.blog.example/", "vip-1", rollout)
 	assertPageContains(t, url+"/", "any-1", "vip-1", rollout)
+}
+
+func TestPageOfASiteShowsItsOutcomes(t *testing.T) {
+	recent := admin.RecentTraffic{Sites: map[string]admin.RecentRate{
+		"git.example/": {Outcomes: outcome.Counts{outcome.Unknown: 20, outcome.Incomplete: 30, outcome.Maintenance: 150}},
+		"sso.example/": {Outcomes: outcome.Counts{outcome.ProxyError: 1}},
+	}}
+	workers := []admin.Worker{siteWorker("git-1", "git.example"), siteWorker("sso-1", "sso.example")}
+	url := startConsole(t, func(c *Config) {
+		c.Workers = func() admin.Workers { return admin.Workers{Workers: workers} }
+		c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{Recent: recent} }
+	}).URL + "/application?path=git.example/"
+	assertPageContains(t, url, `outcome=incomplete">incomplete</a> <span class="chip bad">failed`, `30</td><td class="number">15%`,
+		">maintenance</th>", "the outcome was not recorded")
+	assertPageLacks(t, url, "proxy_error")
 }

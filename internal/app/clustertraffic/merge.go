@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -111,10 +112,16 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 				continue
 			}
 			var sum hour.RecentSum
+			var outcomes outcome.Counts
 			for _, r := range reports {
-				sum.Add(part(&r.Minute)[name], r.Minute.Seconds)
+				recent := part(&r.Minute)[name]
+				sum.Add(recent, r.Minute.Seconds)
+				if recent.Outcomes.Total() == 0 { // from release 0.5.0
+					recent.Outcomes[outcome.Unknown] = uint64(recent.Requests)
+				}
+				outcomes.Add(recent.Outcomes)
 			}
-			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing}
+			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing, Outcomes: outcomes}
 		}
 	}
 	return rates

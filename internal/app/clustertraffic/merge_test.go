@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -100,5 +101,18 @@ func TestPastTrafficIsNotRedrawn(t *testing.T) {
 		if past, last := h.All[239-age], h.All[239]; past.Requests != 10 || past.Partial || last.Partial != c.partial || (h.Recent.Missing != nil) != c.partial {
 			t.Errorf("%s: past %+v, latest %+v, missing %v", c.name, past, last, h.Recent.Missing)
 		}
+	}
+}
+
+func TestOutcomesOfAnOlderReplicaAreUnknown(t *testing.T) {
+	recent := hour.Recent{Requests: 10, Errors: 3, Outcomes: outcome.Counts{outcome.Served: 7, outcome.Incomplete: 3}}
+	own := hour.Report{Minute: hour.Minute{Seconds: 50, Sites: map[string]hour.Recent{"/shop": recent}}}
+	h := Merger{}.Merge(time.Now(), "lb1", own, []raftnode.Member{{ID: "2"}, {ID: "3"}}, map[string]json.RawMessage{
+		"2": []byte(`{"minute": {"seconds": 50, "sites": {"/shop": {"requests": 20, "errors": 2}}}}`),
+		"3": []byte(`{"minute": {"seconds": 50, "sites": {"/shop": {"requests": 1, "outcomes": {"served": 1}}}}}`),
+	})
+	want := outcome.Counts{outcome.Unknown: 20, outcome.Served: 8, outcome.Incomplete: 3}
+	if got := h.Recent.Sites["/shop"]; got.Outcomes != want || got.Errors != 0.1 {
+		t.Errorf("%+v", got)
 	}
 }

@@ -26,6 +26,7 @@ var customShapes = map[reflect.Type]shape{
 	reflect.TypeFor[time.Time]():          {kind: "string", format: "date-time"},
 	reflect.TypeFor[netip.Addr]():         {kind: "string"},
 	reflect.TypeFor[requestlog.Seconds](): {kind: "number"},
+	reflect.TypeFor[outcome.Counts]():     {kind: "object", element: &shape{kind: "integer", format: "int64"}},
 	reflect.TypeFor[outcome.Kind]():       {kind: "string"},
 }
 
