@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
@@ -157,8 +159,37 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 	awaitShopStatus(c, http.StatusForbidden)
 
 	b := collectBundle(t, c)
-	b.wantReplay("report", `30 requests got an error without reaching an application`, under("Before and in its first minute:", "rules.*lockdown"))
+	b.wantReplay("report", `/shop .* 30 refused`, under("Before and in its first minute:", "rules.*lockdown"))
 	b.wantReplay("why http://localhost/shop/", "403", "allow_clients")
+}
+
+// One of the replicas has release 0.5.0, which records no outcomes, but still reads the bundle.
+func TestCheckBundleExplainsSlowWorkerInAMixedCluster(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, schema6Release)
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	c.Replicas[2].Command = func(cmd *exec.Cmd) { cmd.Path = old }
+	c.StartAll()
+	awaitObservation(c, "START", 0, 1, 2)
+	_, mcmp := c.Addresses()
+	e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w1", Contexts: []string{"/shop"}, Balancers: mcmp,
+		Intercept: func(_ http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/shop/" {
+				time.Sleep(outcome.SlowAfter + 100*time.Millisecond)
+			}
+			return false
+		}}).Register()
+	c.StartWorker("w2", "/shop")
+	for range 2 { // enough for an episode even if a minute ends in between
+		awaitShopStatus(c, http.StatusOK)
+	}
+
+	b := collectBundle(t, c)
+	b.wantReplay("report --context /shop", `/shop +60 +0 +\d+\+ .* 40 served, 20 unknown`, `: many slow responses\n.*Worker w1 stands out`)
+	out, err := exec.Command(old, "replay", "report", "-o", "json", "--dir", b.file).CombinedOutput()
+	if err != nil || !regexp.MustCompile(`"unaffected": ?1`).Match(out) || strings.Contains(string(out), "warnings") {
+		t.Errorf("the release's report: %v\n%s", err, out)
+	}
 }
 
 func TestCheckBundleExplainsBadCanary(t *testing.T) {

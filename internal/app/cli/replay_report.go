@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/incident"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/spf13/cobra"
@@ -17,16 +20,17 @@ import (
 const defaultReportPeriod = time.Hour
 
 func replayReportCommand(r *replay) *cobra.Command {
-	var from, to, format string
+	var from, to, selector, format string
 	c := &cobra.Command{
 		Use:   "report",
 		Short: "Summarize an incident",
-		Long: `Shows which applications were affected, for how long, how many requests failed,
-and which changes and observations preceded the start and the end. It states
-what was recorded, and does not guess causes. Without flags, it covers the last
-hour of the history. The HTML page has a timeline, and loads nothing else.`,
+		Long: `Shows the outcomes and latency of each application's requests, when it was
+affected, which workers stood out, and which changes and observations preceded
+the start and the end. It states what was recorded, and does not guess causes.
+Without flags, it covers the last hour of the history. The HTML page has a
+timeline, and loads nothing else.`,
 		Example: `  quorate replay report --from 14:00 --to 14:30
-  quorate replay report --dir bundle.tar.gz
+  quorate replay report --dir bundle.tar.gz --context shop.example/
   quorate replay report --from 2h -o html > incident.html`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -46,7 +50,14 @@ hour of the history. The HTML page has a timeline, and loads nothing else.`,
 			if err != nil {
 				return err
 			}
-			report := incident.Build(a, r.opened.Observations, period.From, period.To)
+			id := appid.Parse(selector)
+			if id.Path != "/" {
+				id.Path = fsm.Path(strings.TrimSuffix(string(id.Path), "/"))
+			}
+			report, err := incident.Build(a, r.opened.Observations, period.From, period.To, id)
+			if err != nil {
+				return err
+			}
 			switch format {
 			case "json":
 				r.output = format
@@ -59,6 +70,7 @@ hour of the history. The HTML page has a timeline, and loads nothing else.`,
 	}
 	c.Flags().StringVar(&from, "from", "", "start `TIME`: "+history.MomentHelp)
 	c.Flags().StringVar(&to, "to", "", "end `TIME` or index (default: the end of the history)")
+	c.Flags().StringVar(&selector, "context", "", "show one `APPLICATION` by the minute, such as /shop or shop.example/")
 	c.Flags().StringVarP(&format, "output", "o", "text", "output `FORMAT`: text, json or html")
 	r.addPagerFlag(c)
 	return c

@@ -54,7 +54,7 @@ func bundleOf(t *testing.T, name, file string) string {
 }
 
 func observed(h *History) string {
-	return fmt.Sprint(slices.Collect(h.Observations.Events(time.Time{}, time.Time{})), h.Observations.Minutes(time.Time{}, h.Observations.Last()))
+	return fmt.Sprint(slices.Collect(h.Observations.Events(time.Time{}, time.Time{})), slices.Collect(h.Observations.Minutes(time.Time{}, h.Observations.Last())))
 }
 
 func TestEveryFormHasTheSameObservations(t *testing.T) {

@@ -26,17 +26,11 @@ type Application struct {
 	id appid.ID
 }
 
-// Counts holds a number of requests and their errors.
-type Counts struct {
-	Requests     uint64 `json:"requests"`
-	Failed       uint64 `json:"failed"`        // with a 5xx response
-	ClientErrors uint64 `json:"client_errors"` // with a 4xx response
-	Abandoned    uint64 `json:"abandoned"`     // whose clients disconnected before the response
-}
-
-func (c *Counts) add(more Counts) {
-	c.Requests, c.Failed, c.ClientErrors = c.Requests+more.Requests, c.Failed+more.Failed, c.ClientErrors+more.ClientErrors
-	c.Abandoned += more.Abandoned
+// Traffic holds the counts of one application in the period, whether or not it was affected.
+type Traffic struct {
+	Name string `json:"name"` // as in Application
+	Counts
+	Minutes []Minute `json:"minutes,omitempty"` // only in a report with a Context
 }
 
 // A Minute holds the counts of one minute.
@@ -45,7 +39,7 @@ type Minute struct {
 	Counts
 }
 
-// An Episode is a time in which an application was unavailable, or had many errors.
+// An Episode is a time in which an application was unavailable, or had many errors or slow responses.
 type Episode struct {
 	Interval
 	Ongoing bool `json:"ongoing,omitempty"` // it had not ended when the period or the observations did
@@ -68,19 +62,22 @@ type Precedent struct {
 
 const (
 	// A minute has many errors if it has at least minErrors, and they are minFailedShare of its requests. 4xx
-	// responses can be normal, so their share must be minClientErrorRise above the application's lowest.
-	minErrors          = 5
-	minFailedShare     = 0.01
-	minClientErrorRise = 0.3
-	minAbandonedShare  = 0.05 // browsers abandon some requests anyway
+	// responses can be normal, so their share must be minClientErrorRise above the application's lowest,
+	// or above maxUsualClientErrors, because an incident can fill the whole period.
+	minErrors            = 5
+	minFailedShare       = 0.01
+	minClientErrorRise   = 0.3
+	maxUsualClientErrors = 0.5
+	minSlowShare         = 0.05
+	minAbandonedShare    = 0.05 // browsers abandon some requests anyway
 
 	lookBack      = 5 * time.Minute // how long before its start or end an event precedes an episode
 	maxPrecedents = 8
 	maxEpisodes   = 10
 )
 
-// applications returns the affected applications, and the numbers of unaffected and omitted ones.
-func (b *builder) applications(conditions []Condition) (list []Application, unaffected, omitted int) {
+// addApplications adds the traffic and the episodes of the applications that a selector matches.
+func (b *builder) addApplications(r *Report, selector appid.ID, conditions []Condition) error {
 	minutes := b.countMinutes()
 	outages := map[appid.ID][]Condition{}
 	for _, c := range conditions {
@@ -89,37 +86,53 @@ func (b *builder) applications(conditions []Condition) (list []Application, unaf
 		}
 	}
 	ids := slices.SortedFunc(slices.Values(slices.Concat(slices.Collect(maps.Keys(minutes)), slices.Collect(maps.Keys(outages)))), appid.ID.Compare)
-	list = []Application{}
+	if selector.Path != "" {
+		if err := b.selectApplications(selector, ids); err != nil {
+			return err
+		}
+		ids = slices.SortedFunc(maps.Keys(b.selected), appid.ID.Compare)
+	}
+	var all []Application
 	for _, id := range slices.Compact(ids) {
-		a := b.describe(id, minutes[id], outages[id])
-		if len(a.Episodes) > 0 {
-			list = append(list, a)
-		} else if a.Requests > 0 && id.Path != "" {
-			unaffected++
+		all = append(all, b.describe(id, minutes[id], outages[id]))
+	}
+	slices.SortStableFunc(all, func(x, y Application) int {
+		affectedFirst := cmp.Compare(min(len(y.Episodes), 1), min(len(x.Episodes), 1))
+		return cmp.Or(affectedFirst, cmp.Compare(y.Failed, x.Failed), cmp.Compare(y.Latency.Slow, x.Latency.Slow))
+	})
+	r.Applications, r.Traffic = []Application{}, []Traffic{}
+	for _, a := range all {
+		row := Traffic{Name: a.Name, Counts: a.Counts}
+		if selector.Path != "" {
+			row.Minutes = a.Minutes
+		}
+		if a.Requests > 0 {
+			r.Traffic = append(r.Traffic, row)
+		}
+		switch {
+		case len(a.Episodes) > 0 && len(r.Applications) < maxApplications:
+			b.addPrecedents(&a)
+			r.Applications = append(r.Applications, a)
+		case len(a.Episodes) > 0:
+			r.OmittedApplications++
+		case a.Requests > 0 && a.Name != "":
+			r.Unaffected++
 		}
 	}
-	slices.SortStableFunc(list, func(x, y Application) int { return cmp.Compare(y.Failed, x.Failed) })
-	omitted, list = max(0, len(list)-maxApplications), list[:min(len(list), maxApplications)]
-	for i := range list {
-		b.addPrecedents(&list[i])
-	}
-	return list, unaffected, omitted
+	return nil
 }
 
 // countMinutes returns the counts of each application, from lookBack before the period, oldest first.
 func (b *builder) countMinutes() map[appid.ID][]Minute {
-	all := b.observations.Minutes(b.From.Add(-lookBack), b.To)
-	slices.SortStableFunc(all, func(x, y observation.Minute) int { return x.Start.Compare(y.Start) })
 	counts := map[appid.ID][]Minute{}
-	for _, m := range all {
+	for m := range b.observations.Minutes(b.From.Add(-lookBack), b.To) {
 		for _, t := range m.Traffic {
 			id := appid.ID{Host: t.Host, Path: fsm.Path(t.Context)}
-			list := counts[id]
-			if len(list) == 0 || !list[len(list)-1].Start.Equal(m.Start) {
-				list = append(list, Minute{Start: m.Start})
+			i, exists := slices.BinarySearchFunc(counts[id], m.Start, func(x Minute, start time.Time) int { return x.Start.Compare(start) })
+			if !exists {
+				counts[id] = slices.Insert(counts[id], i, Minute{Start: m.Start})
 			}
-			list[len(list)-1].add(Counts{t.Requests, t.ServerErrors, t.ClientErrors, t.Abandoned})
-			counts[id] = list
+			counts[id][i].add(countsOf(&t))
 		}
 	}
 	return counts
@@ -131,11 +144,9 @@ func (i Interval) overlaps(other Interval) bool {
 	return i.From.Before(other.To) && other.From.Before(i.To)
 }
 
-func share(part, whole uint64) float64 { return float64(part) / float64(max(whole, 1)) }
-
 func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) Application {
 	a := Application{Name: id.String(), id: id, Minutes: []Minute{}}
-	usual := 1.0 // the lowest share of 4xx responses
+	usual := maxUsualClientErrors // the lowest share of 4xx responses
 	for _, m := range minutes {
 		if m.Requests >= minErrors {
 			usual = min(usual, share(m.ClientErrors, m.Requests))
@@ -175,6 +186,11 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 				e.add(m.Counts)
 			}
 		}
+		e.confirmStandouts()
+	}
+	a.confirmStandouts()
+	for i := range a.Minutes {
+		a.Minutes[i].confirmStandouts()
 	}
 	return a
 }
@@ -191,22 +207,14 @@ func isSurge(minutes []Minute) bool {
 	return len(minutes) < int(lookBack/time.Minute) || most >= 10*fewest
 }
 
-// errorEpisodes returns the runs of minutes with many errors that no outage explains.
+// errorEpisodes returns the runs of minutes with a symptom that no outage explains.
 func (b *builder) errorEpisodes(minutes []Minute, outages []Episode, usualClientErrors float64) (list []Episode) {
 	for _, m := range minutes {
-		var what string
-		switch {
-		case slices.ContainsFunc(outages, func(e Episode) bool {
+		hasOutage := slices.ContainsFunc(outages, func(e Episode) bool {
 			return m.interval().overlaps(Interval{e.From.Add(-observation.DetectionDelay), e.To})
-		}):
-			continue
-		case m.Failed >= minErrors && share(m.Failed, m.Requests) >= minFailedShare:
-			what = "many failed requests"
-		case m.Abandoned >= minErrors && share(m.Abandoned, m.Requests) >= minAbandonedShare:
-			what = "many clients gave up before the response"
-		case m.ClientErrors >= minErrors && share(m.ClientErrors, m.Requests) >= usualClientErrors+minClientErrorRise:
-			what = "many 4xx responses"
-		default:
+		})
+		what := m.symptom(usualClientErrors, hasOutage)
+		if what == "" {
 			continue
 		}
 		if last := len(list) - 1; last < 0 || list[last].What != what || list[last].To.Before(m.Start) {
@@ -248,12 +256,7 @@ func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
 		}
 	}
 	return func(e *admin.Event) bool {
-		switch {
-		case !observation.IsListed(e):
-			return false
-		case e.Op == observation.Unavailable || e.Op == observation.Available || e.Code == problem.ApplicationFailing: // the episode itself
-			return false
-		case e.Route != "":
+		if e.Route != "" {
 			return workers[e.Route] && (e.Context == "" || e.Context == string(id.Path))
 		}
 		return e.Context == "" || history.IsAbout(e, id)
@@ -278,7 +281,8 @@ func (b *builder) precedents(i Interval, isRelevant func(*admin.Event) bool) []P
 		if e.Time.After(wider.To) {
 			break
 		}
-		if !isRelevant(&e) {
+		isEpisode := e.Op == observation.Unavailable || e.Op == observation.Available || e.Code == problem.ApplicationFailing
+		if isEpisode || !observation.IsListed(&e) || !isRelevant(&e) {
 			continue
 		}
 		if e.Position >= 0 {

@@ -30,7 +30,7 @@ func (b *builder) holds(affected []Application) (list []Hold, omitted int) {
 	}
 	add := func(route fsm.JVMRoute, alias string, path fsm.Path, h fsm.Hold) {
 		since := time.UnixMilli(h.Since).UTC()
-		if h.Mode != fsm.HoldNone && since.Before(b.From) {
+		if h.Mode != fsm.HoldNone && since.Before(b.From) && b.isSelected(string(route), alias, string(path)) {
 			list = append(list, Hold{string(route), alias, string(path), h.Mode.String(), h.By, h.Reason, since})
 		}
 	}

@@ -28,11 +28,18 @@ func (p presenter) Bar(from, to time.Time) bar {
 	return bar{Left: position(from), Width: position(to) - position(from)}
 }
 
-// Column returns the position of a minute, whose height is its share of errors.
-func (p presenter) Column(m Minute) bar {
-	b := p.Bar(m.Start, m.Start.Add(time.Minute))
-	b.Height = 100 * share(m.Failed+m.ClientErrors+m.Abandoned, m.Requests)
-	return b
+// Columns returns the columns of a minute by their CSS class. The one for failed requests covers the
+// lower part of the other.
+func (p presenter) Columns(m Minute) map[string]bar {
+	columns := map[string]bar{}
+	for class, n := range map[string]uint64{"failed": m.Failed, "degraded": m.Failed + m.ClientErrors + m.unknownAbandoned + m.Latency.Slow} {
+		if n > 0 {
+			b := p.Bar(m.Start, m.Start.Add(time.Minute))
+			b.Height = 100 * min(share(n, m.Requests), 1)
+			columns[class] = b
+		}
+	}
+	return columns
 }
 
 // Ticks returns the labels of the time axis.

@@ -11,17 +11,20 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 // A Report is the result of `quorate replay report`.
 type Report struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"`
+	From    time.Time `json:"from"`
+	To      time.Time `json:"to"`
+	Context string    `json:"context,omitempty"` // the selector to which the report is limited
 
 	Observers  []observation.Span `json:"observers"`  // when each replica was observing
 	Unobserved []Interval         `json:"unobserved"` // when none was
 
+	Traffic      []Traffic     `json:"traffic"`      // every application with requests, the affected ones first
 	Applications []Application `json:"applications"` // those that were affected, by the number of failed requests
 	Unaffected   int           `json:"unaffected"`   // the number of other applications that had requests
 	Holds        []Hold        `json:"holds"`        // the drains and holds from before the period, oldest first
@@ -64,10 +67,14 @@ type builder struct {
 	spans  []observation.Span
 	events []admin.Event // all kinds, from lookBack before the period, oldest first
 	states []*fsm.State  // at the start and the end of the period, as far as they are known
+
+	// selected has the result of relevanceFor for each selected application. It is nil without a selector.
+	selected map[appid.ID]func(*admin.Event) bool
 }
 
-// Build returns the report for a period.
-func Build(entries *archive.Reader, observations *observation.Reader, from, to time.Time) *Report {
+// Build returns the report for a period. A selector other than the zero ID limits it to what can
+// concern the matching applications, and it is an error if there is none.
+func Build(entries *archive.Reader, observations *observation.Reader, from, to time.Time, selector appid.ID) (*Report, error) {
 	b := &builder{Interval: Interval{from.UTC(), to.UTC()}, entries: entries, observations: observations, spans: observations.Spans(from, to)}
 	b.events = b.eventsIn(Interval{from.Add(-lookBack), to})
 	for _, t := range []time.Time{from, to} {
@@ -75,7 +82,7 @@ func Build(entries *archive.Reader, observations *observation.Reader, from, to t
 			b.states = append(b.states, state)
 		}
 	}
-	r := &Report{From: b.From, To: b.To, Observers: []observation.Span{}, Unobserved: []Interval{}}
+	r := &Report{From: b.From, To: b.To, Context: selector.String(), Observers: []observation.Span{}, Unobserved: []Interval{}}
 	for _, gap := range observations.Gaps(b.From, b.To, time.Second) {
 		r.Unobserved = append(r.Unobserved, Interval{gap.From, gap.To})
 	}
@@ -84,12 +91,15 @@ func Build(entries *archive.Reader, observations *observation.Reader, from, to t
 		r.Observers = append(r.Observers, observation.Span{Replica: s.Replica, From: cut.From, To: cut.To})
 	}
 	conditions := b.conditions()
-	r.Applications, r.Unaffected, r.OmittedApplications = b.applications(conditions)
+	if err := b.addApplications(r, selector, conditions); err != nil {
+		return nil, err
+	}
+	conditions = slices.DeleteFunc(conditions, func(c Condition) bool { return !b.isSelected(c.Route, c.Alias, c.Context) })
 	r.Holds, r.OmittedHolds = b.holds(r.Applications)
 	r.Conditions, r.OmittedConditions = longest(conditions)
 	r.Changes, r.OmittedChanges = b.changes()
 	r.Warnings = slices.Compact(slices.Sorted(slices.Values(append(b.warnings, observations.Warnings()...))))
-	return r
+	return r, nil
 }
 
 // eventsIn returns the changes that are not routine and the observations of an interval, oldest first.
@@ -135,7 +145,7 @@ func (b *builder) changes() (list []admin.Event, omitted int) {
 			}
 		}
 		isCondition := e.Position < 0 && !observation.IsOfObserver(&e) && !slices.Contains([]string{observation.Transfer, observation.Member, observation.Leader}, e.Op)
-		if !isCondition && !e.Time.Before(b.From) {
+		if !isCondition && !e.Time.Before(b.From) && b.isSelected(e.Route, e.Alias, e.Context) {
 			list = append(list, e)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -19,7 +20,11 @@ func build(t testing.TB, dir, from, to string) *Report {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Build(entries, observation.NewReader(dir), historytest.At(from), historytest.At(to))
+	r, err := Build(entries, observation.NewReader(dir), historytest.At(from), historytest.At(to), appid.ID{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 func describeEpisodes(r *Report) string {
@@ -86,6 +91,7 @@ func TestReportSaysWhatIsUnknownOrDisputed(t *testing.T) {
 func TestPageShowsMarkupAsText(t *testing.T) {
 	r := build(t, historytest.Incident(t), "21:00:00", "21:10:00")
 	r.Applications[0].Name, r.Conditions[0].What, r.Observers[0].Replica = historytest.Markup, historytest.Markup, historytest.Markup
+	r.Traffic[0].Name = historytest.Markup
 	var page strings.Builder
 	if err := r.WriteHTML(&page, time.UTC); err != nil {
 		t.Fatal(err)

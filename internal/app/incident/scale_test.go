@@ -14,6 +14,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -55,8 +57,7 @@ func observeLargeCluster(t testing.TB, dir string, length time.Duration) (size i
 			}
 			var traffic []observation.Traffic
 			for i := range largeApplications {
-				traffic = append(traffic, observation.Traffic{Context: fmt.Sprint("/a", i), Requests: 500 + random.Uint64N(5000),
-					ClientErrors: random.Uint64N(50), ServerErrors: random.Uint64N(uint64(1 + 40*max(0, largeFlapping-i)/largeFlapping))})
+				traffic = append(traffic, randomTraffic(random, i))
 			}
 			store.AddTraffic(now, now.Truncate(time.Minute).Add(-time.Minute), traffic)
 			if err := store.Flush(); err != nil {
@@ -74,6 +75,22 @@ func observeLargeCluster(t testing.TB, dir string, length time.Duration) (size i
 		size += info.Size()
 	}
 	return size
+}
+
+// randomTraffic returns a busy minute of the application with a number.
+func randomTraffic(random *rand.Rand, i int) observation.Traffic {
+	t := observation.Traffic{Context: fmt.Sprint("/a", i), Requests: 500 + random.Uint64N(5000),
+		ClientErrors: random.Uint64N(50), ServerErrors: random.Uint64N(uint64(1 + 40*max(0, largeFlapping-i)/largeFlapping))}
+	t.Outcomes = outcome.Counts{outcome.Served: t.Requests - t.ClientErrors - t.ServerErrors, outcome.ClientError: t.ClientErrors, outcome.NoResponse: t.ServerErrors}
+	for left := t.Requests; left > 0 && len(t.Latency) <= len(counters.LatencyBounds); {
+		slower := random.Uint64N(left/2 + 1)
+		t.Latency, left = append(t.Latency, left-slower), slower
+	}
+	t.Slow = random.Uint64N(5)
+	if t.ServerErrors >= 5 {
+		t.Standouts = []observation.Standout{{Worker: fmt.Sprint("app-", i), Failed: t.ServerErrors}}
+	}
+	return t
 }
 
 func TestObservationsOfALargeClusterFitTheDocumentedSize(t *testing.T) {

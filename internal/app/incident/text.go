@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -59,6 +60,9 @@ func (p presenter) Coverage() (lines []string) {
 	}
 	names = slices.Compact(names)
 	lines = append(lines, "Observed by "+strings.Join(names, ", ")+".")
+	if p.Context != "" {
+		lines = append(lines, "Limited to what can concern "+p.Context+".")
+	}
 	for _, gap := range p.Unobserved {
 		lines = append(lines, "Unknown, because no replica was observing: "+p.When(gap, false)+".")
 	}
@@ -106,19 +110,16 @@ func (p presenter) Summary() string {
 		if a.Name != "" {
 			affected++
 		} else {
-			unrouted = textfmt.Plural(int(a.Failed+a.ClientErrors), "request", "requests") + " got an error without reaching an application, for example from a rule."
+			unrouted = textfmt.Plural(int(a.Failed+a.ClientErrors), "request", "requests") + " got an error without reaching an application."
 		}
 	}
 	if affected == 0 && unrouted == "" && len(p.Unobserved) > 0 {
 		return "No application was seen to be affected while replicas were observing. If none was running in between, all applications were unavailable."
 	}
 	if affected == 0 {
-		return cmp.Or(unrouted, "No application was seen to be unavailable or to have many errors.")
+		return cmp.Or(unrouted, "No application was seen to be unavailable, or to have many errors or slow responses.")
 	}
 	text := textfmt.Plural(affected, "application was", "applications were") + " affected"
-	if p.Unaffected > 0 {
-		text += "; " + textfmt.Plural(p.Unaffected, "other", "others") + " had requests without many errors"
-	}
 	return strings.TrimSpace(text + ". " + unrouted)
 }
 
@@ -161,10 +162,27 @@ func (c Counts) String() string {
 	if c.ClientErrors > 0 {
 		text += fmt.Sprintf(", and %d got 4xx", c.ClientErrors)
 	}
-	if c.Abandoned > 0 {
-		text += fmt.Sprintf(", and the clients of %d gave up", c.Abandoned)
+	if c.unknownAbandoned > 0 {
+		text += fmt.Sprintf(", and the clients of %d gave up", c.unknownAbandoned)
+	}
+	if c.Latency.Slow > 0 {
+		text += ", and " + textfmt.Plural(int(c.Latency.Slow), "was slow", "were slow")
 	}
 	return text
+}
+
+// DescribeStandouts returns a sentence for each way in which a worker stands out.
+func (c Counts) DescribeStandouts() (lines []string) {
+	for _, s := range c.Standouts {
+		if s.Failed > 0 {
+			lines = append(lines, fmt.Sprintf("Worker %s stands out, with %d of the failed requests", s.Worker, s.Failed))
+		}
+		if s.Slow > 0 {
+			wait := time.Duration(s.SlowMillis) * time.Millisecond / time.Duration(s.Slow)
+			lines = append(lines, fmt.Sprintf("Worker %s stands out, with %d of the slow responses, after %s on average", s.Worker, s.Slow, textfmt.Seconds(wait)))
+		}
+	}
+	return lines
 }
 
 // Describe returns one line for an event. The replicas are those that observed it.
@@ -195,6 +213,19 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 	for _, warning := range r.Warnings {
 		line("Warning: %s", warning)
 	}
+	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for i, cells := range p.Table() {
+		cells[0] = textfmt.Plain(cells[0])
+		row := strings.Join(cells, "\t")
+		if i == 0 {
+			row = "\n" + strings.ToUpper(row)
+		}
+		fmt.Fprintln(table, row)
+	}
+	table.Flush()
+	for _, text := range p.Legend() {
+		line("%s", text)
+	}
 	more := func(indent string, n int) {
 		if n > 0 {
 			line("%sand %d more", indent, n)
@@ -215,6 +246,9 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 			line("  %s: %s", p.When(e.Interval, e.Ongoing), e.What)
 			if len(a.Episodes) > 1 {
 				line("    In those minutes, %s", e.Counts)
+			}
+			for _, text := range e.DescribeStandouts() {
+				line("    %s", text)
 			}
 			precedents(e.StartHeading()+":", e.BeforeStart)
 			precedents("Before the end:", e.BeforeEnd)

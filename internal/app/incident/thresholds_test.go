@@ -18,9 +18,7 @@ func TestOnlyManyErrorsAffectAnApplication(t *testing.T) {
 		{observation.Traffic{Requests: 100, ClientErrors: 49}, false},
 		{observation.Traffic{Requests: 100, ClientErrors: 51}, true},
 	} {
-		p := historytest.New(t)
-		p.Add(1, "21:00:00", historytest.Config("app-1", "", "http://10.0.1.21:8080"))
-		dir := p.Close()
+		dir := newHistory(t)
 		usual := observation.Traffic{Context: "/shop", Requests: 100, ClientErrors: 20}
 		c.minute.Context = usual.Context
 		historytest.Observe(t, dir, "lb1", "21:00:00").Count("21:00:00", usual).Count("21:01:00", c.minute)

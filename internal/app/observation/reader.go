@@ -324,14 +324,15 @@ func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
 	return list
 }
 
-// Minutes returns the request counts of all replicas for the minutes that overlap a period.
-func (r *Reader) Minutes(from, to time.Time) (list []Minute) {
-	for _, f := range r.filesIn(from, to.Add(2*time.Minute)) {
-		for _, m := range r.contentsOf(f).minutes {
-			if m.Start.Add(time.Minute).After(from) && !m.Start.After(to) {
-				list = append(list, m)
+// Minutes yields the request counts of all replicas for the minutes that overlap a period.
+func (r *Reader) Minutes(from, to time.Time) iter.Seq[Minute] {
+	return func(yield func(Minute) bool) {
+		for _, f := range r.filesIn(from, to.Add(2*time.Minute)) {
+			for _, m := range r.contentsOf(f).minutes {
+				if m.Start.Add(time.Minute).After(from) && !m.Start.After(to) && !yield(m) {
+					return
+				}
 			}
 		}
 	}
-	return list
 }

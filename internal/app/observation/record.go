@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 const (
@@ -50,6 +51,12 @@ type Traffic struct {
 	ClientErrors uint64 `json:"4xx,omitempty"`
 	ServerErrors uint64 `json:"5xx,omitempty"`
 	Abandoned    uint64 `json:"abandoned,omitempty"` // the client disconnected before the response
+
+	// Release 0.5.0 neither writes nor reads these.
+	Outcomes  outcome.Counts `json:"outcomes,omitzero"`
+	Latency   []uint64       `json:"latency,omitempty"` // by counters.LatencyBounds, without trailing zeros
+	Slow      uint64         `json:"slow,omitempty"`    // answered only after outcome.SlowAfter
+	Standouts []Standout     `json:"standouts,omitempty"`
 }
 
 // An event is the stored form of an observation.

@@ -18,7 +18,7 @@ func TestFilesOfReleaseOpenWhole(t *testing.T) {
 		texts := []string{e.Route, e.Context, e.Alias, e.Peer, e.Code, e.Source, e.Detail, e.Brief}
 		fmt.Fprintf(&got, "%s %s %s index=%d term=%d flapping=%t %q\n", e.Time.Format(time.TimeOnly), e.Replica, e.Op, e.Index, e.Term, e.Flapping, texts)
 	}
-	for _, minute := range r.Minutes(r.First(), r.Last()) {
+	for minute := range r.Minutes(r.First(), r.Last()) {
 		for _, a := range minute.Traffic {
 			fmt.Fprintf(&got, "%s %q requests=%d 4xx=%d 5xx=%d abandoned=%d\n", minute.Start.Format(time.TimeOnly), a.Host+a.Context,
 				a.Requests, a.ClientErrors, a.ServerErrors, a.Abandoned)

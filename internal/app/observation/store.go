@@ -110,7 +110,10 @@ func (s *Store) enqueue(r record) {
 	if startsFile || len(s.pending) == 0 {
 		s.pending = append(s.pending, &batch{startsFile: startsFile})
 	}
-	items := 1 + len(r.Events) + len(r.Traffic)
+	items := 1 + len(r.Events)
+	for i := range r.Traffic {
+		items += 2 + len(r.Traffic[i].Standouts) // with all outcomes, the counts are as long as two events
+	}
 	if startsFile || now.Sub(s.lastCheckpoint) >= checkpointInterval {
 		r.Checkpoint = &checkpoint{Version: formatVersion, Replica: s.replica, Open: storeEvents(s.conditions.Sorted())}
 		s.lastCheckpoint, items = now, items+len(s.conditions)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // failureInterval is how often counts with failed requests are written, so that a crash loses few of them.
@@ -16,8 +17,13 @@ const failureInterval = 10 * time.Second
 // A TrafficMeter turns a replica's totals into the counts of each minute, and adds them to a Store.
 type TrafficMeter struct {
 	Store *Store
-	// Totals returns the responses since the start of each application, and then those of the whole replica.
-	Totals func() (map[appid.ID]counters.Responses, counters.Responses)
+	// Totals returns the responses of each application since the start. An application that it
+	// omits starts from zero if it returns.
+	Totals func() map[appid.ID]counters.Responses
+	// TakeTrouble returns and resets an application's failed and slow requests, by worker.
+	TakeTrouble func(appid.ID) map[string]counters.Trouble
+	// Loads returns the workers of each application, with their recent numbers of requests.
+	Loads func() map[appid.ID]map[string]uint64
 
 	mu           sync.Mutex
 	written      map[appid.ID]counters.Responses // the totals that have been added; the zero ID stands for no application
@@ -49,34 +55,48 @@ func (m *TrafficMeter) Flush(now time.Time) {
 }
 
 func (m *TrafficMeter) add(now time.Time, onlyFailing bool) {
-	totals, rest := m.Totals()
-	delete(totals, appid.ID{})
-	for _, responses := range totals {
-		for class, n := range responses.Class {
-			rest.Class[class] -= min(n, rest.Class[class])
-		}
-	}
-	totals[appid.ID{}] = rest
+	totals, loads := m.Totals(), sync.OnceValue(m.Loads)
 	if m.written == nil {
 		m.written = map[appid.ID]counters.Responses{}
 	}
+	maps.DeleteFunc(m.written, func(id appid.ID, _ counters.Responses) bool { return totals[id] == counters.Responses{} })
 	var list []Traffic
 	for _, id := range slices.SortedFunc(maps.Keys(totals), appid.ID.Compare) {
-		written := m.written[id]
-		var added counters.Responses
-		t := Traffic{Host: id.Host, Context: string(id.Path)}
-		for class, n := range totals[id].Class {
-			added.Class[class] = n - min(n, written.Class[class]) // the totals are not read at one instant, so the rest can shrink
-			written.Class[class] += added.Class[class]
-			t.Requests += added.Class[class]
+		t := trafficBetween(m.written[id], totals[id])
+		t.Host, t.Context = id.Host, string(id.Path)
+		if onlyFailing && t.Outcomes.Sum(outcome.Kind.FailsUser) == 0 {
+			continue
 		}
-		t.Abandoned = min(totals[id].Abandoned-written.Abandoned, added.Class[4])
-		written.Abandoned += t.Abandoned
-		t.ClientErrors, t.ServerErrors = added.Class[4]-t.Abandoned, added.Class[5]
-		if t.ServerErrors > 0 || t.Requests > 0 && !onlyFailing {
-			m.written[id], list = written, append(list, t)
+		if !onlyFailing { // a few seconds have too few requests to compare workers
+			trouble := m.TakeTrouble(id)
+			for _, ofWorker := range trouble {
+				t.Slow += ofWorker.Slow
+			}
+			if len(trouble) > 0 {
+				t.Standouts = findStandouts(trouble, loads()[id])
+			}
+		}
+		if t.Requests > 0 || t.Slow > 0 || len(t.Standouts) > 0 {
+			m.written[id], list = totals[id], append(list, t)
 		}
 	}
 	m.Store.AddTraffic(now, m.since.Truncate(time.Minute), list)
 	m.since, m.lastFailures = now, now
+}
+
+// trafficBetween returns the increase of an application's totals.
+func trafficBetween(before, after counters.Responses) Traffic {
+	t := Traffic{Outcomes: after.Outcomes.Since(before.Outcomes), ServerErrors: after.Class[5] - before.Class[5], Abandoned: after.Abandoned - before.Abandoned}
+	t.Requests = t.Outcomes.Total()
+	t.ClientErrors = after.Class[4] - before.Class[4]
+	t.ClientErrors -= min(t.Abandoned, t.ClientErrors) // the totals are not read at one instant
+	length := 0
+	for i, n := range after.Latency {
+		t.Latency = append(t.Latency, n-before.Latency[i])
+		if t.Latency[i] > 0 {
+			length = i + 1
+		}
+	}
+	t.Latency = t.Latency[:length]
+	return t
 }

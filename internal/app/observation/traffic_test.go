@@ -1,6 +1,7 @@
 package observation
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
@@ -15,14 +17,18 @@ func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
 	s := newTestStore(t, dir, "lb1", Retention{})
 	shop, blog := appid.ID{Host: "shop.example", Path: "/"}, appid.ID{Host: "blog.example", Path: "/"}
 	var n, failed uint64
-	m := &TrafficMeter{Store: s, Totals: func() (map[appid.ID]counters.Responses, counters.Responses) {
-		return map[appid.ID]counters.Responses{shop: {Class: [6]uint64{2: n, 5: failed}}, blog: {Class: [6]uint64{2: n, 4: n}, Abandoned: n}},
-			counters.Responses{Class: [6]uint64{2: 2 * n, 4: 2 * n, 5: failed}}
-	}}
+	m := &TrafficMeter{Store: s, TakeTrouble: func(appid.ID) map[string]counters.Trouble { return nil }}
+	m.Totals = func() map[appid.ID]counters.Responses {
+		return map[appid.ID]counters.Responses{
+			shop: {Class: [6]uint64{2: n, 5: failed}, Outcomes: outcome.Counts{outcome.Served: n, outcome.WorkerError: failed}},
+			blog: {Class: [6]uint64{2: n, 4: n}, Abandoned: n, Outcomes: outcome.Counts{outcome.Served: n, outcome.ClientLeft: n}},
+			{}:   {Class: [6]uint64{4: n}, Outcomes: outcome.Counts{outcome.Refused: n}},
+		}
+	}
 	describe := func() string {
 		play(t, s, 1, 0, nil)
 		var list []string
-		for _, minute := range NewReader(dir).Minutes(second(0), second(200)) {
+		for minute := range NewReader(dir).Minutes(second(0), second(200)) {
 			for _, x := range minute.Traffic {
 				list = append(list, fmt.Sprintf("%d %s%s %d/%d/%d", minute.Start.Minute(), x.Host, x.Context, x.Requests, x.ClientErrors, x.ServerErrors))
 			}
@@ -44,6 +50,37 @@ func TestTrafficIsCountedOncePerMinuteAndApplication(t *testing.T) {
 	want += ", 1  16/16/0, 1 blog.example/ 32/0/0, 1 shop.example/ 6/0/0"
 	if got := describe(); got != want {
 		t.Errorf("%s\nwant %s", got, want)
+	}
+}
+
+// The workers are compared at the end of the minute, even if all requests have been written before.
+func TestTrafficKeepsOutcomesLatencyAndWorkers(t *testing.T) {
+	dir := t.TempDir()
+	s := newTestStore(t, dir, "lb1", Retention{})
+	shop := appid.ID{Path: "/shop"}
+	totals := counters.Responses{Class: [6]uint64{2: 20}, Outcomes: outcome.Counts{outcome.Served: 11, outcome.Incomplete: 9}}
+	totals.Latency[1], totals.Latency[6] = 19, 1
+	m := &TrafficMeter{
+		Store:  s,
+		Totals: func() map[appid.ID]counters.Responses { return map[appid.ID]counters.Responses{shop: totals} },
+		TakeTrouble: func(appid.ID) map[string]counters.Trouble {
+			return map[string]counters.Trouble{"a": {Failed: 9}, "b": {Slow: 1}}
+		},
+		Loads: func() map[appid.ID]map[string]uint64 { return map[appid.ID]map[string]uint64{shop: {"a": 10, "b": 10}} },
+	}
+	for n := range 61 {
+		s.Add(second(n), nil)
+		m.Tick(second(n))
+	}
+	play(t, s, 1, 0, nil)
+	var list []Traffic
+	for minute := range NewReader(dir).Minutes(second(0), second(59)) {
+		list = append(list, minute.Traffic...)
+	}
+	const want = `[{"context":"/shop","requests":20,"outcomes":{"incomplete":9,"served":11},"latency":[0,19,0,0,0,0,1]},` +
+		`{"context":"/shop","requests":0,"slow":1,"standouts":[{"worker":"a","failed":9}]}]`
+	if got, err := json.Marshal(list); string(got) != want {
+		t.Errorf("%s, %v", got, err)
 	}
 }
 

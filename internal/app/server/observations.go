@@ -30,10 +30,26 @@ func (s *Server) newObservations() *observations {
 	const shareOfArchive = 4
 	retention := observation.Retention{MaxAge: s.cfg.Archive.MaxAge, MaxBytes: int64(s.cfg.Archive.MaxBytes) / shareOfArchive}
 	store := observation.NewStore(s.cfg.Replica.DataDir, s.cfg.Replica.Name, retention, s.log)
-	totals := func() (map[appid.ID]counters.Responses, counters.Responses) {
-		return s.proxy.ApplicationResponses(), counters.Responses{Class: s.proxy.Stats().Class}
+	return &observations{store: store, traffic: &observation.TrafficMeter{
+		Store:       store,
+		Totals:      func() map[appid.ID]counters.Responses { return s.proxy.ApplicationResponses() },
+		TakeTrouble: func(id appid.ID) map[string]counters.Trouble { return s.proxy.TakeTrouble(id) },
+		Loads:       s.workerLoads,
+	}}
+}
+
+// workerLoads implements observation.TrafficMeter.Loads.
+func (s *Server) workerLoads() map[appid.ID]map[string]uint64 {
+	recent := s.proxy.Hour().Minute.Workers
+	loads := map[appid.ID]map[string]uint64{}
+	for d := range s.proxy.Table().Deployments() {
+		id := d.Context.ID()
+		if loads[id] == nil {
+			loads[id] = map[string]uint64{}
+		}
+		loads[id][d.Node.Route] = uint64(recent[d.Node.Route].Requests)
 	}
-	return &observations{store: store, traffic: &observation.TrafficMeter{Store: store, Totals: totals}}
+	return loads
 }
 
 // observe records this replica's view every second, from the time it has caught up with a cluster until ctx is done.

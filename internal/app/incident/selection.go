@@ -1,0 +1,52 @@
+package incident
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
+)
+
+// selectApplications sets b.selected to the applications that a selector matches, among the recorded
+// and the deployed ones. Its host can be any alias.
+func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) error {
+	known := slices.DeleteFunc(slices.Clone(recorded), func(id appid.ID) bool { return id.Path == "" })
+	var deployments []appid.Deployment
+	for _, s := range b.states {
+		for _, n := range s.Nodes() {
+			known = append(known, appid.On(n)...)
+			deployments = append(deployments, appid.DeploymentsOf(n, selector.Path)...)
+		}
+	}
+	hosts := map[string]bool{selector.Host: true}
+	deployments, _ = selector.Select(deployments) // only a bare path can be ambiguous, and it selects all hosts
+	for _, d := range deployments {
+		hosts[d.MainHost()] = true
+	}
+	b.selected = map[appid.ID]func(*admin.Event) bool{}
+	for _, id := range known {
+		if id.Path == selector.Path && (selector.Host == "" || hosts[id.Host]) && b.selected[id] == nil {
+			b.selected[id] = b.relevanceFor(id)
+		}
+	}
+	switch {
+	case len(known) == 0:
+		return fmt.Errorf("this period has no application %q, and no other", selector)
+	case len(b.selected) == 0:
+		return fmt.Errorf("this period has no application %q; known names: %s", selector, appid.Suggest(selector, known))
+	}
+	return nil
+}
+
+// isSelected reports whether something that happened to a worker or a context belongs in the report.
+// If both are empty, it concerns the whole cluster.
+func (b *builder) isSelected(route, alias, context string) bool {
+	e := &admin.Event{Route: route, Alias: alias, Context: context}
+	for _, isRelevant := range b.selected {
+		if isRelevant(e) {
+			return true
+		}
+	}
+	return b.selected == nil
+}
