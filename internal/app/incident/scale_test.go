@@ -97,6 +97,7 @@ func TestObservationsOfALargeClusterFitTheDocumentedSize(t *testing.T) {
 	testenv.SkipIfShort(t)
 	const sample = 3 * time.Hour
 	size := observeLargeCluster(t, t.TempDir(), sample) * int64(week/sample)
+	t.Logf("figure: a week of observations: %d MiB", size>>20)
 	if size == 0 || size > largeWeekBytes {
 		t.Errorf("a week needs %d MiB", size>>20)
 	}

@@ -86,6 +86,12 @@ func (m *TrafficMeter) add(now time.Time, onlyFailing bool) {
 
 // trafficBetween returns the increase of an application's totals.
 func trafficBetween(before, after counters.Responses) Traffic {
+	isAtMost := func(a, b uint64) bool { return a <= b }
+	hasContinued := before.Abandoned <= after.Abandoned && slices.EqualFunc(before.Class[:], after.Class[:], isAtMost) &&
+		slices.EqualFunc(before.Latency[:], after.Latency[:], isAtMost)
+	if !hasContinued { // the application has returned just after its counters were freed
+		before = counters.Responses{}
+	}
 	t := Traffic{Outcomes: after.Outcomes.Since(before.Outcomes), ServerErrors: after.Class[5] - before.Class[5], Abandoned: after.Abandoned - before.Abandoned}
 	t.Requests = t.Outcomes.Total()
 	t.ClientErrors = after.Class[4] - before.Class[4]

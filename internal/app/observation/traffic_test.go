@@ -84,6 +84,14 @@ func TestTrafficKeepsOutcomesLatencyAndWorkers(t *testing.T) {
 	}
 }
 
+func TestTotalsCanStartAgain(t *testing.T) {
+	before := counters.Responses{Class: [6]uint64{2: 1, 5: 1}, Outcomes: outcome.Counts{outcome.Served: 1, outcome.WorkerError: 1}}
+	after := counters.Responses{Class: [6]uint64{2: 3}, Outcomes: outcome.Counts{outcome.Served: 3}}
+	if got := trafficBetween(before, after); got.Requests != 3 || got.ServerErrors != 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestOverridesKeepTheLatestMessageOfEachApplication(t *testing.T) {
 	var o Overrides
 	for _, c := range []fsm.Command{{Op: fsm.OpConfig}, {Op: fsm.OpEnable, Contexts: []fsm.Path{"/a"}}, {Op: fsm.OpEnable, Contexts: []fsm.Path{"/b"}},
