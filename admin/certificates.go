@@ -42,7 +42,7 @@ type Certificate struct {
 	State    string     `json:"state"`
 	Issuer   string     `json:"issuer,omitempty"` // the name of the certificate authority
 	Serial   string     `json:"serial,omitempty"` // the serial number, in hexadecimal
-	NotAfter *time.Time `json:"not_after"`        // when it expires; null until a certificate has been issued
+	NotAfter *time.Time `json:"not_after"`        // the earliest expiry in its chain; null until a certificate has been issued
 
 	RenewAt      *time.Time `json:"renew_at,omitempty"`      // when the leader renews it
 	Failures     int        `json:"failures,omitempty"`      // the number of consecutive failed attempts

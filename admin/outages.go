@@ -27,6 +27,7 @@ type Outage struct {
 // maintenance mode.
 type Unavailable struct {
 	Context  string   `json:"context"`            // the context path
+	Host     string   `json:"host,omitempty"`     // the host name in the application's [identity](sites.md#naming-an-application), if it has one
 	Hosts    []string `json:"hosts"`              // examples of the affected hosts; can be empty
 	Partial  bool     `json:"partial,omitempty"`  // the path is served for other hosts, clients or replicas
 	Rule     string   `json:"rule,omitempty"`     // the rule that routes the affected requests, if any

@@ -27,6 +27,10 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`           // a summary of the workers and applications
 	Traffic    Traffic    `json:"traffic"`           // the counters of this replica
 
+	// Clients says whether [clients are being served](problems.md#clients-and-cluster): `served`, `failing`,
+	// `maintenance` or `no_workers`. It is absent for an earlier time if the history does not show it.
+	Clients string `json:"clients,omitempty"`
+
 	Zones *Zones `json:"zones,omitempty"` // the zones; absent without `shared.zones`
 
 	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"` // the floating IP addresses
@@ -47,7 +51,8 @@ type Cluster struct {
 	Voters           int        `json:"voters"`            // the number of voters
 	WantedVoters     int        `json:"wanted_voters"`     // the number of voters that the cluster aims for
 	FailureTolerance int        `json:"failure_tolerance"` // how many more voters can fail without loss of quorum
-	Healthy          bool       `json:"healthy"`           // there is a leader, and no problem degrades the cluster
+	Healthy          bool       `json:"healthy"`           // there is a leader, and no problem is marked *unhealthy*
+	Sound            bool       `json:"sound"`             // like `healthy`, but ignores the problems that concern only clients or applications
 	LeaderSince      *time.Time `json:"leader_since"`      // when the leader was elected; null if that is unknown
 	Schema           uint16     `json:"schema,omitempty"`  // the version of the log schema
 	Forming          *Forming   `json:"forming,omitempty"` // present while this replica is waiting to form or join a cluster
@@ -125,28 +130,31 @@ type Problem struct {
 
 	Context string `json:"context,omitempty"` // the context path of the first affected application
 	Alias   string `json:"alias,omitempty"`   // one of its host names, or the host of an ACME certificate
+	Host    string `json:"host,omitempty"`    // the host name in its [identity](sites.md#naming-an-application), if it has one
+
+	Application string `json:"application,omitempty"` // selects that application, and no other site, in commands
+	Cause       string `json:"cause,omitempty"`       // the [cause](problems.md), if the code has several and it is known
 
 	Worker string `json:"worker,omitempty"` // the worker, if the problem concerns only one
 }
 
+// Brief describes the problem in a clause for a headline.
+func (p Problem) Brief() string { return cmp.Or(p.Summary, strings.TrimSpace(p.Replica+" "+p.Detail)) }
+
 // Advice returns the remedy for one of the problems of s, in Markdown. Its commands name the replica,
 // worker and application as far as s knows them. Without a leader, it omits steps that require one.
 func (s *Status) Advice(p Problem) string {
-	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: p.Alias}
-	names.OneSite = appid.IsSiteName(p.Alias) && (p.Code == problem.RolledBack || p.Code == problem.ApplicationFailing)
-	if u := s.Workers.unavailableFor(p); u != nil {
-		names.OneSite = u.Partial && slices.Contains(u.Hosts, p.Alias)
-		for _, worker := range u.Workers {
-			hold := s.Workers.holdOn(worker, p.Context)
-			if hold == nil {
-				names.Worker = cmp.Or(names.Worker, worker)
-			} else if names.HeldWorker == "" {
-				names.HeldWorker, names.HeldContext = hold.Route, hold.Context
-			}
-		}
-		names.Worker = cmp.Or(names.Worker, names.HeldWorker)
+	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: cmp.Or(p.Host, p.Alias), Application: p.Application}
+	if appid.IsSiteName(p.Alias) {
+		names.Alias = p.Alias
+		names.Application = cmp.Or(p.Application, p.Alias+p.Context) // release 0.5.0 reports only the alias
 	}
-	return names.Fill(problem.Of(p.Code).Markdown(s.Cluster.Leader != ""))
+	if u := s.Workers.unavailableFor(p); u != nil {
+		if hold := s.Workers.holdOn(u); hold != nil {
+			names.HeldWorker, names.HeldContext = hold.Route, hold.Alias+hold.Context
+		}
+	}
+	return names.Fill(problem.For(p.Code, p.Cause).Markdown(s.Cluster.Leader != ""))
 }
 
 // unavailableFor returns the first application of a no_usable_worker problem, or nil.
@@ -156,17 +164,18 @@ func (w *WorkerSums) unavailableFor(p Problem) *Unavailable {
 	}
 	for i, u := range w.Unavailable {
 		sameHost := p.Alias == "" || len(u.Hosts) == 0 || slices.Contains(u.Hosts, p.Alias)
-		if u.Context == p.Context && u.Replica == p.Replica && sameHost {
+		if u.Context == p.Context && u.Host == p.Host && u.Replica == p.Replica && sameHost {
 			return &w.Unavailable[i]
 		}
 	}
 	return nil
 }
 
-// holdOn returns the drain or hold of a worker or of its context with the given path, or nil.
-func (w *WorkerSums) holdOn(worker, path string) *Intent {
+// holdOn returns a drain or hold that keeps one of an application's workers from serving it, or nil.
+func (w *WorkerSums) holdOn(u *Unavailable) *Intent {
 	for i, h := range w.Holds {
-		if h.Route == worker && (h.Context == "" || h.Context == path) {
+		sameSite := h.Alias == "" || h.Alias == cmp.Or(u.Host, appid.DefaultHost) || slices.Contains(u.Hosts, h.Alias)
+		if slices.Contains(u.Workers, h.Route) && (h.Context == "" || h.Context == u.Context && sameSite) {
 			return &w.Holds[i]
 		}
 	}

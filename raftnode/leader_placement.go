@@ -89,5 +89,5 @@ func (r *Replica) isFitToLead(id string, now time.Time) bool {
 }
 
 func (r *Report) hasDiskTrouble() bool {
-	return slices.ContainsFunc(r.Trouble, func(p Problem) bool { return problem.Of(p.Code).Degrades })
+	return slices.ContainsFunc(r.Trouble, func(p Problem) bool { return problem.Hinders(p.Code) })
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -15,7 +16,7 @@ type appState int
 const (
 	appDown     appState = iota // its clients cannot start a session
 	appFailing                  // the status reports failed requests or health checks, or some clients are not served
-	appDegraded                 // some requests fail, or workers have failed or are missing
+	appDegraded                 // workers have failed or are missing
 	appClosed                   // an operator has drained or held the application on all workers
 	appHealthy
 )
@@ -41,7 +42,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		}
 	}
 	a.notes = a.workerNotes()
-	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && a.sharesErrorsOf(f.Workers) {
+	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && (f.Host == a.Host && len(f.Workers) == 0 || a.sharesErrorsOf(f.Workers)) {
 		a.failing = f
 	}
 	switch {
@@ -51,7 +52,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		a.State = appDown
 	case a.Unavailable != nil, a.failing != nil, a.hasNote(func(n workerNote) bool { return n.allFailing }):
 		a.State = appFailing
-	case a.hasErrors() || a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
+	case a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
 		a.State = appDegraded
 	default:
 		a.State = appHealthy
@@ -61,11 +62,6 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 // usesLastResort reports whether the application is served only by unhealthy workers.
 func (a *application) usesLastResort() bool {
 	return a.Unavailable == nil && a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort })
-}
-
-// hasErrors reports whether a noticeable share of the application's requests fails.
-func (a *application) hasErrors() bool {
-	return errorClass(a.Recent.Rate) != "" && a.sharesErrorsOf(a.Recent.Failing)
 }
 
 // sharesErrorsOf reports whether errors at the application's path, caused by the given workers, belong to
@@ -135,12 +131,11 @@ func (a *application) Reason() string {
 	if a.Outage != nil {
 		parts = append(parts, a.Outage.Why)
 	}
-	switch f := a.failing; {
-	case a.State == appDown:
-	case f != nil:
+	if f := a.failing; f != nil && a.State != appDown {
 		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
-	case a.hasErrors():
-		parts = append(parts, describeErrors(a.Recent.Rate, a.Recent.Failing))
+		if f.Cause != outcome.Unknown {
+			parts = append(parts, f.Cause.Meaning())
+		}
 	}
 	for list := a.notes; len(list) > 0; {
 		cause, verb := list[0].cause, " is "
@@ -190,8 +185,8 @@ func (a *application) Segments() (classes []string) {
 			classes = append(classes, note.class)
 		}
 	}
-	if a.hasErrors() {
-		for _, route := range a.Recent.Failing {
+	if a.failing != nil {
+		for _, route := range a.failing.Workers {
 			if !a.hasNote(func(n workerNote) bool { return n.route == route && n.class != "good" }) {
 				classes = slices.Insert(classes, 0, "bad")
 			}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/base/problem"
 )
 
 // maxGridTiles is the number of applications that the overview shows.
@@ -80,13 +82,32 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 		h.Word, h.Colour = "Some clients are not being served", "bad"
 	case len(names[appClosed]) > 0:
 		h.Word, h.Colour = "Some clients are not being served", "some"
-	case errorClass(recent) == "bad": // errors that the status attributes to no application, as in an overload
-		h.Word, h.Colour = "Some requests fail", "some"
-		h.Rest += formatErrorShare(recent) + " of all requests fail."
 	case h.Healthy < h.Total:
 		h.Word, h.Colour = "Clients are being served", "some"
 	default:
 		h.health = health{"Clients are being served", "good", "All applications are healthy."}
 	}
 	return h
+}
+
+// addProblems corrects the headline for the problems that no listed application shows, such as an expired
+// certificate or an application that has vanished.
+func (h *clientHealth) addProblems(problems []admin.Problem) {
+	var unlisted []string
+	for _, p := range problems {
+		isListed := h.Colour == "bad" && p.Context != "" && p.Cause != outcome.Vanished.String()
+		if problem.For(p.Code, p.Cause).FailsClients() && !isListed {
+			unlisted = append(unlisted, p.Brief())
+		}
+	}
+	if len(unlisted) == 0 {
+		return
+	}
+	if h.Healthy == h.Total {
+		h.Rest = ""
+	}
+	if h.Colour != "bad" {
+		h.Word, h.Colour = "Some clients are not being served", "bad"
+	}
+	h.Rest = firstNames(unlisted) + ". " + h.Rest
 }

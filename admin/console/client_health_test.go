@@ -16,9 +16,8 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		headline, reason string
 	}{
 		{"healthy", "up", 0.5, "", "good Clients are being served: All applications are healthy.", ""},
-		{"few errors", "up", 2, "", "some Clients are being served: /shop is degraded.", "2% of the application's requests fail, most recently on app-1"},
 		{"many errors", "up", 50, "", "bad Some clients are not being served: /shop is failing.", "50% of the application's requests fail, most recently on app-1"},
-		{"errors that the status does not report", "up", 50, "", "some Some requests fail: /shop is degraded. 50% of all requests fail.", "50% of the application's requests fail, most recently on app-1"},
+		{"errors that the status does not report", "up", 50, "", "good Clients are being served: All applications are healthy.", ""},
 		{"crash", "unreachable", 0, "", "bad Some clients are not being served: /news is down. /shop is degraded.", "app-2 is unreachable"},
 		{"drain", "draining", 0, "", "bad Some clients are not being served: /news is down.", "app-2 is draining"},
 		{"maintenance", "up", 0, "/news", "some Some clients are not being served: /news is in maintenance mode.", "taken out of service by ops"},

@@ -31,6 +31,7 @@ type overviewPage struct {
 // problemGroup holds all occurrences of one kind of problem.
 type problemGroup struct {
 	problem.Kind
+	Cause  string
 	Advice string // Markdown
 	Cases  []admin.Problem
 	Help   []link
@@ -66,23 +67,24 @@ func (c *Console) loadOverview(q *request) (any, error) {
 		return nil, err
 	}
 	o.Clients = c.clients.get(&list, q.Recent(), s.Workers.Failing)
+	o.Clients.addProblems(s.Problems)
 	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Unobserved && w.Usable }) {
 		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}
 	}
-	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 {
+	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 && len(s.Workers.Failing) == 0 {
 		o.First = q.newOnboarding(&s)
 	}
 	return o, nil
 }
 
-// groupProblems groups the problems by kind, so that the advice appears only once. It has the names
+// groupProblems groups the problems by kind and cause, so that the advice appears only once. It has the names
 // of the first problem.
 func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
 	for _, p := range s.Problems {
-		i := slices.IndexFunc(list, func(t problemGroup) bool { return t.Code == p.Code })
+		i := slices.IndexFunc(list, func(t problemGroup) bool { return t.Code == p.Code && t.Cause == p.Cause })
 		if i < 0 {
 			i = len(list)
-			list = append(list, problemGroup{Kind: problem.Of(p.Code), Advice: s.Advice(p), Help: q.helpLinks(&p)})
+			list = append(list, problemGroup{Kind: problem.For(p.Code, p.Cause), Cause: p.Cause, Advice: s.Advice(p), Help: q.helpLinks(&p)})
 		}
 		list[i].Cases = append(list[i].Cases, p)
 	}

@@ -82,3 +82,16 @@ func TestButtonsAreDisabledWithoutLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlineFollowsProblemsThatNoApplicationShows(t *testing.T) {
+	for _, p := range []admin.Problem{
+		{Code: "certificate_expires", Cause: "expired", Summary: "the certificate a.pem of lb1 has expired"},
+		{Code: "clients_refused", Replica: "lb2", Detail: "has refused 12 clients"},
+		{Code: "application_failing", Cause: "vanished", Context: "/gone", Summary: "/gone is failing"},
+	} {
+		s := sampleStatus()
+		s.Cluster.Healthy, s.Cluster.Sound, s.Problems = false, true, []admin.Problem{p}
+		url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL
+		assertPageContains(t, url+"/", `class="bad"><h1>Some clients are not being served</h1> <p><bdi>`+p.Brief(), `class="good" href="#cluster"`)
+	}
+}

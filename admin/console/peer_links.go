@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -18,10 +19,16 @@ type health struct {
 	Rest         string // explanatory sentence shown after the state
 }
 
+// pageHealth is the summary in the header of every page.
+type pageHealth struct {
+	health
+	ClientsFail bool // without it, failed requests are no alarm: they can be abandoned long polls
+}
+
 // Health returns the cluster summary that every page shows.
-func (q *request) Health() health {
+func (q *request) Health() pageHealth {
 	s := q.Status()
-	return q.healthOf(&s)
+	return pageHealth{q.healthOf(&s), s.Clients == problem.ClientsFailing}
 }
 
 func (c *Console) healthOf(s *admin.Status) health {
@@ -32,7 +39,7 @@ func (c *Console) healthOf(s *admin.Status) health {
 		h.Rest = c.Headline(s)
 	}
 	switch {
-	case s.Cluster.Healthy:
+	case s.Cluster.Healthy || s.Cluster.Sound:
 		h.Colour = "good"
 	case s.Cluster.Leader == "":
 		h.Colour = "bad"

@@ -6,6 +6,9 @@
 #
 # critical: clients or workers are affected now. warning: they will be affected soon, or after another failure.
 # Unless a description says otherwise, run its commands on any replica of the cluster.
+#
+# Alerts for an application have the labels host and context. Their last alternative, quorate_problems, applies to
+# replicas of release 0.5.0, which cannot name the application.
 groups:
   - name: quorate-users
     rules:
@@ -20,27 +23,28 @@ groups:
             to check that it is running and `quorate health` to see why it is not ready.
 
       - alert: QuorateContextWithoutWorker
-        expr: max by (job) (quorate_problems{code="no_usable_worker"}) > 0
+        expr: >-
+          max by (job, host, context) (quorate_application_problems{code="no_usable_worker"}) > 0
+          or on (job) max by (job) (quorate_problems{code="no_usable_worker"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: an application has no available worker"
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} has no available worker"
           description: >-
             Requests to the application fail with 503, or with 404 if a rule names the wrong balancer. `quorate status`
-            lists the application, and `quorate why /PATH` shows the cause. If the application is permanently gone, run
-            `quorate contexts forget /PATH`.
+            shows the cause and what to do.
 
       - alert: QuorateErrors
         expr: >-
-          sum by (job, host, context) (rate(quorate_application_requests_total{code="5xx"}[5m]))
-          / sum by (job, host, context) (rate(quorate_application_requests_total[5m])) > 0.05
+          max by (job, host, context) (quorate_application_problems{code="application_failing"}) > 0
+          or on (job) max by (job) (quorate_problems{code="application_failing"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of requests to {{ $labels.host }}{{ $labels.context }} fail with 5xx"
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} is failing"
           description: >-
-            Check the state of the workers with `quorate workers`. The `worker` and `error` fields of the access log
-            show which worker failed and why.
+            Many of its requests fail, hang or are cut off. `quorate status` shows the cause and what to do, and
+            `quorate requests --outcome failed` lists the requests.
 
       - alert: QuorateSlow
         expr: >-
@@ -55,13 +59,15 @@ groups:
             it from this rule with context!="{{ $labels.context }}".
 
       - alert: QuorateClientsRefused
-        expr: sum by (job, instance) (increase(quorate_accept_failures_total[5m])) > 0
+        expr: >-
+          sum by (job, instance) (increase(quorate_accept_failures_total[5m])) > 0
+          or on (job) max by (job) (quorate_problems{code="clients_refused"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is failing to accept connections"
+          summary: "{{ or $labels.instance $labels.job }} is failing to accept connections"
           description: >-
-            The replica has probably run out of file descriptors or memory. `quorate doctor` reports how many file
-            descriptors it needs; raise LimitNOFILE in the systemd unit accordingly.
+            A replica has run out of connections, file descriptors or memory. `quorate status` names it. Raise
+            traffic.limits.connections, or LimitNOFILE in the systemd unit to what `quorate doctor` reports.
 
       - alert: QuoratePanics
         expr: sum by (job, instance, component) (increase(quorate_panics_total[15m])) > 0
@@ -85,26 +91,30 @@ groups:
             can reach is removed after 5 minutes, which also resolves this alert. `quorate events` shows such removals.
 
       - alert: QuorateApplicationUnhealthy
-        # The second half applies with metrics.per_worker: false.
+        # The first alternative names the worker, unless metrics.per_worker is false. The second names the site.
         expr: >-
           max by (job, worker, context) (quorate_worker_context_unhealthy) > 0
+          or on (job, host, context)
+          max by (job, host, context) (quorate_application_problems{code=~"worker_outlier|health_check_failing"}) > 0
           or on (job) max by (job) (quorate_problems{code=~"worker_outlier|health_check_failing"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ or $labels.context `an application` }} is unhealthy on {{ or $labels.worker `a worker` }}"
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} is unhealthy on {{ or $labels.worker `a worker` }}"
           description: >-
             The application fails its health check on this worker, or returns many more errors than on other workers.
             `quorate status` shows the reason. Read the application's log on the worker.
 
       - alert: QuorateAllHealthChecksFailing
-        expr: max by (job) (quorate_problems{code="all_health_checks_failing"}) > 0
+        expr: >-
+          max by (job, host, context) (quorate_application_problems{code="all_health_checks_failing"}) > 0
+          or on (job) max by (job) (quorate_problems{code="all_health_checks_failing"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: an application fails its health check on all workers"
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} fails its health check on all workers"
           description: >-
-            Traffic continues, but probably fails. `quorate status` lists the application. Check what its workers have
+            Traffic continues, but probably fails. `quorate status` shows the reason. Check what its workers have
             in common, such as a database, and whether the health check is configured correctly.
 
   - name: quorate-cluster
@@ -225,11 +235,13 @@ groups:
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"application_failing|worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew|request_panicked"}) > 0
+          max by (job, code, host, context) (quorate_application_problems{code!~"application_failing|worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker"}) > 0
+          or on (job, code)
+          max by (job, code) (quorate_problems{code!~"clients_refused|application_failing|worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew|request_panicked"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: the cluster reports the problem {{ $labels.code }}"
+          summary: "{{ $labels.job }}: the cluster reports the problem {{ $labels.code }}{{ if $labels.context }} for {{ $labels.host }}{{ $labels.context }}{{ end }}"
           description: >-
             `quorate status` shows the details and the recommended action. docs/problems.md describes each problem code.
 

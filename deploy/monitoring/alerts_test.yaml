@@ -135,6 +135,51 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateErrors", severity="critical"}', value: 1}
 
+  - name: each site has its own alert
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="no_usable_worker", host="pay.example", context="/"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="no_usable_worker", host="wiki.example", context="/"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="application_failing", host="shop.example", context="/"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="all_health_checks_failing", host="git.example", context="/"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="worker_outlier", host="sso.example", context="/"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="rollout_rolled_back", host="news.example", context="/"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="no_usable_worker"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="application_failing"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="all_health_checks_failing"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="worker_outlier"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="rollout_rolled_back"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, host, context) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateContextWithoutWorker", host="pay.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateContextWithoutWorker", host="wiki.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateErrors", host="shop.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateAllHealthChecksFailing", host="git.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateApplicationUnhealthy", host="sso.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateProblem", host="news.example", context="/"}', value: 1}
+
+  - name: two errors on a quiet site
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0 0 0 1 1 1 2x20}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="application_failing"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+
+  - name: a replica is at its connection limit
+    interval: 1m
+    input_series:
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="clients_refused"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateClientsRefused", severity="critical"}', value: 1}
+
   - name: requests take three seconds
     interval: 1m
     input_series:

@@ -36,8 +36,8 @@ type loadedCertificate struct {
 	revision int
 	key      string
 	keyring  *Keyring
-	leaf     *x509.Certificate // of the record, even if its key cannot be decrypted
-	serving  *tls.Certificate  // the last certificate that could be loaded, or nil
+	summary  certfile.Summary // of the record, even if its key cannot be decrypted
+	serving  *tls.Certificate // the last certificate that could be loaded, or nil
 }
 
 // NewStore returns a Store that gets the current state from the given function.
@@ -88,8 +88,8 @@ func (s *Store) Default() *tls.Certificate {
 	return nil
 }
 
-// Leaf is like ParseLeaf for a record of the current state, but caches the result.
-func (s *Store) Leaf(r fsm.ACMERecord) *x509.Certificate { return s.load(r).leaf }
+// Summary is like Summarize for a record of the current state, but caches the result.
+func (s *Store) Summary(r fsm.ACMERecord) certfile.Summary { return s.load(r).summary }
 
 func (s *Store) load(r fsm.ACMERecord) loadedCertificate {
 	if r.Chain == "" {
@@ -103,7 +103,7 @@ func (s *Store) load(r fsm.ACMERecord) loadedCertificate {
 		}
 		next.serving = last.serving
 	}
-	next.leaf = ParseLeaf(r)
+	next.summary = Summarize(r)
 	if cert, err := loadKeyPair(next.keyring, r.Host, r.Chain, r.Key); err == nil {
 		next.serving = cert
 	}
@@ -121,11 +121,14 @@ func (s *Store) forgetRemovedHosts() {
 }
 
 // ParseLeaf returns the certificate in a record, or nil if there is none.
-func ParseLeaf(r fsm.ACMERecord) *x509.Certificate {
+func ParseLeaf(r fsm.ACMERecord) *x509.Certificate { return Summarize(r).Leaf }
+
+// Summarize describes the chain in a record, if there is one.
+func Summarize(r fsm.ACMERecord) certfile.Summary {
 	if cert, err := parseChain(r.Chain); err == nil {
-		return cert.Leaf
+		return certfile.Summarize(cert)
 	}
-	return nil
+	return certfile.Summary{}
 }
 
 func parseChain(chain string) (cert *tls.Certificate, err error) {

@@ -26,10 +26,11 @@ func statusCommand(g *globals) *cobra.Command {
 		Use:     "status",
 		Short:   "Show cluster health",
 		GroupID: groupInspect,
-		Long: `Reports the voters, leader, replication lag, workers and problems. Exits with 0
-if the cluster is healthy and 3 otherwise. With --wait, exit code 0 means that a
-rolling upgrade can continue: every replica is also ready for traffic, although
-an application may still have no available worker.`,
+		Long: `Reports whether clients are being served and whether the cluster is sound, with
+the voters, leader, replication lag, workers and problems. Exits with 0 if all
+is healthy and 3 otherwise. With --wait, exit code 0 means that a rolling
+upgrade can continue: the cluster is sound and every replica is ready for
+traffic, even if some clients are not being served.`,
 		Example: `  quorate status
   quorate status --addr 10.0.0.12:7302
   quorate status --wait 60s
@@ -103,7 +104,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		// The advice for a code is printed once for each application, after its last problem.
 		advice := s.Advice(p)
 		sharesAdvice := func(q admin.Problem) bool {
-			return q.Code == p.Code && (q.Context == p.Context || s.Advice(q) == advice)
+			return q.Code == p.Code && (q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause || s.Advice(q) == advice)
 		}
 		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
 			printAdvice(w, advice)

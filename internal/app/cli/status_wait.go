@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/app/statusline"
 )
 
 // pendingCondition returns what `status --wait` is waiting for, or "" if a rolling upgrade can
@@ -15,8 +15,7 @@ import (
 // replica. Once this function returns "", printReplicaStopAdvice advises against stopping a replica
 // only if the cluster is configured without redundancy, which waiting cannot change.
 func pendingCondition(s *admin.Status) string {
-	hinders := func(p admin.Problem) bool { return problem.Hinders(p.Code) }
-	if s.Cluster.ID == "" || s.Cluster.Leader == "" || slices.ContainsFunc(s.Problems, hinders) {
+	if s.Cluster.ID == "" || s.Cluster.Leader == "" || statusline.HasClusterProblem(s) {
 		return "the cluster to be healthy"
 	}
 	if name := firstUnready(s); name != "" {

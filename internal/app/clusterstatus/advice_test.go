@@ -15,8 +15,9 @@ func TestAdviceNamesWhatTheProblemConcerns(t *testing.T) {
 		scenario
 		want []string
 	}{
-		{shop.operator(fsm.OpHold, "w1", "/shop").down("w2"), []string{"why http://a.example/shop", "release w1 --context /shop", "hold --context /shop", "workers remove w2", "contexts forget /shop"}},
-		{twoSites.down("w2"), []string{"hold --context b.example/", "workers remove w2", "contexts forget b.example/"}},
+		{shop.operator(fsm.OpHold, "w1", "/shop").down("w2"), []string{"release w1 --context /shop", "hold --context a.example/shop"}},
+		{twoSites.down("w2"), []string{"why http://b.example/", "hold --context b.example/"}},
+		{twoSites.worker("w3", "blue", "localhost", "/").down("w3"), []string{"hold --context localhost/"}},
 	} {
 		s := Build(inputOf(c.state(t)))
 		for _, command := range c.want {

@@ -106,10 +106,10 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		scenario
 		want string
 	}{
-		"one of many sites":               {manySites.down("w7"), "no_usable_worker: / on site7.example: w7 down"},
+		"one of many sites":               {manySites.down("w7"), "no_usable_worker: site7.example/: w7 down"},
 		"nothing is deployed":             {none.rules(toBalancer("green")), ""},
 		"one of two serves":               {two.down("w1"), ""},
-		"none serves":                     {two.app(fsm.OpEnable, "w1", "localhost", "/api").down("w1").operator(fsm.OpHold, "w2", ""), "no_usable_worker: /api, /shop: w1 down, w2 held"},
+		"none serves":                     {two.app(fsm.OpEnable, "w1", "localhost", "/api").down("w1").operator(fsm.OpHold, "w2", ""), "no_usable_worker: /api: w1 down\nno_usable_worker: /shop: w1 down, w2 held"},
 		"stopped on all workers":          {two.app(fsm.OpStop, "w1", "localhost", "/shop").app(fsm.OpDisable, "w2", "localhost", "/shop"), "no_usable_worker: /shop: w1 has it stopped, w2 has it disabled"},
 		"undeployed":                      {one.app(fsm.OpRemove, "w1", "localhost", "/shop"), ""},
 		"no STATUS yet":                   {one[:2], "no_usable_worker: /shop: w1 new"},
@@ -123,8 +123,8 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"each known host is served":       {standbyDown.worker("w3", "blue", "b.example", "/shop"), ""},
 		"the known host is rejected":      {standbyDown.worker("w3", "blue", "b.example", "/api").rules(fsm.Rule{Hosts: []string{"b.example"}, PathPrefix: "/shop", Action: "reject"}), ""},
 		"only it serves a machine name":   {standbyDown.worker("w3", "blue", "localhost,w3", "/api"), ""},
-		"a wildcard is down":              {one.worker("w2", "blue", "*.b.example", "/shop").down("w2"), "no_usable_worker: /shop on *.b.example: w2 down"},
-		"another site":                    {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2"), "no_usable_worker: / on b.example: w2 down"},
+		"a wildcard is down":              {one.worker("w2", "blue", "*.b.example", "/shop").down("w2"), "no_usable_worker: *.b.example/shop: w2 down"},
+		"another site":                    {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2"), "no_usable_worker: b.example/: w2 down"},
 		"aliases are ignored":             {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2").settings(func(s *fsm.Settings) { s.UseAlias = "false" }), ""},
 		"misspelled balancer":             {one.rules(toBalancer("bleu")), "no_usable_worker: /shop (shared.rules[0] routes it to the balancer bleu, which has no workers)"},
 		"misspelled for a host":           {one.rules(fsm.Rule{Hosts: []string{"a.example"}, Action: "route", Balancer: "bleu"}), "no_usable_worker: /shop (shared.rules[0] routes it to the balancer bleu, which has no workers)"},
@@ -143,10 +143,10 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"only behind a prefix": {one.down("w1").rules(fsm.Rule{Hosts: []string{"a.example"}, PathPrefix: "/", ReplacePrefix: "/shop"}, fsm.Rule{Hosts: []string{"*"}, Action: "reject"}),
 			"no_usable_worker: /shop: w1 down"},
 		"outage":                 {none.lost("w1", "localhost", "/shop"), "no_usable_worker: /shop (its last worker, w1, expired)"},
-		"outage of one site":     {one.lost("w2", "b.example", "/shop"), "no_usable_worker: /shop on b.example (its last worker, w2, expired)"},
+		"outage of one site":     {one.lost("w2", "b.example", "/shop"), "no_usable_worker: b.example/shop (its last worker, w2, expired)"},
 		"machine name is lost":   {none.worker("app-1", "blue", "app-1.corp.example", "/shop").lost("app-2", "app-2.corp.example", "/shop"), "alias_unserved: /shop on app-2.corp.example (its last worker, app-2, expired)"},
 		"machine name is down":   {none.worker("w1", "blue", "host1", "/shop").worker("w2", "blue", "host2", "/shop").down("w2"), "alias_unserved: /shop on host2: w2 down"},
-		"all machines are down":  {none.worker("w1", "blue", "host1", "/shop").down("w1"), "no_usable_worker: /shop: w1 down"},
+		"all machines are down":  {none.worker("w1", "blue", "host1", "/shop").down("w1"), "no_usable_worker: host1/shop: w1 down"},
 		"machine and site names": {none.worker("w1", "blue", "a.example,host1", "/shop").worker("w2", "blue", "a.example,host2", "/shop").down("w2"), ""},
 		"an alias of one worker": {none.worker("w1", "blue", "a.example", "/shop").worker("w2", "blue", "a.example,b.example", "/shop").down("w2"), "alias_unserved: /shop on b.example: w2 down"},
 		"min_workers":            {none.settings(required(fsm.Application{Context: "/shop", MinWorkers: 2})), "no_usable_worker: /shop (0 available, min_workers is 2)"},
@@ -182,7 +182,7 @@ func TestReplicaThatReachesNoWorkerIsAProblem(t *testing.T) {
 	a := scenario{}.worker("w1", "blue", "a.example", "/shop", "/api").worker("w2", "blue", "a.example", "/api").availability(t, nil)
 	a.workers["w1"].status, a.workers["w1"].cutOff = "suspect", []string{"lb2"}
 	problems := a.problems(new(admin.WorkerSums))
-	if got, want := summarize(problems), "lb2 no_usable_worker: /shop: w1 unreachable"; got != want {
+	if got, want := summarize(problems), "lb2 no_usable_worker: a.example/shop: w1 unreachable"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
 	if p := problems[0]; p.Context != "/shop" || p.Alias != "a.example" || !p.Since.Equal(time.UnixMilli(3000)) {

@@ -55,6 +55,7 @@ func (a *analysis) detect(list []detector) []admin.Problem {
 			problems = append(problems, p)
 		}
 	}
+	addSelectors(a.Table, problems)
 	return problems
 }
 

@@ -179,7 +179,7 @@ func TestProblemsAreDetected(t *testing.T) {
 			if !slices.Contains(codesOf(s.Problems), c.code) {
 				t.Errorf("the problems are %+v", s.Problems)
 			}
-			if problem.Of(c.code).Degrades && s.Cluster.Healthy {
+			if problem.Of(c.code).Degrades() && s.Cluster.Healthy {
 				t.Error("the cluster is healthy")
 			}
 			if again := Build(in); !reflect.DeepEqual(s, again) {

@@ -118,10 +118,13 @@ func failingProblems(a *analysis) (list []admin.Problem) {
 		if len(f.Workers) > 0 {
 			detail += ", most recently on " + textfmt.Some(f.Workers, 3)
 		}
+		cause := ""
 		if f.Cause != outcome.Unknown {
+			cause = f.Cause.String()
 			detail += "; " + f.Cause.Meaning()
 		}
-		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Since: f.Since, Summary: summary, Detail: detail})
+		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Host: f.Host, Cause: cause,
+			Since: f.Since, Summary: summary, Detail: detail})
 	}
 	return list
 }

@@ -40,7 +40,7 @@ func BuildPast(in *PastInput) admin.Status {
 		Replicas:     []admin.Replica{},
 		Notices:      hostNotices(in.Table),
 		FloatingIPs:  stateview.FloatingIPsOf(state),
-		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.ParseLeaf),
+		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.Summarize),
 		Rollouts:     stateview.RolloutsOf(state),
 		Rolls:        stateview.RollsOf(state),
 	}
@@ -49,7 +49,8 @@ func BuildPast(in *PastInput) admin.Status {
 	a.addWorkers(workerStatusesAt(in.Past), nil)
 	a.addAvailability()
 	out.Problems = a.detect(pastDetectors)
-	if observers := in.Picture.Of(in.Self.Name).Replicas(); len(observers) > 0 {
+	observers := in.Picture.Of(in.Self.Name).Replicas()
+	if len(observers) > 0 {
 		seen := in.Picture[observers[0]]
 		fillHistoricalReplicas(out, in.Members, seen)
 		out.Problems = withRecordedProblems(out.Problems, seen)
@@ -59,7 +60,12 @@ func BuildPast(in *PastInput) admin.Status {
 	} else {
 		out.Notes = append(out.Notes, "no replica recorded the leader or the problems of that time")
 	}
-	out.Cluster.Healthy = out.Cluster.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
+	addVerdicts(out, out.Cluster.Leader != "")
+	// The history has no causes, so it does not show whether a certificate had already expired.
+	mayHaveExpired := slices.ContainsFunc(out.Problems, func(p admin.Problem) bool { return p.Code == problem.CertificateExpires })
+	if (len(observers) == 0 || mayHaveExpired) && out.Clients == problem.ClientsServed {
+		out.Clients = ""
+	}
 	return *out
 }
 
@@ -74,7 +80,7 @@ func withRecordedProblems(derived []admin.Problem, seen observation.Conditions) 
 			if e.Op != observation.Problem {
 				detail = strings.Join(textfmt.NonEmpty(observation.Describe(&e), e.Detail), ": ")
 			}
-			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Detail: detail, Since: e.Time})
+			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Host: siteOf(e.Alias), Detail: detail, Since: e.Time})
 		}
 	}
 	return list

@@ -22,9 +22,8 @@ const maxHealthProblems = 20
 // for each other unhealthy application on a worker. Unreachable workers are reported elsewhere.
 func healthProblems(a *analysis) (list []admin.Problem) {
 	type application struct {
-		path     fsm.Path
+		id       appid.ID
 		balancer string
-		alias    string
 	}
 	allFailing, count := map[application]bool{}, map[string]int{}
 	for _, w := range a.workers {
@@ -36,13 +35,13 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 			return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.vhost, b.vhost))
 		}) {
 			h := contexts[key]
-			name := appid.ID{Host: appid.MainHost([]string{h.alias}, w.node.Route, w.node.Config.Host), Path: key.path}
-			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: h.alias, Worker: string(w.node.Route),
+			name := appid.ID{Host: mainHostOf(w.node, key.vhost), Path: key.path}
+			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
 				Detail: fmt.Sprintf("%s on worker %s %s", name, w.node.Route, &h.ContextHealth)}
 			if h.State == route.HealthFailing {
 				p.Code = problem.HealthCheckFailing
 			}
-			app := application{key.path, w.node.Config.Balancer, h.alias}
+			app := application{name, w.node.Config.Balancer}
 			if h.AllFailing && !allFailing[app] {
 				allFailing[app] = true
 				all := p
@@ -80,7 +79,7 @@ func rolloutProblems(a *analysis) (list []admin.Problem) {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
 			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.OfRollout(a.State, r), r.Target())
 			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
-				Summary: summary, Detail: summary + ": " + r.Reason})
+				Host: siteOf(r.Alias), Application: appid.OfRollout(a.State, r).String(), Summary: summary, Detail: summary + ": " + r.Reason})
 		}
 	}
 	return list
@@ -90,7 +89,8 @@ func rolloutProblems(a *analysis) (list []admin.Problem) {
 func overloadProblems(a *analysis) (list []admin.Problem) {
 	for _, u := range a.status.Concurrency {
 		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
-			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias, Summary: summary, Detail: summary + ": " + u.String()})
+			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias,
+				Host: siteOf(u.Alias), Application: u.Alias + u.Context, Summary: summary, Detail: summary + ": " + u.String()})
 		}
 	}
 	return list

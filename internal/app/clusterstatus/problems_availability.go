@@ -12,19 +12,20 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // unservedProblems reports the applications that have no available worker. Applications with the same
-// kind of cause share a problem, because one worker can have thousands.
+// cause share a problem, because one worker can have thousands.
 func unservedProblems(a *analysis) (list []admin.Problem) {
 	type kind struct {
-		secondary, withoutContexts bool
-		replica                    string
+		secondary      bool
+		cause, replica string
 	}
 	var kinds []kind
 	groups := map[kind][]unservedApp{}
 	for _, u := range a.unserved {
-		k := kind{u.Secondary, a.served.cause(&u) != "", u.replica}
+		k := kind{u.Secondary, a.served.causeCode(&u), u.replica}
 		if groups[k] == nil {
 			kinds = append(kinds, k)
 		}
@@ -39,21 +40,22 @@ func unservedProblems(a *analysis) (list []admin.Problem) {
 // unservedProblem combines applications of one kind into a problem.
 func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	first := &apps[0]
-	p := admin.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first)}
+	p := admin.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first),
+		Host: first.mainHost(), Cause: a.causeCode(first)}
 	if first.Secondary {
-		p.Code = problem.AliasUnserved
+		p.Code, p.Cause, p.Application = problem.AliasUnserved, "", p.Alias+p.Context
 	}
 	var names, causes []string
 	for i := range apps {
 		u := &apps[i]
-		name := u.Path
+		name := appid.ID{Host: textfmt.Short(u.mainHost()), Path: fsm.Path(u.Path)}.String()
 		likePrevious := i > 0 && apps[i-1].Path == u.Path
 		likeNext := i+1 < len(apps) && apps[i+1].Path == u.Path
 		shared := u.Partial || likePrevious || likeNext
 		if shared && u.Rule != "" && !u.Misrouted {
 			name += " in the balancer " + textfmt.Short(u.Balancer)
-		} else if shared && len(u.Hosts) > 0 {
-			name += " on " + textfmt.Short(u.Hosts[0])
+		} else if shared && len(u.Hosts) > 0 && (u.Secondary || !slices.Contains(u.Hosts, u.mainHost())) {
+			name = u.Path + " on " + textfmt.Short(u.Hosts[0])
 		}
 		names = append(names, name)
 		if cause := a.cause(u); cause != "" {
@@ -77,6 +79,38 @@ func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	return p
 }
 
+// causeCode returns why an application is unserved, or "" if there is no specific advice. If its workers differ,
+// it is the cause that is quickest to remedy.
+func (a availability) causeCode(u *unservedApp) string {
+	hasWorker := func(statuses ...string) bool {
+		return slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
+			w := a.workers[fsm.JVMRoute(d.Node.Route)]
+			if w == nil {
+				return false
+			}
+			status, _ := w.stateOf(d)
+			return slices.Contains(statuses, status)
+		})
+	}
+	switch {
+	case u.Misrouted:
+		return problem.CauseMisrouted
+	case u.Outage != nil:
+		return problem.CauseLost
+	case u.MinWorkers > 0:
+		return problem.CauseMissing
+	case u.replica != "":
+		return problem.CauseCutOff
+	case hasWorker(route.StatusHeld, route.StatusDraining):
+		return problem.CauseHeld
+	case hasWorker(route.StatusDown, statusUnreachable):
+		return problem.CauseDown
+	case !slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool { return d.Enabled }):
+		return problem.CauseStopped
+	}
+	return ""
+}
+
 // aliasOf returns the alias by which a problem identifies an application. It is a wildcard, such as the
 // "*" of a static worker without hosts, only if no exact name is affected.
 func (a availability) aliasOf(u *unservedApp) string {
@@ -92,24 +126,32 @@ func (a availability) aliasOf(u *unservedApp) string {
 	return ""
 }
 
-// shortageProblems reports the applications with fewer workers than their min_workers, except those
-// without any whose path is already reported.
-func shortageProblems(a *analysis) []admin.Problem {
+// reportedShortages returns the applications with fewer workers than their min_workers, except those
+// without any whose path is already reported, and those that are out of service on purpose.
+func reportedShortages(state *fsm.State, w *admin.WorkerSums) []admin.Shortage {
 	reported := map[string]bool{}
-	for _, u := range a.unserved {
-		reported[u.Path] = reported[u.Path] || !u.Secondary
+	for _, u := range w.Unavailable {
+		reported[u.Context] = true
 	}
+	return slices.DeleteFunc(slices.Clone(w.Shortages), func(x admin.Shortage) bool {
+		return x.Available == 0 && reported[x.Context] || isHeldOnAllWorkers(state, x.Context, x.Hosts)
+	})
+}
+
+func shortageID(x admin.Shortage) appid.ID {
+	return appid.ID{Host: appid.MainHost(x.Hosts, "", ""), Path: fsm.Path(x.Context)}
+}
+
+// shortageProblems combines the reported shortages into a problem.
+func shortageProblems(a *analysis) []admin.Problem {
 	p := admin.Problem{Code: problem.FewWorkers}
 	var paths, details []string
-	for _, x := range a.status.Workers.Shortages {
-		isReported := x.Available == 0 && reported[x.Context]
-		if isReported || isHeldOnAllWorkers(a.Table.State(), x.Context, x.Hosts) {
-			continue
-		}
+	for _, x := range reportedShortages(a.Table.State(), &a.status.Workers) {
+		id := shortageID(x)
 		if paths == nil {
-			p.Context, p.Alias = x.Context, exactHost(x.Hosts)
+			p.Context, p.Alias, p.Host, p.Application = x.Context, exactHost(x.Hosts), id.Host, id.String()
 		}
-		name := appid.ID{Host: appid.MainHost(x.Hosts, "", ""), Path: fsm.Path(x.Context)}.String()
+		name := id.String()
 		paths, details = append(paths, name), append(details, name+" ("+x.Why()+")")
 	}
 	if paths == nil {

@@ -3,6 +3,7 @@ package clusterstatus
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -32,7 +33,7 @@ const maxCertificateProblems = 10
 
 // orderProblems reports the hosts whose certificate could not be obtained or has expired.
 func orderProblems(a *analysis) []admin.Problem {
-	var missing, failing []admin.Problem
+	var expired, missing, failing []admin.Problem
 	for _, c := range a.Certificates {
 		hasFailed := c.State == admin.CertificateFailing || c.State == admin.CertificateExpired
 		if c.Source != admin.CertificateFromACME || !hasFailed {
@@ -41,6 +42,9 @@ func orderProblems(a *analysis) []admin.Problem {
 		p := admin.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
 			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+listenertls.DescribeExpiry(*c.NotAfter, a.Now), *c.NotAfter
+		}
+		if c.State == admin.CertificateExpired && !hasValidFile(a.Certificates, p.Alias) {
+			p.Cause, p.Summary = problem.CauseExpired, "the certificate of "+p.Alias+" has expired"
 		}
 		if c.FailingSince != nil {
 			p.Detail, p.Since = p.Detail+": "+c.Error, *c.FailingSince
@@ -51,11 +55,23 @@ func orderProblems(a *analysis) []admin.Problem {
 		if c.NotAfter != nil && c.State == admin.CertificateFailing {
 			p.Code = problem.ACMERenewalFailing
 			failing = append(failing, p)
+		} else if p.Cause == problem.CauseExpired {
+			expired = append(expired, p)
 		} else {
 			missing = append(missing, p)
 		}
 	}
+	missing = append(expired, missing...) // the limit must not hide them
 	return slices.Concat(missing[:min(len(missing), maxCertificateProblems)], failing[:min(len(failing), maxCertificateProblems)])
+}
+
+// hasValidFile reports whether a certificate from a file can replace the ACME certificate of a host.
+func hasValidFile(all []admin.Certificate, host string) bool {
+	_, domain, _ := strings.Cut(host, ".")
+	return slices.ContainsFunc(all, func(c admin.Certificate) bool {
+		covers := slices.Contains(c.Names, host) || slices.Contains(c.Names, "*."+domain)
+		return covers && c.Source == admin.CertificateFromFile && c.State != admin.CertificateExpired
+	})
 }
 
 // accountProblems reports a failed change to the registered account, which does not affect the hosts.
@@ -108,7 +124,11 @@ func expiryProblems(a *analysis) []admin.Problem {
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
-			problems = append(problems, admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: end.Add(-listenertls.ExpiryWarning)})
+			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: end.Add(-listenertls.ExpiryWarning)}
+			if end.Before(a.Now) && m.Reachable {
+				p.Cause, p.Summary = problem.CauseExpired, "the certificate "+file+" of "+m.Name+" has expired"
+			}
+			problems = append(problems, p)
 		}
 	}
 	return problems

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -20,8 +21,7 @@ func Build(in *Input) admin.Status {
 	out.Problems = a.detect(detectors)
 	out.Cluster.FailureTolerance = max(0, in.Raft.Tolerance-countUnwritableVoters(out))
 	addZoneReplicas(out, raftnode.Connectivity(in.Members))
-	hasLeader := in.Raft.ClusterID != "" && in.Raft.Leader != ""
-	out.Cluster.Healthy = hasLeader && !slices.ContainsFunc(out.Problems, degradesCluster)
+	addVerdicts(out, in.Raft.ClusterID != "" && in.Raft.Leader != "")
 	return *out
 }
 
@@ -139,7 +139,13 @@ func isUnwritable(s *admin.Status, r admin.Replica) bool {
 // unhealthyStatuses are the worker statuses that `quorate status` lists individually.
 var unhealthyStatuses = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
 
-func degradesCluster(p admin.Problem) bool { return problem.Of(p.Code).Degrades }
+// addVerdicts sets the fields that summarize the problems.
+func addVerdicts(s *admin.Status, hasLeader bool) {
+	degrades := func(p admin.Problem) bool { return problem.For(p.Code, p.Cause).Degrades() }
+	s.Cluster.Healthy = hasLeader && !slices.ContainsFunc(s.Problems, degrades)
+	s.Cluster.Sound = hasLeader && !statusline.HasClusterProblem(s)
+	s.Clients = statusline.Clients(s)
+}
 
 func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 	r := admin.Replica{

@@ -124,7 +124,7 @@ func (x *report) checkExpiry(ends map[string]time.Time, soon func(what, format s
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
 		switch left := time.Until(ends[file]); {
 		case left <= 0:
-			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), advice)
+			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), problem.For(problem.CertificateExpires, problem.CauseExpired).Advice(true))
 		case left < listenertls.ExpiryWarning:
 			soon("certificate "+file, "expires in %s. %s", textfmt.Duration(left), advice)
 		default:

@@ -3,7 +3,6 @@ package listenertls
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -14,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/filewatch"
 	"github.com/quorate/quorate/internal/app/tlstickets"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/clientca"
 )
 
@@ -31,10 +31,10 @@ type Certificates struct {
 	listeners    map[string]*listenerTLS // by configuration key
 	Tickets      *tlstickets.Keyring     // for traffic listeners
 
-	otherLeaves map[string]*x509.Certificate                 // non-listener certificates, by file
-	leaves      atomic.Pointer[map[string]*x509.Certificate] // all certificates in use, by file
-	crls        atomic.Pointer[map[string]*clientca.CRL]     // see crlsByFile
-	failures    atomic.Pointer[[]filewatch.Files]            // those whose latest version could not be loaded
+	otherChains map[string]certfile.Summary                 // non-listener certificates, by file
+	chains      atomic.Pointer[map[string]certfile.Summary] // all certificates in use, by file
+	crls        atomic.Pointer[map[string]*clientca.CRL]    // see crlsByFile
+	failures    atomic.Pointer[[]filewatch.Files]           // those whose latest version could not be loaded
 }
 
 // keyPair is a certificate chain and its private key.
@@ -69,7 +69,7 @@ func New(log *slog.Logger) *Certificates {
 		clientTrusts: map[clientca.Source]*clientTrust{},
 		Tickets:      tlstickets.NewKeyring(),
 		listeners:    map[string]*listenerTLS{},
-		otherLeaves:  map[string]*x509.Certificate{},
+		otherChains:  map[string]certfile.Summary{},
 	}
 }
 
@@ -104,7 +104,7 @@ func (c *Certificates) TrackExpiry(k config.Certificate) error {
 	if err != nil {
 		return err
 	}
-	c.otherLeaves[k.CertFile] = cert.Leaf
+	c.otherChains[k.CertFile] = certfile.Summarize(&cert)
 	c.rebuild()
 	return nil
 }
@@ -173,7 +173,7 @@ func (c *Certificates) Reload(awaitStable bool) {
 	}
 	for _, p := range c.pairs {
 		changed, err := p.Reload(awaitStable, p.load)
-		report(p.Files, changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
+		report(p.Files, changed, err, "not_after", certfile.Summarize(&p.cert).NotAfter.UTC())
 	}
 	for _, a := range c.clientTrusts {
 		a.Names = a.source.Files() // the directories can have new files
@@ -217,11 +217,11 @@ func (c *Certificates) rebuild() {
 	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedTrusts[s] })
 	crls := c.crlsByFile()
 	c.crls.Store(&crls)
-	leaves := maps.Clone(c.otherLeaves)
+	chains := maps.Clone(c.otherChains)
 	for k, p := range c.pairs {
-		leaves[k.CertFile] = p.cert.Leaf
+		chains[k.CertFile] = certfile.Summarize(&p.cert)
 	}
-	c.leaves.Store(&leaves)
+	c.chains.Store(&chains)
 }
 
 // load reads the key pair and reports whether the certificate has changed.
@@ -241,9 +241,9 @@ func (c *Certificates) Reconfigure(cfg *config.Config) error { return c.setFiles
 // TrackUpstream replaces the client certificates for workers, so that the earlier ones no longer cause
 // expiry warnings.
 func (c *Certificates) TrackUpstream(cfg *config.Config, certs []tls.Certificate) {
-	maps.DeleteFunc(c.otherLeaves, func(file string, _ *x509.Certificate) bool { return file != cfg.Cluster.TLS.CertFile })
+	maps.DeleteFunc(c.otherChains, func(file string, _ certfile.Summary) bool { return file != cfg.Cluster.TLS.CertFile })
 	for _, cert := range certs {
-		c.otherLeaves[cfg.Upstream.TLS.CertFile] = cert.Leaf
+		c.otherChains[cfg.Upstream.TLS.CertFile] = certfile.Summarize(&cert)
 	}
 	c.rebuild()
 }

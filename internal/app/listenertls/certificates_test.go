@@ -350,3 +350,24 @@ func TestReloadFailureLastsUntilCorrected(t *testing.T) {
 		t.Errorf("failures after the correction: %+v", list)
 	}
 }
+
+func TestChainExpiresWithItsIntermediate(t *testing.T) {
+	issuer := testcert.New("root").IssueCA("issuer")
+	leaf := issuer.IssueUntil(time.Now().AddDate(1, 0, 0), "a.example")
+	certFile, keyFile, err := leaf.Write(t.TempDir(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(certFile, append(leaf.CertPEM(), issuer.CertPEM()...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := newCertFixture(t)
+	s.serve(tlsFiles{pairs: []config.Certificate{{CertFile: certFile, KeyFile: keyFile}}}, &tls.Config{})
+	end := issuer.TLS.Leaf.NotAfter
+	if got := s.expiryMetrics()[certFile]; got != float64(end.Unix()) {
+		t.Errorf("the metric is %v, want %d", got, end.Unix())
+	}
+	if got := s.DescribeFiles(end.Add(time.Second))[0]; got.State != "expired" || !got.NotAfter.Equal(end) {
+		t.Errorf("%+v", got)
+	}
+}

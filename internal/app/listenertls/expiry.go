@@ -1,7 +1,6 @@
 package listenertls
 
 import (
-	"crypto/x509"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/clientca"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -28,18 +28,18 @@ func (c *Certificates) ExpiringSoon(now time.Time) map[string]time.Time {
 	return soon
 }
 
-// ExpiryTimes returns the expiry time of every certificate in use, by file.
+// ExpiryTimes returns the expiry time of every certificate chain in use, by file.
 func (c *Certificates) ExpiryTimes() map[string]time.Time {
 	times := map[string]time.Time{}
-	for file, leaf := range c.currentLeaves() {
-		times[file] = leaf.NotAfter
+	for file, chain := range c.currentChains() {
+		times[file] = chain.NotAfter
 	}
 	return times
 }
 
-// currentLeaves returns every certificate in use, by file. It is safe for concurrent use.
-func (c *Certificates) currentLeaves() map[string]*x509.Certificate {
-	if all := c.leaves.Load(); all != nil {
+// currentChains returns every certificate chain in use, by file. It is safe for concurrent use.
+func (c *Certificates) currentChains() map[string]certfile.Summary {
+	if all := c.chains.Load(); all != nil {
 		return *all
 	}
 	return nil
@@ -55,9 +55,10 @@ func DescribeExpiry(end, now time.Time) string {
 
 // DescribeFiles lists the certificates that have been loaded from files.
 func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
-	leaves := c.currentLeaves()
-	for _, file := range slices.Sorted(maps.Keys(leaves)) {
-		leaf := leaves[file]
+	chains := c.currentChains()
+	for _, file := range slices.Sorted(maps.Keys(chains)) {
+		chain := chains[file]
+		leaf := chain.Leaf
 		x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
 		for _, ip := range leaf.IPAddresses {
 			x.Names = append(x.Names, ip.String())
@@ -65,12 +66,12 @@ func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 		if len(x.Names) == 0 {
 			x.Names = []string{leaf.Subject.String()}
 		}
-		if left := leaf.NotAfter.Sub(now); left < 0 {
+		if left := chain.NotAfter.Sub(now); left < 0 {
 			x.State = admin.CertificateExpired
 		} else if left < ExpiryWarning {
 			x.State = admin.CertificateExpiring
 		}
-		stateview.SetCertificateDetails(&x, leaf)
+		stateview.SetCertificateDetails(&x, chain)
 		list = append(list, x)
 	}
 	return list
@@ -88,7 +89,7 @@ func Inspect(cfg *config.Config) (ends map[string]time.Time, crls map[string]*cl
 	}
 	for k, p := range c.pairs {
 		if p.cert.Leaf != nil {
-			ends[k.CertFile] = p.cert.Leaf.NotAfter
+			ends[k.CertFile] = certfile.Summarize(&p.cert).NotAfter
 		}
 	}
 	return ends, c.crlsByFile(), failures

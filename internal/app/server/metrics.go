@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
@@ -89,6 +90,7 @@ var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by 
 
 func (problemGauges) Describe(ch chan<- *prometheus.Desc) {
 	ch <- problemsDesc
+	ch <- applicationProblemsDesc
 	ch <- outageDesc
 	ch <- siteOutageDesc
 	ch <- rolloutDesc
@@ -102,6 +104,7 @@ func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
 	status := g.s.currentStatus()
 	collectSiteOutages(ch, status.Workers.Outages)
 	collectOutages(ch, status.Workers.Outages)
+	collectApplicationProblems(ch, clusterstatus.AffectedApplications(g.s.replica.State().State, &status))
 	collectRollouts(ch, status.Rollouts)
 	for _, p := range status.Problems {
 		count[p.Code]++

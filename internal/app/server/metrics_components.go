@@ -51,7 +51,7 @@ func (acmeMetrics) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (m acmeMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range stateview.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Leaf) {
+	for _, c := range stateview.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Summary) {
 		if c.NotAfter != nil {
 			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Names[0])
 		}
@@ -104,7 +104,21 @@ func collectSiteOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
 	}
 }
 
-// maxOutageSeries bounds the number of series of each outage metric.
+var applicationProblemsDesc = prometheus.NewDesc("quorate_application_problems", "1 for each application that has a problem in quorate status, by code.",
+	[]string{"code", "context", "host"}, nil)
+
+func collectApplicationProblems(ch chan<- prometheus.Metric, byCode map[string][]appid.ID) {
+	for code, ids := range byCode {
+		for _, id := range ids[:min(len(ids), maxOutageSeries)] {
+			// NewConstMetric fails for a name that is not valid UTF-8, which quorate_problems still counts.
+			if m, err := prometheus.NewConstMetric(applicationProblemsDesc, prometheus.GaugeValue, 1, code, string(id.Path), id.Host); err == nil {
+				ch <- m
+			}
+		}
+	}
+}
+
+// maxOutageSeries bounds the number of series of each outage metric, and of each problem code.
 const maxOutageSeries = 100
 
 // collectOutages exports one series per context path. The outages must be sorted by path.

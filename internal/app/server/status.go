@@ -71,7 +71,7 @@ func (s *Server) statusInput() *clusterstatus.Input {
 	for _, r := range in.State.Rollouts() {
 		in.Rollouts = append(in.Rollouts, s.describeRollout(in.State, r))
 	}
-	automatic := stateview.CertificatesOf(in.State, in.Now, s.acme.store.Leaf)
+	automatic := stateview.CertificatesOf(in.State, in.Now, s.acme.store.Summary)
 	in.Certificates = append(automatic, s.certificates.DescribeFiles(in.Now)...)
 	return in
 }

@@ -2,16 +2,16 @@ package stateview
 
 import (
 	"cmp"
-	"crypto/x509"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/certfile"
 )
 
 // CertificatesOf describes the certificates of shared.acme.hosts at the given time. The parse
-// function returns the certificate in a record, or nil.
-func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) *x509.Certificate) (list []admin.Certificate) {
+// function describes the chain in a record.
+func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) certfile.Summary) (list []admin.Certificate) {
 	account := s.ACMERecord("")
 	for _, host := range s.Settings().ACME.Hosts {
 		r := s.ACMERecord(host)
@@ -40,11 +40,11 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) *x50
 	return list
 }
 
-// SetCertificateDetails sets the fields of c that come from the certificate itself, which can be nil.
-func SetCertificateDetails(c *admin.Certificate, leaf *x509.Certificate) {
-	if leaf != nil {
+// SetCertificateDetails sets the fields of c that come from the chain itself, if there is one.
+func SetCertificateDetails(c *admin.Certificate, chain certfile.Summary) {
+	if leaf := chain.Leaf; leaf != nil {
 		c.Issuer = cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String())
-		c.Serial, c.NotAfter = leaf.SerialNumber.Text(16), new(leaf.NotAfter.UTC())
+		c.Serial, c.NotAfter = leaf.SerialNumber.Text(16), new(chain.NotAfter.UTC())
 	}
 }
 

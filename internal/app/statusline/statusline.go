@@ -3,7 +3,6 @@
 package statusline
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -35,11 +34,60 @@ var causes = map[string]string{
 	problem.ConfigDiffers: "shared settings differ in %s's file",
 }
 
-// Of returns the first line of `quorate status`: the cluster's health, failure tolerance and
-// leader. If the "now" argument is the zero time, durations are omitted, so the line changes only
+// HasClusterProblem reports whether a problem makes the cluster unsound.
+func HasClusterProblem(s *admin.Status) bool {
+	return slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return problem.Hinders(p.Code) })
+}
+
+func failsClients(p admin.Problem) bool { return problem.For(p.Code, p.Cause).FailsClients() }
+
+// Clients derives the value of Status.Clients, which replicas of release 0.5.0 do not report.
+func Clients(s *admin.Status) string {
+	switch {
+	case slices.ContainsFunc(s.Problems, failsClients):
+		return problem.ClientsFailing
+	case slices.ContainsFunc(s.Workers.Holds, func(h admin.Intent) bool { return h.Route == "" }):
+		return problem.ClientsInMaintenance
+	case s.Workers.Usable == 0:
+		return problem.ClientsWithoutWorkers
+	}
+	return problem.ClientsServed
+}
+
+var clientSentences = map[string]string{
+	problem.ClientsServed:         "Clients are being served.",
+	problem.ClientsFailing:        "Some clients are not being served.",
+	problem.ClientsInMaintenance:  "An application is in maintenance mode.",
+	problem.ClientsWithoutWorkers: "No worker is serving clients.",
+}
+
+// leadingProblem describes the problem of clients or applications with which the line begins, or returns "".
+func leadingProblem(s *admin.Status) string {
+	i := slices.IndexFunc(s.Problems, failsClients)
+	if i < 0 {
+		i = slices.IndexFunc(s.Problems, func(p admin.Problem) bool { return problem.Of(p.Code).Degrades() && !problem.Hinders(p.Code) })
+	}
+	if i < 0 {
+		return ""
+	}
+	return s.Problems[i].Brief()
+}
+
+// Of returns the first line of `quorate status`, which says whether clients are being served and whether the
+// cluster is sound. If the "now" argument is the zero time, durations are omitted, so the line changes only
 // when the state does.
 func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	state, rest := Parts(s, now)
+	clients := clientSentences[Clients(s)]
+	switch what := leadingProblem(s); {
+	case state == removed || s.Cluster.ID == "": // this replica knows nothing about the cluster's clients
+	case what == "" || s.Cluster.Leader == "":
+		rest += " " + clients
+	case state == degraded:
+		rest = what + ". " + clients + " The cluster is degraded: " + rest
+	default:
+		state, rest = degraded, what+". "+clients+" The cluster is sound: "+rest
+	}
 	paint := c.Red
 	switch state {
 	case healthy, standalone:
@@ -59,7 +107,7 @@ const (
 	removed    = "Removed"
 )
 
-// Parts returns the state of the cluster and the remainder of the status line.
+// Parts returns the state of the cluster, regardless of its clients, and the sentences that explain it.
 func Parts(s *admin.Status, now time.Time) (state, rest string) {
 	k := s.Cluster
 	leader := fmt.Sprintf(" Leader %s (term %d).", k.Leader, k.Term)
@@ -94,20 +142,15 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 			}
 		}
 		return noQuorum, line + "."
-	case s.Replica.Addresses.Cluster == "" && k.Healthy:
+	case s.Replica.Addresses.Cluster == "" && !HasClusterProblem(s):
 		return standalone, "single replica, no redundancy." + leader
-	case k.Healthy:
+	case !HasClusterProblem(s):
 		return healthy, voters + leader
-	}
-	for _, p := range s.Problems {
-		if problem.DegradesApplication(p.Code) {
-			return degraded, cmp.Or(p.Summary, p.Detail) + "." + leader
-		}
 	}
 	for _, p := range s.Problems {
 		if what := causes[p.Code]; what != "" && p.Replica != "" && reachable == k.Voters {
 			return degraded, fmt.Sprintf(what, p.Replica) + "." + leader
-		} else if problem.Of(p.Code).Degrades {
+		} else if problem.Hinders(p.Code) {
 			break
 		}
 	}

@@ -17,9 +17,8 @@ type Names struct {
 	Context string // PATH, and the path of URL
 	Alias   string // HOST, and the host of URL
 
-	// OneSite is true if other hosts can have a working application at the same path. Commands for the path
-	// are then limited to Alias, so that they leave those hosts alone.
-	OneSite bool
+	// Application replaces Context as PATH. It selects one site, so that commands leave the others alone.
+	Application string
 
 	// HeldWorker and HeldContext identify the drain or hold that `quorate release` would end.
 	HeldWorker, HeldContext string
@@ -38,16 +37,13 @@ func (n Names) Fill(advice string) string {
 	return strings.Join(parts, "`")
 }
 
-// fillCommand returns a command with its placeholders replaced, or "" if none has a value. Every flag of a
-// command with placeholders must take a value.
+// fillCommand returns a command with its placeholders replaced, or "" if none has a value. In a command with
+// placeholders, only the last word can be a flag without a value.
 func (n Names) fillCommand(words []string) string {
 	if slices.Equal(words, []string{"quorate", "release", "WORKER"}) && n.HeldWorker != "" {
 		return textfmt.Command("quorate", "release").Operands(n.HeldWorker).Flag("--context", n.HeldContext).String()
 	}
-	values := map[string]string{"REPLICA": n.Replica, "WORKER": n.Worker, "PATH": n.Context, "HOST": n.Alias, "URL": n.url()}
-	if n.OneSite {
-		values["PATH"] = n.Alias + n.Context
-	}
+	values := map[string]string{"REPLICA": n.Replica, "WORKER": n.Worker, "PATH": cmp.Or(n.Application, n.Context), "HOST": n.Alias, "URL": n.url()}
 	if !slices.ContainsFunc(words, func(word string) bool { return values[word] != "" }) {
 		return ""
 	}
@@ -66,7 +62,7 @@ func (n Names) fillCommand(words []string) string {
 			command = command.Operands(value)
 		}
 	}
-	return command.String()
+	return strings.Join(textfmt.NonEmpty(command.String(), flag), " ")
 }
 
 // url returns the application's URL for `quorate why`, or only its path if no exact host name is known.

@@ -74,14 +74,22 @@ const (
 	Warning Severity = "warning"
 )
 
+// An effect is the set of things that a problem harms. Any effect makes `quorate status` exit with 3.
+type effect uint8
+
+const (
+	onClients effect = 1 << iota // some clients are not being served
+	onReserve                    // an application is served, but by fewer workers than it should have
+	onCluster                    // stops a rolling upgrade, so it is not for problems that last until the upgrade is complete
+
+	noEffect effect = 0
+)
+
 // A Kind describes all problems with one code.
 type Kind struct {
 	Code     string
 	Severity Severity
-	// Degrades is true if the problem makes the cluster unhealthy. A rolling upgrade runs `quorate
-	// status --wait` after each replica, so Degrades must be false for problems that last until the
-	// upgrade is complete or that are not urgent.
-	Degrades bool
+	effect   effect
 	Meaning  string // description, in Markdown
 	Do       string // remedy, in Markdown; see Names for the placeholders in its commands
 	Change   string // further remedy that requires a leader, in Markdown
@@ -90,171 +98,170 @@ type Kind struct {
 
 // kinds is ordered by decreasing severity.
 var kinds = []Kind{
-	{NoUsableWorker, Error, true,
+	{NoUsableWorker, Error, onClients,
 		"Clients of an application cannot start a session. They receive 503 if its workers are down, unreachable, draining or on hold, have stopped or disabled it, or have been lost. They receive 404 if a rule routes them to a balancer that does not have it.",
-		"Run `quorate why URL` to see the cause. Restart a failed worker or application.",
-		"Or end a drain or hold with `quorate release WORKER`, or correct the rule. If the application is stopped on purpose, run `quorate hold --context PATH`. If it is permanently gone, run `quorate workers remove WORKER` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
-	{AllChecksFailing, Error, true,
+		"Run `quorate why URL` to see the cause.", "", "troubleshooting.md#clients-get-503-or-404"},
+	{AllChecksFailing, Error, onClients,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
-	{ClientsRefused, Error, true,
+	{ClientsRefused, Error, onClients,
 		"A replica is out of connections or file descriptors, and has no idle connection to close. It has turned away ten or more clients, the last one within 30 seconds.",
 		"Run `quorate requests --in-flight` to see what holds the connections. If that is normal, raise `traffic.limits.connections` or the limit on open files.", "", "overload.md"},
-	{ApplicationFailing, Error, true,
-		"In the last minute, the workers of an application failed at least 10 requests and at least 5% of all its requests: they returned a 5xx status or did not respond. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
-		"Run `quorate requests --context PATH --status 5xx` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
-	{NoLeader, Error, true,
+	{ApplicationFailing, Error, onClients,
+		"In the last minute, at least 10 requests to an application and at least 5% of all its requests [failed](monitoring.md#outcomes). The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
+		"Run `quorate requests --context PATH --outcome failed` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
+	{NoLeader, Error, onCluster,
 		"The cluster has no leader. Traffic continues, but registrations are rejected.",
 		"A leader election takes about two seconds. If the problem persists, start the unreachable replicas and resolve any disk problems. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
-	{Removed, Error, true,
+	{Removed, Error, onCluster,
 		"This replica was removed from the cluster. It is not ready and rejects registrations.",
 		"Stop the replica. To rejoin, start it with an empty data directory.", "", "cluster.md#replacing-a-host"},
-	{OtherCluster, Error, true,
+	{OtherCluster, Error, onCluster,
 		"Two replicas with the same cluster secret belong to different clusters, usually because they first started without `cluster` settings.",
 		"Keep the cluster that has the correct workers. Restart the other replicas with empty data directories so that they join it.", "", "cluster.md#forming-a-cluster"},
-	{FloatingIPUnassigned, Error, true,
+	{FloatingIPUnassigned, Error, onClients | onCluster,
 		"No reachable replica holds a floating IP address, so clients may be unable to connect to it.",
 		"Run `quorate floating-ips` to see why each replica cannot take the address.", "", "floating-ips.md#troubleshooting"},
-	{ReplicaUnreachable, Error, true,
+	{ReplicaUnreachable, Error, onCluster,
 		"A replica has not responded for 3 seconds.",
 		"Start or restart the replica. If it is running, allow traffic between the replicas (by default TCP 7300, TCP and UDP 7301).",
 		"If it is permanently lost, run `quorate replicas remove REPLICA`.", "troubleshooting.md#a-replica-is-unreachable"},
-	{LinkBroken, Error, true,
+	{LinkBroken, Error, onCluster,
 		"Two replicas are running, but for 5 seconds one of them has been unable to reach the other. The failure tolerance takes the broken link into account.",
 		"Check the routes and firewalls between the two replicas, in both directions (by default TCP 7300). Do not remove either replica.", "", "cluster.md#broken-links"},
-	{StateDiffers, Error, true,
+	{StateDiffers, Error, onCluster,
 		"Replicas have different states at the same Raft log index. A replica that disagrees with the majority rejects registrations but keeps serving traffic.",
 		"Stop the replica that disagrees with the majority. Save its data directory for analysis, and restart it with an empty one.", "", "troubleshooting.md#replica-state-differs"},
-	{ChangesUndone, Error, false,
+	{ChangesUndone, Error, noEffect,
 		"Acknowledged changes were lost, usually because a replica was restored from an outdated data directory while another replica was down.",
 		"Repeat the lost operator commands, then delete the reported directory. Workers re-register automatically.", "", "troubleshooting.md#acknowledged-changes-were-lost"},
-	{DiskFull, Error, true,
+	{DiskFull, Error, onCluster,
 		"Less than 4 MiB is free for a replica's data directory. The replica rejects registrations.",
 		"Free disk space. The replica resumes when 24 MiB is free.", "", "troubleshooting.md#disk-full-slow-or-failing"},
-	{DiskFails, Error, true,
+	{DiskFails, Error, onCluster,
 		"A replica cannot write to its data directory. It serves traffic from its last known state and rejects registrations.",
 		"Check the system log for disk errors (`dmesg` on Linux, the System event log on Windows). If the file system is read-only, stop the replica, repair the file system and make it writable, then start the replica.", "", "troubleshooting.md#disk-full-slow-or-failing"},
-	{DiskSlow, Error, true,
+	{DiskSlow, Error, onCluster,
 		"Three of a replica's last five Raft log writes, within the last minute, took a second or more, or one has been blocked for 5 seconds. The replica keeps serving traffic, but changes can time out.",
 		"Check the disk and other processes that write to it.", "", "troubleshooting.md#disk-full-slow-or-failing"},
-	{ClockSkew, Error, true,
+	{ClockSkew, Error, onCluster,
 		"A replica's clock differs by a second or more from another replica's clock or from the Raft log's time.",
 		"Synchronize the clocks of all replicas with NTP.", "", ""},
-	{FewWorkers, Warning, true,
+	{FewWorkers, Warning, onReserve,
 		"An application has fewer available workers than its `min_workers` in `shared.applications`.",
 		"Run `quorate contexts` to see which workers are unavailable, and start or add workers.",
 		"Or lower `min_workers` with `quorate config apply`.", "applications.md#minimum-number-of-workers"},
-	{FewVoters, Warning, true,
+	{FewVoters, Warning, onCluster,
 		"The cluster has fewer voters than `shared.voters`, which reduces its failure tolerance.",
 		"Start another replica. It becomes a voter automatically.",
 		"Or lower `shared.voters` with `quorate config apply`.", "troubleshooting.md#too-few-voters"},
-	{VotersNotSpread, Warning, false,
+	{VotersNotSpread, Warning, noEffect,
 		"The replicas would allow a more even spread of the voters over the zones, so the quorum depends on one zone more than necessary.",
 		"The leader spreads the voters within seconds once all of them work and no link is broken. With `cluster.permanent_replicas`, run the permanent replicas in different zones.",
 		"If `shared.voters` is 1, raise it with `quorate config apply`.", "cluster.md#zones"},
-	{ZoneUndefined, Warning, false,
+	{ZoneUndefined, Warning, noEffect,
 		"A replica's `replica.zone` is not in `shared.zones`. The setting is ignored, and the replica's advertised address determines its zone.",
 		"Correct `replica.zone` and restart the replica.",
 		"Or add the zone to `shared.zones` with `quorate config apply`.", "cluster.md#zones"},
-	{Lagging, Warning, true,
+	{Lagging, Warning, onCluster,
 		"A replica has lagged behind the Raft log for 5 seconds and routes with outdated state. It is not ready while a ready replica has newer state.",
 		"Wait if the replica has just started. Otherwise check its free disk space, disk latency, CPU and network.", "", "troubleshooting.md#disk-full-slow-or-failing"},
-	{ConfigDiffers, Warning, true,
+	{ConfigDiffers, Warning, onCluster,
 		"A shared setting in a replica's configuration file differs from the cluster's value and is ignored.",
 		"Correct the configuration file.",
 		"Or apply its values to the cluster with `quorate config apply FILE`.", "operations.md#shared-settings"},
-	{CertificateExpires, Error, false,
-		"A certificate has expired or expires within two weeks.",
-		"Renew the certificate. The replica reloads the file within two seconds.", "", ""},
-	{ACMENoCertificate, Error, false,
+	{CertificateExpires, Error, noEffect,
+		"A certificate, or another one in its chain, has expired or expires within two weeks.",
+		"Renew the certificate, and replace the whole chain. The replica reloads the file within two seconds.", "", "tls.md#certificate-renewal"},
+	{ACMENoCertificate, Error, noEffect,
 		"A host in `shared.acme.hosts` has no valid certificate, or a replica cannot serve it. Clients get a TLS error, unless a certificate from a file covers the host.",
 		"Correct the reported cause. The leader retries automatically.",
 		"To retry now, run `quorate certificates renew HOST`.", "acme.md#troubleshooting"},
-	{CRLExpires, Error, false,
+	{CRLExpires, Error, noEffect,
 		"A certificate revocation list (CRL) has expired or is about to. By default, all client certificates of its CA are rejected once it has expired.",
 		"Replace the file with the CA's current CRL. The replica reloads it within two seconds.",
 		"To keep using the expired list, set `client_crl_allow_expired: true` and reload.", "tls.md#revocation"},
-	{OverLimit, Error, false,
+	{OverLimit, Error, noEffect,
 		"A worker exceeds a limit on applications or aliases. The listed ones receive no requests.",
 		"If a setting is listed, raise it with `quorate config apply`. The worker registers the rest within two STATUS intervals.", "", ""},
-	{WorkerRefused, Error, false,
+	{WorkerRefused, Error, noEffect,
 		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
 		"Correct the worker's configuration, or the setting that the message names. After a SYNTAX error, restart the worker, because it does not retry.", "", "troubleshooting.md#a-worker-does-not-register-or-is-unreachable"},
-	{WorkerProvisional, Warning, false,
+	{WorkerProvisional, Warning, noEffect,
 		"This replica routes to a worker whose registration the cluster has not stored. The worker registered without a quorum, or expired during a partition.",
 		"Restore the quorum if it is lost. The worker then registers automatically within two status intervals.", "", "protocol.md#provisional-workers"},
-	{RequestPanicked, Error, false,
+	{RequestPanicked, Error, noEffect,
 		"In the last hour, a request or MCMP message failed because of a bug in quorate. The replica keeps serving other requests.",
 		"Search that replica's process log for `panicked`, and report the bug with the logged stack trace. No restart is needed.", "", ""},
-	{ACMERenewalFailing, Warning, false,
+	{ACMERenewalFailing, Warning, noEffect,
 		"The last attempt to renew an ACME certificate failed. The replicas keep serving the current certificate.",
 		"Correct the reported cause before the certificate expires. The leader retries automatically.",
 		"To retry now, run `quorate certificates renew HOST`.", "acme.md#troubleshooting"},
-	{AliasUnserved, Warning, false,
+	{AliasUnserved, Warning, noEffect,
 		"An application is served, but not under an alias that belongs to one unavailable worker, such as the name of its machine. Requests for that host name receive 503.",
 		"Restart the worker if clients use that name.",
-		"If the worker is permanently gone, run `quorate contexts forget PATH --alias HOST`.", "applications.md#availability"},
-	{HostsFull, Warning, false,
+		"If the worker is permanently gone, run `quorate contexts forget PATH`.", "applications.md#availability"},
+	{HostsFull, Warning, noEffect,
 		"The cluster cannot remember more host names. The names that it has stay protected, but the requests for a new name can reach another site while no worker has that name.",
 		"List the names with `quorate hosts`, and delete obsolete ones with `quorate hosts forget HOST`.", "", "routing.md#remembered-host-names"},
-	{ACMEAccountFailing, Warning, false,
+	{ACMEAccountFailing, Warning, noEffect,
 		"The contact address or the key of the ACME account could not be changed. Certificates are still ordered and renewed.",
 		"Correct the reported cause, such as `shared.acme.email`. The leader retries automatically.", "", "acme.md#the-account"},
-	{HealthCheckFailing, Warning, false,
+	{HealthCheckFailing, Warning, noEffect,
 		"An application fails its health check on a worker. If other workers pass the check, they receive its new sessions, and after a grace period also the existing ones.",
 		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},
-	{WorkerOutlier, Warning, false,
+	{WorkerOutlier, Warning, noEffect,
 		"An application's error rate on one worker is much higher than on its other workers.",
 		"Read the application's log on that worker.",
 		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold WORKER --context PATH`.", "health-checks.md#outlier-detection"},
-	{RolledBack, Warning, false,
+	{RolledBack, Warning, noEffect,
 		"quorate has rolled back a rollout, because the new version harmed its users, lost its workers or missed its deadline. New sessions go to the old version.",
 		"Run `quorate rollout status` for the figures, and read the application's log on the new version's workers.",
 		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
-	{FloatingIPConflict, Error, false,
+	{FloatingIPConflict, Error, noEffect,
 		"A host other than the holder uses a floating IP address. Replicas do not take an address that is in use.",
 		"Remove the address from the other host, and stop any keepalived that manages it.",
 		"Or choose an unused address in `shared.floating_ips`.", "floating-ips.md#troubleshooting"},
-	{FloatingIPWorker, Error, false,
+	{FloatingIPWorker, Error, noEffect,
 		"A worker is registered with a floating IP address, so its requests go to whichever host holds that address.",
 		"Bind the worker's connector to the host's own address, or set `externalConnectorAddress`, and restart the worker.", "", "floating-ips.md#workers"},
-	{FloatingIPUnusable, Warning, false,
+	{FloatingIPUnusable, Warning, noEffect,
 		"A replica cannot hold a floating IP address, so it cannot take over from a failed holder.",
 		"Correct the reported cause on that host. The replica retries automatically, but new capabilities and settings require a restart.", "", "floating-ips.md#troubleshooting"},
-	{PoolSaturated, Warning, false,
+	{PoolSaturated, Warning, noEffect,
 		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.pool.queue_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
-	{Overloaded, Warning, false,
+	{Overloaded, Warning, noEffect,
 		"An application is at its concurrency limit. In the last 10 seconds, a request was rejected with 503 or waited for a second or more.",
 		"If the message names slow workers or unreachable replicas, repair or remove them. Otherwise find out why the application responds slowly, add workers, or raise its `concurrency` limits.", "", "overload.md"},
-	{RootUnusable, Warning, false,
+	{RootUnusable, Warning, noEffect,
 		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
-	{AuthFailing, Warning, false,
+	{AuthFailing, Warning, noEffect,
 		"A replica cannot use the password file, CA file or header file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
 		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
-	{DNSFailing, Warning, false,
+	{DNSFailing, Warning, noEffect,
 		"A replica cannot resolve the host name of a worker, a replica or a service. It keeps using the last addresses, but would not notice a new one.",
 		"Check the name servers of that host, and the records of the names. Do not restart the replica meanwhile, because it would forget the addresses.", "", "health-checks.md#host-names"},
-	{TraceExportFailing, Warning, false,
+	{TraceExportFailing, Warning, noEffect,
 		"A replica has not been able to send its spans to `tracing.endpoint` for ten seconds or more. Spans are dropped; requests are not affected.",
 		"Check the collector, and run `quorate doctor` on that replica to test the endpoint and its credentials.", "", "tracing.md"},
-	{TLSFileUnusable, Warning, false,
+	{TLSFileUnusable, Warning, noEffect,
 		"A listener's certificate, key, CA or CRL file has changed and cannot be loaded. The replica keeps using the previous contents, but cannot start with these files.",
 		"Correct the file or its permissions. The replica reloads it within two seconds.", "", "tls.md#certificate-renewal"},
-	{PutBack, Warning, false,
+	{PutBack, Warning, noEffect,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
 		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md#replacing-a-host"},
-	{TokensDiffer, Warning, false,
+	{TokensDiffer, Warning, noEffect,
 		"Replicas use different API tokens, worker tokens or AJP secrets, so a revoked token can still work on some of them. Replicas in one pair of brackets agree.",
 		"Copy the correct file to every replica, and run `quorate reload` on each.", "", "security.md"},
-	{SettingsDiffer, Warning, false,
+	{SettingsDiffer, Warning, noEffect,
 		"A local setting that affects how requests are handled differs between replicas. Replicas in one pair of brackets agree.",
 		"Compare `quorate config print --effective --config FILE` on the replicas. Correct the files, then reload or restart.", "", "operations.md#local-settings"},
-	{VersionsDiffer, Warning, false,
+	{VersionsDiffer, Warning, noEffect,
 		"Replicas run different versions of quorate.",
 		"Complete the rolling upgrade on the remaining replicas.", "", "upgrades.md"},
-	{ArchiveGap, Warning, false,
+	{ArchiveGap, Warning, noEffect,
 		"A replica's archive is missing entries, so `quorate replay` cannot show them. The replica requests them from other replicas for an hour.",
 		"Most gaps are filled within seconds. Otherwise check whether the disk was full or slow.", "", ""},
 }
@@ -262,17 +269,15 @@ var kinds = []Kind{
 // All returns every kind, the most severe first.
 func All() []Kind { return append([]Kind(nil), kinds...) }
 
-// Hinders reports whether a problem must be resolved before the next replica is upgraded.
-// Problems of applications are exempt, because an application can be out of service for days.
-func Hinders(code string) bool {
-	return Of(code).Degrades && !DegradesApplication(code)
-}
+// Hinders reports whether a problem makes the cluster unsound, so that it must be resolved before the next replica
+// is upgraded. Problems that concern only clients are exempt, because an application can be out of service for days.
+func Hinders(code string) bool { return Of(code).effect&onCluster != 0 }
 
-// DegradesApplication reports whether a problem makes the cluster unhealthy because of an application,
-// and not because of the replicas.
-func DegradesApplication(code string) bool {
-	return code == NoUsableWorker || code == FewWorkers || code == AllChecksFailing || code == ApplicationFailing
-}
+// Degrades reports whether the problem makes `quorate status` exit with 3.
+func (k Kind) Degrades() bool { return k.effect != noEffect }
+
+// FailsClients reports whether the problem means that some clients are not being served.
+func (k Kind) FailsClients() bool { return k.effect&onClients != 0 }
 
 // Of returns the Kind for code. An unknown code, which a newer replica may report, is treated as an
 // error without advice.
@@ -282,7 +287,7 @@ func Of(code string) Kind {
 			return k
 		}
 	}
-	return Kind{Code: code, Severity: Error, Degrades: true}
+	return Kind{Code: code, Severity: Error, effect: onCluster}
 }
 
 // Advice returns the remedy as plain text. The argument specifies whether the cluster has a leader;
@@ -303,14 +308,25 @@ func (k Kind) fullAdvice() string { return strings.TrimSpace(k.Do + " " + k.Chan
 func Markdown() string {
 	sections := make([]string, len(kinds))
 	for i, k := range kinds {
-		class, advice := string(k.Severity), k.fullAdvice()
-		if k.Degrades {
-			class += ", unhealthy"
-		}
+		class, advice := strings.Join(append([]string{string(k.Severity)}, k.effect.labels()...), ", "), k.fullAdvice()
 		if k.Steps != "" {
 			advice += " [Details](" + k.Steps + ")"
 		}
-		sections[i] = fmt.Sprintf("## `%s`\n\n%s *(%s)*\n\n%s\n", k.Code, k.Meaning, class, advice)
+		sections[i] = fmt.Sprintf("## `%s`\n\n%s *(%s)*\n\n%s\n", k.Code, k.Meaning, class, advice) + causeTable(k.Code)
 	}
 	return strings.Join(sections, "\n")
+}
+
+// labels returns the words for an effect in docs/problems.md.
+func (e effect) labels() (list []string) {
+	if e != noEffect {
+		list = append(list, "unhealthy")
+	}
+	if e&onClients != 0 {
+		list = append(list, "clients")
+	}
+	if e&onCluster != 0 {
+		list = append(list, "cluster")
+	}
+	return list
 }

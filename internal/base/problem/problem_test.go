@@ -44,14 +44,14 @@ func TestTableIsComplete(t *testing.T) {
 
 // A newer replica may report a code that this binary does not know.
 func TestUnknownCode(t *testing.T) {
-	if k := Of("from_the_future"); k.Severity != Error || !k.Degrades || k.Advice(true) != "" {
+	if k := Of("from_the_future"); k.Severity != Error || !k.Degrades() || k.Advice(true) != "" {
 		t.Errorf("%+v", k)
 	}
 }
 
 // Without a leader, the advice omits commands that require one.
 func TestAdviceWithoutALeader(t *testing.T) {
-	for _, k := range All() {
+	for _, k := range withCauses() {
 		for _, command := range []string{"quorate replicas remove", "quorate workers remove", "quorate release"} {
 			if strings.Contains(k.Advice(false), command) {
 				t.Errorf("%s: %s", k.Code, k.Advice(false))
@@ -70,9 +70,26 @@ func TestDocumentationMatchesTable(t *testing.T) {
 
 // A broken application makes the cluster unhealthy, but must not block the maintenance of the replicas.
 func TestApplicationProblemsDoNotHinderARollingRestart(t *testing.T) {
-	for code, want := range map[string]bool{NoUsableWorker: false, FewWorkers: false, AllChecksFailing: false, ApplicationFailing: false, Lagging: true} {
-		if !Of(code).Degrades || Hinders(code) != want {
-			t.Errorf("%s: degrades %t, hinders %t", code, Of(code).Degrades, Hinders(code))
+	for code, want := range map[string]bool{NoUsableWorker: false, FewWorkers: false, AllChecksFailing: false, ApplicationFailing: false, ClientsRefused: false, FloatingIPUnassigned: true, Lagging: true} {
+		if !Of(code).Degrades() || Hinders(code) != want {
+			t.Errorf("%s: degrades %t, hinders %t", code, Of(code).Degrades(), Hinders(code))
+		}
+	}
+}
+
+// withCauses returns all kinds, and their variants for each cause.
+func withCauses() []Kind {
+	list := All()
+	for _, c := range causes {
+		list = append(list, For(c.code, c.cause))
+	}
+	return list
+}
+
+func TestDegradingProblemsHaveShortAdvice(t *testing.T) {
+	for _, k := range withCauses() {
+		if k.Degrades() && (k.Do == "" || strings.Count(k.Markdown(true), "`quorate ") > 2) {
+			t.Errorf("%s: %q", k.Code, k.Markdown(true))
 		}
 	}
 }
