@@ -156,10 +156,12 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 	c.StartWorker("w1", "/shop")
 	awaitShopStatus(c, http.StatusOK)
 	awaitCLI(t, c, "config apply --reason lockdown "+writeShared(c, "rules: [{path_prefix: /shop, allow_clients: [10.0.0.0/8]}]"), 0)
-	awaitShopStatus(c, http.StatusForbidden)
+	for range 6 { // the history has no earlier minute to compare with, so most requests must be refused
+		awaitShopStatus(c, http.StatusForbidden)
+	}
 
 	b := collectBundle(t, c)
-	b.wantReplay("report", `/shop .* 30 refused`, under("Before and in its first minute:", "rules.*lockdown"))
+	b.wantReplay("report", `/shop .* 180 refused`, under("Before and in its first minute:", "rules.*lockdown"))
 	b.wantReplay("why http://localhost/shop/", "403", "allow_clients")
 }
 
