@@ -70,7 +70,9 @@ func (c *Counts) confirmStandouts() {
 	failed := c.Outcomes.Sum(outcome.Kind.FailsUser)
 	var confirmed []observation.Standout
 	for _, s := range c.Standouts {
-		if !isMany(s.Failed, failed, minShare) {
+		// If no worker accepts a connection, the failure counts for whichever was tried last.
+		own := s.Failed - min(s.Failed, c.Outcomes[outcome.NotConnected])
+		if !isMany(own, failed, minShare) {
 			s.Failed = 0
 		}
 		if !isMany(s.Slow, c.Latency.Slow, minShare) {

@@ -98,6 +98,17 @@ func TestReportNamesASlowWorkerAndItsTime(t *testing.T) {
 	}
 }
 
+func TestFailedConnectionsSingleOutNoWorker(t *testing.T) {
+	for kind, want := range map[outcome.Kind]int{outcome.NotConnected: 0, outcome.WorkerError: 1} {
+		c := Counts{Standouts: []observation.Standout{{Worker: "app-1", Failed: 30}}}
+		c.Outcomes[kind] = 30
+		c.confirmStandouts()
+		if got := c.DescribeStandouts(); len(got) != want {
+			t.Errorf("%s: %q", kind, got)
+		}
+	}
+}
+
 func TestEveryApplicationHasARow(t *testing.T) {
 	dir := newHistory(t)
 	traffic := []observation.Traffic{{Context: "/a", Requests: 9000, ServerErrors: 20}}
