@@ -104,7 +104,10 @@ func (w *responseWriter) writeFile(f *files.File) {
 	case refused:
 	case err == nil:
 		w.complete(nil)
-	case err == errFileTruncated, err == errRequestTimeout:
+	case err == errFileTruncated:
+		w.x.result.outcome = outcome.ProxyError
+		w.abort("quorate", err)
+	case err == errRequestTimeout:
 		w.abort("quorate", err)
 	default:
 		w.abort("client", err)

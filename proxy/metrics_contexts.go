@@ -23,7 +23,7 @@ type contextStats struct {
 	duration  [len(codes)]atomic.Int64                       // nanoseconds
 	latency   [len(counters.LatencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
 	local     [len(codes)]atomic.Uint64                      // requests that the replica has answered, by status class
-	unlisted  [len(codes)]atomic.Uint64                      // tunnels and responses in maintenance mode, which have no series by status class
+	unlisted  [len(codes)]atomic.Uint64                      // tunnels and intended 5xx responses, which have no series by status class
 	abandoned atomic.Uint64
 	meter     *hour.Meter
 	pathMeter *hour.Meter // shared by the applications at the same path
@@ -176,7 +176,7 @@ func (s *stats) countForApplication(r *record) {
 		c = r.lastCounted.find(s, r.application)
 	}
 	switch {
-	case r.Status == 101 || r.Outcome == outcome.Maintenance:
+	case r.Status == 101, r.Outcome == outcome.Maintenance, r.Outcome == outcome.Refused && class == 5:
 		c.unlisted[class].Add(1)
 		took = -1
 	case r.Context == "" || r.Outcome == outcome.Vanished:

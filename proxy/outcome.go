@@ -64,7 +64,9 @@ func (a *attempt) outcomeOfResponse() outcome.Kind {
 		return byStatus
 	case res.cause == errRequestTimeout && x.hasWaited(x.trip.since, minPollInterval):
 		return outcome.Incomplete
-	case res.cause == errRequestTimeout, res.cause == errAborted:
+	case res.cause == errRequestTimeout: // the transfer was too long for the limit
+		return outcome.Refused
+	case res.cause == errAborted:
 		return outcome.ProxyError
 	case x.hasWaited(x.trip.since, minAbandonedBodyWait):
 		return outcome.Abandoned

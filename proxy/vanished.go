@@ -65,7 +65,7 @@ func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
 
 // update follows the change of a worker's record.
 func (u *undeployments) update(old, next *fsm.Node, s *stats) {
-	if old != nil && next != nil && old.Removed == next.Removed && countContexts(old) == countContexts(next) {
+	if old != nil && next != nil && old.Removed == next.Removed && slices.EqualFunc(old.VHosts, next.VHosts, hasSamePaths) {
 		return
 	}
 	before, after := applicationsOf(old), applicationsOf(next)
@@ -87,11 +87,8 @@ func (u *undeployments) update(old, next *fsm.Node, s *stats) {
 	}
 }
 
-func countContexts(n *fsm.Node) (count int) {
-	for i := range n.VHosts {
-		count += len(n.VHosts[i].Contexts)
-	}
-	return count
+func hasSamePaths(a, b fsm.VHost) bool {
+	return slices.EqualFunc(a.Contexts, b.Contexts, func(x, y fsm.Context) bool { return x.Path == y.Path })
 }
 
 // hasHadUsers reports whether an application has had requests other than those of a scanner.
@@ -139,7 +136,8 @@ func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path)
 	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
 	for len(u.byPath) > 0 && len(path) > len(matched) {
 		for host, x := range u.byPath[fsm.Path(path)] {
-			if t.WouldSelect(f, path, x.aliases) {
+			isCatchAll := host == "" && path == "/"
+			if t.WouldSelect(f, path, x.aliases) && !(isCatchAll && mayBeScan(t, f)) {
 				x.demand.Add(1)
 				return appid.ID{Host: host, Path: fsm.Path(strings.Clone(path))}, true
 			}
@@ -150,4 +148,13 @@ func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path)
 		path = path[:max(1, strings.LastIndexByte(path, '/'))]
 	}
 	return id, false
+}
+
+// mayBeScan reports whether a request says nothing about the demand for a root context that every unknown
+// path and host would select. Operators often remove the server's welcome page beside their applications.
+func mayBeScan(t *route.Table, f *route.Request) bool {
+	for range t.Deployments() {
+		return len(f.Cookies) == 0 && f.Path.Match != "/"
+	}
+	return false
 }

@@ -77,6 +77,12 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 	want("shop.example", "/cart", "404 shop.example/cart vanished")
 	r.undeployed.sweep(time.Now().Add(2*demandPeriod), r.state)
 	want("shop.example", "/cart", "404  refused")
+
+	want("localhost", "/ok", "200 / served")
+	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}},
+		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/app"}})
+	want("localhost", "/wp-login.php", "404  refused")
+	want("localhost", "/", "404 / vanished")
 }
 
 func TestDepartedApplicationsMakeRoomForNewOnes(t *testing.T) {

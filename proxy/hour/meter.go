@@ -60,7 +60,8 @@ type Meter struct {
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
-	series          *series // nil until a step has had requests; guarded by Traffic.mu
+	atLastAnswer    outcome.Counts // the totals after the last step with an answered request; guarded by Traffic.mu
+	series          *series        // nil until a step has had requests; guarded by Traffic.mu
 }
 
 // Count is Add for a worker's complete response.
@@ -213,9 +214,11 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 	for id, meter := range t.sites {
 		r, now := meter.recent(t.count), meter.Outcomes()
 		twoSteps, threeSteps := &meter.window[(t.count+windowSteps-1)%windowSteps], &meter.window[(t.count+windowSteps-2)%windowSteps]
+		streak := now.Since(meter.atLastAnswer)
 		a := errorrate.Application{Context: string(id.Path), Host: id.Host, Workers: r.Failing,
 			Unanswered: max(uint32(now.Since(twoSteps.outcomes)[outcome.Abandoned]), meter.overdue.Load()-twoSteps.overdue),
-			Answered:   uint32(now.Since(threeSteps.outcomes).Sum(outcome.Kind.IsAnswered))}
+			Answered:   uint32(now.Since(threeSteps.outcomes)[outcome.Served]),
+			Streak:     uint32(streak.Sum(outcome.Kind.BlamesWorker) - streak[outcome.Abandoned])}
 		if a.SetOutcomes(r.Outcomes); a.Requests+a.Unanswered > 0 {
 			list = append(list, a)
 		}

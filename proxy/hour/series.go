@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // A series holds the steps since the first request, oldest first.
@@ -20,6 +21,9 @@ func (m *Meter) advance(position int) {
 	}
 	p := counters.Point{Requests: uint32(step.timed) + now.untimed - start.untimed, Errors: now.errors - start.errors,
 		P50: float32(step.quantile(0.5)), P99: float32(step.quantile(0.99))}
+	if now.outcomes.Since(start.outcomes).Sum(outcome.Kind.IsAnswered) > 0 {
+		m.atLastAnswer = now.outcomes
+	}
 	if m.window[position] = now; m.series == nil && p.Requests > 0 {
 		m.series = new(series)
 	}

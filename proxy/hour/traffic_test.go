@@ -147,7 +147,7 @@ func TestSizesAreBounded(t *testing.T) {
 	if size := unsafe.Sizeof(Traffic{}); size > 100<<10 {
 		t.Errorf("Traffic has %d bytes", size)
 	}
-	if size := unsafe.Sizeof(Worker{}); size > 3300 {
+	if size := unsafe.Sizeof(Worker{}); size > 3500 {
 		t.Errorf("Worker has %d bytes", size)
 	}
 	c := newClock()

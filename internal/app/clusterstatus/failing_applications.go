@@ -51,7 +51,7 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 	for id, counted := range sumErrors(a.Members) {
 		sum := describeErrors(counted)
 		since, wasFailing := starts[id]
-		if !exceedsThresholds(sum, wasFailing) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
+		if !exceedsThresholds(sum, wasFailing) && !failsEveryRequest(counted) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
 			continue
 		}
 		sum.Since = cmp.Or(since, a.Now.UTC())
@@ -99,6 +99,11 @@ func describeErrors(c *errorrate.Application) *admin.FailingApplication {
 	}
 	f.Cause = failures.MainFailure()
 	return f
+}
+
+// failsEveryRequest finds an outage of an application with too little traffic for the thresholds.
+func failsEveryRequest(c *errorrate.Application) bool {
+	return c.Streak >= minFailingErrors && c.Errors > 0 && c.Errors == c.Requests
 }
 
 func exceedsThresholds(sum *admin.FailingApplication, wasFailing bool) bool {

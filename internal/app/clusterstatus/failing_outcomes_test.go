@@ -61,3 +61,19 @@ func TestWhichOutcomesMakeAnApplicationFail(t *testing.T) {
 		}
 	}
 }
+
+func TestQuietApplicationFailsAfterTenErrorsInARow(t *testing.T) {
+	in, traffic := inputOf(shop.state(t)), hour.New(1, testTime)
+	const requests, want = "xxxxxxxxxxx.xxxxxxxxxx", "---------FF----------F"
+	got := ""
+	for i, result := range requests {
+		uptime := time.Duration(i) * 2 * hour.Every
+		traffic.Tick(testTime.Add(uptime), uptime)
+		traffic.Site(appid.Parse("/shop")).Add(map[rune]outcome.Kind{'x': outcome.WorkerError, '.': outcome.Served}[result], 0, nil)
+		in.Members[0].Report.Applications = traffic.ApplicationErrors(testTime.Add(uptime), uptime)
+		got += []string{"-", "F"}[len(Build(in).Workers.Failing)]
+	}
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

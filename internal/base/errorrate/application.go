@@ -22,8 +22,10 @@ type Application struct {
 	Outcomes outcome.Counts `json:"outcomes,omitzero"`
 	// Unanswered is the number of requests that were abandoned or became overdue in the last 15 to 30 seconds.
 	Unanswered uint32 `json:"unanswered,omitempty"`
-	// Answered is the number of requests that the application has handled in the last 30 to 45 seconds.
+	// Answered is the number of requests that the application has served in the last 30 to 45 seconds.
 	Answered uint32 `json:"answered,omitempty"`
+	// Streak is the number of errors that workers have caused since about the last answered request, however long ago.
+	Streak uint32 `json:"streak,omitempty"`
 }
 
 // SetOutcomes sets Outcomes, Requests and Errors.
@@ -45,7 +47,7 @@ func (a *Application) Failures() (c outcome.Counts) {
 }
 
 // IsHung reports whether the unanswered requests count as errors. Long polls look the same, so that is the
-// case only if less than a tenth of the requests is answered.
+// case only if less than a tenth of the requests is served.
 func (a *Application) IsHung() bool { return uint64(a.Unanswered) > 9*uint64(a.Answered) }
 
 // Add adds the counts of another replica.
@@ -54,6 +56,7 @@ func (a *Application) Add(other *Application) {
 	a.Errors += other.Errors
 	a.Unanswered += other.Unanswered
 	a.Answered += other.Answered
+	a.Streak += other.Streak
 	a.Outcomes.Add(other.Outcomes)
 	a.Workers = append(a.Workers, other.Workers...)
 }

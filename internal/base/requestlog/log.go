@@ -32,6 +32,8 @@ const (
 
 func classOf(r *Request) class {
 	switch {
+	case r.Kind == outcome.Abandoned: // long polls must not displace the other failures
+		return slow
 	case r.Kind.FailsUser(), len(r.Attempts) > 1 && slices.ContainsFunc(r.Attempts[:len(r.Attempts)-1], hasError):
 		return failed
 	case r.Duration >= slowDuration && !r.Stream:

@@ -216,7 +216,7 @@ func (q *Query) selectsApplicationOf(r *Request) bool {
 // canMatch reports whether q can select a request of a class.
 func (q *Query) canMatch(c class) bool {
 	if q.kinds != nil && !slices.ContainsFunc(q.kinds, func(k outcome.Kind) bool { return !k.FailsUser() }) {
-		return c == failed
+		return c == failed || c == slow && slices.Contains(q.kinds, outcome.Abandoned)
 	}
 	lowest := 100
 	if q.statuses != nil {

@@ -106,7 +106,9 @@ var errLoop = errors.New("the url leads back to the load balancer, at a path tha
 
 func (a *Authenticator) askService(ctx context.Context, r *Request, rule *route.Auth, uris ...string) *local.Response {
 	if _, at := r.Facts.Headers.HeaderValue(loopdetect.Auth, 0); at > 0 {
-		return unavailable(rule, errLoop)
+		response := unavailable(rule, errLoop)
+		response.Outcome = outcome.Refused // any client can send the header; in a real loop, the outer request fails
+		return response
 	}
 	var granted *Response
 	for _, uri := range uris {
