@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -30,6 +31,7 @@ var flagNames = map[string]nameSource{
 	"method":       words("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"),
 	"on-failure":   words("drain", "hold"),
 	"op":           allOps,
+	"outcome":      words(requestlog.OutcomeFilters()...),
 	"output":       words("text", "json"),
 	"path":         contextPaths,
 	"replica":      replicaNames,

@@ -139,18 +139,26 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 	return err
 }
 
+// OutcomeFilters returns the values of the parameter outcome.
+func OutcomeFilters() []string {
+	names := []string{"failed"}
+	for k := outcome.Unknown + 1; k < outcome.NumKinds; k++ {
+		names = append(names, k.String())
+	}
+	return names
+}
+
 // addKinds adds a list of outcomes, in which "failed" stands for all that fail the user.
 func (q *Query) addKinds(list string) error {
 	for name := range strings.SplitSeq(strings.ToLower(list), ",") {
-		name, before, valid := strings.TrimSpace(name), len(q.kinds), []string{"failed"}
+		name, before := strings.TrimSpace(name), len(q.kinds)
 		for k := outcome.Unknown + 1; k < outcome.NumKinds; k++ {
-			valid = append(valid, k.String())
 			if name == k.String() || name == "failed" && k.FailsUser() {
 				q.kinds = append(q.kinds, k)
 			}
 		}
 		if len(q.kinds) == before {
-			return errors.New("must be one or more of " + strings.Join(valid, ", "))
+			return errors.New("must be one or more of " + strings.Join(OutcomeFilters(), ", "))
 		}
 	}
 	return nil
