@@ -3,9 +3,11 @@ import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpSession;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Responds like the embedded Tomcat worker. The servlet also runs on the oldest servers, so it uses
@@ -32,6 +34,19 @@ public class Shop extends HttpServlet {
                     throw new IOException(e);
                 }
                 text = "slow";
+                break;
+            case "/fragile":
+                String marker = System.getProperty("faults") + request.getContextPath();
+                while (new File(marker + ".hangs").exists()) {
+                    LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
+                }
+                // Without a length, WildFly ends the response normally after an exception, which hides it from any proxy.
+                response.setContentLength("first part\nshop\n".length());
+                response.getWriter().println("first part");
+                response.flushBuffer();
+                if (new File(marker + ".throws").exists()) {
+                    throw new IllegalStateException("the page has failed after its first flush");
+                }
                 break;
             case "/echo":
                 int length = 0;

@@ -39,8 +39,9 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
  * With the property hostName, it registers that name and listens on all addresses.
+ * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
- * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
+ * "deploy /shop", "reload /shop", "fail-reload /shop", "load 50", "stop", "break /shop" (respond with 500),
  * "repair /shop", "hang" (occupy all request threads), "resume". The answer to each is "done LINE".
  */
 public final class Worker {
@@ -127,7 +128,8 @@ public final class Worker {
                     service.remove(context);
                     server.forget(words[1]);
                 }
-                case "reload" -> reload(service, server.context(words[1]), route);
+                case "reload" -> reload(service, server.context(words[1]), route, true);
+                case "fail-reload" -> reload(service, server.context(words[1]), route, false);
                 case "break" -> broken.add(server.context(words[1]).getPath());
                 case "repair" -> broken.remove(server.context(words[1]).getPath());
                 case "hang" -> occupyThreads(connector);
@@ -182,11 +184,14 @@ public final class Worker {
     }
 
     /** Tells the balancer of a reload while it happens, as the listener in a server.xml does. */
-    private static void reload(ModClusterService service, Container.AppContext context, String route) {
+    private static void reload(ModClusterService service, Container.AppContext context, String route, boolean succeeds) {
         LifecycleListener listener = event -> {
             switch (event.getType()) {
                 case Lifecycle.BEFORE_STOP_EVENT -> service.stop(context);
-                case Lifecycle.CONFIGURE_START_EVENT -> addApp(context.tomcat, route); // a reload forgets all servlets
+                case Lifecycle.CONFIGURE_START_EVENT -> {
+                    addApp(context.tomcat, route); // a reload forgets all servlets
+                    context.tomcat.setConfigured(succeeds);
+                }
                 case Lifecycle.AFTER_START_EVENT -> service.start(context);
                 default -> { }
             }
@@ -196,7 +201,7 @@ public final class Worker {
         context.tomcat.removeLifecycleListener(listener);
     }
 
-    /** Answers with what it saw: session, release, slow, drip, echo, once, addresses, headers. */
+    /** Answers with what it saw: session, release, slow, drip, fragile, echo, once, addresses, headers. */
     private static final class App extends HttpServlet {
         private final String route;
         private final ConcurrentHashMap<String, Integer> arrived = new ConcurrentHashMap<>();
@@ -243,6 +248,16 @@ public final class Worker {
                     }
                 } catch (InterruptedException e) {
                     throw new IOException(e);
+                }
+            } else if (path.startsWith("/fragile")) {
+                String marker = System.getProperty("faults") + request.getContextPath();
+                while (new File(marker + ".hangs").exists()) {
+                    LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
+                }
+                response.getWriter().println("first part");
+                response.flushBuffer();
+                if (new File(marker + ".throws").exists()) {
+                    throw new IllegalStateException("the page has failed after its first flush");
                 }
             } else if (path.startsWith("/echo")) {
                 long length = request.getInputStream().transferTo(java.io.OutputStream.nullOutputStream());

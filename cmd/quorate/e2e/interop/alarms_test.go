@@ -1,0 +1,271 @@
+//go:build check
+
+package interop
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+const (
+	// maxAlarmDelay is the time in which status, the console and the metric must name a broken application.
+	maxAlarmDelay = time.Minute
+	// maxAlarmAftermath is the minute for which failures count, plus time for the last requests to end.
+	maxAlarmAftermath = 75 * time.Second
+
+	// A patient client waits for longer than the response timeout.
+	patient   = 2 * time.Minute
+	impatient = 5 * time.Second
+)
+
+func TestCheckAlarmsWithTomcat(t *testing.T) {
+	t.Parallel() // mostly idle
+	classes := buildTomcat(t)
+	for name, protocol := range map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var w *tomcat
+			checkAlarms(t, fragileServer{
+				start: func(mcmp []string, option string) {
+					w = startTomcat(t, classes, "w1", mcmp, option, "-Dprotocol="+protocol)
+				},
+				stop:         func() error { return w.Stop() },
+				failRedeploy: func() { w.Do("fail-reload /shop") },
+				redeploy: func() {
+					w.Do("undeploy /shop")
+					w.Do("deploy /shop")
+				},
+			})
+		})
+	}
+}
+
+func TestCheckAlarmsWithWildFly(t *testing.T) {
+	t.Parallel() // mostly idle
+	home, good, bad := unpackWildFly(t), t.TempDir(), t.TempDir()
+	buildWar(t, home, "shop", good, "testdata/wildfly/Shop.java")
+	writeWar(t, filepath.Join(home, "standalone/deployments/api.war"), good)
+	const descriptor = "<web-app><listener><listener-class>Missing</listener-class></listener></web-app>"
+	if err := os.CopyFS(bad, fstest.MapFS{"WEB-INF/web.xml": {Data: []byte(descriptor)}}); err != nil {
+		t.Fatal(err)
+	}
+	var w *wildfly
+	checkAlarms(t, fragileServer{
+		start:        func(mcmp []string, option string) { w = startWildFly(t, home, "w1", "ajp", mcmp, nil, option) },
+		stop:         func() error { return w.stop() },
+		failRedeploy: func() { writeWar(t, w.shop, bad) },
+		redeploy:     func() { writeWar(t, w.shop, good) },
+	})
+}
+
+// A fragileServer is the worker w1, which has the page "fragile" in /shop and /api.
+type fragileServer struct {
+	start                  func(mcmp []string, option string)
+	stop                   func() error
+	failRedeploy, redeploy func() // of /shop
+}
+
+// checkAlarms breaks and repairs the applications of a server, while each gets five requests per second.
+// Hung pages have a step of their own, because they occupy the threads of the whole server.
+func checkAlarms(t *testing.T, server fragileServer) {
+	report := e2ekit.Report{T: t}
+	defer report.Print()
+	c, faults := e2ekit.StartCluster(t), t.TempDir()
+	_, mcmp := c.Addresses()
+	start := func() { server.start(mcmp, "-Dfaults="+faults) }
+	start()
+	waitUsable(c, "w1", "/shop", "/api")
+
+	type harm struct {
+		name, app     string
+		patience      time.Duration
+		cause, repair func()
+	}
+	pageHarm := func(name, app, suffix string, patience time.Duration) harm {
+		marker := faults + app + suffix
+		return harm{name, app, patience, func() { c.WriteFile(marker, "") }, func() { c.Must(os.Remove(marker)) }}
+	}
+	for _, step := range [][]harm{
+		{pageHarm("exception after the first flush", "/api", ".throws", patient), {"failed redeployment", "/shop", patient, server.failRedeploy, server.redeploy}},
+		{pageHarm("hung pages, patient clients", "/api", ".hangs", patient), pageHarm("hung pages, impatient clients", "/shop", ".hangs", impatient)},
+		{{"all workers stopped", "/shop", patient, func() { c.Must(server.stop()) }, start}},
+	} {
+		var apps []string
+		clients := map[string]*visitors{}
+		for _, h := range step {
+			apps = append(apps, h.app)
+			clients[h.app] = startVisitors(c, h.app+"/fragile", 200*time.Millisecond, h.patience)
+		}
+		for _, v := range clients {
+			v.await("200", 100) // earlier successes delay an alarm
+		}
+		awaitAlarms(c, apps, false, time.Now(), e2ekit.Timeout)
+
+		broken := time.Now()
+		for _, h := range step {
+			h.cause()
+		}
+		raised := awaitAlarms(c, apps, true, broken, maxAlarmDelay)
+		for _, h := range step {
+			h.repair()
+		}
+		waitUsable(c, "w1", "/shop", "/api")
+		ended := awaitAlarms(c, apps, false, time.Now(), maxAlarmAftermath)
+		if code, out, _ := c.RunCLI(0, "status"); code != 0 {
+			t.Errorf("status exits with %d after the repair:\n%s", code, out)
+		}
+		for _, h := range step {
+			clients[h.app].await("200", 5)
+			report.Add(h.name, "named after %s, until %s after the repair; clients got %v", raised[h.app], ended[h.app], clients[h.app].stop())
+		}
+	}
+}
+
+var badVerdict = regexp.MustCompile(`(?s)<div id="verdict" class="bad">.*?</div>`)
+
+// readAlarms returns the alarms of status, the console and the metric. A text is empty if there is none.
+func readAlarms(c *e2ekit.Cluster) map[string]string {
+	c.T.Helper()
+	get := func(replica int, path string) string {
+		response, err := visitorClient.Get("http://" + c.Replicas[replica].Admin + path)
+		c.Must(err)
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		if err != nil || response.StatusCode != http.StatusOK {
+			c.T.Fatalf("GET %s: %s, %v", path, response.Status, err)
+		}
+		return string(body)
+	}
+	alarms := map[string]string{"status": "", "console": badVerdict.FindString(get(1, "/")), "metric": ""}
+	switch code, out, errs := c.RunCLI(0, "status"); code {
+	case 0:
+	case 3:
+		alarms["status"] = out
+	default:
+		c.T.Fatalf("status exits with %d:\n%s%s", code, out, errs)
+	}
+	for line := range strings.Lines(get(2, "/metrics")) {
+		if strings.HasPrefix(line, "quorate_application_problems{") && !strings.HasSuffix(line, " 0\n") {
+			alarms["metric"] += line
+		}
+	}
+	return alarms
+}
+
+// awaitAlarms waits until all alarms name each application, or none does. It returns how long that took.
+func awaitAlarms(c *e2ekit.Cluster, apps []string, wanted bool, since time.Time, limit time.Duration) map[string]string {
+	c.T.Helper()
+	took := map[string]string{}
+	for len(took) < len(apps) {
+		time.Sleep(time.Second)
+		alarms := readAlarms(c)
+		if time.Since(since) > limit {
+			c.T.Fatalf("want alarms for %v to be %t within %s, which holds only for %v:\n%v", apps, wanted, limit, took, alarms)
+		}
+		for _, app := range apps {
+			isWrong := func(text string) bool { return strings.Contains(text, app) != wanted }
+			if slices.ContainsFunc(slices.Collect(maps.Values(alarms)), isWrong) {
+				delete(took, app)
+			} else if took[app] == "" {
+				took[app] = textfmt.Seconds(time.Since(since))
+			}
+		}
+	}
+	return took
+}
+
+var visitorClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patient}
+
+// visit requests a page, and returns the status of a whole response, "gave up" or "broken".
+func visit(ctx context.Context, address, path string, patience time.Duration) string {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	if err != nil {
+		return err.Error()
+	}
+	response, err := visitorClient.Do(request)
+	if err == nil {
+		defer response.Body.Close()
+		_, err = io.Copy(io.Discard, response.Body)
+	}
+	switch {
+	case err == nil:
+		return fmt.Sprint(response.StatusCode)
+	case ctx.Err() != nil:
+		return "gave up"
+	}
+	return "broken"
+}
+
+// visitors request one page through each replica in turn, without waiting for each other.
+type visitors struct {
+	t      testing.TB
+	cancel context.CancelFunc
+	group  sync.WaitGroup
+
+	mu      sync.Mutex
+	results map[string]int // by the result of visit
+}
+
+func startVisitors(c *e2ekit.Cluster, path string, interval, patience time.Duration) *visitors {
+	ctx, cancel := context.WithCancel(c.T.Context())
+	v := &visitors{t: c.T, cancel: cancel, results: map[string]int{}}
+	c.T.Cleanup(v.group.Wait)
+	v.group.Go(func() {
+		n := 0
+		for range syncutil.Every(ctx, interval) {
+			n++
+			address := c.Replicas[n%len(c.Replicas)].Traffic
+			v.group.Go(func() {
+				result := visit(ctx, address, path, patience)
+				v.mu.Lock()
+				defer v.mu.Unlock()
+				if ctx.Err() == nil {
+					v.results[result]++
+				}
+			})
+		}
+	})
+	return v
+}
+
+func (v *visitors) counts() map[string]int {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return maps.Clone(v.results)
+}
+
+// await waits until n more requests have had the result.
+func (v *visitors) await(result string, n int) {
+	v.t.Helper()
+	want := v.counts()[result] + n
+	e2ekit.WaitFor(v.t, patient, fmt.Sprintf("%d times the result %s", want, result), func() error {
+		if got := v.counts(); got[result] < want {
+			return fmt.Errorf("got %v", got)
+		}
+		return nil
+	})
+}
+
+func (v *visitors) stop() map[string]int {
+	v.cancel()
+	v.group.Wait()
+	return v.counts()
+}
