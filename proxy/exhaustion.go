@@ -18,6 +18,10 @@ import (
 const (
 	// One search closes one in reclaimShare connections, so that its cost is spread over as many new clients.
 	reclaimShare = 32
+	// minIdle protects connections in active use, whose next request may already be on its way.
+	minIdle = time.Second
+	// waitPause is how long no client waits for a connection to reach minIdle, after that has been in vain.
+	waitPause = 5 * time.Second
 	// reclaimPause is the time between searches that find no idle connection.
 	reclaimPause = 50 * time.Millisecond
 	// closeDelay is about how long reclaimed connections take to close.
@@ -36,6 +40,7 @@ type exhaustion struct {
 
 	mu          sync.Mutex
 	searchAfter time.Time
+	waitAfter   time.Time
 	refusals    counters.Refusals
 	lastRefusal time.Time
 }
@@ -50,15 +55,45 @@ func (e *exhaustion) replaceBorrower(old, next *clientConn) bool {
 	return false
 }
 
-// reclaimIdle closes the connections that have been idle longest, and reports whether there were any.
+// reclaimIdle closes the connections that have been idle longest, and reports whether there were any. It waits
+// for up to minIdle if they have only just become idle.
 func (p *Proxy) reclaimIdle() (found bool) {
-	e := &p.exhaustion
+	found, wait := p.tryReclaim(true)
+	if wait > 0 {
+		time.Sleep(wait)
+		found, _ = p.tryReclaim(false)
+	}
+	return found
+}
+
+// tryReclaim is one search of reclaimIdle. If wait is positive, another search may succeed after that time.
+func (p *Proxy) tryReclaim(isFirst bool) (found bool, wait time.Duration) {
+	e, now := &p.exhaustion, time.Now()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if time.Now().Before(e.searchAfter) {
-		return false
+	if isFirst && now.Before(e.searchAfter) {
+		return false, 0
 	}
-	oldest := p.longestIdle(1 + int(p.clients.open.Load()/reclaimShare))
+	oldest := map[*clientConn]bool{}
+	for _, c := range p.longestIdle(1 + int(p.clients.open.Load()/reclaimShare)) {
+		if wait = min(minIdle, time.Unix(0, c.since).Add(minIdle).Sub(now)); wait <= 0 {
+			oldest[c.clientConn] = true
+		}
+	}
+	switch {
+	case len(oldest) > 0:
+		p.closeIdle(oldest)
+		return true, 0
+	case !isFirst:
+		e.waitAfter = now.Add(waitPause)
+	case wait > 0 && now.After(e.waitAfter):
+		return false, wait
+	}
+	e.searchAfter = now.Add(reclaimPause)
+	return false, 0
+}
+
+func (p *Proxy) closeIdle(oldest map[*clientConn]bool) {
 	for _, l := range p.clients.listeners {
 		l.interrupt(func(c *clientConn) bool {
 			if !oldest[c] {
@@ -69,10 +104,6 @@ func (p *Proxy) reclaimIdle() (found bool) {
 			return claimIfIdle(c)
 		})
 	}
-	if len(oldest) == 0 {
-		e.searchAfter = time.Now().Add(reclaimPause)
-	}
-	return len(oldest) > 0
 }
 
 // freeDescriptors is like reclaimIdle, but also gives the connections time to close.
@@ -94,12 +125,14 @@ func (c *clientConn) closeAfterRequest() {
 	c.l.p.exhaustion.closing.Add(1)
 }
 
-// longestIdle returns up to n connections that have served a request and wait for another.
-func (p *Proxy) longestIdle(n int) map[*clientConn]bool {
-	type idleConn struct {
-		*clientConn
-		since int64
-	}
+// An idleConn has served a request, and waits for another.
+type idleConn struct {
+	*clientConn
+	since int64 // in Unix ns
+}
+
+// longestIdle returns up to n idle connections, the oldest first.
+func (p *Proxy) longestIdle(n int) []idleConn {
 	var all []idleConn
 	for _, l := range p.clients.listeners {
 		l.mu.Lock()
@@ -107,8 +140,7 @@ func (p *Proxy) longestIdle(n int) map[*clientConn]bool {
 			since, isIdle := c.lastUsed.Load(), c.idle.Load()
 			if h := c.h2.Load(); h != nil {
 				at, hasNoStream := h.Idle()
-				isNew := p.Uptime()-time.Duration(c.established.Load()) < parkAfter // its first request may be on the way
-				since, isIdle = at.UnixNano(), hasNoStream && !isNew
+				since, isIdle = at.UnixNano(), hasNoStream
 			}
 			if isIdle && since != 0 && !c.reclaimed.Load() {
 				all = append(all, idleConn{c, since})
@@ -117,11 +149,7 @@ func (p *Proxy) longestIdle(n int) map[*clientConn]bool {
 		l.mu.Unlock()
 	}
 	slices.SortFunc(all, func(a, b idleConn) int { return cmp.Compare(a.since, b.since) })
-	oldest := map[*clientConn]bool{}
-	for _, c := range all[:min(n, len(all))] {
-		oldest[c.clientConn] = true
-	}
-	return oldest
+	return all[:min(n, len(all))]
 }
 
 // recordRefusal counts a client that the replica has turned away for lack of a resource.

@@ -9,11 +9,12 @@ import (
 )
 
 func TestLongestIdleConnectionMakesRoom(t *testing.T) {
+	t.Parallel()
 	const limit = 3
 	r := startProxy(t, func(c *Config) { c.Limits.Connections = limit })
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	var clients []*rawClient
-	for i := range 3 * minRefusals {
+	for i := range 3 * limit {
 		clients = append(clients, dial(t, r.addr))
 		clients[i].get().want(t, 200, "w1")
 		testenv.Eventually(t, "all to be idle", func() bool { return len(r.longestIdle(99)) == min(i+1, limit) })
@@ -60,4 +61,18 @@ func TestBusyConnectionsStayAndRefusalsAreReported(t *testing.T) {
 	if _, isReported := r.Refusals(); isReported {
 		t.Error("old refusals are reported")
 	}
+}
+
+func TestConnectionInActiveUseIsNotClosed(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.Limits.Connections = 1 })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	active := dial(t, r.addr)
+	active.get().want(t, 200, "w1")
+	testenv.Eventually(t, "it to be idle", func() bool { return len(r.longestIdle(1)) == 1 })
+	r.longestIdle(1)[0].lastUsed.Add(int64(time.Hour)) // whenever the proxy looks, it has just been used
+	if got := r.get("/"); got.StatusCode != 503 {
+		t.Errorf("the new client got %d, want 503", got.StatusCode)
+	}
+	active.get().want(t, 200, "w1")
 }

@@ -26,6 +26,7 @@ func (a *attempt) countOutcome(f *attemptError) {
 	} else {
 		x.result.outcome = a.outcomeOfResponse()
 	}
+	x.trip.since = time.Time{} // the next worker is not to blame for this wait
 	a.decision.RecordOutcome(x.result.outcome)
 	entry := a.logged()
 	a.target.hour.Add(x.result.outcome, statusClass(entry.Status), time.Duration(entry.Duration-entry.Connect))

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -36,7 +35,7 @@ func TestDescriptorExhaustionSparesAdminAPI(t *testing.T) {
 			t.Errorf("client %d: %v", i, err)
 		}
 	}
-	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, 2*time.Second)
+	y, kept := connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, e2ekit.Timeout) // clients can wait for others to become idle
 	t.Logf("figure: %d connections with room for %d descriptors: %s", comers, room, &y)
 	if y.served < room/4 || y.waiting > 0 || len(y.other) > 0 {
 		t.Errorf("want some served, the others refused: %s", &y)
