@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/outcome"
+	kinds "github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -171,8 +171,8 @@ func (w *world) complete(r *request, status int) {
 	x, d, c := r.worker, &r.decision, r.client
 	delete(x.inFlight, r)
 	x.lastUsed = time.Now()
-	withoutResponse := map[int]outcome.Kind{connectionLost: outcome.NoResponse, clientGaveUp: outcome.Abandoned}
-	d.RecordOutcome(cmp.Or(withoutResponse[status], outcome.OfStatus(status)))
+	withoutResponse := map[int]kinds.Kind{connectionLost: kinds.NoResponse, clientGaveUp: kinds.Abandoned}
+	d.RecordOutcome(cmp.Or(withoutResponse[status], kinds.OfStatus(status)))
 	d.End()
 	r.ticket.Release()
 	if x.slowFor == forever || status == x.status {
