@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -147,6 +148,13 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		}
 	}
 	all = withShortages(all, list)
+	for _, f := range failing {
+		isListed := func(a *application) bool { return a.Path == f.Context && a.Host == f.Host }
+		if f.Cause == outcome.Vanished && !slices.ContainsFunc(all, isListed) {
+			all = append(all, &application{Context: &admin.Context{Path: f.Context, Host: f.Host, Aliases: textfmt.NonEmpty(f.Host)}})
+			oneVHost = false
+		}
+	}
 	if !oneVHost {
 		addDistinguishingAliases(all)
 	}

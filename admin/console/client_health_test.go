@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
@@ -139,5 +140,20 @@ func TestPagesShowTheFailingApplicationsOfTheStatus(t *testing.T) {
 	}).URL
 	for _, path := range []string{"/", "/applications"} {
 		assertInOrder(t, fetchPageText(t, url+path), "Failing", "25% of the application", "most recently on w1")
+	}
+}
+
+func TestVanishedApplicationIsListedBesideItsNeighbor(t *testing.T) {
+	s := sampleStatus()
+	s.Workers.Failing = []admin.FailingApplication{{Context: "/", Host: "wiki.example", Requests: 40, Errors: 40, Cause: outcome.Vanished}}
+	shop := admin.Context{Path: "/", Host: "shop.example", Aliases: []string{"shop.example"}, Effective: enabled}
+	url := startConsole(t, func(c *Config) {
+		c.Status = func() admin.Status { return s }
+		c.Workers = func() admin.Workers {
+			return admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []admin.Context{shop}}}}
+		}
+	}).URL
+	for _, path := range []string{"/", "/applications"} {
+		assertInOrder(t, fetchPageText(t, url+path), "wiki.example", "Failing", "shop.example", "Healthy")
 	}
 }
