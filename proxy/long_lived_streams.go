@@ -53,7 +53,7 @@ func (w *roundTrip) beginStream() {
 	x := w.x
 	w.streaming, x.result.streamed = true, true
 	x.running.await(awaitsStream)
-	w.u.node.AddStreams(1)
+	w.addStreams(1)
 	if w.c != nil {
 		w.u.pool.Detach(w.c)
 	}
@@ -67,6 +67,13 @@ func (w *roundTrip) beginStream() {
 	s.open[x] = struct{}{}
 }
 
+func (w *roundTrip) addStreams(n int32) {
+	w.u.node.AddStreams(int64(n))
+	if x := w.x; !x.grpc { // a silent call may be hung
+		x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddStreams(n)
+	}
+}
+
 // endStream undoes beginStream. Call it before the worker's connection is released.
 func (w *roundTrip) endStream() {
 	if !w.streaming {
@@ -74,7 +81,7 @@ func (w *roundTrip) endStream() {
 	}
 	x := w.x
 	w.streaming = false
-	w.u.node.AddStreams(-1)
+	w.addStreams(-1)
 	s := &x.p.streams
 	s.mu.Lock()
 	delete(s.open, x)

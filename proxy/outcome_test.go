@@ -242,7 +242,13 @@ func TestEventStreamIsServedHoweverItEnds(t *testing.T) {
 	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n\n\r\n"))
 	r.register("w1", w)
 	response, err := http.Get("http://" + r.addr)
+	whileOpen := r.ApplicationErrors()
 	w.kill()
 	finish(response, err)
 	r.wantOutcome(appid.ID{Path: "/"}, outcome.Served)
+	for _, got := range [][]errorrate.Application{whileOpen, r.ApplicationErrors()} {
+		if len(got) != 1 || got[0].Requests != 1 || got[0].Answered != 1 {
+			t.Errorf("the status counts %+v, want one served request", got)
+		}
+	}
 }

@@ -18,6 +18,7 @@ const windowSteps = 4
 type counts struct {
 	errors, untimed uint32
 	overdue         uint32
+	streams         int32
 	outcomes        outcome.Counts
 	times           [buckets]uint32
 }
@@ -56,6 +57,7 @@ type Recent struct {
 type Meter struct {
 	errors, untimed atomic.Uint32
 	overdue         atomic.Uint32
+	streams         atomic.Int32
 	outcomes        [outcome.NumKinds]atomic.Uint64
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
@@ -86,6 +88,9 @@ func (m *Meter) Add(kind outcome.Kind, took time.Duration, worker *Worker) {
 // AddOverdue records a request that has used up most of its response timeout, and is still waiting.
 func (m *Meter) AddOverdue() { m.overdue.Add(1) }
 
+// AddStreams changes the number of open streams. They are being served, but Add sees them only when they end.
+func (m *Meter) AddStreams(n int32) { m.streams.Add(n) }
+
 // Outcomes returns the totals since the meter was created.
 func (m *Meter) Outcomes() (c outcome.Counts) {
 	for kind := range c {
@@ -95,7 +100,7 @@ func (m *Meter) Outcomes() (c outcome.Counts) {
 }
 
 func (m *Meter) counts() counts {
-	c := counts{overdue: m.overdue.Load(), outcomes: m.Outcomes(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	c := counts{streams: m.streams.Load(), overdue: m.overdue.Load(), outcomes: m.Outcomes(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
 	for i := range c.times {
 		c.times[i] = m.times[i].Load()
 	}
@@ -219,6 +224,8 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 			Unanswered: max(uint32(now.Since(twoSteps.outcomes)[outcome.Abandoned]), meter.overdue.Load()-twoSteps.overdue),
 			Answered:   uint32(now.Since(threeSteps.outcomes)[outcome.Served]),
 			Streak:     uint32(streak.Sum(outcome.Kind.BlamesWorker) - streak[outcome.Abandoned])}
+		a.Answered += uint32(max(0, meter.streams.Load()-threeSteps.streams))
+		r.Outcomes[outcome.Served] += uint64(max(0, meter.streams.Load()-meter.window.start(t.count).streams))
 		if a.SetOutcomes(r.Outcomes); a.Requests+a.Unanswered > 0 {
 			list = append(list, a)
 		}

@@ -53,6 +53,9 @@ func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Loc
 		line("attempt", "%s: %s (%s, total %s)", strings.Join(textfmt.NonEmpty(a.Target(), a.Address), " at "), a.Outcome(), times, a.Duration)
 	}
 	line("outcome", "%s", r.Outcome())
+	if r.Kind.FailsUser() {
+		line("counted", "as a failure: %s", r.Kind)
+	}
 	if r.TraceID != "" {
 		line("trace", "%s", r.TraceID)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -49,7 +50,7 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 		}
 	}
 	for id, counted := range sumErrors(a.Members) {
-		sum := describeErrors(counted)
+		sum := describeErrors(counted, counted.IsHung() || hasOutlier(a.Members, counted))
 		since, wasFailing := starts[id]
 		if !exceedsThresholds(sum, wasFailing) && !failsEveryRequest(counted) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
 			continue
@@ -85,11 +86,22 @@ func sumErrors(members []raftnode.Member) map[appid.ID]*errorrate.Application {
 	return sums
 }
 
+// hasOutlier reports whether the latest errors of an application include those of an outlier. Its abandoned
+// requests are then no long polls, which the other workers would have too.
+func hasOutlier(members []raftnode.Member, c *errorrate.Application) bool {
+	isOutlier := func(u raftnode.Unhealthy) bool {
+		return u.State != route.HealthFailing && string(u.Context) == c.Context && slices.Contains(c.Workers, string(u.Route))
+	}
+	return c.Unanswered > 0 && slices.ContainsFunc(members, func(m raftnode.Member) bool {
+		return m.Reachable && slices.ContainsFunc(m.Report.Unhealthy, isOutlier)
+	})
+}
+
 // describeErrors returns the errors of an application and their main cause.
-func describeErrors(c *errorrate.Application) *admin.FailingApplication {
+func describeErrors(c *errorrate.Application, isHung bool) *admin.FailingApplication {
 	f := &admin.FailingApplication{Context: c.Context, Host: c.Host, Requests: uint64(c.Requests), Errors: uint64(c.Errors), Workers: c.Workers}
 	failures := c.Failures()
-	if c.IsHung() {
+	if isHung {
 		abandoned := c.Outcomes[outcome.Abandoned]
 		waiting := uint64(c.Unanswered) - min(uint64(c.Unanswered), abandoned+failures[outcome.NoResponse]+failures[outcome.Incomplete])
 		failures[outcome.Abandoned] = abandoned

@@ -6,8 +6,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/hour"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // Each case repeats the same requests every second, after two minutes of five successes per second.
@@ -75,5 +78,22 @@ func TestQuietApplicationFailsAfterTenErrorsInARow(t *testing.T) {
 	}
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAbandonedRequestsOfAnOutlierAreErrors(t *testing.T) {
+	counted := errorrate.Application{Context: "/shop", Unanswered: 25, Answered: 35, Workers: []string{"w1"}}
+	counted.SetOutcomes(outcome.Counts{outcome.Served: 50, outcome.Abandoned: 50})
+	for unhealthy, want := range map[raftnode.Unhealthy]int{
+		{Route: "w1", Context: "/shop", State: route.HealthOutlier}: 1,
+		{Route: "w2", Context: "/shop", State: route.HealthOutlier}: 0,
+		{Route: "w1", Context: "/blog", State: route.HealthOutlier}: 0,
+		{Route: "w1", Context: "/shop", State: route.HealthFailing}: 0,
+	} {
+		in := inputOf(shop.state(t))
+		in.Members[0].Report.Applications, in.Members[1].Report.Unhealthy = []errorrate.Application{counted}, []raftnode.Unhealthy{unhealthy}
+		if got := Build(in).Workers.Failing; len(got) != want {
+			t.Errorf("%+v: got %+v", unhealthy, got)
+		}
 	}
 }
