@@ -70,7 +70,11 @@ func TestCheckAlarmsWithWildFly(t *testing.T) {
 		start:        func(mcmp []string, option string) { w = startWildFly(t, home, "w1", "ajp", mcmp, nil, option) },
 		stop:         func() error { return w.stop() },
 		failRedeploy: func() { writeWar(t, w.shop, bad) },
-		redeploy:     func() { writeWar(t, w.shop, good) },
+		redeploy: func() {
+			w.waitMarker(".failed") // the scanner ignores an archive that is older than this marker
+			writeWar(t, w.shop, good)
+			w.writeMarker(".dodeploy")
+		},
 	})
 }
 

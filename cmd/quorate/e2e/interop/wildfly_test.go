@@ -220,7 +220,7 @@ func (w *wildfly) writeMarker(suffix string) {
 func (w *wildfly) waitMarker(suffix string) {
 	w.t.Helper()
 	e2ekit.WaitFor(w.t, 5*e2ekit.Timeout, filepath.Base(w.shop)+suffix, func() error {
-		if _, err := os.Stat(w.shop + ".failed"); err == nil {
+		if _, err := os.Stat(w.shop + ".failed"); err == nil && suffix != ".failed" {
 			w.t.Fatal("the deployment failed")
 		}
 		w.mustRun()

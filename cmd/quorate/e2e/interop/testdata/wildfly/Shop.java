@@ -41,7 +41,7 @@ public class Shop extends HttpServlet {
                     LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
                 }
                 // Without a length, WildFly ends the response normally after an exception, which hides it from any proxy.
-                response.setContentLength("first part\nshop\n".length());
+                response.setContentLength("first part\r\nshop\r\n".length());
                 response.getWriter().println("first part");
                 response.flushBuffer();
                 if (new File(marker + ".throws").exists()) {
