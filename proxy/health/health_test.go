@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -227,8 +228,8 @@ func TestResetAfterSilenceDoesNotProveDeath(t *testing.T) {
 	go func() { result <- w.Check(t.Context()) }()
 	testenv.Eventually(t, "the worker to be slow", w.node.Slow)
 	close(reset)
-	if err := <-result; err != nil {
-		t.Errorf("after a late reset: %v", err)
+	if err := <-result; err == nil || !w.node.Suspect() || !w.node.Failure.Latest().Is(failure.Silent) {
+		t.Errorf("after a late reset: %v, %+v", err, w.node.Failure.Latest())
 	}
 	if w.Check(t.Context()); !w.IsDown() {
 		t.Error("the worker closes new connections immediately, but is not down")
