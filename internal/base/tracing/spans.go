@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
 
@@ -211,7 +212,9 @@ func (m *message) addRequest(t *Trace, r *requestlog.Request, state string) {
 	m.text("quorate.balancer", r.Balancer)
 	m.text("quorate.worker", r.Worker)
 	m.text("quorate.affinity", affinityOf(r))
-	m.text("quorate.outcome", r.Kind.String())
+	if r.Kind != outcome.Served {
+		m.text("quorate.outcome", r.Kind.String())
+	}
 	m.text("quorate.reason", r.Cause())
 	if !t.Continued && t.caller.span != 0 {
 		link := m.begin(spanLink)
