@@ -87,6 +87,19 @@ func (m *message) text(key, value string) {
 	m.attribute(spanAttribute, key, value)
 }
 
+// The attributes that most spans have are encoded once.
+var (
+	methodGET   = encodeText("http.request.method", "GET")
+	schemeHTTP  = encodeText("url.scheme", "http")
+	schemeHTTPS = encodeText("url.scheme", "https")
+)
+
+func encodeText(key, value string) message {
+	m := make(message, 0, 128)
+	m.text(key, value)
+	return m
+}
+
 // copyASCII copies a value to a slice of the same length, and reports whether it is ASCII.
 func copyASCII(to, value []byte) bool {
 	const highBits = 0x8080808080808080
@@ -146,8 +159,12 @@ func (m *message) beginSpan(t *Trace, id, parent uint64, kind byte, method, rout
 	m.end(text)
 	b := binary.LittleEndian.AppendUint64(append(*m, spanKind, kind, startTime), uint64(start))
 	*m = binary.LittleEndian.AppendUint64(append(b, endTime), uint64(start+int64(took)))
-	m.text("http.request.method", method)
-	m.text("http.request.method_original", original)
+	if method == "GET" {
+		*m = append(*m, methodGET...)
+	} else {
+		m.text("http.request.method", method)
+		m.text("http.request.method_original", original)
+	}
 	return at
 }
 
@@ -195,9 +212,9 @@ func (m *message) addRequest(t *Trace, r *requestlog.Request, state string) {
 	var path [256]byte
 	m.text("url.path", bytesconv.UnsafeString(requestlog.AppendSafePath(path[:0], r.Path, len(path))))
 	if r.HTTPS {
-		m.text("url.scheme", "https")
+		*m = append(*m, schemeHTTPS...)
 	} else {
-		m.text("url.scheme", "http")
+		*m = append(*m, schemeHTTP...)
 	}
 	m.server(requestlog.SafeHost(r.Host))
 	m.text("client.address", r.Client)
