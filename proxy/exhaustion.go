@@ -76,7 +76,8 @@ func (p *Proxy) tryReclaim(isFirst bool) (found bool, wait time.Duration) {
 	}
 	oldest := map[*clientConn]bool{}
 	for _, c := range p.longestIdle(1 + int(p.clients.open.Load()/reclaimShare)) {
-		if wait = min(minIdle, time.Unix(0, c.since).Add(minIdle).Sub(now)); wait <= 0 {
+		wait = min(minIdle, time.Unix(0, c.since).Add(minIdle).Sub(now))
+		if wait <= 0 {
 			oldest[c.clientConn] = true
 		}
 	}
@@ -108,7 +109,8 @@ func (p *Proxy) closeIdle(oldest map[*clientConn]bool) {
 
 // freeDescriptors is like reclaimIdle, but also gives the connections time to close.
 func (p *Proxy) freeDescriptors() (found bool) {
-	if found = p.reclaimIdle(); found {
+	found = p.reclaimIdle()
+	if found {
 		time.Sleep(closeDelay)
 	}
 	return found

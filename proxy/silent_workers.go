@@ -55,7 +55,8 @@ func (s *dispatch) recheckSessionWorker(t *target) (stays bool) {
 	if len(others) == 0 {
 		return false
 	}
-	if others = s.avoidSilentWorkers(others); len(others) == 0 {
+	others = s.avoidSilentWorkers(others)
+	if len(others) == 0 {
 		return true
 	}
 	t.health.Recheck()

@@ -58,7 +58,8 @@ func applicationsOf(n *fsm.Node) map[appid.ID][]string {
 func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
 	u, next := &p.undeployed, t.Record(r)
 	u.update(u.records[r], next, p.stats)
-	if u.records[r] = next; next == nil {
+	u.records[r] = next
+	if next == nil {
 		delete(u.records, r)
 	}
 }

@@ -66,7 +66,8 @@ func (w *Worker) recordSilence(since time.Time) (left time.Duration) {
 	w.silentSince.Store(&since)
 	w.setSlow(true)
 	w.node.Failure.Notice(w.kindOfSilence(), since)
-	if left = w.responseTimeout() - time.Since(since); left <= 0 {
+	left = w.responseTimeout() - time.Since(since)
+	if left <= 0 {
 		w.markSuspect(errSilent)
 	}
 	return left

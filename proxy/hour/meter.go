@@ -226,7 +226,8 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 			Streak:     uint32(streak.Sum(outcome.Kind.BlamesWorker) - streak[outcome.Abandoned])}
 		a.Answered += uint32(max(0, meter.streams.Load()-threeSteps.streams))
 		r.Outcomes[outcome.Served] += uint64(max(0, meter.streams.Load()-meter.window.start(t.count).streams))
-		if a.SetOutcomes(r.Outcomes); a.Requests+a.Unanswered > 0 {
+		a.SetOutcomes(r.Outcomes)
+		if a.Requests+a.Unanswered > 0 {
 			list = append(list, a)
 		}
 	}

@@ -58,7 +58,11 @@ func (t *Table) InGrace() iter.Seq[Deployment] {
 				continue
 			}
 			e := t.selectionAmongPeers(&d)
-			if checks++; checks > maxGraceChecks || e.isFailing(c) && e.keepsSessions(c) && !yield(d) {
+			checks++
+			if checks > maxGraceChecks {
+				return
+			}
+			if e.isFailing(c) && e.keepsSessions(c) && !yield(d) {
 				return
 			}
 		}
