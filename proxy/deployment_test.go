@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestRejectionAndClientErrorCountAgainstTheWorkersVersion(t *testing.T) {
@@ -27,6 +28,9 @@ func TestRejectionAndClientErrorCountAgainstTheWorkersVersion(t *testing.T) {
 	}
 	updated.release <- true
 	busy.read("GET").want(t, 200, "w1")
+	testenv.Eventually(t, "the attempts have ended", func() bool {
+		return r.Table().Node("w1").InFlight()+r.Table().Node("w2").InFlight() == 0
+	})
 	outcomes := r.Table().RolloutOutcomes()[0]
 	if old, new := outcomes.Old.All(), outcomes.New.All(); new.Requests != 2 || new.Failures != 1 || old.Requests != 1 || old.ClientErrors != 1 {
 		t.Errorf("the new version has %+v, and the old one %+v", new, old)
