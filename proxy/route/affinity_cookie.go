@@ -224,7 +224,7 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 // competesWith reports whether worker w could serve the request in place of d.Node, regardless of
 // w's status.
 func (d *Decision) competesWith(w *worker, f *Request) bool {
-	if only := f.matched.requiredBalancer(); only != "" && only != w.balancer.Name {
+	if only := f.matched.RequiredBalancer(); only != "" && only != w.balancer.Name {
 		return false
 	}
 	for i := range w.entries {
@@ -240,7 +240,7 @@ func (d *Decision) competesWith(w *worker, f *Request) bool {
 // separate, and concurrent first requests to them cannot overwrite each other's entries.
 func (d *Decision) cookiePath() string {
 	w, ok := d.table.nodes.get(d.Node.Route)
-	if !ok || d.table.replacesPaths {
+	if !ok || d.table.rules.ReplacesPaths {
 		return "/"
 	}
 	for i := range w.entries {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // Application returns the context's element of shared.applications, or the defaults if it has none;
@@ -26,16 +27,16 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 	if f.Path.Match == "" || d.Why == NoContext {
 		return id
 	}
-	var m *Matched
-	if len(t.rules) > 0 {
+	var m *rules.Matched
+	if len(t.rules.List) > 0 {
 		f, m = t.rulesFor(f)
 	}
-	g, filter := t.matchGroup(f, m.requiredBalancer())
+	g, filter := t.matchGroup(f, m.RequiredBalancer())
 	if g != nil {
 		id = appid.ID{Host: filter.mainHost(g), Path: fsm.Path(cmp.Or(d.Path, g.path))}
 	}
 	if !t.expected.isEmpty() {
-		if a := t.missingApp(f, g, m.requiredBalancer()); a != nil {
+		if a := t.missingApp(f, g, m.RequiredBalancer()); a != nil {
 			id = appid.ID{Host: a.mainHost, Path: fsm.Path(cmp.Or(d.Path, a.path))}
 		}
 	}

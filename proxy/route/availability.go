@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // Availability is found by routing sample requests with Decide, so it cannot disagree with what
@@ -132,7 +134,7 @@ func (s *survey) findDoubtfulPaths() {
 
 // servesEveryone reports whether p has an available worker, and no rule reserves it for some clients.
 func (s *survey) servesEveryone(p *hostGroup) bool {
-	if len(s.table.ruleBalancers[p.balancer.Name]) > 0 {
+	if len(s.table.rules.Balancers[p.balancer.Name]) > 0 {
 		return false
 	}
 	for i := range p.enabled {
@@ -190,13 +192,13 @@ func (s *survey) hostGroupsToSample(o origin, g *pathGroup) []hostGroup {
 
 // check routes the request that clients of the origin send for a path. It returns the action that
 // applies to the request, which can be nil.
-func (s *survey) check(o origin, host, path string) (sampleResult, *rule) {
+func (s *survey) check(o origin, host, path string) (sampleResult, *rules.Rule) {
 	s.budget--
 	f, action, ok := s.table.sampleRequest(o.rule, host, path)
 	if !ok {
 		return sampleResult{}, nil
 	}
-	key := sample{f.host, f.Path.Match, f.matched.requiredBalancer()}
+	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer()}
 	result, known := s.outcomes[key]
 	if !known {
 		result = s.route(&f)
@@ -211,7 +213,7 @@ func (s *survey) check(o origin, host, path string) (sampleResult, *rule) {
 // route makes the decision for f, and finds out whether the chosen balancer has an available worker.
 // The selected worker itself is not conclusive, because reachability is local to this replica.
 func (s *survey) route(f *Request) sampleResult {
-	t, balancer := s.table, f.matched.requiredBalancer()
+	t, balancer := s.table, f.matched.RequiredBalancer()
 	d := Decide(t, f)
 	switch d.Why {
 	case None, NoWorker, Unavailable:
@@ -286,16 +288,16 @@ func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment)
 }
 
 // report adds u to the result, as the failure of a sample with the given host and action.
-func (s *survey) report(u *Unserved, host string, action *rule, secondary bool) {
+func (s *survey) report(u *Unserved, host string, action *rules.Rule, secondary bool) {
 	if u.Hosts == nil {
 		u.Hosts, u.Secondary = []string{}, secondary
-		if action != nil && action.balancer != "" {
-			u.Rule, u.Balancer = action.name(), action.balancer
+		if action != nil && action.BalancerName != "" {
+			u.Rule, u.Balancer = action.Name(), action.BalancerName
 		}
 		s.order = append(s.order, u)
 	}
 	u.Secondary = u.Secondary && secondary
-	if name := displayAlias(host); host != anyHost && len(u.Hosts) < maxSampleHosts && !slices.Contains(u.Hosts, name) {
+	if name := hostname.Display(host); host != anyHost && len(u.Hosts) < maxSampleHosts && !slices.Contains(u.Hosts, name) {
 		u.Hosts = append(u.Hosts, name)
 	}
 }

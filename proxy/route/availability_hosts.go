@@ -4,7 +4,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // This file chooses the host names of the sample requests; see availability.go.
@@ -39,7 +40,7 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 	for _, name := range a.names {
 		switch {
 		case name == "localhost" || name == "default-host":
-		case fsm.IsMachineName(name, fsm.JVMRoute(route), normalizeAlias(address)):
+		case fsm.IsMachineName(name, fsm.JVMRoute(route), hostname.NormalizeAlias(address)):
 			machine = append(machine, name)
 		default:
 			public = append(public, name)
@@ -63,10 +64,9 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 type hostClass struct {
 	aliasSets uint64 // sum of the hashes of the alias sets that contain the name
 	vhosts    int    // number of virtual hosts that have the name
-	rules     *ruleHost
-	patterns  uint64 // sum of the hashes of the rules' host patterns that match the name
-	held      bool   // an application is drained or held for this name
-	known     bool   // the name is an alias of a worker, or is remembered
+	rules     rules.HostClass
+	held      bool // an application is drained or held for this name
+	known     bool // the name is an alias of a worker, or is remembered
 }
 
 func (s *survey) classOf(name string) hostClass {
@@ -82,13 +82,8 @@ func (s *survey) classOf(name string) hostClass {
 		})
 	}
 	c.known = t.isKnownAlias(name)
-	c.rules = t.ruleHosts.lookup(name)
-	for _, h := range t.ruleHosts.patterns {
-		if ruletext.MatchHost(h.pattern, name) {
-			c.patterns += hashOf(h.pattern)
-		}
-	}
-	c.held = slices.ContainsFunc(t.maintenance.list, func(h heldApp) bool { return matchesHost(h.hosts, name) })
+	c.rules = t.rules.ClassOf(name)
+	c.held = slices.ContainsFunc(t.maintenance.list, func(h heldApp) bool { return hostname.Matches(h.hosts, name) })
 	s.hostClasses[name] = c
 	return c
 }
@@ -119,7 +114,7 @@ func (s *survey) checkSite(o origin, x site, path string) {
 		names, served = x.machine, others.served
 	}
 	var results [maxSampleHosts]sampleResult
-	var actions [maxSampleHosts]*rule
+	var actions [maxSampleHosts]*rules.Rule
 	for i, name := range names {
 		results[i], actions[i] = s.check(o, name, path)
 		served = served || results[i].served

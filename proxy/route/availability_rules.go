@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -9,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // This file creates the sample requests, including those that only some rule matches; see
@@ -24,7 +24,7 @@ const (
 
 // An origin stands for the clients that a rule matches. The zero value stands for ordinary clients.
 type origin struct {
-	rule         *rule
+	rule         *rules.Rule
 	needsContext bool // it is a failure if the rule's balancer lacks the application
 }
 
@@ -32,23 +32,23 @@ type origin struct {
 // ordinary clients go.
 func (s *survey) checkRules() {
 	s.budget = ruleSampleBudget
-	for i := range s.table.rules {
-		r := &s.table.rules[i]
+	for i := range s.table.rules.List {
+		r := &s.table.rules.List[i]
 		s.budget = max(s.budget, 0) + samplesPerRule
-		if !r.forwards() || r.Action == "" && !r.replacesPath() && !r.listsHosts() {
+		if !r.Forwards() || r.Action == "" && !r.ReplacesPath() && !r.ListsHosts() {
 			continue
 		}
 		var hosts []string // nil if the rule matches the aliases of the workers
-		if !r.otherHosts {
-			hosts = slices.Clone(r.hosts)
-			for _, pattern := range r.hostPatterns {
+		if !r.OtherHosts {
+			hosts = slices.Clone(r.HostNames)
+			for _, pattern := range r.HostPatterns {
 				hosts = append(hosts, ruletext.SampleHost(pattern))
 			}
 		}
 		if len(hosts) > 0 {
 			hosts = s.representatives(hosts)
 		}
-		if r.balancer != "" {
+		if r.BalancerName != "" {
 			s.checkBalancer(r, hosts)
 		}
 		s.checkDoubtfulPaths(r, hosts)
@@ -57,15 +57,15 @@ func (s *survey) checkRules() {
 
 // checkDoubtfulPaths routes samples for the doubtful paths that r covers, and for r's own path, which
 // can be inside an application.
-func (s *survey) checkDoubtfulPaths(r *rule, hosts []string) {
-	paths, prefix, o := s.doubtful[r.balancer], r.workerPrefix(), origin{rule: r}
+func (s *survey) checkDoubtfulPaths(r *rules.Rule, hosts []string) {
+	paths, prefix, o := s.doubtful[r.BalancerName], r.WorkerPrefix(), origin{rule: r}
 	if len(s.doubtful[""]) == 0 {
 		return
 	}
 	s.checkRulePath(o, hosts, prefix)
 	at, _ := slices.BinarySearch(paths, prefix)
 	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix) && s.budget > 0; at++ {
-		if r.reaches(paths[at]) {
+		if reaches(r, paths[at]) {
 			s.checkRulePath(o, hosts, paths[at])
 		}
 	}
@@ -87,21 +87,21 @@ func (s *survey) checkRulePath(o origin, hosts []string, path string) {
 
 // checkBalancer reports the application that r keeps its clients from, if r's balancer lacks the
 // application that r names, or has none that r covers.
-func (s *survey) checkBalancer(r *rule, hosts []string) {
-	o, prefix := origin{rule: r, needsContext: true}, r.workerPrefix()
+func (s *survey) checkBalancer(r *rules.Rule, hosts []string) {
+	o, prefix := origin{rule: r, needsContext: true}, r.WorkerPrefix()
 	if _, named := s.table.paths.get(prefix); named && prefix != "/" {
 		s.checkRulePath(o, hosts, prefix)
 		return
 	}
 	if len(hosts) == 0 {
-		if s.findCoveredPath(r, "", r.balancer) == "" {
+		if s.findCoveredPath(r, "", r.BalancerName) == "" {
 			if path := s.findCoveredPath(r, "", ""); path != "" {
 				s.checkRulePath(o, nil, path)
 			}
 		}
 	}
 	for _, host := range hosts {
-		if s.findCoveredPath(r, host, r.balancer) == "" {
+		if s.findCoveredPath(r, host, r.BalancerName) == "" {
 			if path := s.findCoveredPath(r, host, ""); path != "" {
 				s.checkRulePath(o, []string{host}, path)
 			}
@@ -111,14 +111,14 @@ func (s *survey) checkBalancer(r *rule, hosts []string) {
 
 // findCoveredPath returns the first path that r covers and that has a context for the host in the
 // balancer, or "". An empty host or balancer stands for all.
-func (s *survey) findCoveredPath(r *rule, host, balancer string) string {
+func (s *survey) findCoveredPath(r *rules.Rule, host, balancer string) string {
 	hasContext := func(path string) bool {
 		if host == "" {
 			return s.table.longestMatch(path, &contextFilter{balancer: balancer}) != nil
 		}
 		return s.table.findGroup(&contextFilter{}, host, path, balancer) != nil
 	}
-	prefix := r.workerPrefix()
+	prefix := r.WorkerPrefix()
 	if hasContext(prefix) {
 		return prefix
 	}
@@ -126,7 +126,7 @@ func (s *survey) findCoveredPath(r *rule, host, balancer string) string {
 	at, _ := slices.BinarySearch(paths, prefix)
 	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix); at++ {
 		// Without a budget, assume a context: a sample for a path that has none is not reported.
-		if s.budget--; r.reaches(paths[at]) && hasContext(paths[at]) || s.budget <= 0 {
+		if s.budget--; reaches(r, paths[at]) && hasContext(paths[at]) || s.budget <= 0 {
 			return paths[at]
 		}
 	}
@@ -153,71 +153,51 @@ func (s *survey) deployedPaths(balancer string) []string {
 	return s.deployed[balancer]
 }
 
-// forwards reports whether the requests that r matches can reach a worker.
-func (r *rule) forwards() bool {
-	return r.Action == "" || r.Action == "route" || r.Action == "files" && r.files().ToWorkers
-}
-
-func (r *rule) replacesPath() bool { return r.keys&(1<<keyReplacePrefix) != 0 }
-
-// workerPrefix returns a prefix of the paths that r matches, after r has replaced or rewritten them.
-func (r *rule) workerPrefix() string {
-	prefix := r.commonPrefix()
-	if r.RewritePath != "" {
-		prefix, _, _ = strings.Cut(r.RewritePath, "$")
-	} else if r.replacesPath() {
-		prefix = r.replacement
-	}
-	return cmp.Or(strings.TrimSuffix(prefix, "/"), "/")
-}
-
 // reaches reports whether r can forward requests to a context path that starts with its workerPrefix.
-func (r *rule) reaches(path string) bool {
+func reaches(r *rules.Rule, path string) bool {
 	switch {
 	case r.Path != "":
 		return false
 	case r.RewritePath != "":
 		return true
-	case r.replacesPath():
-		return isWithinContext(path, r.workerPrefix())
+	case r.ReplacesPath():
+		return isWithinContext(path, r.WorkerPrefix())
 	}
-	return ruletext.Within(path, r.pathPrefix)
+	return ruletext.Within(path, r.PathPrefix)
 }
 
 // sampleRequest returns a request for the application at path that r matches, or one from an ordinary
 // client if r is nil. Of the rules, it retains only the rewritten path and the action, because the
 // access keys admit some clients. ok is false if the request is not forwarded.
-func (t *Table) sampleRequest(r *rule, host, path string) (f Request, action *rule, ok bool) {
+func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, action *rules.Rule, ok bool) {
 	// PartialBody keeps the request out of the experiments of outlier detection.
 	f = Request{Method: http.MethodGet, Client: netip.AddrFrom4([4]byte{192, 0, 2, 1}), HTTPS: true, PartialBody: true, host: host}
 	// A path inside the application avoids the rules for its start page.
 	path = strings.TrimSuffix(path, "/") + "/-"
 	public := path
 	if r != nil {
-		public = r.adaptSample(&f, path)
+		adaptSample(&f, r)
+		public = r.SamplePath(path)
 	}
 	if f.Path, ok = parseSamplePath(public); !ok {
 		return f, nil, false
 	}
-	m := new(Matched)
-	t.Match(&f, m)
-	action = m.ruleForKey[keyAction]
+	t.Match(&f, new(Matched))
+	action = f.matched.ActionRule()
 	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
 	// of earlier rules that other clients do not.
-	if r != nil && r.Action != "" && (action == nil || action.number > r.number || len(action.When) > 0) {
+	if r != nil && r.Action != "" && (action == nil || action.Number > r.Number || len(action.When) > 0) {
 		action = r
 	}
-	if r != nil && r.replacesPath() {
+	if r != nil && r.ReplacesPath() {
 		f.Path, ok = parseSamplePath(path)
 	}
-	*m = Matched{}
-	m.ruleForKey[keyAction] = action
-	return f, action, ok && (action == nil || action.forwards())
+	*f.matched = rules.OnlyAction(action)
+	return f, action, ok && (action == nil || action.Forwards())
 }
 
-// adaptSample makes f match r as far as possible, and returns the path that a client requests to reach
-// the given path on a worker.
-func (r *rule) adaptSample(f *Request, path string) (public string) {
+// adaptSample makes f match r as far as possible, apart from its path.
+func adaptSample(f *Request, r *rules.Rule) {
 	f.HTTPS = r.Scheme != "http"
 	if len(r.Methods) > 0 {
 		f.Method = r.Methods[0]
@@ -225,18 +205,9 @@ func (r *rule) adaptSample(f *Request, path string) (public string) {
 	if len(r.Ports) > 0 {
 		f.Port = r.Ports[0]
 	}
-	if len(r.clients) > 0 {
-		f.Client = r.clients[0].Addr()
+	if len(r.ClientNetworks) > 0 {
+		f.Client = r.ClientNetworks[0].Addr()
 	}
-	switch {
-	case r.Path != "":
-		return r.Path
-	case r.RewritePath != "":
-		return strings.TrimSuffix(r.commonPrefix(), "/") + "/-"
-	case r.replacesPath():
-		return r.prefix + strings.TrimPrefix(path, r.replacement)
-	}
-	return path
 }
 
 func parseSamplePath(decoded string) (Path, bool) {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // Unserved lists a path exactly if a request for it, under a registered alias and with or without the
@@ -33,8 +34,8 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 			if alias == "*" {
 				alias = unlistedHost
 			}
-			aliasesAt[path] = append(aliasesAt[path], normalizeAlias(alias))
-			allAliases = append(allAliases, normalizeAlias(alias))
+			aliasesAt[path] = append(aliasesAt[path], hostname.NormalizeAlias(alias))
+			allAliases = append(allAliases, hostname.NormalizeAlias(alias))
 		}
 		settings := fsm.DefaultSettings()
 		settings.UseAlias = pick("auto", "true", "false")
@@ -63,7 +64,7 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 				continue
 			}
 			reported = append(reported, u.Path)
-			host := normalizeAlias(append(u.Hosts, unlistedHost)[0])
+			host := hostname.NormalizeAlias(append(u.Hosts, unlistedHost)[0])
 			if !slices.ContainsFunc([]string{"/", "/shop", "/shop/api"}, func(path string) bool { return slices.Contains(failing(host, path), u.Path) }) {
 				t.Fatalf("%s on %q is reported, but it is served", u.Path, u.Hosts)
 			}

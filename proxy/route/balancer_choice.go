@@ -3,61 +3,25 @@ package route
 import (
 	"slices"
 
-	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // Several balancers can have the same application, for example in a production and a test version.
 // Unless a rule or a session selects one, the choice must not depend on which workers have
 // restarted last. It therefore uses only the rules and the order in which the balancers were created.
 
-// ruleBalancers holds the balancers that rules name. The value lists the rules that reserve the
-// balancer for some clients, and is empty if it is meant for everyone.
-type ruleBalancers map[string][]*rule
-
-// newRuleBalancers indexes the rules by balancer. A balancer is meant for everyone if a rule selects it
-// by path alone, or if it is defaultBalancer, which workers join unless they name another.
-func newRuleBalancers(rules []rule, defaultBalancer string) ruleBalancers {
-	named, open := ruleBalancers{}, []string{fsm.Lower(defaultBalancer)}
-	for i := range rules {
-		r := &rules[i]
-		if r.balancer == "" {
-			continue
-		}
-		reserving := named[r.balancer]
-		if len(r.When)+len(r.Clients) > 0 {
-			reserving = append(reserving, r)
-		} else if len(r.Hosts)+len(r.Ports)+len(r.Methods)+len(r.Scheme) == 0 {
-			open = append(open, r.balancer)
-		}
-		named[r.balancer] = reserving
-	}
-	for _, name := range open {
-		if len(named[name]) > 0 {
-			named[name] = nil
-		}
-	}
-	return named
-}
-
 // reservingRule returns the rule that reserves the balancer of e for other clients than the one of
 // f, or nil. Such a rule covers the request's host, and its path before or after a rewrite, but did
 // not select the request. A session that is already in the balancer can stay there.
-func (e *selection) reservingRule(f *Request) *rule {
-	if len(e.table.ruleBalancers) == 0 || e.filter.balancer != "" || e.isMember {
+func (e *selection) reservingRule(f *Request) *rules.Rule {
+	if len(e.table.rules.Balancers) == 0 || e.filter.balancer != "" || e.isMember {
 		return nil
 	}
-	rules := e.table.ruleBalancers[e.balancer.Name]
-	if i := slices.IndexFunc(rules, func(r *rule) bool { return r.covers(f.host, f.rulePath) || r.covers(f.host, f.Path.Match) }); i >= 0 {
-		return rules[i]
+	reserving := e.table.rules.Balancers[e.balancer.Name]
+	if i := slices.IndexFunc(reserving, func(r *rules.Rule) bool { return r.Covers(f.host, f.rulePath) || r.Covers(f.host, f.Path.Match) }); i >= 0 {
+		return reserving[i]
 	}
 	return nil
-}
-
-// covers reports whether the rule matches some requests for a host and a path.
-func (r *rule) covers(host, path string) bool {
-	return ruletext.Within(path, r.pathPrefix) && (r.Path == "" || r.Path == path) &&
-		(!r.listsHosts() || r.otherHosts || r.listsHost(host)) && (r.pathRegex == nil || r.pathRegex.MatchString(path))
 }
 
 // chooseBalancer chooses among the balancers that have a context that can accept the request, fills
@@ -124,7 +88,7 @@ func (e *selection) matchBalancer(f *Request) balancerMatch {
 		return balancerIneligible
 	}
 	e.reservedBy = e.reservingRule(f)
-	switch _, named := e.table.ruleBalancers[e.balancer.Name]; {
+	switch _, named := e.table.rules.Balancers[e.balancer.Name]; {
 	case e.reservedBy != nil:
 		return balancerIneligible
 	case e.own != nil:

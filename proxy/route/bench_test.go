@@ -189,7 +189,7 @@ func BenchmarkMatch(b *testing.B) {
 			for b.Loop() {
 				table.Match(f, &m)
 				if m.Any() != (hosts > 0) {
-					b.Fatal(m.effective)
+					b.Fatal(m)
 				}
 				m.Reset()
 			}

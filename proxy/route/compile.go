@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // Compile builds the routing table for a state.
@@ -77,8 +78,7 @@ func (t *Table) newBuilder() builder {
 
 // applySettings compiles the shared settings and rules.
 func (b *builder) applySettings() {
-	old := b.rules
-	b.settings, b.rules = b.state.Settings(), nil
+	b.settings = b.state.Settings()
 	b.applyZones()
 	b.resolveAllApplications()
 	b.hasApplications = len(b.settings.Applications) > 0
@@ -91,14 +91,7 @@ func (b *builder) applySettings() {
 	default:
 		b.useAlias = aliasAuto
 	}
-	for i, r := range b.settings.Rules {
-		b.rules = append(b.rules, newRule(i, r))
-	}
-	inheritCounts(b.rules, old)
-	b.ruleHosts = newRuleHosts(b.rules)
-	b.ruleBalancers = newRuleBalancers(b.rules, b.settings.DefaultBalancer)
-	b.identityHeaders = identityHeadersOf(b.rules)
-	b.replacesPaths = slices.ContainsFunc(b.settings.Rules, func(r fsm.Rule) bool { return r.ReplacePrefix != "" || r.RewritePath != "" })
+	b.rules = rules.Compile(b.settings, b.rules.List)
 	for _, x := range b.state.Balancers() {
 		b.updateBalancer(x.Name)
 	}

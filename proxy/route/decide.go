@@ -11,6 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/zones"
 	"github.com/quorate/quorate/proxy/internal/outlier"
+	"github.com/quorate/quorate/proxy/route/internal/reason"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // A Decision specifies the worker that receives a request, or the response that the replica
@@ -31,7 +33,7 @@ type Decision struct {
 	RetryAfter int          // Retry-After in seconds, or 0 to omit the header
 	Location   string       // target of a redirect
 	OnHold     *fsm.AppHold // the application's drain or hold, if Why is the reason OnHold
-	rule       *rule        // the rule that rejects or redirects the request, if any
+	rule       *rules.Rule  // the rule that rejects or redirects the request, if any
 	// Wait is how long the replica can wait for an available worker before it responds with an
 	// error. It is the balancer's WaitWorker.
 	Wait time.Duration
@@ -124,8 +126,8 @@ func (d *Decision) Decide(t *Table, f *Request) {
 
 // decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
-	var m *Matched // the matching rules; nil if the table has no rules
-	if len(t.rules) > 0 {
+	var m *rules.Matched // the matching rules; nil if the table has no rules
+	if len(t.rules.List) > 0 {
 		f, m = t.rulesFor(f)
 	}
 	e := selection{table: t, tried: f.tried}
@@ -134,16 +136,16 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		// loads of both lookups.
 		e.setBalancer(f, t.balancers[0])
 	}
-	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.requiredBalancer())
+	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.RequiredBalancer())
 	if f.Path.Collapsed != "" && !t.isUnambiguous(f, m, g) {
 		d.respondLocally(EmptySegment, http.StatusBadRequest)
 		return
 	}
 	if m != nil {
 		if tr != nil {
-			tr.addUnmetConditions(t)
-			tr.addRules(m)
-			tr.addRewrite(f, m)
+			for _, line := range t.rules.Explain(*tr.request.forRules(), f.Path.inner(), m) {
+				tr.add("rule", "%s", line)
+			}
 		}
 		if d.byRules(f, m) || d.byFiles(m) {
 			return
@@ -161,7 +163,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		return
 	}
 	if !t.expected.isEmpty() {
-		if a := t.missingApp(f, g, m.requiredBalancer()); a != nil {
+		if a := t.missingApp(f, g, m.RequiredBalancer()); a != nil {
 			d.respondMissing(a, tr)
 			return
 		}
@@ -182,7 +184,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	}
 	if !ok {
 		if tr != nil && e.reservedBy != nil {
-			tr.add("balancer", "only %s can serve %s, and %s reserves it for other clients", e.reservedBy.balancer, g.path, e.reservedBy.name())
+			tr.add("balancer", "only %s can serve %s, and %s reserves it for other clients", e.reservedBy.BalancerName, g.path, e.reservedBy.Name())
 		} else if tr != nil {
 			tr.addUnavailable(g, &e)
 		}
@@ -255,26 +257,6 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 }
 
 func (d *Decision) respondLocally(why Reason, status int) { d.Why, d.Status = why, status }
-
-// isUnambiguous reports whether the path matches the same rules and context with and without its
-// empty segments. Tomcat and Undertow interpret such paths differently.
-func (t *Table) isUnambiguous(f *Request, m *Matched, g *pathGroup) bool {
-	if m != nil && m.ambiguous {
-		return false
-	}
-	return t.findGroup(&contextFilter{}, f.host, f.Path.Collapsed, m.requiredBalancer()) == g
-}
-
-// rulesFor returns the request with the path that the worker will receive, and the rules that match
-// it. If Match has not been called, rulesFor calls it on a copy of f.
-func (t *Table) rulesFor(f *Request) (*Request, *Matched) {
-	if f.matched != nil {
-		return f, f.matched
-	}
-	own := *f
-	t.Match(&own, new(Matched))
-	return &own, own.matched
-}
 
 // setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
 // balancer's cookie and path parameter names.
@@ -503,4 +485,16 @@ func (t *Table) tombstoneDomain(r string) (domain string, ok bool) {
 		return "", false // the worker is still registered, in another balancer, so no tombstone applies
 	}
 	return t.state.Remembered(fsm.JVMRoute(r))
+}
+
+// Cause returns a description of d.Why. If a rule caused the response, the text identifies the rule
+// by its configuration key, such as shared.rules[2].
+func (d *Decision) Cause() string { return reason.Describe(reason.Reason(d.Why), d.Rule()) }
+
+// Rule returns the key of the rule that decided, such as shared.rules[2], or "" if no rule did.
+func (d *Decision) Rule() string {
+	if d.rule == nil {
+		return ""
+	}
+	return d.rule.Name()
 }

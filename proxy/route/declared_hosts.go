@@ -4,13 +4,15 @@ import (
 	"iter"
 	"net/netip"
 	"strings"
+
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // DeclaresHost reports whether one of the worker's aliases matches host, which must be in lower case
 // and without a port. The catch-all alias "*" does not count.
 func (n *Node) DeclaresHost(host string) bool {
 	for name := range n.declaredNames() {
-		if matchesHost([]string{name}, host) {
+		if hostname.Matches([]string{name}, host) {
 			return true
 		}
 	}
@@ -37,7 +39,7 @@ func publicHost(names iter.Seq[string]) (host string) {
 	return host
 }
 
-// declaredNames yields the worker's aliases except "*", normalized by normalizeAlias, in
+// declaredNames yields the worker's aliases except "*", normalized by hostname.NormalizeAlias, in
 // registration order.
 func (n *Node) declaredNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
@@ -52,7 +54,7 @@ func (n *Node) declaredNames() iter.Seq[string] {
 // yieldNames implements declaredNames for one virtual host. It returns false if yield does.
 func yieldNames(aliases []string, yield func(string) bool) bool {
 	for _, alias := range aliases {
-		if name := normalizeAlias(alias); name != "*" && name != "" && !yield(name) {
+		if name := hostname.NormalizeAlias(alias); name != "*" && name != "" && !yield(name) {
 			return false
 		}
 	}

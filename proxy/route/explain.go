@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // A Step is one line of an explanation: what was examined, and the result.
@@ -90,7 +91,7 @@ func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGrou
 		case s.alias == f.host:
 			tr.add("host", "%s: only applications with this alias are considered", f.host)
 		default:
-			tr.add("host", "%s: only applications with the alias %s are considered", f.host, displayAlias(s.alias))
+			tr.add("host", "%s: only applications with the alias %s are considered", f.host, hostname.Display(s.alias))
 		}
 	} else if others := t.workersForOtherHosts(s, f.Path.Match); len(others) > 0 {
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 
@@ -30,36 +29,6 @@ func TestExplainListsAtMostFiveUnavailableWorkers(t *testing.T) {
 			w.apply(t, statusCommand(w.start(t, i+1, "localhost", 100, "/shop"), -1))
 		}
 		wantSteps(t, w.table, pathRequest("/shop"), "choose", want)
-	}
-}
-
-func TestExplainDescribesTheFirstUnmetConditionOfTenRules(t *testing.T) {
-	rules := []fsm.Rule{
-		{Hosts: []string{"other.example"}, When: when(fsm.Condition{Header: "X"}), Action: "reject"},
-		{Ports: []int{8443}, When: when(fsm.Condition{Header: "X"}), Action: "reject"},
-		{PathPrefix: "/v2", When: when(fsm.Condition{Header: "X"}), Action: "reject"},
-	}
-	var want []string
-	for i := range 11 {
-		rules = append(rules, fsm.Rule{Hosts: []string{"shop.example"}, Action: "reject",
-			When: when(fsm.Condition{Header: "A"}, fsm.Condition{Header: "X"}, fsm.Condition{Header: "Y"})})
-		want = append(want, fmt.Sprintf("shared.rules[%d] does not apply: it requires that header X is present, but the request has none", i+3))
-	}
-	f, _ := requestWithHeaders("/shop | A: 1")
-	wantSteps(t, tableWithRules(t, rules...), f, "rule", want[:10]...)
-}
-
-func TestConditionsAreDescribedWithTheirSubject(t *testing.T) {
-	for want, c := range map[string]fsm.Condition{
-		"header X is absent":                  {Header: "X", Not: true},
-		"cookie beta is present":              {Cookie: "beta"},
-		"query parameter q does not match ^a": {Query: "q", Regex: "^a", Not: true},
-		"the query string is present":         {Field: "query"},
-		`the method is "GET"`:                 {Field: "method", Equals: "GET"},
-	} {
-		if got := (&condition{Condition: c}).describe(); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
 	}
 }
 

@@ -135,10 +135,9 @@ func dumpTable(t *Table) string {
 		lines = append(lines, fmt.Sprintf("%d %s %+v", x.Number, x.Name, *x.Policy()))
 	}
 	sorted("balancers")
-	rules := slices.Clone(t.rules)
-	for i := range rules {
-		rules[i].requests = nil // a counter is not derived from the state
+	for _, r := range t.rules.List {
+		fmt.Fprintln(&b, r.Rule)
 	}
-	fmt.Fprintln(&b, t.depths, rules)
+	fmt.Fprintln(&b, t.depths)
 	return b.String()
 }

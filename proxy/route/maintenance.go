@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // An operator can drain or hold an application on all workers. Affected clients receive the
@@ -37,7 +38,7 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 	for i := range now {
 		c := heldApp{AppHold: &now[i]}
 		if c.Alias != "" {
-			c.hosts = []string{normalizeAlias(c.Alias)}
+			c.hosts = []string{hostname.NormalizeAlias(c.Alias)}
 		}
 		next.list = append(next.list, c)
 	}
@@ -57,7 +58,7 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 			return nil, false // the request is for an application nested below the held one
 		}
 		here := g != nil && len(c.Path) == len(g.path)
-		if isWithinContext(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || matchesHost(c.hosts, f.host) || here && s.admitsOnlyAlias(g, c.hosts[0])) {
+		if isWithinContext(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || hostname.Matches(c.hosts, f.host) || here && s.admitsOnlyAlias(g, c.hosts[0])) {
 			return c.AppHold, c.Hold.Mode == fsm.HoldAll || !here
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // An application is expected if it has an outage or a min_workers setting. While no worker has it, its
@@ -97,7 +98,7 @@ func newExpectedApp(a expectedApp, aliases []string) *expectedApp {
 	a.mainHost = appid.MainHost(aliases, lastWorker, "")
 	a.hosts = make([]string, len(aliases))
 	for i, alias := range aliases {
-		a.hosts[i] = normalizeAlias(alias)
+		a.hosts[i] = hostname.NormalizeAlias(alias)
 		a.hostBits |= hostBit(a.hosts[i])
 	}
 	if len(aliases) == 0 || slices.ContainsFunc(a.hosts, func(h string) bool { return h == "*" || strings.HasPrefix(h, ".") }) {
@@ -180,7 +181,7 @@ func (t *Table) belongsToHost(host string, g *pathGroup) bool {
 func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool {
 	longer := g == nil || len(a.path) > len(g.path)
 	switch {
-	case a.outage == nil && len(a.hosts) > 0 && !matchesHost(a.hosts, host):
+	case a.outage == nil && len(a.hosts) > 0 && !hostname.Matches(a.hosts, host):
 		return false
 	case a.outage == nil && len(a.hosts) == 0:
 		// If workers have the application for other hosts, their aliases determine its hosts.
@@ -192,7 +193,7 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 	case t.useAlias == aliasNever:
 		return longer
 	}
-	if !matchesHost(a.hosts, host) {
+	if !hostname.Matches(a.hosts, host) {
 		_, known := t.aliasForHost(host)
 		return longer && (t.ignoresHost(known) || slices.Contains(a.hosts, "*"))
 	}

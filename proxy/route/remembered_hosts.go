@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
 // A remembered host name counts as a known alias even if no worker has it, so that its requests do
@@ -81,7 +82,7 @@ func (t *Table) withHosts(hosts []RememberedHost) *Table {
 // rememberLocally adds names that the state cannot record, up to the same limit.
 func (b *builder) rememberLocally(names []string) {
 	for _, name := range names {
-		if b.remembered.bytes < fsm.MaxHostBytes && !b.remembers(normalizeAlias(name)) {
+		if b.remembered.bytes < fsm.MaxHostBytes && !b.remembers(hostname.NormalizeAlias(name)) {
 			b.rememberHost(name)
 			b.remembered.uncommitted = b.state.RemembersHosts()
 		}
@@ -90,7 +91,7 @@ func (b *builder) rememberLocally(names []string) {
 
 func (b *builder) rememberHost(spelling string) {
 	b.remembered.bytes += len(spelling)
-	name := normalizeAlias(spelling)
+	name := hostname.NormalizeAlias(spelling)
 	if b.remembers(name) {
 		return
 	}

@@ -1,6 +1,11 @@
 package route
 
-import "net/netip"
+import (
+	"net/netip"
+
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
+)
 
 // A Request holds the properties of an HTTP request that routing depends on.
 type Request struct {
@@ -16,21 +21,21 @@ type Request struct {
 	PartialBody bool // the request body has not arrived completely
 
 	// Inputs for matching shared.rules.
-	HTTPS       bool // the client used HTTPS
-	Certificate bool // the client presented a valid certificate
-	disputed    bool // a rule matches only some values of a repeated header, cookie or parameter
-	Method      string
-	Client      netip.Addr
-	Port        int // port of the listener that accepted the request
+	HTTPS        bool // the client used HTTPS
+	Certificate  bool // the client presented a valid certificate
+	hidesContext bool // see backslashChangesContext
+	Method       string
+	Client       netip.Addr
+	Port         int // port of the listener that accepted the request
 
 	Headers    Headers // nil if the request has none
 	PublicHost string  // the host as the client or a trusted proxy wrote it, for $host; it can have a port
 
-	host     string // the request's host, normalized by normalizeHost
+	host     string // the request's host, normalized by hostname.Normalize
 	rulePath string // Path.Match before any rule rewrote it
 	tried    []*Node
-	narrowed *pathGroup // scratch memory for Table.narrowToHost
-	matched  *Matched   // the rules that match the request; nil until Table.Match is called
+	narrowed *pathGroup     // scratch memory for Table.narrowToHost
+	matched  *rules.Matched // the rules that match the request; nil until Table.Match is called
 }
 
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
@@ -50,7 +55,7 @@ func NewFacts(host string, path Path, cookies []string) Request {
 func (f *Request) Reuse(host string, cookies []string, scratch []byte) []byte {
 	clear(f.tried)
 	f.Cookies, f.tried = cookies, f.tried[:0]
-	f.host, scratch = normalizeHost(host, scratch)
+	f.host, scratch = hostname.Normalize(host, scratch)
 	return scratch
 }
 

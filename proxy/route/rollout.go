@@ -10,6 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // During a rollout, a request that cannot go to its session's worker is first assigned to a version.
@@ -26,7 +28,7 @@ type rollout struct {
 }
 
 func compileRollout(x *fsm.Rollout) *rollout {
-	r := &rollout{Rollout: x, testers: parseNetworks(x.Plan.PreviewClients)}
+	r := &rollout{Rollout: x, testers: rules.ParseNetworks(x.Plan.PreviewClients)}
 	r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
 	// The cookie's path is "/", because rules can publish the application under any path.
 	r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(string(x.Path))>>40, 36)
@@ -206,7 +208,7 @@ func (e *selection) hasLostRollout(path string) bool {
 // isOfAnotherSite reports whether an alias belongs only to virtual hosts that the request cannot reach.
 func (e *selection) isOfAnotherSite(alias string) (isKnown bool) {
 	for i := range e.hostGroups {
-		if g := &e.hostGroups[i]; alias != "" && g.aliases.has(normalizeAlias(alias)) {
+		if g := &e.hostGroups[i]; alias != "" && g.aliases.has(hostname.NormalizeAlias(alias)) {
 			if e.filter.admits(g) {
 				return false
 			}

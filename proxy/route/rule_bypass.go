@@ -1,12 +1,14 @@
 package route
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
 )
 
 // A RuleBypass describes an application that a rule blocks for the hosts that the rule lists, but
@@ -32,19 +34,19 @@ func (t *Table) Openings() (list []RuleBypass) {
 	t.paths.each(func(path string, _ *pathGroup) { contexts = append(contexts, path) })
 	slices.Sort(contexts)
 	others := []string{""}
-	for i := range t.rules {
-		if h := t.rules[i].hosts; len(h) > 0 && len(others) < maxBypassHosts && !slices.Contains(others, h[0]) {
+	for i := range t.rules.List {
+		if h := t.rules.List[i].HostNames; len(h) > 0 && len(others) < maxBypassHosts && !slices.Contains(others, h[0]) {
 			others = append(others, h[0])
 		}
 	}
 	tried := 0
-	for i := range t.rules {
-		r := &t.rules[i]
-		key, stranger := r.blockingKey()
-		if key == "" || !r.listsHosts() || r.otherHosts {
+	for i := range t.rules.List {
+		r := &t.rules.List[i]
+		key, stranger := r.BlockingKey()
+		if key == "" || !r.ListsHosts() || r.OtherHosts {
 			continue
 		}
-		for path := range r.coveredPaths(contexts) {
+		for path := range r.CoveredPaths(contexts) {
 			if tried++; tried > maxBypassPaths {
 				return list
 			}
@@ -57,51 +59,11 @@ func (t *Table) Openings() (list []RuleBypass) {
 	return list
 }
 
-// blockingKey returns the key with which the rule blocks clients, and the address of one blocked
-// client. The key is "" if the rule blocks no one. A rule that rejects a whole host is treated as
-// retiring the host name, not as access control.
-func (r *rule) blockingKey() (key string, stranger netip.Addr) {
-	addresses := []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, 1}), netip.AddrFrom4([4]byte{10, 0, 0, 1}), netip.MustParseAddr("2001:db8::1")}
-	if len(r.clients) > 0 {
-		addresses = []netip.Addr{r.clients[0].Addr()}
-	}
-	switch {
-	case r.Action == "reject" && (len(r.clients) > 0 || r.Path != "" || strings.Trim(r.commonPrefix(), "/") != ""):
-		return "action", addresses[0]
-	case r.keys&(1<<keyAllowClients) != 0:
-		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !containsAddr(r.allowed, a) }); i >= 0 {
-			return "allow_clients", addresses[i]
-		}
-	case r.ClientCertificate == "required":
-		return "client_certificate", addresses[0]
-	}
-	if r.auth != nil {
-		return "auth", addresses[0]
-	}
-	return "", stranger
-}
-
-// coveredPaths yields the rule's own path and the context paths below it.
-func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
-	return func(yield func(string) bool) {
-		begin := r.commonPrefix()
-		if !yield(cmp.Or(begin, "/")) || r.Path != "" {
-			return
-		}
-		at, _ := slices.BinarySearch(contexts, begin)
-		for ; at < len(contexts) && strings.HasPrefix(contexts[at], begin); at++ {
-			if ruletext.Within(contexts[at], r.pathPrefix) && !yield(contexts[at]) {
-				return
-			}
-		}
-	}
-}
-
 // findBypass returns another host name under which a client can reach the application that rule r
 // blocks at path. The stranger argument is the address of a blocked client. findBypass tries the
 // names in the others argument and the aliases of the application's workers.
-func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
-	own := ruletext.SampleHost(displayAlias(slices.Concat(r.hosts, r.hostPatterns)[0]))
+func (t *Table) findBypass(r *rules.Rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
+	own := ruletext.SampleHost(hostname.Display(slices.Concat(r.HostNames, r.HostPatterns)[0]))
 	here := t.probeRoute(r, stranger, own, path)
 	if here.refusedBy != r || here.group == nil {
 		return "", false
@@ -117,7 +79,7 @@ func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []s
 		}
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, ".") || name == "*" || name != "" && r.listsHost(name) {
+		if strings.HasPrefix(name, ".") || name == "*" || name != "" && r.ListsHost(name) {
 			continue
 		}
 		if there := t.probeRoute(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&
@@ -130,37 +92,37 @@ func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []s
 
 // A probeResult is the routing result of a simulated request.
 type probeResult struct {
-	refusedBy *rule // the rule that rejects or redirects the request, if any
+	refusedBy *rules.Rule // the rule that rejects or redirects the request, if any
 	group     *pathGroup
 	filter    contextFilter
 }
 
 // probeRoute routes a simulated request for the given client, host and path. Its method, scheme and
 // port are chosen so that rule r matches them.
-func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a probeResult) {
+func (t *Table) probeRoute(r *rules.Rule, client netip.Addr, host, path string) (a probeResult) {
 	f := Request{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.probePort(r), host: host}
 	if len(r.Methods) > 0 {
 		f.Method = r.Methods[0]
 	}
-	f.Path = Path{Match: path, Target: path, sent: int32(len(path))}
-	var m Matched
+	f.Path = Path(urlpath.FromDecoded(path))
 	var d Decision
-	t.Match(&f, &m)
-	d.byRules(&f, &m)
+	t.Match(&f, new(Matched))
+	m := f.matched
+	d.byRules(&f, m)
 	if a.refusedBy = d.rule; d.rule == nil && m.Auth(0) != nil {
-		a.refusedBy = m.ruleForKey[keyAuth]
+		a.refusedBy = m.AuthRule()
 	}
-	a.group = t.findGroup(&a.filter, host, f.Path.Match, m.requiredBalancer()).flattened()
+	a.group = t.findGroup(&a.filter, host, f.Path.Match, m.RequiredBalancer()).flattened()
 	return a
 }
 
 // probePort returns a port that r matches, preferring a port that some rule lists.
-func (t *Table) probePort(r *rule) int {
+func (t *Table) probePort(r *rules.Rule) int {
 	if len(r.Ports) > 0 {
 		return r.Ports[0]
 	}
-	for i := range t.rules {
-		if p := t.rules[i].Ports; len(p) > 0 {
+	for i := range t.rules.List {
+		if p := t.rules.List[i].Ports; len(p) > 0 {
 			return p[0]
 		}
 	}

@@ -3,6 +3,7 @@ package route
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -145,9 +146,15 @@ func TestFirstMatchingRuleProvidesEachKey(t *testing.T) {
 		for _, h := range m.Request {
 			names = append(names, h.Name)
 		}
+		applied := 0
+		for _, step := range Explain(table, f).Steps {
+			if step.Step == "rule" {
+				applied++
+			}
+		}
 		bad, _ := m.ErrorPage(502)
 		busy, _ := m.ErrorPage(503)
-		got := fmt.Sprintf("%t body %d, timeout %s, headers %v, 502 %s, 503 %s, rules %d", redirected, m.BodyBytes(7), m.ResponseTimeout(1e9), names, bad, busy, len(m.effective))
+		got := fmt.Sprintf("%t body %d, timeout %s, headers %v, 502 %s, 503 %s, rules %d", redirected, m.BodyBytes(7), m.ResponseTimeout(1e9), names, bad, busy, applied)
 		if got != want {
 			t.Errorf("%s:\n%s, want\n%s", text, got, want)
 		}
@@ -382,3 +389,142 @@ func TestRuleBypassesAreFound(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesAreServedUnlessWorkersAreTheFallback(t *testing.T) {
+	for _, c := range []struct {
+		rule        fsm.Rule
+		want        Files
+		why         Reason
+		description string
+	}{
+		{fsm.Rule{}, Files{Root: "/srv", Index: "index.html"}, FromFiles, "index.html"},
+		{fsm.Rule{Index: "a", Fallback: "/b"}, Files{Root: "/srv", Index: "a", Fallback: "/b"}, FromFiles, "a and fallback /b"},
+		{fsm.Rule{Fallback: "workers", Balancer: "mycluster"}, Files{Root: "/srv", Index: "index.html", ToWorkers: true}, None, "index.html and fallback workers of balancer mycluster"},
+	} {
+		c.rule.Action, c.rule.Root = "files", "/srv"
+		table, f, m := tableWithRules(t, c.rule), pathRequest("/shop"), new(Matched)
+		table.Match(f, m)
+		if d := Decide(table, f); !m.ServesFiles() || m.Files() != c.want || d.Why != c.why {
+			t.Errorf("got %+v and %q, want %+v and %q", m.Files(), d.Why, c.want, c.why)
+		}
+		wantSteps(t, table, f, "rule", "shared.rules[0] for all requests: files from /srv with index "+c.description)
+	}
+}
+
+func TestByRulesLeavesEmptySegmentsToDecideUnlessARuleActsFirst(t *testing.T) {
+	denied, auth := []string{"none"}, fsm.Auth{Type: "basic", File: "/etc/users"}
+	for _, c := range []struct {
+		target string
+		rule   fsm.Rule
+		want   Reason
+	}{
+		{"/a/b", fsm.Rule{PathPrefix: "/other", AllowClients: denied}, None},
+		{"/a/b", fsm.Rule{AllowClients: denied}, NotAllowed},
+		{"/a//b", fsm.Rule{AllowClients: denied}, None},
+		{"/a//b", fsm.Rule{AllowClients: denied, Auth: auth}, NotAllowed},
+		{"/a//b", fsm.Rule{AllowClients: denied, RateLimit: fsm.RateLimit{Requests: 1, Per: 1}}, NotAllowed},
+		{"/a//b", fsm.Rule{AllowClients: denied, Action: "files", Root: "/srv"}, NotAllowed},
+		{"/a//b", fsm.Rule{Path: "/a//b", Auth: auth}, EmptySegment},
+	} {
+		f := pathRequest(c.target)
+		tableWithRules(t, c.rule).Match(f, new(Matched))
+		var d Decision
+		if decided := d.ByRules(f); d.Why != c.want || decided != (c.want != None) {
+			t.Errorf("%s: got %t and %q, want %q", c.target, decided, d.Why, c.want)
+		}
+	}
+}
+
+func TestUnchangedRuleKeepsItsCounter(t *testing.T) {
+	// Each letter is a rule for the path with that name. Before the change, a, b and c have matched
+	// one, two and three requests.
+	for after, want := range map[string][]uint64{"abc": {1, 2, 3}, "axbc": {1, 0, 2, 3}, "bc": {2, 3}, "axc": {1, 0, 3}, "aabc": {1, 0, 2, 3}, "abcx": {1, 2, 3, 0}} {
+		w := newFixture()
+		setRules := func(names string) {
+			w.change(t, func(s *fsm.Settings) {
+				s.Rules = nil
+				for _, name := range names {
+					s.Rules = append(s.Rules, fsm.Rule{PathPrefix: "/" + string(name), Action: "reject"})
+				}
+			})
+		}
+		setRules("abc")
+		for _, name := range "abbccc" {
+			var m Matched
+			w.table.Match(pathRequest("/"+string(name)), &m)
+			m.Count()
+		}
+		setRules(after)
+		var got []uint64
+		for i, r := range w.table.RuleCounters() {
+			got = append(got, r.Requests)
+			if r.Matches != "/"+after[i:i+1] || !slices.Equal(r.Effects, []string{"reject"}) {
+				t.Errorf("%s: got %+v", after, r)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", after, got, want)
+		}
+	}
+}
+
+func TestDeniesPath(t *testing.T) {
+	table := tableWithRules(t, fsm.Rule{PathRegex: `/index\.html$`, AllowClients: []string{"none"}}, fsm.Rule{Action: "route"})
+	for target, want := range map[string]bool{"/a/index.htm": false, "/a//index.html": true} {
+		f := pathRequest("/a/")
+		table.Match(f, new(Matched))
+		p, _ := ParsePath(target, PathOptions{})
+		if d := new(Decision); d.DeniesPath(f, p) != want || want && d.Status != 403 {
+			t.Errorf("%s: status %d, want denial: %t", target, d.Status, want)
+		}
+	}
+}
+
+// BenchmarkPathRules routes a request that no rule matches.
+func BenchmarkPathRules(b *testing.B) {
+	for _, c := range []struct{ name, path string }{{"elsewhere", "/shop/index.html"}, {"similar", "/old/page-00042x"}} {
+		for _, n := range []int{100, 5000} {
+			b.Run(fmt.Sprintf("%s/%d", c.name, n), func(b *testing.B) {
+				table, f := redirectTable(b, n), requestFromText(b, c.path)
+				var m Matched
+				var d Decision
+				defer reportCPU(b)()
+				for b.Loop() {
+					table.Match(f, &m)
+					if d.Decide(table, f); d.Node == nil {
+						b.Fatal(d.Why)
+					}
+					m.Reset()
+				}
+			})
+		}
+	}
+}
+
+// redirectTable returns a table with redirects for n old pages. Every second rule matches by
+// prefix.
+func redirectTable(t testing.TB, n int) *Table {
+	rules := make([]fsm.Rule, n)
+	for i := range rules {
+		rules[i] = fsm.Rule{PathPrefix: fmt.Sprintf("/old/page-%05d", i), Action: "redirect", To: "/new"}
+		if i%2 == 0 {
+			rules[i].Path, rules[i].PathPrefix = rules[i].PathPrefix, "/"
+		}
+	}
+	return tableWithRules(t, rules...)
+}
+
+type oneHeader string
+
+func (h oneHeader) HeaderValue(_ string, at int) (string, int) { return string(h), 1 - at }
+
+func TestRulesSeeHeadersCookiesAndThePublicHost(t *testing.T) {
+	table := tableWithRules(t, fsm.Rule{When: []fsm.Condition{{Header: "X-A", Equals: "1"}, {Cookie: "b"}}, Action: "redirect", To: "https://$host/"})
+	f := pathRequest("/", "b=2")
+	f.Headers, f.PublicHost = oneHeader("1"), "shop.example:8080"
+	if got := Decide(table, f).Location; got != "https://shop.example/" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func when(conditions ...fsm.Condition) []fsm.Condition { return conditions }

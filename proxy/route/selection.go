@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // A selection chooses a worker among the contexts that one balancer has at one path.
@@ -14,7 +15,7 @@ type selection struct {
 	hostGroups []hostGroup
 	balancer   *Balancer
 	policy     *Policy
-	reservedBy *rule // the rule that reserves the balancer for other clients, or nil
+	reservedBy *rules.Rule // the rule that reserves the balancer for other clients, or nil
 
 	session    session
 	clientHash uint64 // hash key for a session identified only by its route; see Request.clientHash

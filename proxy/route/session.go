@@ -52,7 +52,7 @@ func (s *session) next(f *Request, p *Policy) bool {
 		}
 		s.line, s.from = s.line+1, 0
 	}
-	if !f.Path.params {
+	if !f.Path.inner().HasParams() {
 		return false
 	}
 	for path := f.Path.Sent(); ; {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy/rewrite"
+	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
 // Options holds the inputs of a table that are not part of the state.
@@ -38,19 +38,15 @@ type Table struct {
 	sets           counterMap          // number of vhosts per alias set key
 	recent         *aliasSet           // the most recently created alias set
 
-	balancers       []*Balancer              // in order of creation
-	localBalancers  map[string]*fsm.Balancer // those of the provisional workers, by name
-	rules           []rule
-	identityHeaders rewrite.Headers
-	ruleHosts       ruleHosts
-	ruleBalancers   ruleBalancers
-	replacesPaths   bool // a rule has replace_prefix or rewrite_path
-	useAlias        aliasMode
-	zones           zoneTable
-	roundRobin      *roundRobinState
-	removed         *removedContexts
-	weighted        bool // a worker has a weight override
-	maxWeight       int  // the highest weight override, in percent
+	balancers      []*Balancer              // in order of creation
+	localBalancers map[string]*fsm.Balancer // those of the provisional workers, by name
+	rules          rules.Set
+	useAlias       aliasMode
+	zones          zoneTable
+	roundRobin     *roundRobinState
+	removed        *removedContexts
+	weighted       bool // a worker has a weight override
+	maxWeight      int  // the highest weight override, in percent
 
 	// hasApplications is false if shared.applications is empty. Selection then does not read the
 	// Contexts of the candidates, each of which would cost a cache miss.

@@ -1,0 +1,135 @@
+package route
+
+import (
+	"net/http"
+
+	"github.com/quorate/quorate/proxy/route/internal/rules"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
+)
+
+// This file connects package rules with requests, contexts and decisions.
+
+// forRules returns what the rules can see of f.
+func (f *Request) forRules() *rules.Request {
+	return &rules.Request{Path: urlpath.Path(f.Path), Host: f.host, PublicHost: f.PublicHost, Method: f.Method, Port: f.Port,
+		Client: f.Client, Headers: f.Headers, Cookies: f.Cookies, HTTPS: f.HTTPS, Certificate: f.Certificate}
+}
+
+// ParseTarget parses a request target into f.Path like Path.Parse, but obeys the rules' encoded_slash and
+// encoded_backslash. The other fields of f must already be set. m provides scratch memory; it must be new
+// or Reset, and can be passed to Match afterwards.
+func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions, scratch []byte) ([]byte, Reason) {
+	if !t.rules.AffectsParsing() {
+		return f.Path.Parse(target, o, scratch)
+	}
+	seen := f.forRules()
+	scratch, why := t.rules.ParseTarget(seen, m.inner(), target, o.inner(), scratch)
+	f.Path = Path(seen.Path)
+	return scratch, Reason(why)
+}
+
+// Match finds the rules that apply to a request and stores them in m. Decide then uses those rules,
+// so a request sees one consistent set even if the configuration changes while it is in flight. If
+// a rule rewrites the path, Match replaces f.Path with the path to forward.
+//
+// m must be new or Reset, and remains in use as long as f does. Match does not allocate once the
+// buffers of m have grown.
+func (t *Table) Match(f *Request, m *Matched) {
+	f.matched = m.inner()
+	if len(t.rules.List) == 0 {
+		return
+	}
+	seen := f.forRules()
+	t.rules.Match(seen, f.matched)
+	f.rulePath = f.Path.Match
+	if m.Any() {
+		f.Path = Path(seen.Path)
+		f.hidesContext = f.Path.inner().HasBackslash() && t.backslashChangesContext(f, f.matched)
+	}
+}
+
+// backslashChangesContext reports whether a slash in place of each %5C in the path that the worker
+// receives would select another context.
+func (t *Table) backslashChangesContext(f *Request, m *rules.Matched) bool {
+	find := func(path string) *pathGroup {
+		var filter contextFilter
+		return t.findGroup(&filter, f.host, path, m.RequiredBalancer())
+	}
+	g := find(f.Path.Match)
+	return !m.AllSlashReadings(f.Path.inner(), func(path string) bool { return find(path) == g })
+}
+
+// rulesFor returns the request with the path that the worker will receive, and the rules that match
+// it. If Match has not been called, rulesFor calls it on a copy of f.
+func (t *Table) rulesFor(f *Request) (*Request, *rules.Matched) {
+	if f.matched != nil {
+		return f, f.matched
+	}
+	own := *f
+	t.Match(&own, new(Matched))
+	return &own, own.matched
+}
+
+// isUnambiguous reports whether the path matches the same rules and context with and without its
+// empty segments. Tomcat and Undertow interpret such paths differently.
+func (t *Table) isUnambiguous(f *Request, m *rules.Matched, g *pathGroup) bool {
+	if m != nil && m.IsAmbiguous() {
+		return false
+	}
+	return t.findGroup(&contextFilter{}, f.host, f.Path.Collapsed, m.RequiredBalancer()) == g
+}
+
+// ByRules reports whether the rules alone determine the response, and if so fills in d. This lets
+// the proxy respond before it reads the request body. Match must have been called. ByRules leaves a
+// path with empty segments to Decide, which also examines the contexts, unless a rule acts on the
+// request before Decide is called.
+func (d *Decision) ByRules(f *Request) bool {
+	m := f.matched
+	if !m.Any() || f.Path.Collapsed != "" && !actsBeforeDecide(m) {
+		return false
+	}
+	*d = Decision{}
+	if m.IsAmbiguous() {
+		d.respondLocally(EmptySegment, http.StatusBadRequest)
+		return true
+	}
+	return d.byRules(f, m)
+}
+
+// actsBeforeDecide reports whether the request is rate-limited, authenticated or served from files.
+func actsBeforeDecide(m *rules.Matched) bool {
+	return m.RateLimit() != nil || m.Auth(0) != nil || m.ServesFiles()
+}
+
+// DeniesPath is for a request that is about to be served from another path than its own, such as
+// an index file. It makes the access keys of the rules that match p apply to the request as well,
+// reports whether the rules now deny the request, and if so fills in d. p is the path as a client
+// would request it; its query is ignored. Table.Match must have found a rule for f.
+func (d *Decision) DeniesPath(f *Request, p Path) bool {
+	f.matched.GuardPath(f.forRules(), p.inner())
+	*d = Decision{}
+	return d.byRules(f, f.matched)
+}
+
+// byRules reports whether the rules reject or redirect the request, and if so fills in d.
+func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
+	if !m.Any() {
+		return false
+	}
+	if v := rules.Judge(f.forRules(), m); v.Rule != nil {
+		d.rule, d.Why, d.Status, d.Location = v.Rule, Reason(v.Why), v.Status, v.Location
+	} else if f.hidesContext {
+		d.respondLocally(BackslashAmbiguous, http.StatusBadRequest)
+	}
+	return d.Why != None
+}
+
+// byFiles reports whether the request is served from files and never forwarded, and if so fills in d.
+func (d *Decision) byFiles(m *rules.Matched) bool {
+	if !m.ServesFiles() || m.Files().ToWorkers {
+		return false
+	}
+	d.rule = m.ActionRule()
+	d.respondLocally(FromFiles, http.StatusOK)
+	return true
+}

@@ -1,0 +1,94 @@
+// Package hostname normalizes and compares host names.
+//
+// Request hosts, worker aliases and rule hosts are compared in a normalized form: lower case,
+// without port, brackets or trailing dots, and with IPv6 addresses in their shortest form. A
+// wildcard such as "*.example.org" is stored as the suffix ".example.org".
+package hostname
+
+import (
+	"net/netip"
+	"strings"
+	"unicode"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+	"golang.org/x/net/idna"
+)
+
+// Normalize returns the normalized form of a request's host. If the host has to be rewritten,
+// the result is appended to scratch.
+func Normalize(h string, scratch []byte) (string, []byte) {
+	if strings.HasPrefix(h, "[") {
+		if end := strings.IndexByte(h, ']'); end > 0 {
+			if a, err := netip.ParseAddr(h[1:end]); err == nil {
+				start := len(scratch)
+				scratch = a.AppendTo(scratch)
+				return bytesconv.UnsafeString(scratch[start:]), scratch
+			}
+		}
+		return h, scratch // unreachable: http1.ValidHost rejects such a host
+	}
+	if end := strings.LastIndexByte(h, ':'); end >= 0 {
+		h = h[:end]
+	}
+	for strings.HasSuffix(h, ".") { // strings.TrimRight costs every request a call
+		h = h[:len(h)-1]
+	}
+	if !hasUpper(h) {
+		return h, scratch
+	}
+	start := len(scratch)
+	scratch = append(scratch, h...)
+	for i, c := range scratch[start:] {
+		if 'A' <= c && c <= 'Z' {
+			scratch[start+i] = c + 'a' - 'A'
+		}
+	}
+	return bytesconv.UnsafeString(scratch[start:]), scratch
+}
+
+func hasUpper(s string) bool {
+	for i := range len(s) {
+		if 'A' <= s[i] && s[i] <= 'Z' {
+			return true
+		}
+	}
+	return false
+}
+
+// NormalizeAlias returns the normalized form of a worker's alias or a rule's host. It accepts the
+// forms that operators write: with a port, IPv6 with or without brackets, and internationalized
+// domain names.
+func NormalizeAlias(name string) string {
+	if a, err := netip.ParseAddr(name); err == nil {
+		return a.String()
+	}
+	domain, all := strings.CutPrefix(name, "*.")
+	domain, _ = Normalize(domain, nil)
+	if strings.ContainsFunc(domain, func(r rune) bool { return r > unicode.MaxASCII }) {
+		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // convert to Punycode, the form in which browsers send the host
+			domain = ascii
+		}
+	}
+	if all {
+		return "." + domain
+	}
+	return domain
+}
+
+// Display converts a normalized wildcard back to the "*.example.org" form.
+func Display(name string) string {
+	if strings.HasPrefix(name, ".") {
+		return "*" + name
+	}
+	return name
+}
+
+// Matches reports whether any of the normalized names matches host, exactly or as a wildcard.
+func Matches(names []string, host string) bool {
+	for _, n := range names {
+		if n == host || strings.HasPrefix(n, ".") && strings.HasSuffix(host, n) {
+			return true
+		}
+	}
+	return false
+}

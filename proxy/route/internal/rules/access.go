@@ -1,0 +1,97 @@
+package rules
+
+import (
+	"iter"
+
+	"github.com/quorate/quorate/proxy/route/internal/reason"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
+)
+
+// accessKeys are the keys that can deny a request. Normally each is taken from the first matching
+// rule, like any key. A request must pass the access keys of further rules in two cases:
+//
+//   - It reaches a path other than the one that the client requested.
+//   - A rule matches only some values of a repeated header, cookie or query parameter.
+//
+// To add an access key, list it here and test it for every rule that Matched.accessRules yields.
+const accessKeys keySet = 1<<keyAction | 1<<keyAllowClients | 1<<keyClientCertificate | 1<<keyAuth
+
+// A guard is a further rule whose access keys a request must pass.
+type guard struct {
+	rule *Rule
+	keys keySet
+}
+
+// accessRules yields each rule whose value of an access key must admit the request, once: first the
+// rule that provides the key for the original request, then the guards.
+func (m *Matched) accessRules(key ruleKey) iter.Seq[*Rule] {
+	return func(yield func(*Rule) bool) {
+		if r := m.ruleForKey[key]; r != nil && !yield(r) {
+			return
+		}
+		for _, g := range m.guards {
+			if g.keys&(1<<key) != 0 && !yield(g.rule) {
+				return
+			}
+		}
+	}
+}
+
+// GuardPath makes the access keys of the rules that match p apply to the request as well, in
+// every form in which a worker might read p. It returns false if one of these forms is invalid.
+func (m *Matched) GuardPath(f *Request, p *urlpath.Path) bool {
+	m.addGuards(f, p.Match)
+	if p.Collapsed != "" {
+		m.addGuards(f, p.Collapsed)
+	}
+	guard := func(path string) bool {
+		m.addGuards(f, path)
+		return true
+	}
+	if p.HasBackslash() && !m.AllSlashReadings(p, guard) {
+		return false
+	}
+	if !urlpath.HasEncodedSlash(p.Target) {
+		return true
+	}
+	decoded, why := urlpath.Parse(p.Target, p.DerivedOptions(urlpath.SlashDecode))
+	return why == reason.None && m.GuardPath(f, &decoded)
+}
+
+// addGuards adds, for each access key, the first rule that sets the key and matches the request
+// with the given path. A disputed match does not end the search, so repeating a value cannot evade
+// a restriction, nor gain an exemption that another value would not get.
+func (m *Matched) addGuards(f *Request, path string) {
+	m.other = m.set.matchingRules(f, path, m.other[:0])
+	open := accessKeys
+	for _, r := range m.other {
+		keys := r.keys & open
+		if r.Action == "redirect" {
+			keys &^= 1 << keyAction // a redirect neither denies access nor overrides a later reject
+		}
+		if keys == 0 {
+			continue
+		}
+		if _, disputed := r.testConditions(f, path); !disputed {
+			open &^= keys
+		}
+		if keys &^= m.keysFrom(r); keys != 0 {
+			m.guards = append(m.guards, guard{r, keys})
+		}
+	}
+}
+
+// keysFrom returns the keys of r that already apply to the request.
+func (m *Matched) keysFrom(r *Rule) (keys keySet) {
+	for k, by := range m.ruleForKey {
+		if by == r {
+			keys |= 1 << k
+		}
+	}
+	for _, g := range m.guards {
+		if g.rule == r {
+			keys |= g.keys
+		}
+	}
+	return keys
+}

@@ -1,0 +1,47 @@
+package rules
+
+import (
+	"reflect"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/internal/base/counters"
+)
+
+// Count counts a request for each rule that applies to it.
+func (m *Matched) Count() {
+	for _, r := range m.effective {
+		r.requests.Add(1)
+	}
+}
+
+// inheritCounts gives each rule a counter. An unchanged rule keeps its own, even if rules were inserted or
+// removed in one place.
+func inheritCounts(rules, old []Rule) {
+	taken := make([]bool, len(old))
+	for i := range rules {
+		r := &rules[i]
+		r.requests = new(atomic.Uint64)
+		for _, at := range [...]int{i, i + len(old) - len(rules)} {
+			if at >= 0 && at < len(old) && !taken[at] && reflect.DeepEqual(&old[at].Rule, &r.Rule) {
+				r.requests, taken[at] = old[at].requests, true
+				break
+			}
+		}
+	}
+}
+
+// Counters describes the rules, with the number of requests to which each has applied.
+func (s *Set) Counters() []counters.Rule {
+	list := make([]counters.Rule, len(s.List))
+	for i := range s.List {
+		r := &s.List[i]
+		alone := Matched{Request: r.request, Response: r.response, effective: []*Rule{r}}
+		for k := range keyCount {
+			if r.keys&(1<<k) != 0 {
+				alone.ruleForKey[k] = r
+			}
+		}
+		list[i] = counters.Rule{Matches: r.describeMatchers(), Effects: alone.appliedKeys(r), Requests: r.requests.Load()}
+	}
+	return list
+}

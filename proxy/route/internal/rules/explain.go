@@ -1,0 +1,105 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/rewrite"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
+)
+
+// Explain describes what the rules do to a request, one step per line. original is the request before
+// Match, and forwarded is its path afterwards.
+func (s *Set) Explain(original Request, forwarded *urlpath.Path, m *Matched) []string {
+	tr := trace{request: original}
+	tr.addUnmetConditions(s)
+	tr.addRules(m)
+	tr.addRewrite(forwarded, m)
+	return tr.lines
+}
+
+// A trace collects the result of Explain.
+type trace struct {
+	request Request
+	lines   []string
+}
+
+func (tr *trace) add(format string, args ...any) {
+	tr.lines = append(tr.lines, fmt.Sprintf(format, args...))
+}
+
+// addRules records the rules that apply to a request, and the keys that each contributes.
+func (tr *trace) addRules(m *Matched) {
+	for _, r := range m.effective {
+		if does := m.appliedKeys(r); len(does) > 0 {
+			tr.add("%s for %s: %s", r.Name(), r.describeMatchers(), strings.Join(does, ", "))
+			tr.addCaptures(r)
+		}
+	}
+}
+
+// appliedKeys describes the keys of r that take effect. If the request is rejected or redirected,
+// the keys that concern forwarding are omitted.
+func (m *Matched) appliedKeys(r *Rule) (list []string) {
+	answers := m.respondsLocally()
+	for k, by := range m.ruleForKey {
+		if by == r && (ruleKey(k) == keyAction || ruleKey(k) == keyTrace || !answers) {
+			list = append(list, ruleKeys[k].describe(r))
+		}
+	}
+	if !answers {
+		list = append(list, appliedHeaders("request_headers", m.Request, r.request)...)
+		list = append(list, m.appliedAttributes(r)...)
+	}
+	list = append(list, appliedHeaders("response_headers", m.Response, r.response)...)
+	for i, p := range r.ErrorPages {
+		if first, at := m.findErrorPage(p.Status); first == r && at == i {
+			list = append(list, "error_pages "+strconv.Itoa(p.Status))
+		}
+	}
+	return list
+}
+
+// appliedHeaders describes the header changes of one rule that take effect. The own argument holds
+// that rule's changes, and the all argument holds the effective changes of all matching rules.
+func appliedHeaders(key string, all, own rewrite.Headers) (list []string) {
+	for _, h := range own {
+		if slices.Contains(all, h) {
+			list = append(list, key+" "+h.Name)
+		}
+	}
+	return list
+}
+
+// describeMatchers describes the requests that the rule matches.
+func (r *Rule) describeMatchers() string {
+	var hosts, ports []string
+	for _, h := range r.HostNames {
+		hosts = append(hosts, hostname.Display(h))
+	}
+	hosts = append(hosts, r.HostPatterns...)
+	if r.OtherHosts {
+		hosts = append(hosts, "other hosts")
+	}
+	for _, p := range r.Ports {
+		ports = append(ports, "port "+strconv.Itoa(p))
+	}
+	words := []string{strings.Join(hosts, ", "), strings.Join(ports, ", "), strings.Join(r.Methods, ", "), r.PathPrefix}
+	if r.Path != "" {
+		words[3] = r.Path + " (exact path)"
+	}
+	if len(r.Clients) > 0 {
+		words = append(words, "from "+strings.Join(r.Clients, ", "))
+	}
+	if r.Scheme != "" {
+		words = append(words, "over "+r.Scheme)
+	}
+	if words = textfmt.NonEmpty(words...); len(words) == 0 {
+		return "all requests" + r.describePatterns()
+	}
+	return strings.Join(words, " ") + r.describePatterns()
+}

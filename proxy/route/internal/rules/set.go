@@ -1,0 +1,55 @@
+// Package rules compiles shared.rules and applies them to requests. It knows nothing of workers.
+// docs/rules.md describes the behavior.
+//
+//	fsm.Settings ── Compile ──► Set ─┐
+//	                        Request ─┴─ Match ──► Matched ── Judge ──► Verdict
+//
+// rule_keys.go has the table of keys, and access.go explains which rules can deny a request.
+package rules
+
+import (
+	"net/netip"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/rewrite"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
+)
+
+// A Set is the compiled form of shared.rules. It is immutable, apart from the rules' counters.
+type Set struct {
+	List            []Rule
+	Balancers       ruleBalancers
+	IdentityHeaders rewrite.Headers // removes the headers that only authentication can set
+	ReplacesPaths   bool            // a rule has replace_prefix or rewrite_path
+
+	index ruleHosts
+}
+
+// Compile compiles the rules of the settings. Those that are also in old keep their counters.
+func Compile(settings *fsm.Settings, old []Rule) (s Set) {
+	for i, r := range settings.Rules {
+		s.List = append(s.List, newRule(i, r))
+		s.ReplacesPaths = s.ReplacesPaths || r.ReplacePrefix != "" || r.RewritePath != ""
+	}
+	inheritCounts(s.List, old)
+	s.index = newRuleHosts(s.List)
+	s.Balancers = newRuleBalancers(s.List, settings.DefaultBalancer)
+	s.IdentityHeaders = identityHeadersOf(s.List)
+	return s
+}
+
+// A Request holds the properties of an HTTP request that rules depend on.
+type Request struct {
+	Path        urlpath.Path
+	Host        string // normalized by hostname.Normalize
+	PublicHost  string // as the client or a trusted proxy wrote it, for $host
+	Method      string
+	Port        int // of the listener
+	Client      netip.Addr
+	Headers     Headers  // nil if the request has none
+	Cookies     []string // values of the Cookie headers
+	HTTPS       bool
+	Certificate bool // the client presented a valid certificate
+
+	disputed bool // a rule matches only some values of a repeated header, cookie or parameter
+}

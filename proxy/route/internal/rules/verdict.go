@@ -1,0 +1,93 @@
+package rules
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/quorate/quorate/proxy/route/internal/reason"
+	"github.com/quorate/quorate/proxy/route/internal/urlpath"
+)
+
+// A Verdict is the response that the rules give instead of a worker. It is zero if they give none.
+type Verdict struct {
+	Rule     *Rule
+	Why      reason.Reason
+	Status   int
+	Location string // target of a redirect
+}
+
+// Judge returns the verdict of the rules that Match has found for f.
+func Judge(f *Request, m *Matched) Verdict {
+	https := m.ruleForKey[keyRedirectToHTTPS]
+	switch action := m.ruleForKey[keyAction]; {
+	case m.respondsLocally() && action.Action == "reject":
+		return action.rejection()
+	case m.respondsLocally():
+		return action.redirection(f)
+	case https != nil && *https.RedirectToHTTPS && !f.HTTPS:
+		return https.verdict(reason.ToHTTPS, http.StatusPermanentRedirect)
+	}
+	for r := range m.accessRules(keyAction) {
+		if r.Action == "reject" {
+			return r.rejection()
+		}
+	}
+	for r := range m.accessRules(keyAllowClients) {
+		if !containsAddr(r.allowed, f.Client) {
+			return r.verdict(reason.NotAllowed, http.StatusForbidden)
+		}
+	}
+	for r := range m.accessRules(keyClientCertificate) {
+		if r.ClientCertificate == "required" && !f.Certificate {
+			return r.verdict(reason.NoCertificate, http.StatusForbidden)
+		}
+	}
+	if m.badRewrite != nil {
+		return m.badRewrite.verdict(reason.BadRewrite, http.StatusBadRequest)
+	}
+	return Verdict{}
+}
+
+func (r *Rule) verdict(why reason.Reason, status int) Verdict {
+	return Verdict{Rule: r, Why: why, Status: status}
+}
+
+func (r *Rule) rejection() Verdict {
+	return r.verdict(reason.Rejected, cmp.Or(r.Status, http.StatusNotFound))
+}
+
+func (r *Rule) redirection(f *Request) Verdict {
+	to, ok := r.expandRedirect(f)
+	if !ok {
+		return r.verdict(reason.BadRewrite, http.StatusBadRequest)
+	}
+	status := http.StatusFound
+	if r.Status >= 300 && r.Status <= 399 {
+		status = r.Status
+	}
+	return Verdict{r, reason.Redirected, status, r.redirectLocation(to, &f.Path)}
+}
+
+// redirectLocation applies keep_path to the expanded target of the rule's redirect.
+func (r *Rule) redirectLocation(to string, p *urlpath.Path) string {
+	if !r.KeepPath {
+		return to
+	}
+	end := ""
+	if i := strings.IndexAny(to, "?#"); i >= 0 {
+		to, end = to[:i], to[i:]
+	}
+	// Extra leading slashes are trimmed below, because a Location that starts with "//" would
+	// redirect to another host.
+	if rest := p.AfterPrefix(r.prefix); strings.HasPrefix(rest, "/") {
+		to = strings.TrimSuffix(to, "/") + "/" + strings.TrimLeft(rest, "/")
+	}
+	switch {
+	case end == "?": // a redirect target that ends in a bare "?" drops the request's query
+		return to
+	case strings.HasPrefix(end, "?"): // the rule's query replaces the request's
+		return to + end
+	}
+	return to + p.Query() + end
+}
