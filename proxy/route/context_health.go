@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/internal/outlier"
+	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 
 // The states of an application that is unhealthy on a worker, as seen by one replica.
@@ -61,7 +62,7 @@ func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
 	if others.Requests+newSessions.Requests > others.Failures+newSessions.Failures {
 		c.lastSuccess.Store(time.Now().UnixNano())
 	}
-	if abandoned := c.abandoned.Take(); abandoned.Requests > 0 && time.Since(time.Unix(0, c.lastSuccess.Load())) >= minHang {
+	if abandoned := c.abandoned.Take(); abandoned.Requests > 0 && time.Since(time.Unix(0, c.lastSuccess.Load())) >= trialstats.MinHang {
 		others.Requests += abandoned.Requests
 		others.Failures += abandoned.Failures
 	}

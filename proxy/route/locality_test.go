@@ -401,7 +401,7 @@ func TestDistanceDoesNotMakeAVersionSlow(t *testing.T) {
 			d.End()
 			return replica.stepOutcomes(c.t).New.All().Slow
 		}
-		for range minUsual {
+		for range 20 { // enough to establish the usual time
 			countSlow(1, "dc1-1", 2*time.Millisecond)
 			countSlow(2, "dc1-1", 2*time.Millisecond)
 		}

@@ -77,7 +77,7 @@ func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trac
 			e.version = wanted
 		}
 	}
-	a.drawn = a.drawn && e.version == wanted
+	a.Drawn = a.Drawn && e.version == wanted
 	if tr != nil {
 		tr.add("rollout", "%s; %s: %s version", r.Rollout, why, versionNames[wanted])
 		if e.version != wanted {
@@ -134,11 +134,11 @@ func (a *assignment) want(e *selection, f *Request, path string, explaining bool
 	case explaining:
 		return newVersionIf(percent > 50), "drawn at random, most likely"
 	}
-	a.drawn = len(f.tried) == 0
+	a.Drawn = len(f.tried) == 0
 	// The draw must be unpredictable, so that a client cannot aim its bad requests. Correcting for earlier
 	// draws keeps the number of sessions within about two of the exact share.
 	share := float64(percent) / 100
-	return newVersionIf(rand.Float64() < share+share*(1-share)*float64(a.trial.counters.owed.Load())/800), ""
+	return newVersionIf(rand.Float64() < share+share*(1-share)*float64(a.trial.owed.Load())/800), ""
 }
 
 func newVersionIf(yes bool) fsm.Version {
@@ -170,7 +170,7 @@ func (t *trial) recordDraw(v fsm.Version) {
 	if v == fsm.NewVersion {
 		owed -= 100
 	}
-	t.counters.owed.Add(owed)
+	t.owed.Add(owed)
 }
 
 // appendCookie appends a Set-Cookie value and a line feed. The cookie keeps a client without a session

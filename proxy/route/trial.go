@@ -4,10 +4,13 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 
 // While an application has a rollout or a rolling deployment, each replica counts what the users of its
@@ -21,8 +24,8 @@ type trial struct {
 	step    int  // of the rollout
 	isSplit bool // both versions receive new sessions
 
-	counters *stepCounters
-	watch    *latencyWatch // outlasts the steps
+	counters *trialstats.Counters
+	owed     *atomic.Int64 // the new sessions that the new version of a rollout lacks in this step, in hundredths
 }
 
 // trials holds the trials of a table.
@@ -61,16 +64,14 @@ func (all *trials) add(path fsm.Path, t *trial, earlier map[string][]*trial) {
 		if was.id != t.id || (was.roll == nil) != (t.roll == nil) {
 			continue
 		}
-		t.watch = was.watch
 		if was.step == t.step {
-			t.counters = was.counters
+			t.counters, t.owed = was.counters, was.owed
+		} else {
+			t.counters, t.owed = was.counters.NextStep(), new(atomic.Int64)
 		}
 	}
-	if t.watch == nil {
-		t.watch = newLatencyWatch()
-	}
 	if t.counters == nil {
-		t.counters = new(stepCounters)
+		t.counters, t.owed = trialstats.New(), new(atomic.Int64)
 	}
 	if all.byPath == nil {
 		all.byPath = map[string][]*trial{}
@@ -88,18 +89,9 @@ func (t *trial) versionOf(n *Node) fsm.Version {
 // An assignment is the part that a request takes in a trial.
 type assignment struct {
 	trial *trial // nil if the request takes part in none
-	tallyKey
-	setsCookie bool   // the response sets the version cookie
-	diverted   bool   // the new version had no free slot for the request
-	watchSlot  uint16 // see latencyWatch.start
-	pace       pace   // of the response headers
-}
-
-// A tallyKey selects the counters for the outcome of a request.
-type tallyKey struct {
-	version          fsm.Version
-	drawn            bool  // the client had no influence on the version
-	address, session uint8 // the client's buckets, if it had
+	trialstats.Attempt
+	setsCookie bool // the response sets the version cookie
+	diverted   bool // the new version had no free slot for the request
 }
 
 // join makes the request take part in t.
@@ -107,7 +99,7 @@ func (a *assignment) join(t *trial, e *selection, f *Request) {
 	if e.session.isOnlyRoute {
 		e.clientHash = f.clientHash()
 	}
-	a.trial, a.address, a.session = t, t.bucketOfAddress(f.Client), t.bucket(e.rendezvousKey())
+	a.trial, a.Address, a.Session = t, t.bucketOfAddress(f.Client), t.bucket(e.rendezvousKey())
 }
 
 func (t *trial) bucket(hash uint64) uint8 {
@@ -127,7 +119,7 @@ func (t *trial) bucketOfAddress(client netip.Addr) uint8 {
 func (d *Decision) joinRoll(e *selection, f *Request) {
 	if t := e.rollOf(d.Path, d.Node); t != nil {
 		d.inRoll.join(t, e, f)
-		d.inRoll.drawn = d.newSession && t.isSplit
+		d.inRoll.Drawn = d.newSession && t.isSplit
 	}
 }
 
@@ -153,4 +145,61 @@ func (e *selection) hasAlias(alias string) bool {
 		}
 	}
 	return false
+}
+
+// begin records that the request goes to the worker n.
+func (a *assignment) begin(n *Node, crossesZones bool) {
+	t := a.trial
+	if a.diverted {
+		a.Version = fsm.NewVersion
+		t.counters.CountDiverted(a.Key)
+	} else {
+		a.Version = t.versionOf(n)
+	}
+	if a.Drawn && t.rollout != nil {
+		t.recordDraw(a.Version)
+	}
+	if a.diverted {
+		a.Version, a.Drawn = fsm.OldVersion, false
+	}
+	t.counters.StartTiming(&a.Attempt, crossesZones)
+}
+
+// stopTiming ends the wait for the response headers, if the request takes part in a trial.
+func (a *assignment) stopTiming(succeeded bool) {
+	if a.trial != nil {
+		a.trial.counters.StopTiming(&a.Attempt, succeeded)
+	}
+}
+
+func (a *assignment) record(kind outcome.Kind) { a.trial.counters.Record(&a.Attempt, kind) }
+
+// RecordRejection counts a request for which d.Node had no free slot as a failure of that worker's
+// version, if the application is being deployed. Call it instead of Begin.
+func (d *Decision) RecordRejection() {
+	d.assignment.recordRejection(d.Node)
+	d.inRoll.recordRejection(d.Node)
+}
+
+func (a *assignment) recordRejection(n *Node) {
+	if a.trial != nil {
+		a.Version = a.trial.versionOf(n)
+		a.record(outcome.Overloaded)
+	}
+}
+
+// RolloutOutcomes returns this replica's outcomes for each rollout that is running or paused, and for each
+// rolling deployment that is running. Call it about every second, because it also finds the requests that hang.
+func (t *Table) RolloutOutcomes() (list []errorrate.Step) {
+	for path, trials := range t.trials.byPath {
+		for _, x := range trials {
+			if x.rollout != nil && !x.rollout.IsAnalyzed() {
+				continue
+			}
+			step := errorrate.Step{Context: path, Rollout: x.id, IsRoll: x.roll != nil, Number: x.step}
+			step.Old, step.New = x.counters.Collect()
+			list = append(list, step)
+		}
+	}
+	return list
 }

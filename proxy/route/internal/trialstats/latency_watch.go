@@ -1,4 +1,4 @@
-package route
+package trialstats
 
 import (
 	"math/bits"
@@ -31,8 +31,8 @@ const (
 	// zoneAllowance is not counted for a request to another zone, so that distance does not make a version
 	// slow. It covers a new TLS connection at a round-trip time of 80 ms.
 	zoneAllowance = 250 * time.Millisecond
-	// minHang is the time without a response after which a slow request counts as hung.
-	minHang = 10 * time.Second
+	// MinHang is the time without a response after which a slow request counts as hung.
+	MinHang = 10 * time.Second
 )
 
 // A pace is the class of a request's time.
@@ -43,8 +43,6 @@ const (
 	paceSlow
 	paceHung // and already reported by sweep
 )
-
-func newLatencyWatch() *latencyWatch { return &latencyWatch{epoch: time.Now()} }
 
 // The bits of a slot below the start time, which is in milliseconds since the epoch.
 const (
@@ -58,24 +56,27 @@ const (
 	slotTimeShift    = 24
 )
 
-func packRequest(key tallyKey, start time.Duration) uint64 {
-	slot := uint64(start.Milliseconds())<<slotTimeShift | uint64(key.session)<<slotSessionShift | uint64(key.address)<<slotAddressShift | slotUsed
-	if key.drawn {
+func packRequest(key Key, start time.Duration) uint64 {
+	slot := uint64(start.Milliseconds())<<slotTimeShift | uint64(key.Session)<<slotSessionShift | uint64(key.Address)<<slotAddressShift | slotUsed
+	if key.Drawn {
 		slot |= slotDrawn
 	}
-	if key.version == fsm.NewVersion {
+	if key.Version == fsm.NewVersion {
 		slot |= slotNewVersion
 	}
 	return slot
 }
 
-func unpackRequest(slot uint64) (key tallyKey, start time.Duration) {
-	key = tallyKey{newVersionIf(slot&slotNewVersion != 0), slot&slotDrawn != 0, uint8(slot >> slotAddressShift), uint8(slot >> slotSessionShift)}
+func unpackRequest(slot uint64) (key Key, start time.Duration) {
+	key = Key{fsm.OldVersion, slot&slotDrawn != 0, uint8(slot >> slotAddressShift), uint8(slot >> slotSessionShift)}
+	if slot&slotNewVersion != 0 {
+		key.Version = fsm.NewVersion
+	}
 	return key, time.Duration(slot>>slotTimeShift) * time.Millisecond
 }
 
 // start begins to time a request. It returns the number of its slot plus one, or 0.
-func (w *latencyWatch) start(key tallyKey, crossesZones bool) uint16 {
+func (w *latencyWatch) start(key Key, crossesZones bool) uint16 {
 	i, slot := w.next.Add(1)%watchSlots, packRequest(key, time.Since(w.epoch))
 	if crossesZones {
 		slot |= slotCrossesZones
@@ -86,16 +87,12 @@ func (w *latencyWatch) start(key tallyKey, crossesZones bool) uint16 {
 	return uint16(i + 1)
 }
 
-// stop frees the slot that start has returned, and clears the argument.
-func (w *latencyWatch) stop(number *uint16, succeeded bool) pace {
-	if *number == 0 {
-		return paceUsual
-	}
-	slot := w.slots[*number-1].Swap(0)
-	*number = 0
+// stop frees the slot that start has returned.
+func (w *latencyWatch) stop(number uint16, succeeded bool) pace {
+	slot := w.slots[number-1].Swap(0)
 	key, start := unpackRequest(slot)
 	took := time.Since(w.epoch) - start
-	if key.version == fsm.OldVersion && succeeded {
+	if key.Version == fsm.OldVersion && succeeded {
 		w.usual[min(bits.Len64(uint64(took.Milliseconds())), len(w.usual)-1)].Add(1)
 	}
 	if slot&slotCrossesZones != 0 {
@@ -111,7 +108,7 @@ func (w *latencyWatch) stop(number *uint16, succeeded bool) pace {
 }
 
 // sweep updates the limit for slow requests, and calls hung once for each request that hangs.
-func (w *latencyWatch) sweep(hung func(tallyKey)) {
+func (w *latencyWatch) sweep(hung func(Key)) {
 	limit := w.slowLimit()
 	w.slowAbove.Store(int64(limit))
 	now := time.Since(w.epoch)
@@ -121,7 +118,7 @@ func (w *latencyWatch) sweep(hung func(tallyKey)) {
 			continue
 		}
 		key, start := unpackRequest(slot)
-		if now-start >= max(minHang, limit) && w.slots[i].CompareAndSwap(slot, slot|slotHung) {
+		if now-start >= max(MinHang, limit) && w.slots[i].CompareAndSwap(slot, slot|slotHung) {
 			hung(key)
 		}
 	}

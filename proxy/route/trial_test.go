@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 
 // complete routes a request, and records its outcome.
@@ -83,7 +84,7 @@ func TestOnlyFirstAttemptsWithAFreeChoiceCountAsDrawn(t *testing.T) {
 		"lost session":   {func(_ *fixture, f *Request) { f.Cookies = []string{"JSESSIONID=a.gone"} }, 0},
 		"second attempt": {func(w *fixture, f *Request) { f.Avoid(w.table.Node("w3")) }, 0},
 		"no worker of the drawn version": {func(w *fixture, _ *Request) {
-			w.table.trials.byPath["/shop"][0].counters.owed.Store(1 << 30)
+			w.table.trials.byPath["/shop"][0].owed.Store(1 << 30)
 			w.apply(t, statusCommand("w1", -1))
 		}, 0},
 	} {
@@ -106,7 +107,7 @@ func TestDrawMakesUpForEarlierDraws(t *testing.T) {
 	}{{16_001, 16_001 - 95, "w1"}, {-843, -843 + 5, "w2"}} {
 		w := startRollout(t, 1)
 		w.act(t, fsm.RolloutPromote)
-		owed := &w.table.trials.byPath["/shop"][0].counters.owed
+		owed := w.table.trials.byPath["/shop"][0].owed
 		for range 50 {
 			owed.Store(c.owed)
 			if d := w.complete(pathRequest("/shop"), false); d.Node.Route != c.want || owed.Load() != c.wantOwed {
@@ -199,7 +200,7 @@ func TestTrialClassifiesRequestsByTheOldVersionsPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startRollout(t, 1)
 		w.timed("w1", 5*time.Second, 200) // nothing is known about the old version yet
-		for range minUsual {
+		for range 20 {                    // enough to establish the usual time
 			w.timed("w2", 100*time.Millisecond, 200)
 		}
 		w.stepOutcomes(t)
@@ -211,7 +212,7 @@ func TestTrialClassifiesRequestsByTheOldVersionsPace(t *testing.T) {
 		hung.Begin()
 		abandoned.Begin()
 		abandoned.End()
-		<-time.After(minHang - time.Millisecond)
+		<-time.After(trialstats.MinHang - time.Millisecond)
 		want := errorrate.Tally{Requests: 2, ClientErrors: 1, Slow: 1}
 		if got := w.stepOutcomes(t).New.All(); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
@@ -308,7 +309,7 @@ func TestAbandonedRequestOfARollDoesNotHang(t *testing.T) {
 		d := Decide(w.table, pathRequest("/shop"))
 		d.Begin()
 		d.End()
-		<-time.After(minHang)
+		<-time.After(trialstats.MinHang)
 		if got := w.stepOutcomes(t).New.All(); got != (errorrate.Tally{}) {
 			t.Errorf("got %+v", got)
 		}
