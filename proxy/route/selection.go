@@ -36,27 +36,6 @@ type selection struct {
 	cursorUpdate cursorUpdate // the round-robin position after this selection
 }
 
-// sessionRoute holds what the table knows about a session's route.
-type sessionRoute struct {
-	node        *Node      // the session's worker, or nil if it is not registered
-	nodeContext *candidate // the session worker's candidate for the request's context; see candidateOf
-	own         *candidate // the session worker's candidate, if it can accept the request
-	lastResort  *candidate // the session worker's candidate, if it is eligible but unreachable
-	isMember    bool       // the route belongs to a node of this balancer
-	known       bool       // isMember is true, or the route has a domain tombstone
-	route       string     // the route that was resolved
-	ranked      string     // the ranked list of routes, if the route as a whole is unknown
-	domain      string     // the route's domain, or ""
-}
-
-// wantedRoute returns the route of the worker that the session requests.
-func (e *selection) wantedRoute() string {
-	if e.route != "" {
-		return e.route
-	}
-	return e.session.route
-}
-
 func (n *Node) domain() string { return n.record.Load().Config.Domain }
 
 // The passes of a selection, in order of preference. The first pass that has an eligible worker

@@ -1,0 +1,233 @@
+package route
+
+import (
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// This file chooses one of the session IDs of a request, and finds its worker.
+
+// sessionRoute holds what the table knows about a session's route.
+type sessionRoute struct {
+	node        *Node      // the session's worker, or nil if it is not registered
+	nodeContext *candidate // the session worker's candidate for the request's context; see candidateOf
+	own         *candidate // the session worker's candidate, if it can accept the request
+	lastResort  *candidate // the session worker's candidate, if it is eligible but unreachable
+	isMember    bool       // the route belongs to a node of this balancer
+	known       bool       // isMember is true, or the route has a domain tombstone
+	route       string     // the route that was resolved
+	ranked      string     // the ranked list of routes, if the route as a whole is unknown
+	domain      string     // the route's domain, or ""
+}
+
+// wantedRoute returns the route of the worker that the session requests.
+func (e *selection) wantedRoute() string {
+	if e.route != "" {
+		return e.route
+	}
+	return e.session.route
+}
+
+// setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
+// balancer's cookie and path parameter names.
+func (e *selection) setBalancer(f *Request, b *Balancer) {
+	e.balancer, e.policy = b, b.Policy()
+	e.readSession(f)
+}
+
+// readSession reads the request's next session ID and looks up its route.
+func (e *selection) readSession(f *Request) {
+	e.session.next(f, e.policy)
+	if !e.policy.Sticky {
+		e.session.route = ""
+	} else if e.session.id != "" {
+		e.lookUpSession()
+	}
+}
+
+// chooseSession chooses among the session IDs of a request. It takes the ID with the best match
+// level (see matchLevel), and the first such ID if there is a tie.
+func (e *selection) chooseSession(f *Request) {
+	if e.table.hasApplications || e.policy.OwnCookie != "" {
+		e.useApplicationPolicy(f)
+	}
+	if e.node != nil {
+		e.nodeContext = e.candidateOf(e.node)
+	}
+	if e.policy.OwnCookie != "" {
+		e.skipIgnoredSessions(f)
+	}
+	if e.findOwn(); e.own == nil && e.session.id != "" && e.policy.Sticky {
+		e.tryLaterSessions(f)
+	}
+}
+
+// skipIgnoredSessions advances past the affinity cookie's entries of other applications, and past
+// expired sessions.
+func (e *selection) skipIgnoredSessions(f *Request) {
+	for {
+		switch {
+		case e.session.fromAffinity && e.isForeignSession():
+		case e.isExpiredSession(f):
+			e.session.skippedExpired = true
+		default:
+			return
+		}
+		e.session.discard()
+		e.sessionRoute = sessionRoute{}
+		e.readSession(f)
+		e.nodeContext = e.candidateOf(e.node)
+	}
+}
+
+func (e *selection) tryLaterSessions(f *Request) {
+	best, x := e.matchLevel(), *e
+	for best != matchAvailable && x.session.next(f, x.policy) {
+		x.sessionRoute = sessionRoute{}
+		x.lookUpSession()
+		x.nodeContext = x.candidateOf(x.node)
+		x.findOwn()
+		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) && !x.isExpiredSession(f) {
+			*e, best = x, s
+		}
+	}
+}
+
+// isForeignSession reports whether the current session ID or entry of the affinity cookie belongs to
+// another application: its worker is registered, but does not have the request's context in this balancer.
+func (e *selection) isForeignSession() bool {
+	if e.node != nil {
+		return e.nodeContext == nil && !e.hasNonEnabledContext(e.node)
+	}
+	w, ok := e.table.nodes.get(e.session.route)
+	return ok && w.balancer != nil
+}
+
+// How well a session ID matches the request's context, from worst to best.
+const (
+	matchUnknown    = iota // the worker is unknown
+	matchOtherApp          // the worker lacks this context, so the ID belongs to another application
+	matchRemoved           // the worker was removed
+	matchHasContext        // the worker has this context, in any status
+	matchAvailable         // the worker can accept the request
+)
+
+func (e *selection) matchLevel() int {
+	switch {
+	case e.own != nil:
+		return matchAvailable
+	case e.nodeContext != nil || e.node != nil && e.hasNonEnabledContext(e.node):
+		return matchHasContext
+	case e.node != nil:
+		return matchOtherApp
+	case e.known:
+		return matchRemoved
+	}
+	return matchUnknown
+}
+
+// hasNonEnabledContext reports whether n has the request's context in a status other than enabled.
+func (e *selection) hasNonEnabledContext(n *Node) bool {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if at, _ := searchKey(p.notEnabled, n.Number<<keyShift); e.filter.admits(p) && at < len(p.notEnabled) && p.notEnabled[at].node == n {
+			return true
+		}
+	}
+	return false
+}
+
+// lookUpSession resolves the session's route to a node of this balancer or to the domain of a
+// removed node. If no worker has the whole route as its name, the route is treated as a ranked
+// list, such as "w1.w2".
+func (e *selection) lookUpSession() {
+	if s := &e.session; s.cookie && s.base != "" && (s.route == "" || e.policy.Cookie != "JSESSIONID") && e.isRouteList(s.id) {
+		s.base, s.route, s.isOnlyRoute = "", s.id, true
+	}
+	if e.session.route == "" || e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
+		return
+	}
+	e.ranked = e.session.route
+	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
+		if !e.known {
+			e.lookUpRoute(r)
+		} else if e.balancerMember(r) != nil {
+			e.isMember = true
+		}
+	}
+}
+
+// isRouteList reports whether the value of a session cookie is a known route, or a ranked list that
+// starts with one. WildFly's affinity-cookie setting produces such values.
+func (e *selection) isRouteList(value string) bool {
+	isKnown := func(r string) bool {
+		_, remembered := e.table.tombstoneDomain(r)
+		return remembered || e.balancerMember(r) != nil
+	}
+	first, rest := e.nextRanked(value)
+	return isKnown(value) || rest != "" && e.policy.Delimiter != "" && isKnown(first)
+}
+
+// nextRanked splits the first route off a ranked list.
+func (e *selection) nextRanked(list string) (route, rest string) {
+	route, rest, _ = strings.Cut(list, e.policy.Delimiter)
+	return route, rest
+}
+
+// balancerMember returns the node with route r if it belongs to this balancer, or else nil.
+func (e *selection) balancerMember(r string) *Node {
+	if w, ok := e.table.nodes.get(r); ok && w.balancer == e.balancer {
+		return w.node
+	}
+	return nil
+}
+
+// lookUpRoute resolves one route into e and reports whether the route is known.
+func (e *selection) lookUpRoute(r string) bool {
+	w, ok := e.table.nodes.get(r)
+	if ok && w.balancer == e.balancer {
+		e.node, e.known, e.isMember, e.route = w.node, true, true, r
+		return true
+	}
+	if d, ok := e.table.tombstoneDomain(r); ok {
+		e.known, e.domain, e.route = true, d, r
+		return true
+	}
+	return false
+}
+
+// findOwn checks whether the session's worker can accept the request, and if so sets e.own. If the
+// only obstacle is that the worker has lost its sessions because it fails a check, it sets e.lastResort
+// instead. For a ranked session ID, e.own is the first listed worker that can accept the request.
+func (e *selection) findOwn() {
+	if e.session.route == "" {
+		return
+	}
+	if e.node != nil {
+		c := e.nodeContext
+		switch class := e.node.class(); {
+		case c == nil || class >= classOut || e.isExcluded(c):
+		case class <= classStandby && !e.failsCheck(c), e.keepsSessions(c):
+			e.own = c
+			return
+		default:
+			e.lastResort = c // used only if no reachable worker is available
+		}
+	}
+	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
+		if n := e.balancerMember(r); n != nil {
+			if c := e.candidateOf(n); c != nil && n.class() < classOut && !e.isExcluded(c) && e.keepsSessions(c) {
+				e.node, e.route, e.own = n, r, c
+				return
+			}
+		}
+	}
+}
+
+func (t *Table) tombstoneDomain(r string) (domain string, ok bool) {
+	if w, there := t.nodes.get(r); there && w.balancer != nil {
+		return "", false // the worker is still registered, in another balancer, so no tombstone applies
+	}
+	return t.state.Remembered(fsm.JVMRoute(r))
+}
