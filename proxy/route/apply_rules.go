@@ -123,13 +123,3 @@ func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
 	}
 	return d.Why != None
 }
-
-// byFiles reports whether the request is served from files and never forwarded, and if so fills in d.
-func (d *Decision) byFiles(m *rules.Matched) bool {
-	if !m.ServesFiles() || m.Files().ToWorkers {
-		return false
-	}
-	d.rule = m.ActionRule()
-	d.respondLocally(FromFiles, http.StatusOK)
-	return true
-}

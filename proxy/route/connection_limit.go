@@ -33,7 +33,7 @@ func (e *selection) lacksCapacity(c *candidate) bool {
 // failover is never overridden, because all replicas must agree on its result.
 func (e *selection) skipFull(selected *candidate, f *Request) *candidate {
 	e.capacity = capacity{f.MaxConnections, f.IsFull}
-	if selected == nil || !e.capacity.isReached(selected) || selected == e.lastResort || e.method() == methodRendezvous {
+	if !e.capacity.isReached(selected) || e.method() == methodRendezvous {
 		return selected
 	}
 	e.skipsFull = true

@@ -100,15 +100,7 @@ func (d *Decision) SessionCookie() string {
 	return d.Policy.Cookie
 }
 
-// Decide selects the worker for a request, in these steps:
-//
-//  1. Rules can reject or redirect the request, or restrict it to one balancer; see Table.Match.
-//  2. The longest context that matches the path is chosen, unless it is held on all workers.
-//  3. The balancer is that of the session's worker, or else the default; see balancer_choice.go.
-//  4. The session's worker is selected if it can accept the request.
-//  5. For a request without a session, Request.Prefer is selected if it can accept the request.
-//  6. Otherwise a balancing method selects among the eligible workers; see selection.go. A rollout
-//     first restricts them to one version; see rollout.go. One zone is preferred; see locality.go.
+// Decide selects the worker for a request. The package comment lists the steps.
 //
 // Decide modifies only scratch memory in f, and does not allocate once that memory has grown.
 func Decide(t *Table, f *Request) (d Decision) {
@@ -123,9 +115,10 @@ func (d *Decision) Decide(t *Table, f *Request) {
 	d.decide(t, f, nil)
 }
 
-// decide implements Decide. It records each step in tr unless tr is nil.
+// decide implements Decide. It records each step in tr unless tr is nil. A step that ends the request
+// sets d.Why.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
-	var m *rules.Matched // the matching rules; nil if the table has no rules
+	var m *rules.Matched // nil if the table has no rules
 	if len(t.rules.List) > 0 {
 		f, m = t.rulesFor(f)
 	}
@@ -136,20 +129,85 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		e.setBalancer(f, t.balancers[0])
 	}
 	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.RequiredBalancer())
+
+	d.applyRules(t, f, m, g, tr)
+	if d.Why != None {
+		return
+	}
+	g, drain := d.findApplication(&e, f, g, tr)
+	if d.Why != None {
+		return
+	}
+	d.findBalancer(&e, f, g, drain, tr)
+	if d.Why != None {
+		return
+	}
+	best := e.boundWorker(f)
+	if t.trials.byPath != nil {
+		d.joinRollout(&e, f)
+	}
+	if best == nil {
+		best = d.balance(&e, f, tr)
+	}
+	if best == nil {
+		d.respondWithoutWorker(&e)
+		return
+	}
+	d.forwardTo(best, &e, f)
+}
+
+// balance selects a worker for a request that is bound to none, or sets d.Why. The first two steps narrow
+// the choice, the third makes it, and each later one can replace the selected worker.
+func (d *Decision) balance(e *selection, f *Request, tr *trace) (best *candidate) {
+	d.prepareBalancing(e, f)
+
+	if d.assignment.trial != nil {
+		d.chooseVersion(e, f, tr)
+	}
+	if e.table.zones.byName != nil {
+		d.preferZone(e, d.Path)
+	}
+	preferred := e.zone
+	best, d.Why = e.selectByPass(d.Path)
+	if best != nil && best != e.lastResort {
+		best = e.refine(best)
+		best = e.skipFull(best, f)
+		best = d.divertFromFullVersion(e, best, f)
+		best = d.divertFromOutlier(e, best, f, tr)
+	}
+
+	if tr != nil {
+		tr.addZone(e, d.Path, preferred, d.flow, best)
+		tr.addSelection(e, best, d.Why)
+	}
+	return best
+}
+
+// applyRules responds if the path is ambiguous, or if a rule rejects, redirects or serves the request.
+func (d *Decision) applyRules(t *Table, f *Request, m *rules.Matched, g *pathGroup, tr *trace) {
 	if f.Path.Collapsed != "" && !t.isUnambiguous(f, m, g) {
 		d.respondLocally(EmptySegment, http.StatusBadRequest)
 		return
 	}
-	if m != nil {
-		if tr != nil {
-			for _, line := range t.rules.Explain(*tr.request.forRules(), f.Path.inner(), m) {
-				tr.add("rule", "%s", line)
-			}
-		}
-		if d.byRules(f, m) || d.byFiles(m) {
-			return
+	if m == nil {
+		return
+	}
+	if tr != nil {
+		for _, line := range t.rules.Explain(*tr.request.forRules(), f.Path.inner(), m) {
+			tr.add("rule", "%s", line)
 		}
 	}
+	isDecided := d.byRules(f, m)
+	if !isDecided && m.ServesFiles() && !m.Files().ToWorkers {
+		d.rule = m.ActionRule()
+		d.respondLocally(FromFiles, http.StatusOK)
+	}
+}
+
+// findApplication responds if the application is held, missing or unknown. Otherwise it returns the
+// contexts of g for the request's host, and the drain of the whole application, if it has one.
+func (d *Decision) findApplication(e *selection, f *Request, g *pathGroup, tr *trace) (*pathGroup, *fsm.AppHold) {
+	t := e.table
 	if tr != nil {
 		tr.addContexts(t, f, &e.filter, g.flattened())
 	}
@@ -157,101 +215,83 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		g = t.narrowToHost(g, &e.filter, f)
 	}
 	hold, closed := t.appHoldFor(f, &e.filter, g)
-	if closed {
-		d.respondOnHold(hold, tr)
-		return
-	}
+	var missing *expectedApp
 	if !t.expected.isEmpty() {
-		if a := t.missingApp(f, g, m.RequiredBalancer()); a != nil {
-			d.respondMissing(a, tr)
-			return
-		}
+		missing = t.missingApp(f, g, e.filter.balancer)
 	}
-	if g == nil {
-		d.respondLocally(NoContext, cmp.Or(t.settings.NoContextStatus, http.StatusNotFound))
-		return
-	}
-	d.Path = g.path
-
-	ok := t.chooseBalancer(&e, f, g)
-	d.Session, d.Wanted = e.session.base, e.session.route
-	// The application is drained or held. Reject new sessions here, because a drain for one host
-	// name does not disable the contexts, which other host names still use.
-	if hold != nil && (!ok || e.session.id == "") {
+	switch {
+	case closed:
 		d.respondOnHold(hold, tr)
-		return
+	case missing != nil:
+		d.respondMissing(missing, tr)
+	case g == nil:
+		d.respondLocally(NoContext, cmp.Or(t.settings.NoContextStatus, http.StatusNotFound))
+	default:
+		d.Path = g.path
 	}
-	if !ok {
-		if tr != nil && e.reservedBy != nil {
-			tr.add("balancer", "only %s can serve %s, and %s reserves it for other clients", e.reservedBy.BalancerName, g.path, e.reservedBy.Name())
-		} else if tr != nil {
-			tr.addUnavailable(g, &e)
-		}
-		d.respondLocally(Unavailable, cmp.Or(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
+	return g, hold
+}
+
+// findBalancer chooses the balancer and, with its settings, the session. It responds if no context
+// accepts such a request.
+func (d *Decision) findBalancer(e *selection, f *Request, g *pathGroup, drain *fsm.AppHold, tr *trace) {
+	found := e.table.chooseBalancer(e, f, g)
+	d.Session, d.Wanted = e.session.base, e.session.route
+	switch {
+	case drain != nil && (!found || e.session.id == ""):
+		// A drain for one host name does not disable the contexts, which other host names still use.
+		d.respondOnHold(drain, tr)
+	case !found:
+		d.respondLocally(Unavailable, cmp.Or(e.table.settings.UnavailableStatus, http.StatusServiceUnavailable))
 		d.RetryAfter = 1
-		return
-	}
-	d.Balancer, d.Policy = e.balancer, e.policy
-	best := e.own
-	d.Wanted = e.wantedRoute()
-	if best == nil && e.node != nil {
-		e.domain = e.node.domain()
-	}
-	if tr != nil {
-		tr.addSession(&e)
-		tr.addSessionWorker(&e, g.path)
-	}
-	if best == nil && f.Prefer != nil {
-		best = e.preferredCandidate(f.Prefer)
-	}
-	if t.trials.byPath != nil {
-		e.own = best
-		d.assignVersion(&e, f, g.path, tr)
-	}
-	if best == nil {
-		if e.session.isOnlyRoute {
-			e.clientHash = f.clientHash()
+		if tr != nil {
+			tr.addUnavailable(g, e)
 		}
-		// For slow start and outlier detection, a foreign session is a new session. It is still placed
-		// deterministically, because the application may once have been deployed on its worker.
-		e.foreign = t.hasApplications && e.belongsElsewhere(g.path)
-		if t.zones.byName != nil {
-			d.preferZone(&e, g.path)
-		}
-		preferred := e.zone
-		best, d.Why = e.failOver(g.path)
-		if t.hasApplications {
-			best = e.refine(best)
-		}
-		best = e.skipFull(best, f)
-		if d.assignment.trial != nil {
-			best = d.divertFromFullVersion(&e, best, f)
-		}
-		d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
-		if t.hasApplications && best != nil && best != e.lastResort {
-			best = d.divertFromOutlier(&e, best, f, tr)
+	default:
+		d.Balancer, d.Policy, d.Wanted = e.balancer, e.policy, e.wantedRoute()
+		if e.own == nil && e.node != nil {
+			e.domain = e.node.domain()
 		}
 		if tr != nil {
-			if t.zones.byName != nil {
-				tr.addZone(&e, g.path, preferred, d.flow, best)
-			}
-			tr.addSelection(&e, best, d.Why)
+			tr.addSession(e)
+			tr.addSessionWorker(e, g.path)
 		}
 	}
-	if best == nil {
-		d.respondLocally(d.Why, http.StatusServiceUnavailable)
-		if e.searched {
-			d.Wait = e.policy.WaitWorker
-		}
-		return
+}
+
+// boundWorker returns the worker of the session or of the connection, if it can accept the request.
+func (e *selection) boundWorker(f *Request) *candidate {
+	if e.own != nil || f.Prefer == nil {
+		return e.own
 	}
-	d.Node, d.Context, d.Sticky, d.cursorUpdate = best.node, best.context, best.node == e.node, e.cursorUpdate
-	d.table, d.disabled, d.byRoute = t, best.status != enabled, d.Sticky && !e.session.fromAffinity
+	return e.preferredCandidate(f.Prefer)
+}
+
+// prepareBalancing computes the facts that only the steps of balance need.
+func (d *Decision) prepareBalancing(e *selection, f *Request) {
+	if e.session.isOnlyRoute {
+		e.clientHash = f.clientHash()
+	}
+	e.foreign = e.table.hasApplications && e.belongsElsewhere(d.Path)
+	d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
+}
+
+func (d *Decision) respondWithoutWorker(e *selection) {
+	d.Status = http.StatusServiceUnavailable
+	if e.searched {
+		d.Wait = e.policy.WaitWorker
+	}
+}
+
+// forwardTo completes the decision for the selected worker.
+func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
+	d.Node, d.Context, d.Sticky, d.cursorUpdate = c.node, c.context, c.node == e.node, e.cursorUpdate
+	d.table, d.disabled, d.byRoute = e.table, c.status != enabled, d.Sticky && !e.session.fromAffinity
 	d.hasSession = e.session.id != "" && !e.foreign || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
-	if t.trials.byPath != nil {
-		d.joinRoll(&e, f)
+	if e.table.trials.byPath != nil {
+		d.joinRoll(e, f)
 	}
 }
 

@@ -152,8 +152,12 @@ func contextPrefixes(path string) func(yield func(string) bool) {
 	}
 }
 
-// addUnavailable records the status of the context on each worker when none can accept the request.
+// addUnavailable records why no balancer can accept the request.
 func (tr *trace) addUnavailable(g *pathGroup, e *selection) {
+	if r := e.reservedBy; r != nil {
+		tr.add("balancer", "only %s can serve %s, and %s reserves it for other clients", r.BalancerName, g.path, r.Name())
+		return
+	}
 	tr.add("choose", "%s is %s", g.path, e.filter.describeNotEnabled(g.hostGroups))
 }
 

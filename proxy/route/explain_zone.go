@@ -12,7 +12,7 @@ import (
 func (tr *trace) addZone(e *selection, path string, preferred zonePreference, flow *zones.Flow, selected *candidate) {
 	home := e.table.zones.locality.Home()
 	switch {
-	case selected == nil || selected == e.lastResort:
+	case e.table.zones.byName == nil || selected == nil || selected == e.lastResort:
 		return
 	case e.ignoresZones():
 		tr.add("zone", "the application has `locality: off`, so all zones are used alike")

@@ -17,7 +17,7 @@ func (c *candidate) workerFailure() failure.Record  { return c.node.Failure.Late
 func (c *candidate) contextFailure() failure.Record { return c.context.Failure.Latest() }
 
 // isInGrace reports whether other workers could take the sessions of c, but c yields to none of them. If
-// there is no such worker, failOver selects c as the last resort.
+// there is no such worker, selectByPass selects c as the last resort.
 func (e *selection) isInGrace(c *candidate, failureOf func(*candidate) failure.Record) bool {
 	own := failureOf(c)
 	if !own.MayKeepSessions() {

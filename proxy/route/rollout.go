@@ -58,18 +58,17 @@ func (r *rollout) coversSet(b *Balancer, aliases *aliasSet) bool {
 	return r.Covers(b.Name, aliases.raw)
 }
 
-// assignVersion restricts e to a version, if the application at path has a rollout.
-func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trace) {
-	t := e.rolloutAt(path)
-	if t == nil {
-		return
+// joinRollout makes the request take part in the rollout of its application, if there is one.
+func (d *Decision) joinRollout(e *selection, f *Request) {
+	if t := e.rolloutAt(d.Path); t != nil {
+		d.assignment.join(t, e, f)
 	}
-	a, r := &d.assignment, t.rollout
-	a.join(t, e, f)
-	if e.own != nil {
-		return
-	}
-	wanted, why := a.want(e, f, path, tr != nil)
+}
+
+// chooseVersion restricts e to one version of the request's rollout.
+func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
+	a, r := &d.assignment, d.assignment.trial.rollout
+	wanted, why := a.want(e, f, d.Path, tr != nil)
 	e.rollout, e.version = r.Rollout, wanted
 	if _, pass := e.scanCandidates(passCount); pass > passStandby && (wanted == fsm.NewVersion || r.Percent() > 0) {
 		e.version = fsm.OldVersion + fsm.NewVersion - wanted
@@ -90,8 +89,7 @@ func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trac
 // old version that has. A version that is too slow for its limits then delays the rollout, and not its users.
 func (d *Decision) divertFromFullVersion(e *selection, selected *candidate, f *Request) *candidate {
 	a := &d.assignment
-	r := a.trial.rollout
-	if !e.skipsFull || !e.capacity.isReached(selected) || e.version != fsm.NewVersion || !r.IsAnalyzed() || e.known || r.isTester(f) {
+	if e.version != fsm.NewVersion || !e.skipsFull || !e.capacity.isReached(selected) || !e.rollout.IsAnalyzed() || e.known || a.trial.rollout.isTester(f) {
 		return selected
 	}
 	e.version = fsm.OldVersion

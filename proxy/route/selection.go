@@ -56,11 +56,11 @@ const (
 	passCount    = 2 * passSuspects
 )
 
-// failOver selects a worker for a request that has no session or whose session's worker cannot
+// selectByPass selects a worker for a request that has no session or whose session's worker cannot
 // accept it. If there is no such worker, it returns the reason.
-func (e *selection) failOver(path string) (*candidate, Reason) {
+func (e *selection) selectByPass(path string) (*candidate, Reason) {
 	if e.known && !e.mayFailOver() && !e.hasLostRollout(path) {
-		return e.failOverWithinDomain()
+		return e.selectWithinDomain()
 	}
 	e.searched = true
 	best, pass := e.selectWorker(passCount)
@@ -73,8 +73,8 @@ func (e *selection) failOver(path string) (*candidate, Reason) {
 	return best, None
 }
 
-// failOverWithinDomain implements failOver for a session that must not leave its domain.
-func (e *selection) failOverWithinDomain() (*candidate, Reason) {
+// selectWithinDomain implements selectByPass for a session that must not leave its domain.
+func (e *selection) selectWithinDomain() (*candidate, Reason) {
 	if e.domain != "" {
 		e.searched = true
 		if best, pass := e.selectWorker(passDomain + 1); pass == passDomain {
