@@ -116,10 +116,5 @@ func (p *Policy) setsFailover() bool { return p.application != nil && p.applicat
 // application, whose cookie the browser may send too.
 func (e *selection) mayFailOver() bool {
 	p := e.policy
-	return !p.Force || !p.forced && e.node != nil && e.node.Record().Config.Fixed || e.foreign && p.setsFailover()
-}
-
-// belongsElsewhere reports whether the session is that of another application than the one at path.
-func (e *selection) belongsElsewhere(path string) bool {
-	return e.session.route != "" && e.isForeignSession() && !e.table.recentlyHad(e.wantedRoute(), path)
+	return !p.Force || !p.forced && e.node != nil && e.node.Record().Config.Fixed || e.kind == sessionForeign && p.setsFailover()
 }

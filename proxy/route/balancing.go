@@ -45,7 +45,7 @@ func (e *selection) newOrdering() ordering {
 	case methodRoundRobin:
 		o.cursor = e.loadCursor()
 	case methodRendezvous:
-		if e.foreign {
+		if e.kind == sessionForeign {
 			o.rampTime = e.table.roundRobin.rampTime()
 		}
 		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted || o.rampTime != 0

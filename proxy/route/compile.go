@@ -153,6 +153,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	case !had:
 		next.node, b.ordered = newNode(n, b.roundRobin, newRouteCounters(r, b.removed)), new(nodeList)
 		old = &worker{node: next.node}
+		b.removed.addMissed(n)
 	case old.node.Number != n.Number:
 		next.node, b.ordered = newNode(n, b.roundRobin, old.node.counters), new(nodeList)
 		old.node.update(old.node.markRemoved)

@@ -165,7 +165,7 @@ func (d *Decision) balance(e *selection, f *Request, tr *trace) (best *candidate
 		d.chooseVersion(e, f, tr)
 	}
 	if e.table.zones.byName != nil {
-		d.preferZone(e, d.Path)
+		d.preferZone(e)
 	}
 	preferred := e.zone
 	best, d.Why = e.selectByPass(d.Path)
@@ -177,7 +177,7 @@ func (d *Decision) balance(e *selection, f *Request, tr *trace) (best *candidate
 	}
 
 	if tr != nil {
-		tr.addZone(e, d.Path, preferred, d.flow, best)
+		tr.addZone(e, preferred, d.flow, best)
 		tr.addSelection(e, best, d.Why)
 	}
 	return best
@@ -254,7 +254,7 @@ func (d *Decision) findBalancer(e *selection, f *Request, g *pathGroup, drain *f
 		}
 		if tr != nil {
 			tr.addSession(e)
-			tr.addSessionWorker(e, g.path)
+			tr.addSessionWorker(e)
 		}
 	}
 }
@@ -272,8 +272,7 @@ func (d *Decision) prepareBalancing(e *selection, f *Request) {
 	if e.session.isOnlyRoute {
 		e.clientHash = f.clientHash()
 	}
-	e.foreign = e.table.hasApplications && e.belongsElsewhere(d.Path)
-	d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
+	d.newSession = e.startsSession() && len(f.tried) == 0 && !f.PartialBody
 }
 
 func (d *Decision) respondWithoutWorker(e *selection) {
@@ -287,7 +286,7 @@ func (d *Decision) respondWithoutWorker(e *selection) {
 func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
 	d.Node, d.Context, d.Sticky, d.cursorUpdate = c.node, c.context, c.node == e.node, e.cursorUpdate
 	d.table, d.disabled, d.byRoute = e.table, c.status != enabled, d.Sticky && !e.session.fromAffinity
-	d.hasSession = e.session.id != "" && !e.foreign || d.Node == f.Prefer
+	d.hasSession = !e.startsSession() || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
 	if e.table.trials.byPath != nil {

@@ -229,8 +229,8 @@ func (tr *trace) addSession(e *selection) {
 	}
 }
 
-func (tr *trace) addSessionWorker(e *selection, path string) {
-	force := e.describeFailover(path)
+func (tr *trace) addSessionWorker(e *selection) {
+	force := e.describeFailover()
 	switch {
 	case e.session.route == "":
 		return

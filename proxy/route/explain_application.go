@@ -19,17 +19,15 @@ func (tr *trace) addApplicationSettings(d *Decision) {
 }
 
 // describeFailover states whether the session can fail over, and which setting decides that.
-func (e *selection) describeFailover(path string) string {
-	x := *e
-	x.foreign = e.table.hasApplications && e.belongsElsewhere(path)
+func (e *selection) describeFailover() string {
 	allows, forbids := "StickySessionForce is off", "StickySessionForce is on"
 	if e.policy.setsFailover() {
 		allows, forbids = "the application's failover is true", "the application's failover is false"
 	}
 	switch {
-	case x.foreign && e.policy.setsFailover():
+	case e.kind == sessionForeign && e.policy.setsFailover():
 		return "the session belongs to another application"
-	case x.mayFailOver():
+	case e.mayFailOver():
 		return allows + ": sessions can fail over"
 	case e.domain != "":
 		return forbids + ": sessions can fail over only within the domain"

@@ -9,7 +9,7 @@ import (
 
 // addZone records why a zone was preferred, and why the selected worker is in another one. The
 // selection may have given up that preference, so it is a separate argument.
-func (tr *trace) addZone(e *selection, path string, preferred zonePreference, flow *zones.Flow, selected *candidate) {
+func (tr *trace) addZone(e *selection, preferred zonePreference, flow *zones.Flow, selected *candidate) {
 	home := e.table.zones.locality.Home()
 	switch {
 	case e.table.zones.byName == nil || selected == nil || selected == e.lastResort:
@@ -18,7 +18,7 @@ func (tr *trace) addZone(e *selection, path string, preferred zonePreference, fl
 		tr.add("zone", "the application has `locality: off`, so all zones are used alike")
 	case preferred.kind == preferSessionZone:
 		tr.add("zone", "%s is in %s, so the session stays there if possible", e.route, preferred.name)
-	case e.method() == methodRendezvous && e.belongsElsewhere(path):
+	case e.method() == methodRendezvous && e.kind == sessionForeign:
 		tr.add("zone", "the session belongs to another application, so all zones are used alike")
 	case e.method() == methodRendezvous:
 		tr.add("zone", "the zone of %s is not known, so all zones are used alike", e.wantedRoute())

@@ -18,13 +18,13 @@ import (
 // zone, which may be lost.
 const maxTriedInZone = 32
 
-// preferZone sets the preferred zone of e for the application at path. The table must have zones.
-func (d *Decision) preferZone(e *selection, path string) {
+// preferZone sets the preferred zone of e. The table must have zones.
+func (d *Decision) preferZone(e *selection) {
 	if e.ignoresZones() || len(e.tried) >= maxTriedInZone {
 		return
 	}
 	if e.method() == methodRendezvous {
-		if name := e.sessionZone(path); name != "" {
+		if name := e.sessionZone(); name != "" {
 			e.zone = zonePreference{preferSessionZone, name}
 		}
 		return
@@ -54,9 +54,9 @@ func (e *selection) ignoresZones() bool {
 }
 
 // sessionZone returns the zone of the session's worker, which can have been removed, or "".
-func (e *selection) sessionZone(path string) string {
+func (e *selection) sessionZone() string {
 	switch {
-	case e.belongsElsewhere(path): // the zone of another application's worker may lack capacity for this one
+	case e.kind == sessionForeign: // the zone of another application's worker may lack capacity for this one
 		return ""
 	case e.node != nil:
 		return e.node.Zone()

@@ -56,8 +56,27 @@ func (s *removedContexts) add(r fsm.JVMRoute, c *Context, now int64) {
 	s.removedAt[hashContext(r, c.Path)] = now
 }
 
+// unknownPath stands for the contexts that a worker removed before this replica knew it.
+const unknownPath = ""
+
+// addMissed is for a worker that is new to the table. One that has been in service but has no contexts is
+// probably shutting down, and removed them before this replica started.
+func (s *removedContexts) addMissed(n *fsm.Node) {
+	if !n.New && len(n.VHosts) == 0 {
+		s.add(n.Route, &Context{Path: unknownPath}, n.Modified)
+	}
+}
+
 // recentlyHad reports whether a worker had a context within failoverMemory.
 func (t *Table) recentlyHad(route, path string) bool {
+	if t.recentlyRemoved(route, path) {
+		return true
+	}
+	w, ok := t.nodes.get(route)
+	return ok && len(w.entries) == 0 && t.recentlyRemoved(route, unknownPath)
+}
+
+func (t *Table) recentlyRemoved(route, path string) bool {
 	t.removed.mu.RLock()
 	defer t.removed.mu.RUnlock()
 	at, ok := t.removed.removedAt[hashContext(fsm.JVMRoute(route), fsm.Path(path))]

@@ -68,7 +68,7 @@ func (d *Decision) joinRollout(e *selection, f *Request) {
 // chooseVersion restricts e to one version of the request's rollout.
 func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
 	a, r := &d.assignment, d.assignment.trial.rollout
-	wanted, why := a.want(e, f, d.Path, tr != nil)
+	wanted, why := a.want(e, f, tr != nil)
 	e.rollout, e.version = r.Rollout, wanted
 	if _, pass := e.scanCandidates(passCount); pass > passStandby && (wanted == fsm.NewVersion || r.Percent() > 0) {
 		e.version = fsm.OldVersion + fsm.NewVersion - wanted
@@ -105,13 +105,13 @@ func (d *Decision) divertFromFullVersion(e *selection, selected *candidate, f *R
 var versionNames = [...]string{fsm.OldVersion: "old", fsm.NewVersion: "new"}
 
 // want returns the version for a request that its session's worker cannot accept, and the reason.
-func (a *assignment) want(e *selection, f *Request, path string, explaining bool) (fsm.Version, string) {
+func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Version, string) {
 	r := a.trial.rollout
 	percent := r.Percent()
 	switch {
 	case r.State == fsm.RolloutRolledBack:
 		return fsm.OldVersion, "all new sessions"
-	case e.known && !e.belongsElsewhere(path):
+	case e.known && e.kind != sessionForeign:
 		return r.VersionIn(fsm.JVMRoute(e.route), e.domain), "the session stays on its version"
 	case r.isTester(f):
 		return fsm.NewVersion, "a tester"

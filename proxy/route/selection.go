@@ -19,7 +19,6 @@ type selection struct {
 
 	session    session
 	clientHash uint64 // hash key for a session identified only by its route; see Request.clientHash
-	foreign    bool   // the session belongs to another application; set only if the table has applications
 	sessionRoute
 
 	rollout *fsm.Rollout // if set, only the workers of this version are eligible

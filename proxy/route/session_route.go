@@ -10,15 +10,16 @@ import (
 
 // sessionRoute holds what the table knows about a session's route.
 type sessionRoute struct {
-	node        *Node      // the session's worker, or nil if it is not registered
-	nodeContext *candidate // the session worker's candidate for the request's context; see candidateOf
-	own         *candidate // the session worker's candidate, if it can accept the request
-	lastResort  *candidate // the session worker's candidate, if it is eligible but unreachable
-	isMember    bool       // the route belongs to a node of this balancer
-	known       bool       // isMember is true, or the route has a domain tombstone
-	route       string     // the route that was resolved
-	ranked      string     // the ranked list of routes, if the route as a whole is unknown
-	domain      string     // the route's domain, or ""
+	node        *Node       // the session's worker, or nil if it is not registered
+	nodeContext *candidate  // the session worker's candidate for the request's context; see candidateOf
+	own         *candidate  // the session worker's candidate, if it can accept the request
+	lastResort  *candidate  // the session worker's candidate, if it is eligible but unreachable
+	kind        sessionKind // set by classifySession
+	isMember    bool        // the route belongs to a node of this balancer
+	known       bool        // isMember is true, or the route has a domain tombstone
+	route       string      // the route that was resolved
+	ranked      string      // the ranked list of routes, if the route as a whole is unknown
+	domain      string      // the route's domain, or ""
 }
 
 // wantedRoute returns the route of the worker that the session requests.
@@ -46,19 +47,16 @@ func (e *selection) readSession(f *Request) {
 	}
 }
 
-// chooseSession chooses among the session IDs of a request. It takes the ID with the best match
-// level (see matchLevel), and the first such ID if there is a tie.
+// chooseSession chooses among the session IDs of a request. It takes the first of the highest kind.
 func (e *selection) chooseSession(f *Request) {
 	if e.table.hasApplications || e.policy.OwnCookie != "" {
 		e.useApplicationPolicy(f)
 	}
-	if e.node != nil {
-		e.nodeContext = e.candidateOf(e.node)
-	}
+	e.classifySession()
 	if e.policy.OwnCookie != "" {
 		e.skipIgnoredSessions(f)
 	}
-	if e.findOwn(); e.own == nil && e.session.id != "" && e.policy.Sticky {
+	if e.kind != sessionSticky && e.session.id != "" && e.policy.Sticky {
 		e.tryLaterSessions(f)
 	}
 }
@@ -68,7 +66,7 @@ func (e *selection) chooseSession(f *Request) {
 func (e *selection) skipIgnoredSessions(f *Request) {
 	for {
 		switch {
-		case e.session.fromAffinity && e.isForeignSession():
+		case e.isForeignEntry():
 		case e.isExpiredSession(f):
 			e.session.skippedExpired = true
 		default:
@@ -77,54 +75,70 @@ func (e *selection) skipIgnoredSessions(f *Request) {
 		e.session.discard()
 		e.sessionRoute = sessionRoute{}
 		e.readSession(f)
-		e.nodeContext = e.candidateOf(e.node)
+		e.classifySession()
 	}
 }
 
+// tryLaterSessions switches to a later ID of a higher kind, unless its worker is in another balancer.
 func (e *selection) tryLaterSessions(f *Request) {
-	best, x := e.matchLevel(), *e
-	for best != matchAvailable && x.session.next(f, x.policy) {
+	x := *e
+	for e.kind != sessionSticky && x.session.next(f, x.policy) {
 		x.sessionRoute = sessionRoute{}
 		x.lookUpSession()
-		x.nodeContext = x.candidateOf(x.node)
-		x.findOwn()
-		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) && !x.isExpiredSession(f) {
-			*e, best = x, s
+		x.classifySession()
+		if x.known && x.kind > e.kind && !x.isForeignEntry() && !x.isExpiredSession(f) {
+			*e = x
 		}
 	}
 }
 
-// isForeignSession reports whether the current session ID or entry of the affinity cookie belongs to
-// another application: its worker is registered, but does not have the request's context in this balancer.
-func (e *selection) isForeignSession() bool {
-	if e.node != nil {
-		return e.nodeContext == nil && !e.hasNonEnabledContext(e.node)
-	}
-	w, ok := e.table.nodes.get(e.session.route)
-	return ok && w.balancer != nil
-}
+// A sessionKind is what a session ID means for the request's application. Of several IDs, the one with
+// the highest kind counts.
+type sessionKind uint8
 
-// How well a session ID matches the request's context, from worst to best.
 const (
-	matchUnknown    = iota // the worker is unknown
-	matchOtherApp          // the worker lacks this context, so the ID belongs to another application
-	matchRemoved           // the worker was removed
-	matchHasContext        // the worker has this context, in any status
-	matchAvailable         // the worker can accept the request
+	sessionUnknown    sessionKind = iota // there is no ID, or it has no route or an unknown one
+	sessionForeign                       // the worker lacks the application, so the ID belongs to another one
+	sessionRemoved                       // the worker was removed, and may have had the application
+	sessionUndeployed                    // the worker had the application until recently, as during a shutdown
+	sessionBlocked                       // the worker has the application, but cannot accept the request
+	sessionSticky                        // the worker can accept the request
 )
 
-func (e *selection) matchLevel() int {
+// classifySession finds the candidate and the kind of the current session ID, whose route has been looked up.
+func (e *selection) classifySession() {
+	if e.session.route == "" {
+		return
+	}
+	e.nodeContext = e.candidateOf(e.node)
+	e.findOwn()
 	switch {
 	case e.own != nil:
-		return matchAvailable
+		e.kind = sessionSticky
 	case e.nodeContext != nil || e.node != nil && e.hasNonEnabledContext(e.node):
-		return matchHasContext
-	case e.node != nil:
-		return matchOtherApp
+		e.kind = sessionBlocked
+	case e.table.recentlyHad(e.wantedRoute(), string(e.hostGroups[0].anyContext().Path)):
+		e.kind = sessionUndeployed
+	case e.node != nil || e.table.isRegistered(e.session.route):
+		e.kind = sessionForeign
 	case e.known:
-		return matchRemoved
+		e.kind = sessionRemoved
 	}
-	return matchUnknown
+}
+
+// isForeignEntry reports whether the current ID is another application's entry in the affinity cookie.
+func (e *selection) isForeignEntry() bool { return e.session.fromAffinity && e.kind == sessionForeign }
+
+// startsSession reports whether the request counts as a new session in statistics and queues. A foreign
+// session is still placed by its hash, because the application may once have been deployed on its worker.
+func (e *selection) startsSession() bool {
+	return e.session.id == "" || e.kind == sessionForeign && e.table.hasApplications
+}
+
+// isRegistered reports whether any balancer has a worker with route r.
+func (t *Table) isRegistered(r string) bool {
+	w, ok := t.nodes.get(r)
+	return ok && w.balancer != nil
 }
 
 // hasNonEnabledContext reports whether n has the request's context in a status other than enabled.
@@ -201,9 +215,6 @@ func (e *selection) lookUpRoute(r string) bool {
 // only obstacle is that the worker has lost its sessions because it fails a check, it sets e.lastResort
 // instead. For a ranked session ID, e.own is the first listed worker that can accept the request.
 func (e *selection) findOwn() {
-	if e.session.route == "" {
-		return
-	}
 	if e.node != nil {
 		c := e.nodeContext
 		switch class := e.node.class(); {
@@ -226,7 +237,7 @@ func (e *selection) findOwn() {
 }
 
 func (t *Table) tombstoneDomain(r string) (domain string, ok bool) {
-	if w, there := t.nodes.get(r); there && w.balancer != nil {
+	if t.isRegistered(r) {
 		return "", false // the worker is still registered, in another balancer, so no tombstone applies
 	}
 	return t.state.Remembered(fsm.JVMRoute(r))
