@@ -1,7 +1,6 @@
 package route
 
 import (
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,9 +17,11 @@ type removedContexts struct {
 	// Contexts that share a slot share the later time, which can only prolong a drain.
 	ended [1024]atomic.Int64
 
-	mu        sync.RWMutex
-	removedAt map[contextHash]int64 // leader time of the removal, in Unix ms
-	prunedAt  int64                 // leader time at which old entries were last deleted from removedAt
+	// removedAt holds the leader time of each removal in Unix ms, by contextHash. Reading it takes no lock.
+	removedAt sync.Map
+
+	mu       sync.Mutex // serializes add
+	prunedAt int64      // leader time at which old entries were last deleted from removedAt
 }
 
 // contextHash identifies a worker's context in 64 bits, so that a removal costs little memory
@@ -46,14 +47,15 @@ func (s *removedContexts) add(r fsm.JVMRoute, c *Context, now int64) {
 	defer s.mu.Unlock()
 	ended := s.endedSlot(r, c.Path)
 	ended.Store(max(ended.Load(), c.ended.Load()))
-	if s.removedAt == nil {
-		s.removedAt = map[contextHash]int64{}
-	}
 	if !isRecent(s.prunedAt, now) {
-		maps.DeleteFunc(s.removedAt, func(_ contextHash, at int64) bool { return !isRecent(at, now) })
+		for hash, at := range s.removedAt.Range {
+			if !isRecent(at.(int64), now) {
+				s.removedAt.Delete(hash)
+			}
+		}
 		s.prunedAt = now
 	}
-	s.removedAt[hashContext(r, c.Path)] = now
+	s.removedAt.Store(hashContext(r, c.Path), now)
 }
 
 // unknownPath stands for the contexts that a worker removed before this replica knew it.
@@ -77,8 +79,6 @@ func (t *Table) recentlyHad(route, path string) bool {
 }
 
 func (t *Table) recentlyRemoved(route, path string) bool {
-	t.removed.mu.RLock()
-	defer t.removed.mu.RUnlock()
-	at, ok := t.removed.removedAt[hashContext(fsm.JVMRoute(route), fsm.Path(path))]
-	return ok && isRecent(at, t.state.Time())
+	at, ok := t.removed.removedAt.Load(hashContext(fsm.JVMRoute(route), fsm.Path(path)))
+	return ok && isRecent(at.(int64), t.state.Time())
 }

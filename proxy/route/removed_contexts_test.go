@@ -2,6 +2,7 @@ package route
 
 import (
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,8 +14,28 @@ func TestOldRemovalsAreForgotten(t *testing.T) {
 	recent := int(failoverMemory / time.Second)
 	for second := range 10 * recent {
 		removed.add("w1", &Context{Path: fsm.Path("/" + strconv.Itoa(second))}, int64(second)*1000)
-		if got, least, most := len(removed.removedAt), min(second+1, recent), 2*recent; got < least || got > most {
+		got := 0
+		for range removed.removedAt.Range {
+			got++
+		}
+		if least, most := min(second+1, recent), 2*recent; got < least || got > most {
 			t.Fatalf("with one removal per second, %d are remembered after %d s, want %d to %d", got, second, least, most)
 		}
+	}
+}
+
+func TestFailoverDoesNotWaitForAnUpdate(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/shop")
+	w.start(t, 2, "localhost", 100, "/shop")
+	w.apply(t, appCommand(fsm.OpRemove, "w1", "localhost", "/shop"))
+	for _, mu := range []*sync.Mutex{&w.table.removed.mu, &w.table.roundRobin.mu, &w.table.Node("w1").mu, &w.table.Node("w2").mu} {
+		mu.Lock()
+	}
+	var d Decision
+	f := pathRequest("/shop", "JSESSIONID=a.w1")
+	allocations := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
+	if allocations > 0 || !d.Changed {
+		t.Errorf("got %s with %v allocations", d.describeOutcome(), allocations)
 	}
 }
