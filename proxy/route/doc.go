@@ -1,5 +1,5 @@
-// Package route selects the worker for a request. docs/routing.md describes the behaviour from an
-// operator's point of view.
+// Package route holds the routing table, and selects the worker for a request. docs/routing.md has the
+// conditions of each step, from an operator's point of view.
 //
 //	request target ── ParsePath ──► Path ─┐
 //	Host, Cookie ─────────── NewFacts ────┴► Request ─┐
@@ -10,23 +10,40 @@
 // Contexts and Balancers that all versions of the table share: load factors, reachability,
 // round-robin cursors, in-flight counts and each balancer's session settings.
 //
-// Decide only reads; it takes no lock and does not allocate. Explain runs the same code and
-// describes each step.
+// Decide counts nothing. Once its caches are filled, it takes no lock and does not allocate. Explain
+// runs the same code and describes each step.
 //
-//	decide.go          the steps of a decision
-//	rule_keys.go       the table of rule keys
-//	rules_match.go     which rules apply to a request
-//	rule_conditions.go path_regex and the conditions of `when`
-//	rule_rewrite.go    captures in rewritten paths, queries and redirect targets
-//	rule_access.go     which rules can deny a request
-//	selection.go       which workers are eligible, in order of preference
-//	balancing.go       the choice between round_robin.go and rendezvous.go
-//	locality.go        which zone a selection prefers; zones.go has the zones of the workers
-//	weight.go          weight overrides, which slow_start.go and least_requests.go build on
-//	context_health.go  the effect of application health checks and outliers on selection
-//	outage.go          applications that are expected but have no worker
-//	host.go            host name normalization and alias matching
-//	path.go            path validation and normalization
-//	session.go         session ID parsing
-//	worker_status.go   why a worker does or does not receive new sessions
+// # The steps of a decision
+//
+// Decision.decide runs these steps until one of them has a response or a worker:
+//
+//  1. applyRules: a rule can respond, change the path, or require a balancer.
+//  2. findApplication: the longest context path for the host wins, even if it is stopped or held.
+//  3. findBalancer: the balancer is chosen, and one session ID is chosen and classified (sessionKind).
+//  4. boundWorker: the session's worker receives the request if it can. Versions, zones, drains,
+//     capacity and ejection play no part in that.
+//  5. balance: any other request is balanced.
+//
+// # The order of selection
+//
+// In Decision.balance, each of the first four criteria chooses among the workers that the previous
+// one has left. Each of the others can then replace the selected worker.
+//
+//  1. Version (chooseVersion): a rollout leaves the workers of one version.
+//  2. Pass (selectByPass): the first priority group that has a worker, in the order of the session's
+//     domain, ordinary workers, standbys, draining workers and unreachable workers.
+//  3. Zone (preferZone): the preferred zone, if that pass has a worker there.
+//  4. Method (selection.method): a hash for a session ID with a route, and otherwise round-robin.
+//  5. Slow start, then least requests (refine): another worker of the same version, pass and zone.
+//  6. Capacity (skipFull): a full worker yields to one of the same version and pass, in any zone.
+//  7. Other version (divertFromFullVersion): a full new version passes new sessions to the old one.
+//  8. Outliers (divertFromOutlier): an ejected worker yields to one of the same version and pass, in
+//     any zone. An ordinary worker also yields to a standby.
+//
+// Steps 5 to 7 never replace the result of a hash, because all replicas must agree on it.
+//
+// # Internal packages
+//
+// Package urlpath parses request targets, hostname normalizes host names, rules applies shared.rules,
+// and trialstats counts the outcomes of deployments. exports.go publishes the released parts.
 package route
