@@ -68,8 +68,8 @@ func (d *Decision) Begin() {
 	d.Node.inFlight.Add(1)
 	d.Context.inFlight.Add(1)
 	d.Node.elected.Add(1)
-	d.cursorUpdate.commit()
-	d.outlierTurn.commit()
+	d.cursorUpdate.commit(d.table)
+	d.outlierTurn.commit(d.table)
 	if d.group != nil {
 		d.group.Start()
 	}

@@ -203,7 +203,7 @@ func TestZoneKeepsSessionsUpToItsLimit(t *testing.T) {
 	}
 }
 
-// The hashes of these names agree in the 10 bits that select a cursor.
+// The hashes of these names agree in their upper 10 bits.
 func TestZonesNeverShareACursor(t *testing.T) {
 	runZoned(t, []int{5, 5}, func(c *zonedCluster) {
 		c.settings.Zones = slices.Clone(c.settings.Zones)

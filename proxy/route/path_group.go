@@ -28,7 +28,7 @@ type hostGroup struct {
 	ranks         []*rank     // the rank of each node in the enabled list; most selections read nothing else
 	enabled       []candidate // enabled contexts, sorted by key
 	base          int64       // node number of enabled[0]
-	setHash       uint64      // XOR of the route hashes of the nodes in the enabled list; selects the round-robin cursor
+	setHash       uint64      // sum of the route hashes of the nodes in the enabled list; selects the round-robin cursor
 	id            uint64      // see hostGroupID
 	disabledCount int         // number of disabled contexts in notEnabled
 	cookieCount   int         // number of candidates whose worker has an affinity cookie
@@ -119,7 +119,7 @@ func (g *pathGroup) insert(e *cowToken, b *Balancer, x *entry) *pathGroup {
 		p.enabled = slices.Insert(p.enabled, at, x.candidate)
 		p.ranks = slices.Insert(p.ranks, at, x.node.rank)
 		p.base = p.enabled[0].node.Number
-		p.setHash ^= x.node.routeHash
+		p.setHash += x.node.routeHash
 	} else {
 		at, _ := searchKey(p.notEnabled, x.key)
 		p.notEnabled = slices.Insert(p.notEnabled, at, x.candidate)
@@ -144,7 +144,7 @@ func (g *pathGroup) remove(e *cowToken, b *Balancer, x *entry) *pathGroup {
 		at, _ := searchKey(p.enabled, x.key)
 		p.enabled = slices.Delete(p.enabled, at, at+1)
 		p.ranks = slices.Delete(p.ranks, at, at+1)
-		p.setHash ^= x.node.routeHash
+		p.setHash -= x.node.routeHash
 		if len(p.enabled) > 0 {
 			p.base = p.enabled[0].node.Number
 		}

@@ -3,6 +3,8 @@ package route
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // Weighted round-robin distributes the requests that have no session. Each round visits all workers
@@ -88,36 +90,57 @@ func (h cursor) firstKey() int64 { return int64(uint32(h)) << keyShift }
 // A cursorUpdate advances a cursor after a selection. Two concurrent selections can choose the same
 // worker, in which case the cursor advances only once.
 type cursorUpdate struct {
-	target *atomic.Uint64 // the shared cursor to update; nil if round-robin was not used
-	next   cursor
+	key  uint64 // see selection.cursorKey; 0 if round-robin was not used
+	next cursor
 }
 
-func (t *cursorUpdate) commit() {
-	if t.target != nil {
-		t.target.Store(uint64(t.next))
+func (u *cursorUpdate) commit(t *Table) {
+	if u.key != 0 {
+		t.roundRobin.cursors.store(u.key, u.next)
 	}
+}
+
+// A cursorCache is a set-associative cache of cursors, which needs neither locks nor allocations. It
+// compares whole keys, because two sets of workers with one cursor would keep sending each other back to
+// their first worker. An eviction or a race only restarts a round.
+type cursorCache [512]struct {
+	added atomic.Uint64 // selects the oldest slot
+	slots [8]struct{ key, cursor atomic.Uint64 }
+}
+
+// load returns the cursor for a key, or the start of the first round.
+func (c *cursorCache) load(key uint64) cursor {
+	slots := &c[key%uint64(len(c))].slots
+	for i := range slots {
+		if slots[i].key.Load() == key {
+			return cursor(slots[i].cursor.Load())
+		}
+	}
+	return 0
+}
+
+func (c *cursorCache) store(key uint64, h cursor) {
+	bucket := &c[key%uint64(len(c))]
+	for i := range bucket.slots {
+		if bucket.slots[i].key.Load() == key {
+			bucket.slots[i].cursor.Store(uint64(h))
+			return
+		}
+	}
+	oldest := &bucket.slots[(bucket.added.Add(1)-1)%uint64(len(bucket.slots))]
+	oldest.key.Store(key)
+	oldest.cursor.Store(uint64(h))
 }
 
 // roundRobinState is the round-robin state that all versions of a table share.
 type roundRobinState struct {
-	// Selections among the same set of nodes share a cursor, regardless of the context. Other sets
-	// use other cursors, apart from occasional hash collisions.
-	cursors [1024]atomic.Uint64
-	draws   [1024]atomic.Uint64 // like cursors, for drawByWeight
+	cursors cursorCache
 
 	rampsEnd atomic.Int64 // Unix ms at which the last slow start ends; 0 once that time has passed
 
 	mu   sync.Mutex
 	free []rank // ranks that are preallocated for future nodes
 }
-
-// cursorFor returns the cursor of a set of nodes, given the XOR of their route hashes.
-func (s *roundRobinState) cursorFor(set uint64) *atomic.Uint64 {
-	return &s.cursors[set>>54] // the upper 10 bits of the hash select one of the 1024 cursors
-}
-
-// drawsFor is like cursorFor, but returns the state of drawByWeight.
-func (s *roundRobinState) drawsFor(set uint64) *atomic.Uint64 { return &s.draws[set>>54] }
 
 // allocRank allocates the rank of a new node. The ranks of consecutively registered nodes are
 // adjacent, eight per cache line.
@@ -135,25 +158,27 @@ func (s *roundRobinState) allocRank() *rank {
 // loadCursor returns the cursor for the workers of this selection, and remembers it in
 // e.cursorUpdate.
 func (e *selection) loadCursor() cursor {
-	e.cursorUpdate.target = e.table.roundRobin.cursorFor(e.setHash())
-	return cursor(e.cursorUpdate.target.Load())
+	e.cursorUpdate.key = e.cursorKey()
+	return e.table.roundRobin.cursors.load(e.cursorUpdate.key)
 }
 
-// setHash identifies the set of workers of this selection.
-func (e *selection) setHash() (set uint64) {
+// cursorKey identifies the set of workers of this selection. Applications and sites on the same workers
+// share a cursor, so that many quiet ones do not all start with the first worker. Each version and each
+// zone has its own, and so have the requests that are diverted from outliers.
+func (e *selection) cursorKey() uint64 {
+	key := 1 + uint64(e.version)
 	for i := range e.hostGroups {
 		if p := &e.hostGroups[i]; e.filter.admits(p) {
-			set ^= p.setHash
+			key += p.setHash
 		}
 	}
-	set ^= uint64(e.version) << 61 // each version of a rollout has its own cursor
 	if e.zone.kind != preferNoZone {
-		set ^= e.table.zones.cursorBits(e.zone.name)
+		key += xxhash.Sum64String(e.zone.name)
 	}
 	if e.skipOutliers {
-		set ^= 1 << 63 // requests that are diverted from outliers have their own cursor
+		key = mix(key, 1)
 	}
-	return set
+	return key
 }
 
 // roundsUntilTurn returns the number of rounds from the cursor until the next turn of c.

@@ -124,3 +124,56 @@ func TestSharesFollowChangingLoadFactors(t *testing.T) {
 		}
 	}
 }
+
+// Sets of workers that share a cursor send each other back to their first worker.
+func TestAlternatingSitesStarveNoWorker(t *testing.T) {
+	const sites, rounds = 150, 4
+	w := newFixture()
+	for i := range 2 * sites {
+		w.start(t, i, fmt.Sprintf("site%d.example", i/2), 100, "/")
+	}
+	for i := range sites * rounds {
+		w.complete(requestFromText(t, fmt.Sprintf("http://site%d.example/", i%sites)), false)
+	}
+	wantEvenShares(t, w.table, rounds/2)
+}
+
+// An unknown host name reaches both virtual hosts of each worker, whose hashes must not cancel out.
+func TestTwoVirtualHostsAtOnePathStarveNoWorker(t *testing.T) {
+	w, paths := newFixture(), []string{"/shop", "/api"}
+	for i := range 4 {
+		route := w.start(t, i, "a.example", 100, paths[i/2])
+		w.apply(t, appCommand(fsm.OpEnable, route, "b.example", paths[i/2]))
+	}
+	for i := range 8 {
+		w.complete(pathRequest(paths[i%2]), false)
+	}
+	wantEvenShares(t, w.table, 2)
+}
+
+func wantEvenShares(t *testing.T, table *Table, want uint64) {
+	t.Helper()
+	for _, n := range table.Nodes() {
+		if n.Elected() != want {
+			t.Errorf("%s received %d requests, want %d", n.Route, n.Elected(), want)
+		}
+	}
+}
+
+func TestCursorCacheEvictsTheOldestKeyOfABucket(t *testing.T) {
+	c := new(cursorCache)
+	key := func(i int) uint64 { return uint64(1 + i*len(c)) }
+	count := len(c[0].slots) + 1
+	for i := range count {
+		c.store(key(i), 99)
+		c.store(key(i), cursor(i+1))
+	}
+	if got := c.load(key(0)); got != 0 {
+		t.Errorf("the oldest key has the cursor %d", got)
+	}
+	for i := 1; i < count; i++ {
+		if got := c.load(key(i)); got != cursor(i+1) {
+			t.Errorf("key %d has the cursor %d", i, got)
+		}
+	}
+}

@@ -105,9 +105,9 @@ func (e *selection) drawByWeight(selected *candidate, pass int, now int64) *cand
 		return selected
 	}
 	const goldenRatio = 0x9e3779b97f4a7c15
-	sequence := e.table.roundRobin.drawsFor(e.setHash())
-	next := sequence.Load() + goldenRatio
-	e.cursorUpdate = cursorUpdate{sequence, cursor(next)}
+	key := ^e.cursorKey() // the sequence is kept apart from the round-robin position
+	next := uint64(e.table.roundRobin.cursors.load(key)) + goldenRatio
+	e.cursorUpdate = cursorUpdate{key, cursor(next)}
 	if len(e.tried) > 0 || e.skipsFull || e.skipOutliers {
 		next = mix(next, 1) // otherwise the repeated draw would favour the neighbours of the skipped worker
 	}

@@ -2,7 +2,6 @@ package route
 
 import (
 	"cmp"
-	"slices"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/base/zones"
@@ -87,10 +86,4 @@ func (p *zonePreference) excludes(n *Node) bool { return p.kind != preferNoZone 
 func (p *zonePreference) includes(n *Node) bool {
 	name := n.Zone()
 	return name == p.name || name == "" && p.kind == preferSessionZone
-}
-
-// cursorBits distinguishes the round-robin cursors of the zones. It uses the lowest six of the bits that
-// select a cursor. Unlike hashes of the names, these cannot collide with each other or with a version.
-func (z *zoneTable) cursorBits(name string) uint64 {
-	return uint64(slices.Index(z.Names(), name)+2) << 54
 }
