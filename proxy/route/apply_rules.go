@@ -3,6 +3,7 @@ package route
 import (
 	"net/http"
 
+	"github.com/quorate/quorate/proxy/route/internal/reason"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 	"github.com/quorate/quorate/proxy/route/internal/urlpath"
 )
@@ -116,8 +117,12 @@ func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
 	if !m.Any() {
 		return false
 	}
-	if v := rules.Judge(f.forRules(), m); v.Rule != nil {
-		d.rule, d.Why, d.Status, d.Location = v.Rule, Reason(v.Why), v.Status, v.Location
+	v := m.Judge(f.Client, f.HTTPS, f.Certificate)
+	if v.Why == reason.Redirected {
+		v, d.Location = v.Rule.Redirect(f.forRules())
+	}
+	if v.Rule != nil {
+		d.rule, d.Why, d.Status = v.Rule, Reason(v.Why), v.Status
 	} else if f.hidesContext {
 		d.respondLocally(BackslashAmbiguous, http.StatusBadRequest)
 	}

@@ -84,7 +84,7 @@ func (e *selection) recordWinner(o *ordering, winner *candidate, score uint64) {
 // returns that candidate or another one from the same pass and zone. Deterministic failover is
 // never overridden, because all replicas must agree on its result.
 func (e *selection) refine(selected *candidate) *candidate {
-	if !e.table.hasApplications || e.method() != methodRoundRobin {
+	if e.method() != methodRoundRobin {
 		return selected
 	}
 	app, pass, now := selected.context.Application(), e.passOf(selected), int64(0)

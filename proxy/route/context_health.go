@@ -206,9 +206,6 @@ func (c *candidate) isSuspectedOutlier() bool {
 // one that is not, unless the worker's experiment lets the request through. If there is no such
 // worker, the selection stands, so the last available worker is never ejected.
 func (d *Decision) divertFromOutlier(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
-	if !e.table.hasApplications {
-		return selected
-	}
 	h := selected.context.Health()
 	if h == nil {
 		return selected

@@ -170,10 +170,16 @@ func (d *Decision) balance(e *selection, f *Request, tr *trace) (best *candidate
 	preferred := e.zone
 	best, d.Why = e.selectByPass(d.Path)
 	if best != nil && best != e.lastResort {
-		best = e.refine(best)
+		if e.table.hasApplications {
+			best = e.refine(best)
+		}
 		best = e.skipFull(best, f)
-		best = d.divertFromFullVersion(e, best, f)
-		best = d.divertFromOutlier(e, best, f, tr)
+		if e.version == fsm.NewVersion {
+			best = d.divertFromFullVersion(e, best, f)
+		}
+		if e.table.hasApplications {
+			best = d.divertFromOutlier(e, best, f, tr)
+		}
 	}
 
 	if tr != nil {

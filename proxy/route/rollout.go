@@ -89,7 +89,7 @@ func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
 // old version that has. A version that is too slow for its limits then delays the rollout, and not its users.
 func (d *Decision) divertFromFullVersion(e *selection, selected *candidate, f *Request) *candidate {
 	a := &d.assignment
-	if e.version != fsm.NewVersion || !e.skipsFull || !e.capacity.isReached(selected) || !e.rollout.IsAnalyzed() || e.known || a.trial.rollout.isTester(f) {
+	if !e.skipsFull || !e.capacity.isReached(selected) || !e.rollout.IsAnalyzed() || e.known || a.trial.rollout.isTester(f) {
 		return selected
 	}
 	e.version = fsm.OldVersion

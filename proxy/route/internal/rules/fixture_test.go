@@ -13,14 +13,23 @@ import (
 
 func compile(list ...fsm.Rule) *Set { return new(Compile(&fsm.Settings{Rules: list}, nil)) }
 
+type response struct {
+	Verdict
+	Location string
+}
+
 // judge matches f, and returns the verdict. Like package route, it refuses an ambiguous path.
-func judge(s *Set, f *Request) Verdict {
+func judge(s *Set, f *Request) (r response) {
 	var m Matched
 	s.Match(f, &m)
 	if m.IsAmbiguous() {
-		return Verdict{Why: reason.EmptySegment, Status: 400}
+		return response{Verdict: Verdict{Why: reason.EmptySegment, Status: 400}}
 	}
-	return Judge(f, &m)
+	r.Verdict = m.Judge(f.Client, f.HTTPS, f.Certificate)
+	if r.Why == reason.Redirected {
+		r.Verdict, r.Location = r.Rule.Redirect(f)
+	}
+	return r
 }
 
 func explain(s *Set, f *Request) string {

@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"github.com/quorate/quorate/proxy/route/internal/reason"
@@ -11,21 +12,20 @@ import (
 
 // A Verdict is the response that the rules give instead of a worker. It is zero if they give none.
 type Verdict struct {
-	Rule     *Rule
-	Why      reason.Reason
-	Status   int
-	Location string // target of a redirect
+	Rule   *Rule
+	Why    reason.Reason
+	Status int
 }
 
-// Judge returns the verdict of the rules that Match has found for f.
-func Judge(f *Request, m *Matched) Verdict {
+// Judge returns the verdict of the rules for a client. If it is a redirect, Rule.Redirect completes it.
+func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict {
 	https := m.ruleForKey[keyRedirectToHTTPS]
 	switch action := m.ruleForKey[keyAction]; {
 	case m.respondsLocally() && action.Action == "reject":
 		return action.rejection()
 	case m.respondsLocally():
-		return action.redirection(f)
-	case https != nil && *https.RedirectToHTTPS && !f.HTTPS:
+		return action.verdict(reason.Redirected, http.StatusFound)
+	case https != nil && *https.RedirectToHTTPS && !isHTTPS:
 		return https.verdict(reason.ToHTTPS, http.StatusPermanentRedirect)
 	}
 	for r := range m.accessRules(keyAction) {
@@ -34,12 +34,12 @@ func Judge(f *Request, m *Matched) Verdict {
 		}
 	}
 	for r := range m.accessRules(keyAllowClients) {
-		if !containsAddr(r.allowed, f.Client) {
+		if !containsAddr(r.allowed, client) {
 			return r.verdict(reason.NotAllowed, http.StatusForbidden)
 		}
 	}
 	for r := range m.accessRules(keyClientCertificate) {
-		if r.ClientCertificate == "required" && !f.Certificate {
+		if r.ClientCertificate == "required" && !hasCertificate {
 			return r.verdict(reason.NoCertificate, http.StatusForbidden)
 		}
 	}
@@ -57,16 +57,17 @@ func (r *Rule) rejection() Verdict {
 	return r.verdict(reason.Rejected, cmp.Or(r.Status, http.StatusNotFound))
 }
 
-func (r *Rule) redirection(f *Request) Verdict {
+// Redirect returns the final verdict of a rule that redirects f, and the target.
+func (r *Rule) Redirect(f *Request) (v Verdict, location string) {
 	to, ok := r.expandRedirect(f)
 	if !ok {
-		return r.verdict(reason.BadRewrite, http.StatusBadRequest)
+		return r.verdict(reason.BadRewrite, http.StatusBadRequest), ""
 	}
 	status := http.StatusFound
 	if r.Status >= 300 && r.Status <= 399 {
 		status = r.Status
 	}
-	return Verdict{r, reason.Redirected, status, r.redirectLocation(to, &f.Path)}
+	return r.verdict(reason.Redirected, status), r.redirectLocation(to, &f.Path)
 }
 
 // redirectLocation applies keep_path to the expanded target of the rule's redirect.
