@@ -3,6 +3,8 @@ package admin
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // unservedWithout returns the applications that a dry run reports as unserved.
@@ -41,13 +43,13 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 	}
 	for i := range l.Workers {
 		w := &l.Workers[i]
-		if i == at || !w.Usable || w.Balancer != own.Balancer {
+		if i == at || w.Balancer != own.Balancer {
 			continue
 		}
 		for k := range w.Contexts {
-			if c := &w.Contexts[k]; c.Effective == "ENABLED" && len(left[c.Path]) > 0 {
+			if c := &w.Contexts[k]; w.ObstaclesOf(c).CanServe() && len(left[c.Path]) > 0 {
 				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool {
-					return (l.AnyHost || c.sharesHost(mine)) && (c.isHealthy() || !mine.isHealthy())
+					return (l.AnyHost || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !(own.ObstaclesOf(mine) &^ eligibility.Replicated).IsAvailable())
 				})
 			}
 		}
@@ -60,9 +62,6 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 	slices.Sort(names)
 	return names
 }
-
-// isHealthy reports whether the context passes its health check and is not ejected.
-func (c *Context) isHealthy() bool { return c.Health == nil || c.Health.Available }
 
 func (c *Context) hasAlias(host string) bool {
 	return slices.ContainsFunc(c.Aliases, func(a string) bool { return strings.EqualFold(a, host) })

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -83,10 +84,16 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 		return Drain{}, invalidField("keep", "keep applies only to the drain or hold of a worker")
 	}
 	commands := s.intentCommands(c.state, route, op, q)
+	if err := s.checkKeep(c.state, commands[0], q); err != nil {
+		return Drain{}, err
+	}
 	if q.DryRun {
 		return s.previewIntent(c, commands[0], q)
 	}
 	if _, err := c.propose(q.Reason, commands...); err != nil {
+		if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused && q.Keep > 0 {
+			e.Detail += keepAdvice // a concurrent command has taken another worker
+		}
 		return Drain{}, err
 	}
 	if op == fsm.OpDrain && q.Timeout > 0 {
@@ -141,15 +148,31 @@ func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
 	return ""
 }
 
+const keepAdvice = "; start, repair or release another worker first, or lower --keep"
+
+// checkKeep returns an error if a drain or hold would leave too few workers. The state machine counts them
+// again, in case of concurrent commands, but does not know the rules.
+func (s *Server) checkKeep(st *fsm.State, command fsm.Command, q *IntentRequest) error {
+	if q.Keep == 0 {
+		return nil
+	}
+	command.Origin = fsm.FromOperator
+	if why := st.NotYet(&command); why != "" {
+		return endpoint.Errorf(endpoint.Refused, "%s", why)
+	}
+	_, result := fsm.Preview(st, command)
+	why := result.Mess
+	if s.cfg.CheckKeep != nil {
+		why = cmp.Or(s.cfg.CheckKeep(&command, q.Keep, q.Without), why)
+	}
+	if why != "" {
+		return endpoint.Errorf(endpoint.Refused, "%s", why+keepAdvice)
+	}
+	return nil
+}
+
 // previewIntent returns the result of the dry run of a drain, hold or release.
 func (s *Server) previewIntent(c *call, command fsm.Command, q *IntentRequest) (Drain, error) {
-	if q.Keep > 0 {
-		command.Origin = fsm.FromOperator
-		_, result := fsm.Preview(c.state, command)
-		if why := cmp.Or(c.state.NotYet(&command), result.Mess); why != "" {
-			return Drain{}, endpoint.Errorf(endpoint.Refused, "%s", why)
-		}
-	}
 	now := s.drained(c.ctx, command.Route, q).visibleTo(c.user)
 	if command.Op != fsm.OpRelease {
 		now.Unserved = s.unservedWithout(string(command.Route), q.Context, q.Alias, q.Without...)

@@ -180,7 +180,7 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	command.SetFailedWorkers(s.cfg.Failed(&command))
 	impact := s.impactOf(c.state, command)
 	if len(impact) > 0 && !force {
-		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start or release another worker first, roll back and start a rollout of one host, or force the action",
+		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start, repair or release another worker first, roll back and start a rollout of one host, or force the action",
 			textfmt.Some(impact, 10))
 	}
 	index, err := c.propose(reason, command)

@@ -78,6 +78,9 @@ type Config struct {
 	// Impact, which can be nil, returns the applications that are available in the first state but not in
 	// the second.
 	Impact func(before, after *fsm.State) []string
+	// CheckKeep, which can be nil, returns why a drain or hold would leave an application with fewer than keep
+	// workers, or "". The other workers count as drained too.
+	CheckKeep func(c *fsm.Command, keep int, others []string) string
 
 	// Failed returns the workers that a command must not count as available, although the state says that they
 	// are. Rollout describes a rollout of a state. Readiness asks all replicas whether a worker can accept new

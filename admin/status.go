@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -322,7 +323,7 @@ type Worker struct {
 	Source       string          `json:"source"`            // the sender of its registration
 	Reachable    map[string]bool `json:"reachable"`         // whether each replica can reach it, by replica name
 	Why          string          `json:"why"`               // the explanation of its state
-	Usable       bool            `json:"usable"`            // it is available for new sessions, possibly as a standby
+	Usable       bool            `json:"usable"`            // it is [available](health-checks.md#when-a-worker-is-available) for at least one application
 	Missing      []Missing       `json:"missing,omitempty"` // its aliases and applications that exceed the [registration limits](protocol.md#registration-limits)
 
 	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
@@ -404,6 +405,8 @@ type Context struct {
 	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none
 	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain or hold is stricter
 	Requests  int64    `json:"requests"`               // the requests in flight on this replica
+
+	Obstacles eligibility.Obstacles `json:"obstacles,omitzero"` // what [speaks against](health-checks.md#when-a-worker-is-available) the application on this worker
 
 	Health *ContextHealth `json:"health,omitempty"` // present if the application is [unhealthy](health-checks.md#unhealthy-applications) on this worker
 }

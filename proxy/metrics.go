@@ -204,7 +204,7 @@ var (
 	descReceived     = newDesc("client_received_bytes_total", "Bytes received from clients.")
 	descSent         = newDesc("client_sent_bytes_total", "Bytes sent to clients.")
 	descNoAccept     = newDesc("accept_failures_total", "Failures to accept a connection because file descriptors or memory ran out.")
-	descUp           = newDesc("worker_up", "1 if this replica sends new sessions to the worker.", "worker")
+	descUp           = newDesc("worker_up", "1 if the worker is available for at least one application on this replica.", "worker")
 	descLoad         = newDesc("worker_load", "Load factor of the worker: 100 is idle, 1 is busy, 0 is standby, -1 is out of service.", "worker")
 	descWeight       = newDesc("worker_weight_ratio", "Weight that an operator has set for the worker: 1 is the default.", "worker")
 	descWorkerNow    = newDesc("worker_requests_in_flight", "Requests in flight from this replica to the worker.", "worker")

@@ -204,3 +204,14 @@ func TestApplicationMetricsCountOutages(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkerWithAnObstacleIsNotUp(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	for range 3 {
+		r.Table().Node("w1").Denies(true)
+	}
+	if up, ok := gatherSeries(t, r.Proxy)["quorate_worker_up{worker=w1}"]; !ok || up != 0 {
+		t.Errorf("got %v, %t", up, ok)
+	}
+}

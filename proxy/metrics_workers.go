@@ -60,7 +60,8 @@ type workerSample struct {
 
 func (p *Proxy) sampleWorker(n *route.Node) workerSample {
 	t, up, saturated := p.workers.target(n), 0.0, 0.0
-	if n.Usable() {
+	table, record := p.table.Load(), n.Record()
+	if table.ObstaclesOn(table.State(), record).AnyAvailable(record) {
 		up = 1
 	}
 	if !p.workers.checkSaturation(t, time.Now()).IsZero() {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/sessioncount"
@@ -27,6 +28,10 @@ type Report struct {
 	Shared        map[string]string `json:"shared,omitempty"`         // the `shared` settings in this replica's configuration file
 
 	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // how long each worker in Unreachable has been unreachable
+
+	// Obstacles lists the workers that are silent or deny all requests. It is nil in the reports of release
+	// 0.5.0 and earlier, and otherwise at least empty.
+	Obstacles map[fsm.JVMRoute]eligibility.Obstacles `json:"obstacles,omitzero"`
 
 	Refused []Refused `json:"refused,omitempty"` // workers whose messages were recently rejected
 

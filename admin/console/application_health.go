@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -61,7 +62,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 
 // usesLastResort reports whether the application is served only by unhealthy workers.
 func (a *application) usesLastResort() bool {
-	return a.Unavailable == nil && a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort })
+	return a.Unavailable == nil && a.hasNote(func(n workerNote) bool { return n.allFailing || n.lastResort && a.Takes == 0 })
 }
 
 // sharesErrorsOf reports whether errors at the application's path, caused by the given workers, belong to
@@ -86,9 +87,11 @@ type workerNote struct {
 func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	n := workerNote{route: w.Route, class: "planned"}
 	_, ramping := w.SlowStart[c.Path]
-	switch {
-	case w.Status == "suspect", !w.Usable && w.Status != "up":
-		if n.cause = w.Status; w.Hold == nil && w.Status != "new" && w.Status != "standby" {
+	switch o := w.ObstaclesOf(c); {
+	case o.Has(eligibility.Silent) && o.CanServe():
+		n.class, n.cause, n.lastResort = "bad", "not responding", true
+	case w.Status == "suspect", w.Hold != nil, w.Status != "up" && o.Has(eligibility.Down|eligibility.Unreachable):
+		if n.cause = w.Status; w.Hold == nil && w.Status != "new" {
 			n.class = "bad"
 		}
 	case c.Hold != nil:
@@ -98,6 +101,10 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	case c.Health != nil:
 		n.class, n.lastResort, n.allFailing = "bad", true, c.Health.AllFailing
 		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
+	case o.Has(eligibility.DeniesAll):
+		n.class, n.cause = "bad", "denying all requests"
+	case o.Has(eligibility.Withheld):
+		n.cause = "withheld by a rollout"
 	case ramping:
 		n.class, n.cause = "good", "in slow start"
 	case w.Weight != nil:

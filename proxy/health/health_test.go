@@ -186,12 +186,12 @@ func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 				t.Errorf("after a probe: checked %t, silent since %v", w.Checked(), w.SilentSince())
 			}
 			w.responded.Store(int64(-time.Minute))
-			w.silentSince.Store(new(time.Now().Add(-time.Minute)))
+			w.node.SilentSince.Store(new(time.Now().Add(-time.Minute)))
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("silent for a minute: %v, suspect %t", err, w.node.Suspect())
 			}
 			// Simulate a worker restart. The worker must stay suspect until it responds.
-			w.silentSince.Store(nil)
+			w.node.SilentSince.Store(nil)
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("still silent: %v, suspect %t", err, w.node.Suspect())
 			}

@@ -20,7 +20,7 @@ var errSilent = &responseTimeoutError{fmt.Errorf("no response to requests or hea
 // SilentSince returns since when the worker has left a probe or a request unanswered, or the zero time
 // if it has responded since.
 func (w *Worker) SilentSince() time.Time {
-	if at := w.silentSince.Load(); at != nil {
+	if at := w.node.SilentSince.Load(); at != nil {
 		return *at
 	}
 	return time.Time{}
@@ -31,7 +31,7 @@ func (w *Worker) SilentSince() time.Time {
 func (w *Worker) TimedOut(since time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.silentSince.Load() != nil {
+	if w.node.SilentSince.Load() != nil {
 		w.recordSilence(since)
 	}
 }
@@ -54,7 +54,7 @@ func (w *Worker) watchSilence(run *probeRun, after time.Duration) {
 // recordSilence records that something has waited for a response since the given time. It returns how
 // much of the response timeout is left. w.mu must be held.
 func (w *Worker) recordSilence(since time.Time) (left time.Duration) {
-	if earlier := w.silentSince.Load(); earlier == nil {
+	if earlier := w.node.SilentSince.Load(); earlier == nil {
 		w.acceptsWhileSilent.Store(false)
 		w.checker.goProbe(w.testListenQueue)
 	} else if earlier.Before(since) {
@@ -63,7 +63,7 @@ func (w *Worker) recordSilence(since time.Time) (left time.Duration) {
 	if responded := w.checker.epoch.Add(time.Duration(w.responded.Load())); responded.After(since) {
 		since = responded
 	}
-	w.silentSince.Store(&since)
+	w.node.SilentSince.Store(&since)
 	w.setSlow(true)
 	w.node.Failure.Notice(w.kindOfSilence(), since)
 	left = w.responseTimeout() - time.Since(since)
@@ -102,11 +102,11 @@ func (w *Worker) kindOfSilence() failure.Kind {
 // silent worker fills up, so its connection attempts eventually time out although its host is running.
 func (w *Worker) isSilence(err error) bool {
 	_, isUnanswered := errors.AsType[*responseTimeoutError](err)
-	return isUnanswered || ReasonOf(err) == Late && w.silentSince.Load() != nil && w.acceptsWhileSilent.Load()
+	return isUnanswered || ReasonOf(err) == Late && w.node.SilentSince.Load() != nil && w.acceptsWhileSilent.Load()
 }
 
 // recordResponse ends the worker's silence, and reports whether there was one.
 func (w *Worker) recordResponse() (wasSilent bool) {
 	w.responded.Store(int64(time.Since(w.checker.epoch)))
-	return w.silentSince.Load() != nil && w.silentSince.Swap(nil) != nil
+	return w.node.SilentSince.Load() != nil && w.node.SilentSince.Swap(nil) != nil
 }

@@ -29,9 +29,8 @@ type Worker struct {
 	confirmations   *singleflight.Group // of ConfirmDown and Recheck
 	confirmedUp     time.Time           // when ConfirmDown last connected; guarded by confirmations
 
-	responded          atomic.Int64              // when a request last got a response or a probe a result, since Checker.epoch
-	silentSince        atomic.Pointer[time.Time] // see SilentSince; nil unless the worker is silent
-	acceptsWhileSilent atomic.Bool               // its host has accepted a connection after the silence was noticed
+	responded          atomic.Int64 // when a request last got a response or a probe a result, since Checker.epoch
+	acceptsWhileSilent atomic.Bool  // its host has accepted a connection after the silence was noticed
 
 	mu    sync.Mutex // guards the following fields
 	probe *probeRun  // the running probe, if any
@@ -86,7 +85,7 @@ func (w *Worker) markSuspect(err error) {
 	w.err = err
 	w.restart.recordFailure(err)
 	if !w.isSilence(err) {
-		w.silentSince.Store(nil)
+		w.node.SilentSince.Store(nil)
 	}
 	w.node.Failure.Fail(w.kindOf(err), time.Now(), w.checker.settings().Interval)
 	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica))

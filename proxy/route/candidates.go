@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -31,6 +32,9 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 		for _, cs := range p.candidateLists() {
 			for j := range cs {
 				c := cs[j].describe(now)
+				if why := x.whyPassedOver(p, &cs[j]); why != "" && c.Status == StatusUp {
+					c.Why, c.Reason = why, why
+				}
 				if h := x.Decision.OnHold; h != nil && acceptsSessions(c.Status) { // a hold for one host name is not recorded in the context, so apply it here
 					c.applyHold(&h.Hold, h.Path, now)
 				}
@@ -40,6 +44,16 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 	}
 	slices.SortFunc(list, func(a, b Candidate) int { return textfmt.Natural(a.Route, b.Route) })
 	return slices.CompactFunc(list, func(a, b Candidate) bool { return a.Route == b.Route })
+}
+
+// whyPassedOver describes the obstacles of an enabled context that have no status of their own, or returns "".
+func (x *Explanation) whyPassedOver(p *hostGroup, c *candidate) string {
+	t := x.Decision.table
+	if t == nil || c.status != enabled {
+		return ""
+	}
+	o := c.context.obstacles() | eligibility.Withheld.If(t.isWithheld(p.deployment(c)))
+	return o.WhyNot(eligibility.Obstacles.CanReplace)
 }
 
 // describe returns the status of c. A condition that blocks the whole worker takes precedence over

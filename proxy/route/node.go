@@ -43,6 +43,9 @@ type Node struct {
 	suspectReason string // human-readable reason why the worker is considered unreachable
 	barred        bool   // the worker receives no requests, even as a last resort
 	slow          bool
+
+	// SilentSince is when the worker left a health check or a request unanswered, or nil if it has responded since.
+	SilentSince atomic.Pointer[time.Time]
 }
 
 func (n *Node) class() availability { return n.rank.class() }
@@ -121,14 +124,13 @@ func (n *Node) Elected() uint64 { return n.elected.Load() }
 // InFlight returns the number of the node's in-flight requests on this replica.
 func (n *Node) InFlight() int64 { return n.inFlight.Load() }
 
-// Usable reports whether this replica can send new sessions to the worker.
+// Usable reports whether selection considers the worker for new sessions, before it examines an
+// application. To find out whether a worker is available, use Table.ObstaclesOn.
 func (n *Node) Usable() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.usableLocked()
+	return n.class() <= classStandby && n.enabled > 0
 }
-
-func (n *Node) usableLocked() bool { return n.class() <= classStandby && n.enabled > 0 }
 
 // update calls f with n.mu held and then recomputes the rank.
 func (n *Node) update(f func()) {
@@ -174,6 +176,8 @@ type Context struct {
 	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil
 	recovery    atomic.Pointer[fsm.Ramp]        // the local slow start, or nil; see Node.StartRamp
 	contextHealth
+
+	AllFailing atomic.Bool // the application fails its health check on all workers, so the check is ignored
 }
 
 // InFlight returns the number of the context's in-flight requests on this replica.

@@ -2,11 +2,11 @@ package route
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
@@ -24,37 +24,32 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	}
 	blocks := func(h fsm.Hold) bool { return h.Mode == fsm.HoldAll || h.Mode == fsm.HoldDrain && !ifReleased }
 	record := w.node.Record()
-	switch {
-	case blocks(record.Hold):
+	if blocks(record.Hold) {
 		return nil, "the whole worker is drained or held " + describeHold(&record.Hold, time.Now().UnixMilli())
-	case record.New || record.Load < 0:
-		return nil, "has not reported a load factor yet"
-	case w.node.deniesAll():
-		return nil, "responds to every request with 403"
 	}
-	entries := map[contextID]*entry{}
-	for i := range w.entries {
-		entries[w.entries[i].id] = &w.entries[i]
-	}
+	isReady := func(o eligibility.Obstacles) bool { return o.Works() && (ifReleased || o.CanReplace()) }
+	obstacles := t.ObstaclesOn(t.state, record)
 	for _, v := range record.VHosts {
 		for _, c := range v.Contexts {
-			x, name := entries[contextID{v.ID, c.Path}], id.Host+string(c.Path)
+			x, name := w.entryOf(v.ID, c.Path), id.Host+string(c.Path)
 			if x == nil || path != "" && !id.Selects(v.Aliases, c.Path) || path == "" && blocks(c.Hold) {
 				continue
 			}
+			o := obstacles(&v, &c) &^ eligibility.Unreachable // the proxy probes the worker again
 			switch h := x.context.Health(); {
 			case blocks(c.Hold):
 				return nil, name + " is drained or held " + describeHold(&c.Hold, time.Now().UnixMilli())
-			case c.Status != fsm.Enabled:
-				return nil, name + " is " + strings.ToLower(c.Status.String())
-			case !ifReleased && t.state.Withholds(record, v.Aliases, c.Path):
+			case isReady(o):
+				ready = append(ready, Deployment{w.node, x.context, v.ID, x.status == enabled, w.balancer, x.aliases})
+			case record.Load < 0:
+				return nil, "has not reported a load factor yet"
+			case o.Has(eligibility.Withheld) && !ifReleased:
 				return nil, "the rollout of " + name + " is " + t.state.RolloutOn(record, v.Aliases, c.Path).String()
-			case x.context.AwaitsCheck():
-				return nil, name + " has not passed its health check yet"
-			case h.BlocksNewSessions() && (h.State == HealthFailing || !ifReleased): // only new sessions can end an ejection
+			case h.BlocksNewSessions():
 				return nil, name + " is " + h.State + ": " + h.Reason
+			default:
+				return nil, name + ": " + o.WhyNot(isReady)
 			}
-			ready = append(ready, Deployment{w.node, x.context, v.ID, x.status == enabled, w.balancer, x.aliases})
 		}
 	}
 	if ready == nil {

@@ -29,8 +29,8 @@ func TestUnreadyNamesTheStateOfTheWorker(t *testing.T) {
 		{"standby", "/shop", "/shop"},
 		{"outlier", "/shop", "/shop"},
 		{"down", "has not reported a load factor yet", "has not reported a load factor yet"},
-		{"disabled", "/shop is disabled", "/shop is disabled"},
-		{"unchecked", "/shop has not passed its health check yet", "/shop has not passed its health check yet"},
+		{"disabled", "/shop: the application is disabled", "/shop: the application is disabled"},
+		{"unchecked", "/shop: the application has not passed its health check yet", "/shop: the application has not passed its health check yet"},
 		{"failing", "/shop is failing: errors", "/shop is failing: errors"},
 		{"ejected", "/shop is ejected: errors", "/shop"},
 	} {
@@ -83,7 +83,7 @@ func TestThreeDenialsInARowMakeAWorkerUnready(t *testing.T) {
 		w.table.Node("w1").Denies(denies)
 		want, wantUsable := "/shop", i < 5
 		if !wantUsable {
-			want = "responds to every request with 403"
+			want = "/shop: the worker responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
 		}
 		if got, usable := w.describeReadiness("", false), w.table.Standing("w1", w.now).Usable; got != want || usable != wantUsable {
 			t.Errorf("after response %d: got %q, and usable is %t", i, got, usable)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -28,7 +29,7 @@ type Standing struct {
 	Status string // one of the Status constants
 	Why    string // one line that explains why the worker does or does not receive new sessions
 	Reason string // same text as the Why field, without the in-flight count of a drained or held worker
-	Usable bool   // can receive new sessions (a standby worker only if no other is available)
+	Usable bool   // it is available for at least one application
 }
 
 // Standing returns the status of a worker. An unknown route is reported as removed. The now
@@ -38,11 +39,12 @@ func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	if !ok {
 		return Standing{Status: StatusRemoved, Why: "not registered", Reason: "not registered"}
 	}
-	n := w.node
+	n, record := w.node, w.node.Record()
+	isUsable := t.ObstaclesOn(t.state, record).AnyAvailable(record)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	status, reason := n.statusAndReason(now)
-	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usableLocked() && !n.deniesAll()}
+	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: isUsable}
 }
 
 // StandingIfReachable returns the Standing that a worker would have if this replica could reach it.
@@ -52,10 +54,15 @@ func (t *Table) StandingIfReachable(r fsm.JVMRoute, now int64) Standing {
 		return s
 	}
 	n := t.Node(string(r))
+	record := n.Record()
+	obstacles := t.ObstaclesOn(t.state, record)
+	ifReachable := eligibility.Lookup(func(v *fsm.VHost, c *fsm.Context) eligibility.Obstacles {
+		return obstacles(v, c) &^ eligibility.Unreachable
+	})
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	status, reason := n.reachableStatusAndReason()
-	return Standing{Status: status, Why: reason, Reason: reason, Usable: n.enabled > 0 && !n.deniesAll()}
+	return Standing{Status: status, Why: reason, Reason: reason, Usable: ifReachable.AnyAvailable(record)}
 }
 
 // Why returns the Status and Why fields of the worker's Standing.
@@ -89,7 +96,7 @@ func (n *Node) statusAndReason(now int64) (status, why string) {
 func (n *Node) reachableStatusAndReason() (status, why string) {
 	switch {
 	case n.deniesAll():
-		return statusForLoad(n.load), "responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
+		return statusForLoad(n.load), eligibility.DeniesAll.WhyNot(eligibility.Obstacles.CanServe)
 	case n.enabled == 0:
 		return statusForLoad(n.load), "no enabled application"
 	case n.slow:

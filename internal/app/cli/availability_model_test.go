@@ -72,6 +72,7 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 	b.SetSlow(has("slow") || has("silent"))
 	if has("silent") {
 		r.probe.SilentSince = time.Now().Add(-time.Minute)
+		b.SilentSince.Store(&r.probe.SilentSince)
 	}
 	if has("unreachable") {
 		b.Doubt("timeout", false)
@@ -89,11 +90,13 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 			r.markUnhealthy(d, route.HealthEjected, false)
 		}
 	}
+	r.report.Obstacles = clusterstatus.ObstaclesToReport(r.table)
 	return r
 }
 
 func (r *modelReplica) markUnhealthy(d route.Deployment, state string, allFailing bool) {
 	d.Context.SetHealth(&route.Health{State: state, Reason: "errors"})
+	d.Context.AllFailing.Store(allFailing)
 	r.report.Unhealthy = append(r.report.Unhealthy,
 		raftnode.Unhealthy{Route: fsm.JVMRoute(d.Node.Route), VHost: d.VHost, Context: "/shop", State: state, AllFailing: allFailing})
 }
@@ -143,6 +146,9 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Console: pages.Pages(), Workers: m.workers,
 		Failed: func(c *fsm.Command) []fsm.JVMRoute { return m.view.Load().FailedFor(c) },
+		CheckKeep: func(c *fsm.Command, keep int, others []string) string {
+			return m.view.Load().CheckKeep(c, keep, others)
+		},
 		Operate: admin.Operations{
 			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return m.view.Load().Table.State(), 0, nil },
 			Drained: func(context.Context, fsm.JVMRoute, fsm.Path) admin.Drain { return admin.Drain{} },
@@ -202,7 +208,7 @@ func (m *availabilityModel) ask(state *fsm.State, here, there []string) map[stri
 	return map[string]bool{
 		"routing":     self.selectsB(),
 		"why":         explanation.Candidates(0)[1].Reason == "accepts new sessions",
-		"metric":      self.table.Node("b").Usable(),
+		"metric":      self.table.ObstaclesOn(state, state.Node("b")).AnyAvailable(state.Node("b")),
 		"workers":     list.Workers[1].Usable,
 		"contexts":    applicationsOf(list.Workers)[0].Workers[1].Usable,
 		"console":     strings.Contains(page, "<td>accepts new sessions"),

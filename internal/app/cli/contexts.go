@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/spf13/cobra"
@@ -37,7 +38,6 @@ type contextWorker struct {
 	Why    string `json:"why"`
 
 	ordinary         bool // the worker is serving normally, so the text output omits the Why field
-	unhealthy        bool // the worker receives new sessions only if no healthy worker is left
 	heldOnAllWorkers bool // the Why field describes a hold on all workers, so the text output prints it only once
 }
 
@@ -82,43 +82,34 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 				byKey[key] = row
 				rows = append(rows, row)
 			}
-			x := contextWorker{Route: w.Route, Why: w.Why}
+			o := w.ObstaclesOf(&c)
+			x := contextWorker{Route: w.Route, Usable: o.IsAvailable(), Why: w.Why}
 			switch {
 			case w.Status == route.StatusHeld || w.Status == route.StatusDraining:
 				x.Why = w.Status + " " + w.Why
-			case !w.Usable:
+			case !w.Usable && w.Status != route.StatusUp: // the worker's own status explains it
 			case c.Hold != nil:
 				x.Why, x.heldOnAllWorkers = describeHold(c.Hold), c.Hold.AllWorkers
 			case c.Effective != "ENABLED":
 				x.Why = "the worker reports " + c.Effective
 			case c.Health != nil:
-				x.Usable, x.unhealthy, x.Why = true, !c.Health.Available, c.Health.String()
+				x.Why = c.Health.String()
+			case !x.Usable:
+				x.Why = o.WhyNot(eligibility.Obstacles.IsAvailable)
 			default:
-				x.Usable, x.ordinary = true, isServingNormally(w)
+				x.ordinary = isServingNormally(w)
+			}
+			if x.Usable {
+				row.Usable++
 			}
 			row.Requests += c.Requests
 			row.Workers = append(row.Workers, x)
 		}
 	}
-	for _, row := range rows {
-		row.countUsable()
-	}
 	slices.SortStableFunc(rows, func(a, b *contextRow) int {
 		return cmp.Or(textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Balancer, b.Balancer))
 	})
 	return rows
-}
-
-// countUsable counts the workers that accept new sessions. As in worker selection, an unhealthy worker
-// is excluded only if a healthy one is left.
-func (r *contextRow) countUsable() {
-	hasHealthy := slices.ContainsFunc(r.Workers, func(x contextWorker) bool { return x.Usable && !x.unhealthy })
-	for i := range r.Workers {
-		x := &r.Workers[i]
-		if x.Usable = x.Usable && !(x.unhealthy && hasHealthy); x.Usable {
-			r.Usable++
-		}
-	}
 }
 
 func printContexts(w io.Writer, rows []*contextRow) {

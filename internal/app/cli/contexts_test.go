@@ -27,6 +27,7 @@ func TestContextsText(t *testing.T) {
 }
 
 func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
+	ignored := &admin.ContextHealth{State: "failing", Reason: "status 503", AllFailing: true}
 	failing := &admin.ContextHealth{State: "failing", Reason: "status 503"}
 	for _, x := range []struct {
 		a, b   *admin.ContextHealth
@@ -36,7 +37,7 @@ func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
 		{failing, nil, 1, "a: fails its health check: status 503"},
 		{&admin.ContextHealth{State: "ejected", Reason: "errors"}, nil, 1, "a: is ejected: errors"},
 		{&admin.ContextHealth{State: "outlier", Reason: "errors", Available: true}, nil, 2, "a: is an outlier: errors"},
-		{failing, failing, 2, "b: fails its health check: status 503"},
+		{ignored, ignored, 2, "b: fails its health check: status 503"},
 	} {
 		worker := func(name string, h *admin.ContextHealth) admin.Worker {
 			return admin.Worker{Route: name, Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Effective: "ENABLED", Health: h}}}

@@ -7,12 +7,13 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // clusterHealth holds the unhealthy applications of each worker, merged from the reports of all
-// reachable replicas.
+// reachable replicas that serve clients.
 type clusterHealth map[fsm.JVMRoute]map[vhostContext]*mergedHealth
 
 // vhostContext identifies a context within a worker.
@@ -23,8 +24,8 @@ type vhostContext struct {
 
 type mergedHealth struct {
 	admin.ContextHealth
-	alias   string
-	ejected bool // by any replica
+	alias     string
+	obstacles across
 }
 
 // healthSeverity orders the states from least to most severe.
@@ -32,8 +33,8 @@ var healthSeverity = []string{route.HealthOutlier, route.HealthEjected, route.He
 
 func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 	merged := clusterHealth{}
-	members = slices.DeleteFunc(slices.Clone(members), func(m raftnode.Member) bool { return !m.Reachable })
-	for _, m := range members {
+	serving := slices.DeleteFunc(slices.Clone(members), func(m raftnode.Member) bool { return !m.Reachable || isIgnored(&m, members) })
+	for _, m := range serving {
 		for _, u := range m.Report.Unhealthy {
 			if merged[u.Route] == nil {
 				merged[u.Route] = map[vhostContext]*mergedHealth{}
@@ -48,11 +49,15 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			if u.State == h.State {
 				h.Replicas = append(h.Replicas, m.Name)
 			}
-			h.ejected = h.ejected || u.State == route.HealthEjected
-			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
-			failsEverywhere := h.State == route.HealthFailing && len(h.Replicas) >= len(members)
-			h.Available = !h.ejected && !failsEverywhere
 			h.AllFailing = h.AllFailing || u.AllFailing
+			o := eligibility.OfHealth(u.State, u.AllFailing)
+			h.obstacles.some |= o.If(!m.Report.IsUnreachable(u.Route)) // otherwise the check says nothing about the application
+			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
+			h.obstacles.addToAll(o & eligibility.Ejected)
+			if len(h.Replicas) >= len(serving) {
+				h.obstacles.addToAll(eligibility.OfHealth(h.State, h.AllFailing))
+			}
+			h.Available = h.obstacles.all == 0
 		}
 	}
 	return merged

@@ -11,6 +11,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // A scenario is a sequence of commands.
@@ -190,28 +192,37 @@ func TestReplicaThatReachesNoWorkerIsAProblem(t *testing.T) {
 	}
 }
 
+func reportEverywhere(in *Input, u raftnode.Unhealthy) {
+	for i := range in.Members {
+		in.Members[i].Report.Unhealthy = append(in.Members[i].Report.Unhealthy, u)
+	}
+}
+
 func TestDrainPreviewFollowsRouting(t *testing.T) {
 	one := scenario{}.worker("w1", "blue", "localhost", "/shop", "/api")
 	two := one.worker("w2", "blue", "localhost", "/shop")
-	failing := map[vhostContext]*mergedHealth{{1, "/shop"}: {}}
 	for name, c := range map[string]struct {
 		scenario
-		unhealthy clusterHealth
-		path      fsm.Path
-		want      string
+		failing []fsm.JVMRoute
+		path    fsm.Path
+		want    string
 	}{
 		"last worker":             {two, nil, "", "/api"},
 		"already draining":        {two.operator(fsm.OpDrain, "w1", ""), nil, "", "/api"},
 		"another context":         {two, nil, "/shop", ""},
 		"the other is down":       {two.down("w2"), nil, "/shop", "/shop"},
-		"the other is unhealthy":  {two, clusterHealth{"w2": failing}, "/shop", "/shop"},
-		"both are unhealthy":      {two, clusterHealth{"w1": failing, "w2": failing}, "/shop", ""},
+		"the other is unhealthy":  {two, []fsm.JVMRoute{"w2"}, "/shop", "/shop"},
+		"both are unhealthy":      {two, []fsm.JVMRoute{"w1", "w2"}, "/shop", ""},
 		"stopped anyway":          {two.app(fsm.OpStop, "w1", "localhost", "/api"), nil, "", ""},
 		"maintenance":             {two.operator(fsm.OpHold, "", "/api"), nil, "", ""},
 		"a worker for all hosts":  {one.worker("w2", "blue", "*", "/shop", "/api"), nil, "", ""},
 		"routed to other workers": {one.worker("w2", "green", "localhost", "/shop", "/api").rules(fsm.Rule{Action: "route", Balancer: "green"}), nil, "", ""},
 	} {
-		if got := strings.Join(c.availability(t, c.unhealthy).unservedWithout("w1", c.path, ""), " "); got != c.want {
+		in := inputOf(c.state(t))
+		for _, r := range c.failing {
+			reportEverywhere(in, raftnode.Unhealthy{Route: r, VHost: 1, Context: "/shop", State: route.HealthFailing})
+		}
+		if got := strings.Join(in.UnservedWithout("w1", c.path, ""), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -221,15 +232,18 @@ func TestMinWorkersExcludesUnhealthyApplications(t *testing.T) {
 	s := scenario{}.settings(func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/shop", MinWorkers: 3}} }).
 		worker("w1", "blue", "localhost", "/shop").worker("w2", "blue", "localhost", "/shop")
 	for name, c := range map[string]struct {
-		health *mergedHealth
+		health raftnode.Unhealthy
 		want   int
 	}{
-		"healthy":                {nil, 2},
-		"failing or ejected":     {&mergedHealth{}, 1},
-		"outlier in rotation":    {&mergedHealth{ContextHealth: admin.ContextHealth{Available: true}}, 2},
-		"failing on all workers": {&mergedHealth{ContextHealth: admin.ContextHealth{AllFailing: true}}, 2},
+		"healthy":                {raftnode.Unhealthy{}, 2},
+		"failing":                {raftnode.Unhealthy{State: route.HealthFailing}, 1},
+		"outlier in rotation":    {raftnode.Unhealthy{State: route.HealthOutlier}, 2},
+		"failing on all workers": {raftnode.Unhealthy{State: route.HealthFailing, AllFailing: true}, 2},
 	} {
-		got := s.availability(t, clusterHealth{"w1": {{1, "/shop"}: c.health}}).shortages()
+		in := inputOf(s.state(t))
+		c.health.Route, c.health.VHost, c.health.Context = "w1", 1, "/shop"
+		reportEverywhere(in, c.health)
+		got := Build(in).Workers.Shortages
 		if len(got) != 1 || got[0].Available != c.want {
 			t.Errorf("%s: %+v, want %d available", name, got, c.want)
 		}

@@ -2,6 +2,7 @@ package clusterstatus
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
@@ -10,54 +11,128 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Impact returns the sorted applications whose clients can start a session in the state before, but not
-// in the state after. It compares the routing tables of both, and assumes that the workers stay as
-// reachable as they are. A worker that only the second state has counts as reachable.
-func (w View) Impact(before, after *fsm.State) []appid.ID {
-	unreachable := map[string]bool{}
-	for _, n := range w.Table.Nodes() {
-		unreachable[n.Route] = !w.IsReachable(fsm.JVMRoute(n.Route))
+// Impact returns the sorted applications that a change from one state to another takes from their clients.
+func (w View) Impact(before, after *fsm.State) (names []appid.ID) {
+	for _, l := range w.whatIf(before, after) {
+		names = append(names, l.name)
 	}
-	was, is := serviceOf(before, unreachable), serviceOf(after, unreachable)
-	lost := map[appid.ID]bool{}
-	for name, id := range is.unserved {
-		_, wasUnserved := was.unserved[name]
-		if len(was.available[id]) > 0 && !wasUnserved {
-			lost[name] = true
-		}
-	}
-	for id := range was.available {
-		if !was.isHeld(id) && (is.isHeld(id) || !is.hasReplacement(id)) {
-			lost[id] = true
-		}
-	}
-	return slices.SortedFunc(maps.Keys(lost), appid.ID.Compare)
+	return slices.Compact(names)
 }
 
-// A service describes which applications of a state accept new sessions.
+// A loss is an application whose clients are left without a worker, or with only worse ones.
+type loss struct {
+	name appid.ID
+	// deployment is one of the contexts that the affected requests match. It is nil if there is none, or if
+	// the application is still served under the names that its clients probably use.
+	deployment *route.Deployment
+}
+
+// whatIf compares the routing tables of two states, and returns the losses sorted by name. It assumes that
+// the workers stay as healthy as they are, and that a worker which only the second state has is healthy.
+func (w View) whatIf(before, after *fsm.State) (losses []loss) {
+	// Tables that derive from each other share their nodes, so each state needs one of its own.
+	old, next := w.availabilityIn(proxy.TableOf(before)), w.availabilityIn(proxy.TableOf(after))
+	var wasRouted, isRouted map[appid.ID]bool
+	if !reflect.DeepEqual(before.Settings().Rules, after.Settings().Rules) {
+		wasRouted, isRouted = routedApplications(old.table), routedApplications(next.table)
+	}
+	for least := range old.grades() {
+		was, is := old.serviceAt(least), next.serviceAt(least)
+		for gap, d := range is.unserved {
+			_, wasUnserved := was.unserved[gap]
+			switch {
+			case wasUnserved || len(was.available[d.Context.ID()]) == 0:
+			case gap.isSecondary:
+				losses = append(losses, loss{name: gap.name})
+			default:
+				losses = append(losses, loss{gap.name, &d})
+			}
+		}
+		// The workers of an application that the new rules shut out serve nobody.
+		maps.DeleteFunc(is.available, func(id appid.ID, _ []route.Deployment) bool { return wasRouted[id] && !isRouted[id] })
+		for id := range was.available {
+			if !was.isHeld(id) && (is.isHeld(id) || !is.hasReplacement(id)) {
+				losses = append(losses, loss{name: id})
+			}
+		}
+	}
+	slices.SortFunc(losses, func(a, b loss) int { return a.name.Compare(b.name) })
+	return losses
+}
+
+// A grade is the strictest question that a context passes. A change harms an application if it lowers the
+// grade of its best worker, so one broken worker can give way to another.
+type grade int
+
+const (
+	useless grade = iota
+	lastResort
+	available
+	reliable
+)
+
+func (a across) grade() grade {
+	switch {
+	case a.some.CanReplace():
+		return reliable
+	case a.all.IsAvailable():
+		return available
+	case a.all.CanServe():
+		return lastResort
+	}
+	return useless
+}
+
+// grades returns the grades of the contexts that can serve. There is usually only one.
+func (a availability) grades() map[grade]bool {
+	set := map[grade]bool{}
+	for d := range a.table.Deployments() {
+		set[a.obstaclesOf(d).grade()] = true
+	}
+	delete(set, useless)
+	return set
+}
+
+// routedApplications returns the applications that the rules let some client reach. They are those that would
+// be unserved without any worker.
+func routedApplications(t *route.Table) map[appid.ID]bool {
+	set := map[appid.ID]bool{}
+	for _, u := range t.Unserved(func(route.Deployment) bool { return false }) {
+		for _, d := range u.Deployments {
+			set[d.Context.ID()] = true
+		}
+	}
+	return set
+}
+
+// A service describes which applications of a state have a worker of some grade.
 type service struct {
 	state     *fsm.State
-	available map[appid.ID][]route.Deployment // the contexts that accept new sessions
-	unserved  map[appid.ID]appid.ID           // the names under which requests reach no such context, and their applications
+	available map[appid.ID][]route.Deployment // the contexts that have the grade
+	unserved  map[gap]route.Deployment
 }
 
-func serviceOf(s *fsm.State, unreachable map[string]bool) service {
-	// Tables that derive from each other share their nodes, so each state needs one of its own.
-	table := proxy.TableOf(s)
-	isAvailable := func(d route.Deployment) bool { return d.Node.Usable() && !unreachable[d.Node.Route] }
-	x := service{state: s, available: map[appid.ID][]route.Deployment{}, unserved: map[appid.ID]appid.ID{}}
-	for d := range table.Deployments() {
-		if d.Enabled && isAvailable(d) && !s.Withholds(d.Node.Record(), d.Aliases(), d.Context.Path) {
+// A gap is a name under which requests reach no worker of some grade, with one of the workers that they match.
+type gap struct {
+	name        appid.ID
+	worker      string
+	isSecondary bool // see route.Unserved
+}
+
+func (a availability) serviceAt(least grade) service {
+	hasGrade := func(d route.Deployment) bool { return a.obstaclesOf(d).grade() >= least }
+	x := service{state: a.table.State(), available: map[appid.ID][]route.Deployment{}, unserved: map[gap]route.Deployment{}}
+	for d := range a.table.Deployments() {
+		if hasGrade(d) {
 			x.available[d.Context.ID()] = append(x.available[d.Context.ID()], d)
 		}
 	}
-	for _, u := range table.Unserved(isAvailable) {
+	for _, u := range a.table.Unserved(hasGrade) {
 		if u.Secondary && !hasSiteName(&u) {
 			continue
 		}
 		for _, d := range u.Deployments {
-			id := d.Context.ID()
-			x.unserved[nameIn(&u, id)] = id
+			x.unserved[gap{nameIn(&u, d.Context.ID()), d.Node.Route, u.Secondary}] = d
 		}
 	}
 	return x

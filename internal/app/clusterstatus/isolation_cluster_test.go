@@ -43,6 +43,9 @@ func startModelCluster(t *testing.T) *modelCluster {
 		Rollout: func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
 		Failed:  func(command *fsm.Command) []fsm.JVMRoute { return c.input().FailedFor(command) },
 		Impact:  func(before, after *fsm.State) []string { return appid.Strings(c.input().Impact(before, after)) },
+		CheckKeep: func(command *fsm.Command, keep int, others []string) string {
+			return c.input().CheckKeep(command, keep, others)
+		},
 		Operate: admin.Operations{
 			Read: func(context.Context) (*fsm.State, time.Duration, error) { return c.input().State, 0, nil },
 			Propose: func(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {

@@ -100,14 +100,18 @@ func PastWorkers(p *history.Past) admin.Workers {
 func workerStatusesAt(p *history.Past) (list []workerStatus) {
 	for _, n := range p.Table.Nodes() {
 		as := p.Table.Standing(fsm.JVMRoute(n.Route), p.Instant.UnixMilli())
-		w := workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified),
-			usable: as.Usable && as.Status != route.StatusSuspect}
+		w := workerStatus{node: n.Record(), status: as.Status, why: as.Why, since: time.UnixMilli(n.Record().Modified)}
+		obstacles := p.Table.ObstaclesOn(p.Table.State(), w.node) // the table has what all replicas agreed on
+		w.obstacles = func(v *fsm.VHost, c *fsm.Context) across {
+			o := obstacles(v, c)
+			return across{o, o}
+		}
 		switch f := p.Picture.Reachability(n.Record().Route); {
 		case as.Status == route.StatusSuspect:
 			w.since = f.Time
-		case w.usable && f.Flapping:
+		case as.Usable && f.Flapping:
 			w.status, w.why, w.since = route.StatusSuspect, "intermittently unreachable: "+f.Witnesses(), f.Time
-		case w.usable && len(f.SeenBy) > 0:
+		case as.Usable && len(f.SeenBy) > 0:
 			w.status, w.why, w.since, w.cutOff = route.StatusSuspect, "unreachable: "+f.Witnesses(), f.Time, f.SeenBy
 		}
 		list = append(list, w)

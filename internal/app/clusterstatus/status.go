@@ -50,7 +50,8 @@ func analyze(in *Input) *analysis {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
 	a := &analysis{Input: in, status: out}
-	a.addWorkers(in.clusterStatuses(), mergeHealth(in.Members, in.Now))
+	unhealthy := mergeHealth(in.Members, in.Now)
+	a.addWorkers(in.clusterStatuses(in.Table, unhealthy), unhealthy)
 	if in.Raft.ClusterID != "" {
 		a.addAvailability()
 		out.Workers.Failing = a.failingApplications()
@@ -111,7 +112,7 @@ func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why})
 		}
 		sums.Total++
-		if at.usable {
+		if at.isUsable() {
 			sums.Usable++
 		}
 	}

@@ -19,10 +19,17 @@ func isIgnored(m *raftnode.Member, members []raftnode.Member) bool {
 // localStanding returns the status of a worker on this replica. On a witness, the status does not
 // depend on whether the witness can reach the worker.
 func (w View) localStanding(r fsm.JVMRoute) route.Standing {
-	for i := range w.Members {
-		if m := &w.Members[i]; m.Self && isIgnored(m, w.Members) {
-			return w.Table.StandingIfReachable(r, w.Now.UnixMilli())
-		}
+	if w.isSelfIgnored() {
+		return w.Table.StandingIfReachable(r, w.Now.UnixMilli())
 	}
 	return w.Table.Standing(r, w.Now.UnixMilli())
+}
+
+func (w View) isSelfIgnored() bool {
+	for i := range w.Members {
+		if m := &w.Members[i]; m.Self {
+			return isIgnored(m, w.Members)
+		}
+	}
+	return false
 }

@@ -45,18 +45,19 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	out.AwayWeights = stateview.AwayWeightsOf(a.State)
 	out.Outages, out.Rollouts = stateview.OutagesOf(a.State), stateview.RolloutsOf(a.State)
 	next := make(ContextCache, len(last))
-	unhealthy := mergeHealth(w.Members, now)
-	served := newAvailability(table, w.clusterStatuses(), unhealthy)
+	served := w.availabilityIn(table)
 	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
 	unasked := w.unasked()
 	for _, n := range w.listedWorkers(a.State) {
-		x := stateview.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
+		x := stateview.WorkerWith(table, n, served.unhealthy.annotate(n, last.contextsOf(n, next)), now)
 		x.Provisional = w.isProvisional(n.Route)
-		x.Reachable = w.reachableByReplica(n.Route)
-		here := w.localStanding(n.Route)
-		x.Status, x.Why = w.mergeStatus(n, x.Reachable, here.Status, here.Reason)
-		x.Usable = w.isUsable(n.Route, here, x.Status)
-		if len(unasked) > 0 && !w.IsReachable(n.Route) {
+		s := served.workers[n.Route]
+		if s == nil || s.node != n { // the worker has just changed
+			s = new(w.clusterStatus(a.State, n, served.unhealthy))
+		}
+		x.Reachable, x.Status, x.Why = s.reachable, s.status, s.why
+		stateview.SetObstacles(&x, n, s.onAllReplicas)
+		if len(unasked) > 0 && !anyReaches(s.reachable) {
 			x.Unasked = unasked
 		}
 		out.Workers = append(out.Workers, x)

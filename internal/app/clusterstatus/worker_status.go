@@ -10,21 +10,20 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
-func (w View) availability() availability {
-	return newAvailability(w.Table, w.clusterStatuses(), mergeHealth(w.Members, w.Now))
-}
-
-// UnservedWithout returns the paths of a worker's applications that would accept no new sessions if
-// it and the other workers were drained. A non-empty path or alias limits the drain.
-func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) []string {
-	return w.availability().unservedWithout(worker, path, alias, others...)
+// availabilityIn applies what the replicas have observed to a routing table, which is w.Table or the
+// preview of a change.
+func (w View) availabilityIn(t *route.Table) availability {
+	unhealthy := mergeHealth(w.Members, w.Now)
+	return newAvailability(t, w.clusterStatuses(t, unhealthy), unhealthy)
 }
 
 // FailedFor returns the workers that a rollout, or a drain that keeps some workers, must not count on.
@@ -36,61 +35,50 @@ func (w View) FailedFor(c *fsm.Command) []fsm.JVMRoute {
 		}
 		return w.FailedByApplication()(r.Path, r.ContextOn)
 	}
-	n := w.Table.State().Node(c.Route)
-	isWholeWorker := c.Context == "" && n != nil
-	isDrained := func(d route.Deployment) bool {
-		if isWholeWorker {
-			return n.Context("", d.Context.Path) != nil
-		}
-		return d.Context.Path == c.Context
-	}
-	return w.availability().failed(isDrained, true)
+	return w.availabilityIn(w.Table).unfitSubstitutes(withdrawalOf(c))
 }
 
 // A WorkerLister lists some workers of the application at a path. Several sites can have that path on one
 // worker, so contextOn returns the application's context on a worker, or nil.
 type WorkerLister = func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute
 
-// FailedByApplication returns a function that lists the workers that no replica can use for an application.
+// FailedByApplication returns a function that lists the workers on which an application has failed or awaits
+// its first health check. It omits what the replicated state shows.
 func (w View) FailedByApplication() WorkerLister {
-	served := w.availability()
-	return func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute {
-		return served.failed(matchApplication(path, contextOn), false)
-	}
+	return w.listerOf(func(_ fsm.JVMRoute, o across) bool {
+		return (o.all &^ eligibility.Replicated).HasFailed() || o.all.Has(eligibility.Unchecked)
+	})
 }
 
-// UnprovenByApplication is like FailedByApplication, but also lists the workers on which an application
-// has not passed its health check.
+// UnprovenByApplication is like FailedByApplication, but lists all workers on which an application is not
+// known to work. A doubt counts as soon as one replica that reaches the worker has it.
 func (w View) UnprovenByApplication() WorkerLister {
-	served := w.availability()
-	return func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) []fsm.JVMRoute {
-		return served.unproven(matchApplication(path, contextOn), func(r fsm.JVMRoute) bool { return w.Probes[r].Unchecked })
-	}
+	return w.listerOf(func(r fsm.JVMRoute, o across) bool {
+		doubts := o.all | o.some&^eligibility.Unreachable
+		return !(doubts &^ eligibility.Replicated).Works() || w.Probes[r].Unchecked
+	})
 }
 
-// matchApplication returns a function that reports whether a deployment is the one that contextOn selects.
-func matchApplication(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) func(route.Deployment) bool {
-	return func(d route.Deployment) bool {
-		if d.Context.Path != path {
-			return false
-		}
-		n := d.Node.Record()
-		c := contextOn(n)
-		for _, v := range n.VHosts {
-			for i := range v.Contexts {
-				if &v.Contexts[i] == c {
-					return v.ID == d.VHost
-				}
+func (w View) listerOf(isListed func(fsm.JVMRoute, across) bool) WorkerLister {
+	workers := w.clusterStatuses(w.Table, mergeHealth(w.Members, w.Now))
+	return func(_ fsm.Path, contextOn func(*fsm.Node) *fsm.Context) (list []fsm.JVMRoute) {
+		for _, s := range workers {
+			c := contextOn(s.node)
+			if c != nil && isListed(s.node.Route, s.obstacles(stateview.VHostOf(s.node, c), c)) {
+				list = append(list, s.node.Route)
 			}
 		}
-		return false
+		slices.Sort(list)
+		return list
 	}
 }
 
 // IsReachable reports whether any replica can reach a worker.
-func (w View) IsReachable(r fsm.JVMRoute) bool {
-	for _, reached := range w.reachableByReplica(r) {
-		if reached {
+func (w View) IsReachable(r fsm.JVMRoute) bool { return anyReaches(w.reachableByReplica(r)) }
+
+func anyReaches(byReplica map[string]bool) bool {
+	for _, reaches := range byReplica {
+		if reaches {
 			return true
 		}
 	}
@@ -99,27 +87,26 @@ func (w View) IsReachable(r fsm.JVMRoute) bool {
 
 // StatusOf returns the cluster-wide status of a worker and the reason for it.
 func (w View) StatusOf(n *fsm.Node) (status, why string) {
-	s := w.clusterStatus(n)
+	s := w.clusterStatus(w.Table.State(), n, nil)
 	return s.status, s.why
 }
 
-// clusterStatuses returns the clusterStatus of each worker in the routing table.
-func (w View) clusterStatuses() []workerStatus {
-	nodes := w.Table.Nodes()
+// clusterStatuses returns the clusterStatus of each worker in a routing table.
+func (w View) clusterStatuses(t *route.Table, unhealthy clusterHealth) []workerStatus {
+	nodes := t.Nodes()
 	list := make([]workerStatus, len(nodes))
 	for i, n := range nodes {
-		list[i] = w.clusterStatus(n.Record())
+		list[i] = w.clusterStatus(t.State(), n.Record(), unhealthy)
 	}
 	return list
 }
 
 // clusterStatus returns the status of a worker as seen by all replicas together.
-func (w View) clusterStatus(n *fsm.Node) workerStatus {
+func (w View) clusterStatus(state *fsm.State, n *fsm.Node, unhealthy clusterHealth) workerStatus {
 	here := w.localStanding(n.Route)
 	reachable := w.reachableByReplica(n.Route)
 	status, why := w.mergeStatus(n, reachable, here.Status, here.Reason)
-	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
-	s.usable = w.isUsable(n.Route, here, status)
+	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified), reachable: reachable}
 	switch status {
 	case route.StatusHeld, route.StatusDraining:
 		s.since = time.UnixMilli(n.Hold.Since)
@@ -135,17 +122,8 @@ func (w View) clusterStatus(n *fsm.Node) workerStatus {
 			s.cutOff = append(s.cutOff, m.Name)
 		}
 	}
+	s.obstacles = w.obstaclesOn(state, &s, unhealthy[n.Route])
 	return s
-}
-
-// isUsable reports whether any replica sends new sessions to a worker, given its local standing and
-// its cluster-wide status.
-func (w View) isUsable(r fsm.JVMRoute, here route.Standing, status string) bool {
-	if status != route.StatusSuspect {
-		return status == here.Status && here.Usable
-	}
-	ifReachable := w.Table.StandingIfReachable(r, w.Now.UnixMilli())
-	return ifReachable.Usable
 }
 
 // UpdateCandidate replaces the local status of a candidate worker in a routing explanation with its

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/appid"
 )
@@ -33,11 +32,11 @@ func (a availability) zones() *admin.Zones {
 		zone := zoneMap.OfWorker(w.node.Placement())
 		row := rowOfZone(out, zone)
 		row.Workers++
-		if !w.usable {
+		if !w.isUsable() {
 			continue
 		}
 		row.Available++
-		a.eachServedApplication(w.node, func(id appid.ID) {
+		w.eachAvailableApplication(func(id appid.ID) {
 			if earlier, seen := onlyZone[id]; !seen {
 				onlyZone[id] = zone
 			} else if earlier != zone && earlier != "" {
@@ -62,15 +61,12 @@ func rowOfZone(z *admin.Zones, name string) *admin.Zone {
 	return &z.List[i]
 }
 
-// eachServedApplication calls f for each application that accepts new sessions on an available worker.
-func (a availability) eachServedApplication(n *fsm.Node, f func(appid.ID)) {
-	unhealthy := a.unhealthy[n.Route]
-	for _, v := range n.VHosts {
-		host := appid.MainHost(v.Aliases, n.Route, n.Config.Host)
+// eachAvailableApplication calls f for each application for which the worker is available.
+func (s *workerStatus) eachAvailableApplication(f func(appid.ID)) {
+	for _, v := range s.node.VHosts {
+		host := appid.MainHost(v.Aliases, s.node.Route, s.node.Config.Host)
 		for i := range v.Contexts {
-			c := &v.Contexts[i]
-			h := unhealthy[vhostContext{v.ID, c.Path}]
-			if getsTraffic := h == nil || h.Available || h.AllFailing; getsTraffic && n.Effective(c) == fsm.EffEnabled {
+			if c := &v.Contexts[i]; s.onAllReplicas(&v, c).IsAvailable() {
 				f(appid.ID{Host: host, Path: c.Path})
 			}
 		}

@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/zones"
 )
 
@@ -25,7 +27,7 @@ const ConditionHelp = `A condition compares numbers and strings with == != < > <
 the comparisons with && || !. These values are available:
 
   workers, contexts, holds   the number of each
-  usable("/shop")            reachable workers that accept new sessions there
+  usable("/shop")            the number of available workers there
   unavailable("/shop")       a replica observed an outage of the application
   problem("disk_full")       a replica observed this problem
   worker("w1")               .load .exists .hold .address .balancer .domain
@@ -102,23 +104,29 @@ type stateCounts struct {
 	nodes                    map[fsm.JVMRoute]*fsm.Node // the nodes included in the totals
 	workers, contexts, holds int
 	usable                   map[string]int // number of workers that accept new sessions, for each path queried so far
+	rollouts                 []*fsm.Rollout // those that usable reflects
 
-	picture     observation.Picture
-	unreachable []fsm.JVMRoute // according to all replicas in the picture
-	withdrawn   []admin.Event  // the contexts that their workers withdrew on all those replicas, without a quorum
+	picture observation.Picture
+	agreed  map[fsm.JVMRoute][]admin.Event // what all replicas in the picture have observed about each worker
+	ignored ignoredChecks
 }
 
 // observe sets what the replicas have observed.
 func (c *stateCounts) observe(p observation.Picture) {
-	c.picture, c.unreachable, c.withdrawn = p, nil, nil
+	agreed := map[fsm.JVMRoute][]admin.Event{}
 	for _, f := range p.Findings() {
-		if f.Op == observation.Lost && f.Route != "" && f.IsUnanimous() {
-			c.unreachable = append(c.unreachable, fsm.JVMRoute(f.Route))
+		if r := fsm.JVMRoute(f.Route); f.IsUnanimous() {
+			agreed[r] = append(agreed[r], f.Event)
 		}
-		isWithdrawal := slices.Contains([]string{fsm.OpDisable.String(), fsm.OpStop.String(), fsm.OpRemove.String()}, f.Code)
-		if f.Op == observation.Override && f.IsUnanimous() && isWithdrawal {
-			c.withdrawn = append(c.withdrawn, f.Event)
-		}
+	}
+	affected := maps.Clone(agreed)
+	maps.Copy(affected, c.agreed)
+	for r := range affected {
+		c.addNode(c.nodes[r], -1)
+	}
+	c.picture, c.agreed, c.ignored = p, agreed, ignoredChecksIn(p)
+	for r := range affected {
+		c.addNode(c.nodes[r], +1)
 	}
 }
 
@@ -135,7 +143,7 @@ func (c *stateCounts) isObserved(matches func(*admin.Event) bool) bool {
 }
 
 func newStateCounts(s *fsm.State) *stateCounts {
-	c := &stateCounts{state: s, nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
+	c := &stateCounts{state: s, rollouts: slices.Clone(s.Rollouts()), nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
 	for _, n := range stateview.LiveNodes(s) {
 		c.updateWorker(n.Route, n)
 	}
@@ -147,6 +155,10 @@ func (c *stateCounts) applyEntry(replay *fsm.Replay, e fsm.Entry) error {
 	s, results, err := replay.Next(e)
 	if err != nil {
 		return err
+	}
+	if !slices.Equal(c.rollouts, s.Rollouts()) {
+		c.rollouts = slices.Clone(s.Rollouts())
+		clear(c.usable) // a rollout withholds workers without changing their records
 	}
 	c.state = s
 	for i := range results {
@@ -180,13 +192,42 @@ func (c *stateCounts) addNode(n *fsm.Node, by int) {
 		}
 	}
 	for path := range c.usable {
-		c.usable[path] += by * countIfUsable(n, path)
+		c.usable[path] += by * c.countIfUsable(n, path)
 	}
 }
 
-func countIfUsable(n *fsm.Node, selector string) int {
+// countUsable implements the function usable of a condition.
+func (c *stateCounts) countUsable(selector string) int {
+	count, known := c.usable[selector]
+	if !known {
+		for _, n := range c.nodes {
+			count += c.countIfUsable(n, selector)
+		}
+		c.usable[selector] = count
+	}
+	return count
+}
+
+func (c *stateCounts) countIfUsable(n *fsm.Node, selector string) int {
 	id := appid.Parse(selector)
-	if c := n.Context(id.Host, id.Path); c != nil && n.Load >= 0 && n.Effective(c) == fsm.EffEnabled {
+	k := n.Context(id.Host, id.Path)
+	if k == nil {
+		return 0
+	}
+	v := stateview.VHostOf(n, k)
+	o := eligibility.InState(c.state, n, v, k)
+	for _, e := range c.agreed[n.Route] {
+		switch {
+		case e.Context != "" && e.Context != string(id.Path):
+		case e.Op == observation.Lost:
+			o |= eligibility.Unreachable
+		case e.Op == observation.Override:
+			o |= eligibility.Disabled.If(slices.Contains([]string{fsm.OpDisable.String(), fsm.OpStop.String(), fsm.OpRemove.String()}, e.Code))
+		case e.Alias == observation.FirstAlias(v.Aliases):
+			o |= eligibility.OfHealth(strings.ToLower(e.Op), c.ignored.include(v.Aliases, id.Path))
+		}
+	}
+	if o.IsAvailable() {
 		return 1
 	}
 	return 0
@@ -205,28 +246,7 @@ func (c *stateCounts) buildEnv() conditionEnv {
 		Problem: func(code string) bool {
 			return c.isObserved(func(e *admin.Event) bool { return observation.ProblemOf(e) == code })
 		},
-		Usable: func(path string) int {
-			count, known := c.usable[path]
-			if !known {
-				for _, n := range c.nodes {
-					count += countIfUsable(n, path)
-				}
-				c.usable[path] = count
-			}
-			out := slices.Clone(c.unreachable)
-			for _, e := range c.withdrawn {
-				isAffected := e.Context == "" || e.Context == string(appid.Parse(path).Path)
-				if isAffected && !slices.Contains(out, fsm.JVMRoute(e.Route)) {
-					out = append(out, fsm.JVMRoute(e.Route))
-				}
-			}
-			for _, r := range out {
-				if n := c.nodes[r]; n != nil {
-					count -= countIfUsable(n, path)
-				}
-			}
-			return count
-		},
+		Usable: c.countUsable,
 	}
 }
 
@@ -243,7 +263,7 @@ func (c *stateCounts) worker(name string) conditionWorker {
 		return conditionWorker{Load: math.NaN()}
 	}
 	w := conditionWorker{Exists: true, Load: float64(n.Load), Hold: n.Hold.Mode.String(), Address: n.Config.URL(),
-		Balancer: n.Config.Balancer, Domain: n.Config.Domain, Unreachable: slices.Contains(c.unreachable, n.Route)}
+		Balancer: n.Config.Balancer, Domain: n.Config.Domain, Unreachable: slices.ContainsFunc(c.agreed[n.Route], func(e admin.Event) bool { return e.Op == observation.Lost })}
 	w.Zone = zones.NewMap(c.state.Settings().Zones).OfWorker(n.Placement())
 	for _, v := range n.VHosts {
 		w.Contexts += len(v.Contexts)

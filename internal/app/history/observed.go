@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -118,18 +119,38 @@ func describeLoss(f *observation.Finding) string {
 
 // markUnhealthy returns a phrase for each application that some replica found unhealthy on a worker.
 func markUnhealthy(t *route.Table, p observation.Picture) (names []string) {
+	ignored := ignoredChecksIn(p)
 	for d := range t.Deployments() {
 		d.Context.SetChecked(true) // or routing would ignore the check, because no worker has passed it
 		f := p.Health(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path)
 		switch name := f.Context + " on " + f.Route; {
 		case f.IsUnanimous():
 			d.Context.SetHealth(&route.Health{State: strings.ToLower(f.Op), Reason: f.Detail, Since: f.Time})
+			d.Context.AllFailing.Store(ignored.include(d.Aliases(), d.Context.Path))
 			names = append(names, name)
 		case len(f.SeenBy) > 0:
 			names = append(names, name+" ("+f.Witnesses()+")")
 		}
 	}
 	return names
+}
+
+// ignoredChecks lists the applications that failed their health check on all workers.
+type ignoredChecks []appid.ID
+
+func ignoredChecksIn(p observation.Picture) (list ignoredChecks) {
+	for _, conditions := range p {
+		for _, e := range conditions {
+			if e.Code == problem.AllChecksFailing {
+				list = append(list, appid.ID{Host: e.Alias, Path: fsm.Path(e.Context)})
+			}
+		}
+	}
+	return list
+}
+
+func (list ignoredChecks) include(aliases []string, path fsm.Path) bool {
+	return slices.ContainsFunc(list, func(id appid.ID) bool { return id.Selects(aliases, path) })
 }
 
 // markGrace makes sessions stay on the failing workers on which all replicas kept them.
@@ -156,7 +177,7 @@ func (p *Past) Workers() admin.Workers {
 		}
 		switch isServing := w.Status == route.StatusUp || w.Status == route.StatusStandby || w.Status == route.StatusSlow; {
 		case w.Status == route.StatusSuspect:
-			w.Status, w.Usable = statusUnreachable, false
+			w.Status = statusUnreachable
 		case isServing && len(f.SeenBy) > 0:
 			w.Status, w.Why = route.StatusSuspect, describeLoss(&f)
 			if f.NotSeenBy != nil {

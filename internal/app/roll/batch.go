@@ -41,11 +41,7 @@ func (d *Deployment) withdraw(ctx context.Context, w *worker, c Change) error {
 
 // drainKeeping drains a worker that is in service, unless an application would have too few workers.
 func (d *Deployment) drainKeeping(ctx context.Context, s *snapshot, w *worker, c Change) error {
-	// A worker that fails its health check is still used if all others fail too.
-	isUsed := func(x *admin.Worker, c *admin.Context) bool {
-		return accepts(x, c) || c.Health != nil && c.Health.AllFailing
-	}
-	used := s.servicesOf(d.targetOf(w), isUsed)
+	used := s.servicesOf(d.targetOf(w), isAvailable)
 	kept := slices.DeleteFunc(slices.Clone(used), func(x service) bool { return slices.Contains(d.Expendable, x.Path) })
 	if len(kept) == len(used) && len(used) > 0 {
 		c.Keep, kept = d.Keep, nil

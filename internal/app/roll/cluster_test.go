@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -106,9 +107,12 @@ func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
 	defer c.mu.Unlock()
 	for _, w := range c.workers {
 		_, isWithdrawn := c.holds[w.Route]
-		w.Usable, w.Contexts = !isWithdrawn, slices.Clone(w.Contexts)
+		w.Usable, w.Contexts = !isWithdrawn && w.Load >= 0 && !slices.Contains(slices.Collect(maps.Values(w.Reachable)), false), slices.Clone(w.Contexts)
 		for i := range w.Contexts {
 			w.Contexts[i].Effective = w.Contexts[i].Status
+			if isWithdrawn {
+				w.Contexts[i].Effective = "DISABLED"
+			}
 		}
 		list.Workers = append(list.Workers, w)
 	}
@@ -219,3 +223,5 @@ func (c *fakeCluster) Update(_ context.Context, w admin.RollWorker) error {
 func (c *fakeCluster) AwaitReady(ctx context.Context, workers []string, _ map[string]string, _ time.Duration) ([]string, error) {
 	return workers, syncutil.Sleep(ctx, 15*time.Second)
 }
+
+const enabled = "ENABLED"

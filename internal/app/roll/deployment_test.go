@@ -57,6 +57,15 @@ func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
 			c.worker("w2").Load = -1
 			c.afterUpdate("w2", 0, func() { c.worker("w2").Load = 1 })
 		}, func(o *Options) { o.Keep = 2 }, "", "w2 w1 w10", ""},
+		"all checks fail until the update": {func(c *fakeCluster) {
+			for _, w := range c.workers {
+				w.Contexts[0].Health = &admin.ContextHealth{State: "failing", AllFailing: true}
+			}
+			c.onUpdate = func(name string) error {
+				c.worker(name).Contexts[0].Health = nil
+				return nil
+			}
+		}, nil, "", "w1 w2 w10", ""},
 		"a worker registers":                  {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.add("w0", "/shop") }) }, nil, "", "w1 w2 w10 w0", ""},
 		"a worker registers, but is unlisted": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.add("w0", "/shop") }) }, func(o *Options) { o.Workers = []string{"w1"} }, "", "w1", ""},
 		"a worker leaves before its turn": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.workers = slices.Delete(c.workers, 1, 2) }) }, nil,

@@ -1,12 +1,12 @@
 package roll
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // A snapshot is the list of workers at one moment.
@@ -38,30 +38,29 @@ func contextOf(w *admin.Worker, path, alias string) *admin.Context {
 	return nil
 }
 
-const enabled = "ENABLED"
-
 // fault returns why a context does not work, or "". Drains and holds do not count. Either argument can be nil.
 func fault(w *admin.Worker, c *admin.Context) string {
 	switch {
 	case w == nil:
 		return "the worker is not registered"
-	case len(w.Reachable) > 0 && !slices.Contains(slices.Collect(maps.Values(w.Reachable)), true):
-		return "the worker is unreachable"
-	case w.Load < 0:
-		return "the worker reports that it is out of service"
 	case c == nil:
 		return "it is not deployed"
-	case c.Status != enabled:
-		return "its status is " + c.Status
-	case c.Health != nil && c.Health.State == "failing" && !c.Health.Available:
-		return "it fails its health check: " + c.Health.Reason
 	}
-	return ""
+	why := w.ObstaclesOf(c).WhyNot(eligibility.Obstacles.Works)
+	if why != "" && c.Health != nil {
+		why += ": " + c.Health.Reason
+	}
+	return why
 }
 
-// accepts reports whether a context works and accepts new sessions.
+// isAvailable reports whether a context, which can be nil, is available.
+func isAvailable(w *admin.Worker, c *admin.Context) bool {
+	return c != nil && w.ObstaclesOf(c).IsAvailable()
+}
+
+// accepts reports whether a context is available, and not only because its health check is ignored.
 func accepts(w *admin.Worker, c *admin.Context) bool {
-	return fault(w, c) == "" && w.Usable && c.Effective == enabled && (c.Health == nil || c.Health.Available)
+	return isAvailable(w, c) && !w.ObstaclesOf(c).Has(eligibility.CheckIgnored)
 }
 
 // A service is an application that a worker serves.

@@ -4,6 +4,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -198,10 +200,11 @@ func healthOf(o *Observation, p fsm.Path, contextOn func(*fsm.Node) *fsm.Context
 func (h health) conditionOf(n *fsm.Node, c *fsm.Context) condition {
 	_, hasFailed := slices.BinarySearch(h.failed, n.Route)
 	_, isUnproven := slices.BinarySearch(h.unproven, n.Route)
+	o := eligibility.InRecord(n, cmp.Or(c, &fsm.Context{Status: fsm.Stopped}))
 	switch {
-	case n.Hold.Mode != fsm.HoldNone || c != nil && (c.Hold.Mode != fsm.HoldNone || c.Status == fsm.Disabled):
+	case o.Has(eligibility.Held | eligibility.Drained | eligibility.Disabled):
 		return withdrawn
-	case c == nil || n.Removed != 0 || c.Status == fsm.Stopped || n.Load < 0 || hasFailed:
+	case o.HasFailed() || hasFailed:
 		return down
 	case isUnproven:
 		return unproven

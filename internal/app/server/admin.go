@@ -35,6 +35,7 @@ func (s *Server) openAdmin() error {
 		Workers:          s.workers.list,
 		UnservedWithout:  s.workers.unservedWithout,
 		Impact:           s.workers.impact,
+		CheckKeep:        s.workers.checkKeep,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRollout,
 		Roll:             s.describeRoll,

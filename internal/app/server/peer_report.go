@@ -58,6 +58,7 @@ func (s *Server) peerReport() raftnode.Report {
 		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
 	}
 	table := s.proxy.Table()
+	r.Obstacles = clusterstatus.ObstaclesToReport(table)
 	r.Draining = s.drainingReport(s.proxy.Draining())
 	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))
 	return r

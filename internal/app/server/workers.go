@@ -68,6 +68,11 @@ func (w workerView) unservedWithout(worker, path, alias string, others ...string
 	return w.view().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
 }
 
+// checkKeep implements admin.Config.CheckKeep.
+func (w workerView) checkKeep(c *fsm.Command, keep int, others []string) string {
+	return w.view().CheckKeep(c, keep, others)
+}
+
 // failedFor returns the workers that a rollout, or a drain that keeps some workers, must not count on.
 func (w workerView) failedFor(c *fsm.Command) []fsm.JVMRoute { return w.view().FailedFor(c) }
 

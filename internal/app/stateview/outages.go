@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // OutagesOf lists the applications that lost their last worker through a failure.
@@ -26,8 +27,8 @@ func OutagesOf(s *fsm.State) (list []admin.Outage) {
 }
 
 // ShortagesOf lists the items of shared.applications that have fewer available workers than their
-// min_workers. The callback reports whether a worker's enabled context receives new sessions.
-func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.Context) bool) (list []admin.Shortage) {
+// min_workers.
+func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (list []admin.Shortage) {
 	items := s.Settings().Applications
 	if !slices.ContainsFunc(items, func(a fsm.Application) bool { return a.MinWorkers > 0 }) {
 		return nil
@@ -39,7 +40,7 @@ func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.C
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
 				for i := range s.MatchingApplications(c.Path, v.Aliases, n.Config.Balancer) {
-					if available[i] < items[i].MinWorkers && counted[i] != n && n.Effective(c) == fsm.EffEnabled && !s.Withholds(n, v.Aliases, c.Path) && isAvailable(n, v.ID, c) {
+					if available[i] < items[i].MinWorkers && counted[i] != n && obstaclesOn(n)(&v, c).IsAvailable() {
 						counted[i] = n
 						available[i]++
 					}

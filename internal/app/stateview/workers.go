@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -20,10 +21,11 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	out.Outages, out.Rollouts, out.Rolls = OutagesOf(s), RolloutsOf(s), RollsOf(s)
 	out.VacantHosts = VacantHostsOf(table)
-	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ int, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
+	out.Shortages = ShortagesOf(s, func(n *fsm.Node) eligibility.Lookup { return table.ObstaclesOn(s, n) })
 	for _, n := range LiveNodes(s) {
 		w := WorkerOf(table, n, at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
+		SetObstacles(&w, n, table.ObstaclesOn(s, n))
 		out.Workers = append(out.Workers, w)
 	}
 	return out
@@ -76,6 +78,28 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 	}
 	w.Missing = MissingOf(n)
 	return w
+}
+
+// SetObstacles records the obstacles of the contexts of n in w, and whether the worker is available. It
+// copies w.Contexts before the first change, because that list can be cached.
+func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
+	w.Usable = obstacles.AnyAvailable(n)
+	i, isCopied := 0, false
+	for _, v := range n.VHosts {
+		for k := range v.Contexts {
+			if o := obstacles(&v, &v.Contexts[k]); o != 0 {
+				if !isCopied {
+					w.Contexts, isCopied = slices.Clone(w.Contexts), true
+				}
+				w.Contexts[i].Obstacles = o
+			}
+			i++
+		}
+	}
+	first := slices.IndexFunc(w.Contexts, func(c admin.Context) bool { return c.Effective == fsm.Enabled.String() })
+	if !w.Usable && w.Status == route.StatusUp && first >= 0 {
+		w.Why = w.Contexts[first].Obstacles.WhyNot(eligibility.Obstacles.IsAvailable)
+	}
 }
 
 // ContextsOf lists the applications of a worker, without in-flight request counts.
@@ -168,6 +192,18 @@ func LiveNodes(s *fsm.State) []*fsm.Node {
 func LiveNode(s *fsm.State, route string) *fsm.Node {
 	if n := s.Node(fsm.JVMRoute(route)); n != nil && n.Removed == 0 {
 		return n
+	}
+	return nil
+}
+
+// VHostOf returns the virtual host of a context of n.
+func VHostOf(n *fsm.Node, c *fsm.Context) *fsm.VHost {
+	for i := range n.VHosts {
+		for k := range n.VHosts[i].Contexts {
+			if &n.VHosts[i].Contexts[k] == c {
+				return &n.VHosts[i]
+			}
+		}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
@@ -23,11 +24,12 @@ type shape struct {
 
 // customShapes has the types that encode themselves.
 var customShapes = map[reflect.Type]shape{
-	reflect.TypeFor[time.Time]():          {kind: "string", format: "date-time"},
-	reflect.TypeFor[netip.Addr]():         {kind: "string"},
-	reflect.TypeFor[requestlog.Seconds](): {kind: "number"},
-	reflect.TypeFor[outcome.Counts]():     {kind: "object", element: &shape{kind: "integer", format: "int64"}},
-	reflect.TypeFor[outcome.Kind]():       {kind: "string"},
+	reflect.TypeFor[time.Time]():             {kind: "string", format: "date-time"},
+	reflect.TypeFor[netip.Addr]():            {kind: "string"},
+	reflect.TypeFor[requestlog.Seconds]():    {kind: "number"},
+	reflect.TypeFor[outcome.Counts]():        {kind: "object", element: &shape{kind: "integer", format: "int64"}},
+	reflect.TypeFor[eligibility.Obstacles](): {kind: "array", element: &shape{kind: "string"}},
+	reflect.TypeFor[outcome.Kind]():          {kind: "string"},
 }
 
 func (api *API) shapeOf(t reflect.Type, inRequest bool) shape {

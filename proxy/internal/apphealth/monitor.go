@@ -42,10 +42,9 @@ type Monitor struct {
 // A member is a deployment that has a health check or recent traffic.
 type member struct {
 	route.Deployment
-	tracker    outlier.Tracker
-	check      healthCheck
-	allFailing bool
-	seen       time.Time // the last tick at which the deployment was in the table
+	tracker outlier.Tracker
+	check   healthCheck
+	seen    time.Time // the last tick at which the deployment was in the table
 }
 
 // Findings returns the unhealthy deployments as of the last tick, sorted by path and then by order of
@@ -97,7 +96,7 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 	var findings []Finding
 	for _, x := range members {
 		if h := m.publish(x, now); h != nil {
-			findings = append(findings, Finding{x.Deployment, h, x.allFailing})
+			findings = append(findings, Finding{x.Deployment, h, x.Context.AllFailing.Load()})
 		}
 	}
 	m.findings.Store(&findings)
@@ -135,6 +134,7 @@ func (m *Monitor) remove(x *member) {
 	x.check.stop()
 	x.Context.SetChecked(false)
 	x.Context.SetFailsOften(false)
+	x.Context.AllFailing.Store(false)
 	if x.check.failure == "" {
 		x.Context.SetHealth(nil)
 	}
@@ -193,7 +193,7 @@ func evaluate(peers []*member, now time.Time) {
 		}
 	}
 	for _, x := range peers {
-		x.allFailing = available == 0 && x.Enabled && x.check.failure != ""
+		x.Context.AllFailing.Store(available == 0 && x.Enabled && x.check.failure != "")
 	}
 	maxEjected := 0
 	if peers[0].Context.Application().OutlierDetection {

@@ -1,0 +1,168 @@
+package clusterstatus
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A withdrawal is the drain or hold of a worker. A non-empty path or alias limits it.
+type withdrawal struct {
+	worker fsm.JVMRoute
+	path   fsm.Path
+	alias  string
+}
+
+func withdrawalOf(c *fsm.Command) withdrawal { return withdrawal{c.Route, c.Context, c.Alias} }
+
+func (x withdrawal) covers(d route.Deployment) bool {
+	isAlias := func(name string) bool { return strings.EqualFold(name, x.alias) }
+	return d.Node.Route == string(x.worker) && (x.path == "" || x.path == d.Context.Path) &&
+		(x.alias == "" || slices.ContainsFunc(d.Aliases(), isAlias))
+}
+
+// lostBy returns the applications of x that are lost if x takes effect in s, and the other workers are drained too.
+func (w View) lostBy(s *fsm.State, x withdrawal, others []string) (names []appid.ID) {
+	drains := []fsm.Command{{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: x.worker, Context: x.path, Alias: x.alias}}
+	for _, name := range others {
+		drains = append(drains, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: fsm.JVMRoute(name), Context: x.path})
+	}
+	for _, l := range w.whatIf(s, s.PreviewAll(drains)) {
+		if l.deployment != nil && x.covers(*l.deployment) {
+			names = append(names, l.name)
+		}
+	}
+	return names
+}
+
+// UnservedWithout returns the paths of a worker's applications that depend on it and the other workers. A
+// non-empty path or alias selects some. The worker can already be drained or held.
+func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) (paths []string) {
+	s := w.Table.State()
+	releases := []fsm.Command{{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker}}
+	if i := s.Intent(worker); i != nil {
+		for _, h := range i.Contexts {
+			releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker, Context: h.Path})
+		}
+	}
+	for _, name := range w.lostBy(s.PreviewAll(releases), withdrawal{worker, path, alias}, others) {
+		paths = append(paths, string(name.Path))
+	}
+	return slices.Compact(paths)
+}
+
+// CheckKeep returns why the drain or hold c would leave an application with fewer than keep workers, or "".
+// The other workers count as drained too.
+func (w View) CheckKeep(c *fsm.Command, keep int, others []string) string {
+	describe := func(name appid.ID, left int) string {
+		return fmt.Sprintf("%s would have %s, and must keep %d", name, textfmt.Plural(left, "available worker", "available workers"), keep)
+	}
+	for _, s := range w.availabilityIn(w.Table).substitutesFor(withdrawalOf(c)) {
+		for _, name := range others {
+			delete(s.fit, name)
+		}
+		if len(s.fit) < keep {
+			return describe(s.application, len(s.fit)) + s.describeUnfit()
+		}
+	}
+	// A substitute may serve only some of the clients, such as those of one host name.
+	if lost := w.lostBy(w.Table.State(), withdrawalOf(c), others); len(lost) > 0 {
+		return describe(lost[0], 0)
+	}
+	return ""
+}
+
+// substitutes holds the workers that are in service for the requests of another worker's context, by name.
+type substitutes struct {
+	application appid.ID
+	fit         map[string]bool
+	unfit       map[string]eligibility.Obstacles
+}
+
+func (s substitutes) describeUnfit() string {
+	if len(s.unfit) == 0 {
+		return ""
+	}
+	first := slices.MinFunc(slices.Collect(maps.Keys(s.unfit)), textfmt.Natural)
+	return " (" + first + " does not count, because " + s.unfit[first].WhyNot(eligibility.Obstacles.CanReplace) + ")"
+}
+
+// substitutesFor returns the substitutes for each context that x takes out of service.
+func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
+	isInService := func(o across) bool { return (o.all & eligibility.Replicated).CanServe() }
+	var targets []route.Deployment
+	for d := range a.table.Deployments() {
+		if x.covers(d) && isInService(a.obstaclesOf(d)) {
+			targets = append(targets, d)
+		}
+	}
+	peers := peersOf(a.table, targets)
+	for _, target := range targets {
+		least := a.obstaclesOf(target).grade() // the substitute for a broken worker only has to be no worse
+		if least == available {
+			least = reliable
+		}
+		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}}
+		for _, d := range peers[target.Context] {
+			switch o := a.obstaclesOf(d); {
+			case d.Node == target.Node || d.Balancer() != target.Balancer() || !isInService(o):
+			case o.grade() >= least:
+				s.fit[d.Node.Route] = true
+			default:
+				s.unfit[d.Node.Route] = o.some
+			}
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+// peersOf returns for each target the contexts that receive some of the same requests. For a target that no
+// request reaches, such as one in an idle balancer, they are those with a common alias.
+func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][]route.Deployment {
+	peers, paths := map[*route.Context][]route.Deployment{}, map[fsm.Path]bool{}
+	for _, d := range targets {
+		peers[d.Context], paths[d.Context.Path] = nil, true
+	}
+	// Without a worker at the paths, every sample request fails, and lists the contexts that it matches.
+	for _, u := range t.Unserved(func(d route.Deployment) bool { return !paths[d.Context.Path] }) {
+		for _, d := range u.Deployments {
+			if known, isTarget := peers[d.Context]; isTarget {
+				peers[d.Context] = append(known, u.Deployments...)
+			}
+		}
+	}
+	idle := map[fsm.Path][]route.Deployment{}
+	for _, d := range targets {
+		if peers[d.Context] == nil {
+			idle[d.Context.Path] = append(idle[d.Context.Path], d)
+		}
+	}
+	for d := range t.Deployments() {
+		for _, target := range idle[d.Context.Path] {
+			isShared := func(host string) bool { return slices.Contains(target.Hosts(), host) }
+			if ignoresHosts(t) || d.Hosts() == nil || target.Hosts() == nil || slices.ContainsFunc(d.Hosts(), isShared) {
+				peers[target.Context] = append(peers[target.Context], d)
+			}
+		}
+	}
+	return peers
+}
+
+// unfitSubstitutes lists the workers that the state machine must not count when it checks x again.
+func (a availability) unfitSubstitutes(x withdrawal) (list []fsm.JVMRoute) {
+	for _, s := range a.substitutesFor(x) {
+		for name := range s.unfit {
+			list = append(list, fsm.JVMRoute(name))
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
