@@ -67,3 +67,11 @@ func TestDryRunAsksWhatTheSelectedWorkersLeaveUnserved(t *testing.T) {
 	wantBody(a.call("POST /api/v1/workers/app-1/drain?dry_run=true", body), Drain{Unserved: []string{"app-1 /shop localhost [app-2]"}})
 	wantBody(a.call("POST /api/v1/contexts/drain?dry_run=true", body), Drain{})
 }
+
+func TestRefusalOfKeepNamesAWayOut(t *testing.T) {
+	for why, want := range map[string]string{"": "/shop would have 2 available workers, and must keep 3", "too few": "too few"} {
+		a := newTestAPI(t, func(cfg *Config) { cfg.CheckKeep = func(*fsm.Command, int, []string) string { return why } })
+		refusal := a.call("POST /api/v1/workers/app-3/drain", `{"context": "/shop", "keep": 3}`).wantRejected(409, "")
+		wantEqual(t, "detail", refusal.Detail, want+keepAdvice)
+	}
+}

@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"fmt"
-	"maps"
+	"encoding/json"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 var obstacleNames = strings.Fields("down stopped disabled held drained withheld unreachable denies_all silent unchecked fails_check check_ignored ejected slow standby")
@@ -27,17 +27,56 @@ func obstacleSets() [][]string {
 	return sets
 }
 
-func TestWhoCountsOnAWorkerWithObstacles(t *testing.T) {
+func parseObstacles(t *testing.T, names []string) (o eligibility.Obstacles) {
+	data, _ := json.Marshal(names)
+	if err := json.Unmarshal(data, &o); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+// answersOfTheManual returns what "When a worker is available" in docs/health-checks.md predicts for the
+// obstacles on the replica that is asked, and on its peer.
+func answersOfTheManual(here, there eligibility.Obstacles) map[string]bool {
+	here |= there & eligibility.Replicated
+	some := here | there&^eligibility.Unchecked
+	all := here&there | some&(eligibility.Replicated|eligibility.Ejected)
+	for _, o := range []eligibility.Obstacles{here, there} {
+		all |= (o & eligibility.DeniesAll).If(!o.Has(eligibility.Unreachable))
+	}
+	return map[string]bool{
+		"routing":     (here &^ eligibility.DeniesAll).CanReplace() && !here.Has(eligibility.Slow|eligibility.Standby),
+		"why":         here == 0,
+		"metric":      here.IsAvailable(),
+		"workers":     all.IsAvailable(),
+		"contexts":    all.IsAvailable(),
+		"console":     all.IsAvailable(),
+		"min_workers": all.IsAvailable(),
+		"keep":        some.CanReplace(),
+		"preview":     some.CanReplace(),
+		"impact":      some.CanReplace(),
+		"release":     (here | there).CanReplace() && (here | there).Works(),
+	}
+}
+
+func TestEverythingAgreesWithTheTableOfObstacles(t *testing.T) {
 	t.Parallel()
+	if all, _ := json.Marshal(^parseObstacles(t, obstacleNames)); string(all) != "[]" {
+		t.Fatalf("the test lacks %s", all)
+	}
 	m := startAvailabilityModel(t)
-	var out strings.Builder
 	for _, set := range obstacleSets() {
 		state := stateWithObstacles(t, set)
-		for i, seen := range [][2][]string{{set, set}, {set, nil}, {nil, set}} {
-			got := m.ask(state, seen[0], seen[1])
-			maps.DeleteFunc(got, func(_ string, counts bool) bool { return !counts })
-			fmt.Fprintln(&out, set, []string{"all", "here", "peer"}[i], slices.Sorted(maps.Keys(got)))
+		for _, seen := range [][2][]string{{set, set}, {set, nil}, {nil, set}} {
+			want := answersOfTheManual(parseObstacles(t, seen[0]), parseObstacles(t, seen[1]))
+			for asked, got := range m.ask(state, seen[0], seen[1]) {
+				if got != want[asked] {
+					t.Errorf("%v here and %v on the peer: %s says %t", seen[0], seen[1], asked, got)
+				}
+			}
+			if status, text := m.call("POST", "/api/v1/workers/b/drain", `{"keep": 1}`); status != http.StatusOK {
+				t.Errorf("%v: the worker itself cannot be drained: %s", seen, text)
+			}
 		}
 	}
-	golden.Equal(t, "availability", out.String())
 }
