@@ -114,6 +114,22 @@ func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Memb
 	d.Idle = idle.Seconds()
 }
 
+// AddExpired completes AddDraining for the drain of an application. A worker of the application that has expired
+// since a member fell silent is evidence of a partition, like one that is still registered and silent too.
+func AddExpired(d *admin.Drain, members []raftnode.Member, expiredWithin func(time.Duration) []*fsm.Node, running time.Duration) {
+	if d.Route != "" {
+		return
+	}
+	id, picture := appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}, raftnode.Connectivity(members)
+	wasReceiver := func(n *fsm.Node) bool { return len(id.Receivers(appid.DeploymentsOf(n, id.Path))) > 0 }
+	for _, m := range members {
+		isInDoubt := slices.Contains(picture.Unasked(), m.Name) && !slices.Contains(d.Partitioned, m.Name)
+		if isInDoubt && slices.ContainsFunc(expiredWithin(silenceOf(m, picture, running)), wasReceiver) {
+			d.Partitioned, d.Idle = append(d.Partitioned, m.Name), 0
+		}
+	}
+}
+
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
 func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.DrainSessions) string {
 	d := admin.Drain{Route: string(n.Route), Sessions: sessions}

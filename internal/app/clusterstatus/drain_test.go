@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -107,6 +108,36 @@ func TestIdleTimeIsLimitedBySilentReplicas(t *testing.T) {
 		got := LimitIdle(time.Hour, c.worker, in.Members, []string{in.Members[1].Name}, time.Hour)
 		if got != c.want {
 			t.Errorf("%s: idle for %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestWorkerThatExpiredDuringASilenceIsEvidenceOfAPartition(t *testing.T) {
+	for name, c := range map[string]struct {
+		drain      admin.Drain
+		expiredAgo time.Duration
+		hasCrashed bool
+		want       string
+	}{
+		"its application":     {admin.Drain{Context: "/shop"}, time.Minute, false, "lb2"},
+		"another application": {admin.Drain{Context: "/api"}, time.Minute, false, ""},
+		"another worker":      {admin.Drain{Route: "w2", Context: "/shop"}, time.Minute, false, ""},
+		"before the silence":  {admin.Drain{Context: "/shop"}, 2 * time.Hour, false, ""},
+		"the replica crashed": {admin.Drain{Context: "/shop"}, time.Minute, true, ""},
+	} {
+		in := inputOf(scenario{}.worker("w1", "blue", "a.example", "/shop").state(t))
+		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Hour
+		if c.hasCrashed {
+			in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Refused: true}}
+		}
+		AddExpired(&c.drain, in.Members, func(age time.Duration) []*fsm.Node {
+			if age < c.expiredAgo {
+				return nil
+			}
+			return in.State.Nodes()
+		}, 24*time.Hour)
+		if got := strings.Join(c.drain.Partitioned, " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
