@@ -58,7 +58,13 @@ type unservedApp struct {
 // serve. Health checks do not matter, because an unhealthy worker is used if there is no other.
 func (a availability) unserved() (list []unservedApp) {
 	replicas := map[string]bool{"": true}
-	for _, w := range a.workers {
+	// Table.Unserved asks only about contexts that are in service. What keeps those from serving concerns
+	// the whole worker, so one lookup for each worker is enough.
+	serving := make(map[fsm.JVMRoute]*workerStatus, len(a.workers))
+	for r, w := range a.workers {
+		if eligibility.Lookup(w.onAllReplicas).Any(w.node, eligibility.Obstacles.CanServe) {
+			serving[r] = w
+		}
 		for _, name := range w.cutOff {
 			replicas[name] = true
 		}
@@ -66,7 +72,8 @@ func (a availability) unserved() (list []unservedApp) {
 	everywhere := map[string]bool{}
 	for _, replica := range slices.Sorted(maps.Keys(replicas)) {
 		for _, u := range a.table.Unserved(func(d route.Deployment) bool {
-			return a.obstaclesOf(d).all.CanServe() && !slices.Contains(a.workers[fsm.JVMRoute(d.Node.Route)].cutOff, replica)
+			w := serving[fsm.JVMRoute(d.Node.Route)]
+			return w != nil && !slices.Contains(w.cutOff, replica)
 		}) {
 			key := u.Path + " " + u.Rule + " " + strings.Join(u.Hosts, " ")
 			if replica == "" {

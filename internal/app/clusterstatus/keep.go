@@ -64,6 +64,7 @@ func (w View) CheckKeep(c *fsm.Command, keep int, others []string) string {
 	describe := func(name appid.ID, left int) string {
 		return fmt.Sprintf("%s would have %s, and must keep %d", name, textfmt.Plural(left, "available worker", "available workers"), keep)
 	}
+	isCovered := true
 	for _, s := range w.availabilityIn(w.Table).substitutesFor(withdrawalOf(c)) {
 		for _, name := range others {
 			delete(s.fit, name)
@@ -71,6 +72,10 @@ func (w View) CheckKeep(c *fsm.Command, keep int, others []string) string {
 		if len(s.fit) < keep {
 			return describe(s.application, len(s.fit)) + s.describeUnfit()
 		}
+		isCovered = isCovered && slices.ContainsFunc(s.twins, func(name string) bool { return s.fit[name] })
+	}
+	if isCovered {
+		return "" // the usual case, which needs no further routing tables
 	}
 	// A substitute may serve only some of the clients, such as those of one host name.
 	if lost := w.lostBy(w.Table.State(), withdrawalOf(c), others); len(lost) > 0 {
@@ -84,6 +89,7 @@ type substitutes struct {
 	application appid.ID
 	fit         map[string]bool
 	unfit       map[string]eligibility.Obstacles
+	twins       []string // the fit workers that have the same aliases, and therefore receive all of the requests
 }
 
 func (s substitutes) describeUnfit() string {
@@ -109,12 +115,15 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 		if least == available {
 			least = reliable
 		}
-		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}}
+		s := substitutes{application: target.Context.ID(), fit: map[string]bool{}, unfit: map[string]eligibility.Obstacles{}}
 		for _, d := range peers[target.Context] {
 			switch o := a.obstaclesOf(d); {
 			case d.Node == target.Node || d.Balancer() != target.Balancer() || !isInService(o):
 			case o.grade() >= least:
 				s.fit[d.Node.Route] = true
+				if slices.Equal(d.Hosts(), target.Hosts()) {
+					s.twins = append(s.twins, d.Node.Route)
+				}
 			default:
 				s.unfit[d.Node.Route] = o.some
 			}

@@ -146,3 +146,19 @@ func BenchmarkCheckKeep(b *testing.B) {
 		})
 	}
 }
+
+func TestLastResortIsUnavailableButNoOutage(t *testing.T) {
+	in := inputOf(shop.state(t))
+	freeze(in, "w1", "w2")
+	if got := Build(in).Workers; got.Usable != 0 || len(got.Unavailable) > 0 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestDenialsOnOneReplicaCountForAll(t *testing.T) {
+	in := inputOf(shop.state(t))
+	in.Members[1].Report.Obstacles = map[fsm.JVMRoute]eligibility.Obstacles{"w1": eligibility.DeniesAll}
+	if w := firstWorker(in); w.Usable {
+		t.Errorf("%+v", w)
+	}
+}

@@ -156,11 +156,14 @@ func OfHealth(state string, failsOnAllWorkers bool) Obstacles {
 type Lookup func(*fsm.VHost, *fsm.Context) Obstacles
 
 // AnyAvailable reports whether the worker n is available for at least one application.
-func (l Lookup) AnyAvailable(n *fsm.Node) bool {
+func (l Lookup) AnyAvailable(n *fsm.Node) bool { return l.Any(n, Obstacles.IsAvailable) }
+
+// Any reports whether the answer to a question is true for at least one context of the worker n.
+func (l Lookup) Any(n *fsm.Node, question func(Obstacles) bool) bool {
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
 		for k := range v.Contexts {
-			if l(v, &v.Contexts[k]).IsAvailable() {
+			if question(l(v, &v.Contexts[k])) {
 				return true
 			}
 		}
