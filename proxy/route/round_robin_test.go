@@ -177,3 +177,14 @@ func TestCursorCacheEvictsTheOldestKeyOfABucket(t *testing.T) {
 		}
 	}
 }
+
+func TestAlternatingVersionsStarveNoWorker(t *testing.T) {
+	w := startRollout(t, 2)
+	for range 20 {
+		w.complete(pathRequest("/shop", "beta=1"), false)
+		w.complete(pathRequest("/shop"), false)
+	}
+	if got := w.table.Node("w3").Elected(); got < 8 {
+		t.Errorf("w3 received %d of the old version's 20 requests", got)
+	}
+}

@@ -87,3 +87,17 @@ func (c *zonedCluster) startWithTraits(workers string) map[string][]fsm.JVMRoute
 	}
 	return routesWith
 }
+
+func TestLastResortIsNotReplaced(t *testing.T) {
+	w := newFixture()
+	w.change(t, func(s *fsm.Settings) { s.Deterministic = false })
+	for i := range 2 {
+		route := w.start(t, i+1, "localhost", 100, "/shop")
+		w.table.Node(route).Doubt("", false)
+	}
+	f := pathRequest("/shop", "JSESSIONID=a.w1")
+	f.IsFull = func(n *Node, _ *Context) bool { return n.Route == "w1" }
+	if d := Decide(w.table, f); !d.Sticky {
+		t.Errorf("got %s, want w1", d.describeOutcome())
+	}
+}

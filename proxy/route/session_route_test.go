@@ -55,3 +55,13 @@ func TestShutdownKeepsSessionsInTheirZoneAndVersion(t *testing.T) {
 		})
 	}
 }
+
+func TestSessionOfAStartingWorkerIsForeign(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/shop")
+	w.configureShop(t, fsm.Application{Failover: new(false)})
+	w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "portal", Config: nodeConfig(9000)})
+	if d := Decide(w.table, pathRequest("/shop", "JSESSIONID=a.portal")); d.Node == nil || d.HasSession() {
+		t.Errorf("got %s, want a new session", d.describeOutcome())
+	}
+}
