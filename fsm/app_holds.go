@@ -92,7 +92,7 @@ func (t applier) saveAppHolds(list []AppHold) {
 		if n.Removed != 0 || n.countVHostsWith(t.c.Context) == 0 && !n.hasLingering("", t.c.Context) {
 			continue
 		}
-		next := n.clone()
+		next := t.Node(n.Route).clone() // an earlier node's claim of a host name can have changed this one
 		t.imposeHolds(next)
 		if !sameApps(next, n) {
 			t.saveNode(next)

@@ -3,7 +3,7 @@ package fsm
 import "slices"
 
 // From schema version 6 on, the cluster remembers the host name of every site, so that its requests
-// never reach another site. A name is recorded when a worker registers it. It therefore does not
+// never reach another site. A name is recorded while a worker has it. It therefore does not
 // matter how the last worker leaves, or whether the cluster has a quorum at that time.
 
 // hostsSchema is the first schema version that has remembered host names.
@@ -61,26 +61,13 @@ func (t applier) rememberHosts(names []string) (added []string) {
 	return added
 }
 
-// rememberHostsOf records the new site names of n, which is about to be stored.
-func (t applier) rememberHostsOf(n *Node) {
-	if !t.RemembersHosts() {
-		return
-	}
-	old := t.Node(n.Route)
-	for i, v := range n.VHosts {
-		if old == nil || i >= len(old.VHosts) || !slices.Equal(v.Aliases, old.VHosts[i].Aliases) {
-			t.rememberHosts(siteNames(v.Aliases, n.Route, n.Config.Host))
-		}
-	}
-}
-
 // hostsInUse returns the site names of all workers and outages.
 func (s *State) hostsInUse() (names []string) {
 	for _, n := range s.Nodes() {
-		names = append(names, n.SiteNames()...)
+		names = append(names, s.siteNamesOf(n)...)
 	}
 	for _, o := range s.outages {
-		names = append(names, o.SiteNames()...)
+		names = append(names, s.siteNames(o.Aliases, o.Worker, "")...)
 	}
 	return names
 }
@@ -91,7 +78,7 @@ func (s *State) hostsInUse() (names []string) {
 func (r *restorePlanner) restoreHosts() (changes []string) {
 	names := r.backup.Hosts()
 	if !r.backup.RemembersHosts() && r.state.RemembersHosts() {
-		names = slices.Compact(slices.Sorted(slices.Values(r.backup.hostsInUse())))
+		names = newHostSet(r.backup.hostsInUse())
 	}
 	names = slices.DeleteFunc(names, r.state.HasHost)
 	if len(names) == 0 {
@@ -109,4 +96,28 @@ func (r *restorePlanner) restoreHosts() (changes []string) {
 		}
 	}
 	return changes
+}
+
+// A hostSet is a sorted list of distinct host names in the form of CanonicalHost.
+type hostSet []string
+
+func newHostSet(names []string) hostSet { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func (s hostSet) has(name string) bool {
+	_, found := slices.BinarySearch(s, name)
+	return found
+}
+
+func (s hostSet) hasAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !s.has(name) })
+}
+
+// removeFrom returns the aliases that are not in s, or nil.
+func (s hostSet) removeFrom(aliases []string) (rest []string) {
+	for _, alias := range aliases {
+		if !s.has(CanonicalHost(alias)) {
+			rest = append(rest, alias)
+		}
+	}
+	return rest
 }

@@ -40,7 +40,7 @@ func (t applier) checkKeep(n *Node) string {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
 		}
-		hosts := t.hostsToKeep(n, v.Aliases)
+		hosts := t.hostsToKeep(n, t.claimedAliases(n, v.Aliases))
 		for _, c := range v.Contexts {
 			// Taking a context that already accepts no new sessions costs nothing.
 			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
@@ -74,8 +74,8 @@ func (s *State) hostsToKeep(n *Node, aliases []string) []string {
 	if s.Schema() < sitesSchema {
 		return hosts
 	}
-	names := siteNames(aliases, n.Route, n.Config.Host)
-	isShared := func(other *Node) bool { return other != n && shareAlias(other.SiteNames(), names) }
+	names := s.siteNames(aliases, n.Route, n.Config.Host)
+	isShared := func(other *Node) bool { return other != n && shareAlias(s.siteNamesOf(other), names) }
 	if len(names) == 0 || !slices.ContainsFunc(s.Nodes(), isShared) {
 		return hosts
 	}
@@ -84,7 +84,7 @@ func (s *State) hostsToKeep(n *Node, aliases []string) []string {
 
 // describeApplication returns the path of a context of n, from schema version 6 on with a name of its site.
 func (s *State) describeApplication(n *Node, aliases []string, p Path) string {
-	names := siteNames(aliases, n.Route, n.Config.Host)
+	names := s.siteNames(aliases, n.Route, n.Config.Host)
 	if s.Schema() < sitesSchema || len(names) == 0 {
 		return string(p)
 	}

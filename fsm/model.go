@@ -48,6 +48,9 @@ type Node struct {
 	Replica  string    // replica that received the registration
 	Since    int64     // leader time of the registration
 	Modified int64     // leader time of the last change
+
+	sessionHosts []string    // see State.SessionHosts
+	former       *formerSite // nil if the worker has not left a site
 }
 
 // A VHost is a virtual host of a node.

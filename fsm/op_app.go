@@ -103,6 +103,9 @@ func (t applier) applyApp() {
 		t.updateRolloutHolds(n)
 	}
 	t.endServedOutages(t.liveNode())
+	if t.c.Op == OpEnable {
+		t.giveUpHosts(t.liveNode())
+	}
 }
 
 func (o Op) targetStatus() Status {
@@ -210,6 +213,7 @@ func (t applier) addAppEvent(p Path) {
 // is also deleted.
 func (t applier) undeploy(old *Node) {
 	n := old.clone()
+	n.former = t.formerSiteOf(old)
 	gone := append(n.removeLingering(t.c.Aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
 	at := n.findVHost(t.c.Aliases)
 	if at >= 0 {
@@ -250,6 +254,7 @@ func (t applier) deploy(n *Node, status Status, reset bool) (failed failures) {
 		t.updateMissing(n, nil, over)
 		return nil
 	}
+	t.endFormerSite(n)
 	failed = t.addWithinLimits(n, aliases, contexts, status, reset)
 	if t.Schema() < 2 {
 		return failed
@@ -261,6 +266,7 @@ func (t applier) deploy(n *Node, status Status, reset bool) (failed failures) {
 		v.Partial = short || v.Partial && len(t.c.Aliases) < len(v.Aliases)
 	}
 	t.updateMissing(n, t.c.Aliases, over)
+	t.keepFormerHosts(n)
 	return nil
 }
 
@@ -339,7 +345,7 @@ func sameApps(a, b *Node) bool {
 	if b == nil {
 		return false
 	}
-	return a.Resync == b.Resync && len(a.Linger) == len(b.Linger) && slices.Equal(a.Missing, b.Missing) &&
+	return a.Resync == b.Resync && a.former == b.former && len(a.Linger) == len(b.Linger) && slices.Equal(a.Missing, b.Missing) &&
 		slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool {
 			return v.ID == w.ID && v.Partial == w.Partial && slices.Equal(v.Aliases, w.Aliases) && slices.Equal(v.Contexts, w.Contexts)
 		})

@@ -160,6 +160,9 @@ func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	t.stampRegistration(n)
 	c.NextNode++
 	t.putCluster(c)
+	if m, ok := t.tombstones.get(string(n.Route)); ok && !cfg.Fixed {
+		n.former = m.value.former
+	}
 	t.dropTombstone(n.Route)
 	if removed != nil && !cfg.Fixed {
 		n.Resync = removed.Resync

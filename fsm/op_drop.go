@@ -80,6 +80,7 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	next.Removed = t.timestamp()
 	next.Resync = linger && (n.Resync || n.contextCount() > 0)
 	next.VHosts, next.Linger, next.Missing = nil, nil, nil
+	next.sessionHosts, next.former = nil, nil
 	if linger {
 		next.Linger = n.contextsToLinger(next.Removed+lingerMillis, t.Time())
 		if limit := t.Settings().MaxContexts; exceedsLimit(len(next.Linger), limit) {
@@ -91,6 +92,9 @@ func (t applier) markRemoved(n *Node, linger bool) {
 		m := &domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed, Placement: t.placementToRemember(n)}
 		if t.Schema() >= 5 {
 			m.Balancer, m.BalancerNumber = n.Config.Balancer, t.Balancer(n.Config.Balancer).Number
+		}
+		if t.c.Op != OpDrop { // an operator removes a worker to start afresh
+			m.former = t.formerSiteOf(n)
 		}
 		t.putTombstone(m)
 		t.trimTombstones(t.r)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -18,7 +17,7 @@ const hostsTooNew = "replicated host names are new: " + upgradeAdvice
 
 var rememberHostsOp = operation{
 	name:        "REMEMBER-HOST",
-	description: "host names restored",
+	description: "host name remembered",
 	since:       hostsSchema,
 	tooNew:      hostsTooNew,
 	validate:    (*State).validateHosts,
@@ -88,13 +87,18 @@ func (t applier) applyForgetHosts() {
 		t.reject(why)
 		return
 	}
+	t.forgetHosts(names, quoteReason(t.c.Reason))
+}
+
+func (t applier) forgetHosts(names []string, reason string) {
 	wasFull := t.hostBytes >= MaxHostBytes
 	for _, name := range names {
 		if t.HasHost(name) {
 			t.dropHost(name)
-			t.addEvent(Event{Alias: name, Detail: strings.TrimSpace(name + " " + quoteReason(t.c.Reason))})
+			t.addEvent(Event{Alias: name, Detail: strings.TrimSpace(name + " " + reason)})
 		}
 	}
+	t.endHostGuesses(newHostSet(names))
 	if wasFull {
 		t.rememberHosts(t.hostsInUse())
 	}
@@ -102,17 +106,17 @@ func (t applier) applyForgetHosts() {
 
 // whyInUse describes a worker or an outage that has one of the host names, or returns "".
 func (s *State) whyInUse(names []string) string {
-	names = slices.Sorted(slices.Values(names))
+	listed := newHostSet(names)
 	for _, n := range s.Nodes() {
-		for _, name := range n.SiteNames() {
-			if _, listed := slices.BinarySearch(names, name); listed {
+		for _, name := range s.siteNamesOf(n) {
+			if listed.has(name) && !n.KeepsHost(name) {
 				return name + " is still an alias of the worker " + string(n.Route) + "; stop or remove that worker first"
 			}
 		}
 	}
 	for _, o := range s.outages {
-		for _, name := range o.SiteNames() {
-			if _, listed := slices.BinarySearch(names, name); listed {
+		for _, name := range s.siteNames(o.Aliases, o.Worker, "") {
+			if listed.has(name) {
 				return name + " still has an outage of " + string(o.Path) + "; first end it with `quorate contexts forget`"
 			}
 		}

@@ -57,6 +57,7 @@ func (t applier) applySchema() {
 		t.rememberHosts(t.hostsInUse())
 		t.rememberHosts(t.c.initialHosts())
 	}
+	t.claimDeclaredHosts()
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)
 	}

@@ -60,6 +60,7 @@ func (t applier) adoptSettings(s *Settings) {
 	for _, n := range t.Nodes() {
 		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
 	}
+	t.claimDeclaredHosts()
 	t.trimFloatingHolders()
 	t.adaptACMERecords(old.ACME)
 }

@@ -115,8 +115,12 @@ func (t applier) removeFailed(n *Node, cause string) {
 	t.markRemoved(n, false)
 	var lost []*Outage
 	for _, v := range n.VHosts {
+		aliases := t.claimedAliases(n, v.Aliases)
+		if len(aliases) == 0 {
+			continue
+		}
 		for _, c := range v.Contexts {
-			lost = append(lost, &Outage{Path: c.Path, Balancer: n.Config.Balancer, Aliases: v.Aliases, Worker: n.Route, Status: c.Status, Cause: cause, Since: t.timestamp()})
+			lost = append(lost, &Outage{Path: c.Path, Balancer: n.Config.Balancer, Aliases: aliases, Worker: n.Route, Status: c.Status, Cause: cause, Since: t.timestamp()})
 		}
 	}
 	t.startOutages(lost)

@@ -29,6 +29,20 @@ func runOutageScript(t *testing.T, s *State, script string) *State {
 			}
 			c.Op, c.Origin = OpEnable, FromOperator
 			commands = []Command{{Op: OpConfig, Route: c.Route, Config: config, Gone: []JVMRoute{"w1"}}}
+		case "LOAD":
+			c.Op, c.Load = OpStatus, 50
+		case "DRAIN", "RELEASE":
+			c.Op, c.Origin, c.By = map[string]Op{"DRAIN": OpDrain, "RELEASE": OpRelease}[words[0]], FromOperator, "ops"
+		case "DECLARE":
+			settings := *s.Settings()
+			settings.Applications = []Application{{Context: "/", Hosts: splitList(words[1])}}
+			c = Command{Op: OpSettings, Settings: &settings}
+		case "USE-ALIAS":
+			settings := *s.Settings()
+			settings.UseAlias = words[1]
+			c = Command{Op: OpSettings, Settings: &settings}
+		case "FORGET-HOST":
+			c = forgetHostsCommand(words[1])
 		case "LEAVE":
 			c.Op, c.Whole = OpRemove, true
 		case "DEAD":

@@ -166,7 +166,7 @@ func (s *State) Renamed(n Names) *State {
 	for r := range s.tombstones.all() {
 		m := r.value
 		c.putTombstone(&domainTombstone{n.renameRoute(m.Route), n("d", m.Domain), m.Since, n("b", m.Balancer), m.BalancerNumber,
-			m.Placement.withPseudonyms(n)})
+			m.Placement.withPseudonyms(n), m.former.withPseudonyms(n)})
 	}
 	for _, name := range s.Hosts() {
 		c.putHost(n.renameHost(name))
@@ -184,6 +184,7 @@ func (n *Node) withPseudonyms(names Names) *Node {
 	c := n.clone()
 	c.Route, c.Config, c.Hold = names.renameRoute(n.Route), n.Config.withPseudonyms(names), names.renameHold(n.Hold)
 	c.Source, c.Replica = names.renameSource(n.Source), names("lb", n.Replica)
+	c.sessionHosts, c.former = names.renameHosts(n.sessionHosts), n.former.withPseudonyms(names)
 	for i := range c.VHosts {
 		v := &c.VHosts[i]
 		v.Aliases = names.renameHosts(v.Aliases)

@@ -120,7 +120,16 @@ func (c *NodeConfig) read(r *reader) {
 }
 
 func (n *Node) write(w *writer, version uint16) {
-	w.arrayWithOptional(14, len(n.Missing) > 0)
+	optional := 0 // the optional elements are written up to the last one that is set
+	switch {
+	case n.former != nil:
+		optional = 3
+	case len(n.sessionHosts) > 0:
+		optional = 2
+	case len(n.Missing) > 0:
+		optional = 1
+	}
+	w.array(14 + optional)
 	w.int(n.Number)
 	w.str(string(n.Route))
 	n.Config.write(w)
@@ -142,16 +151,22 @@ func (n *Node) write(w *writer, version uint16) {
 	w.str(n.Replica)
 	w.int(n.Since)
 	w.int(n.Modified)
-	if len(n.Missing) > 0 {
+	if optional > 0 {
 		w.array(len(n.Missing))
 		for i := range n.Missing {
 			n.Missing[i].write(w)
 		}
 	}
+	if optional > 1 {
+		writeStrings(w, n.sessionHosts)
+	}
+	if optional > 2 {
+		n.former.write(w)
+	}
 }
 
 func (n *Node) read(r *reader) {
-	more := r.arrayWithOptional(14)
+	optional := r.arrayWithUpTo(14, 3)
 	n.Number = r.int()
 	n.Route = JVMRoute(r.str())
 	n.Config.read(r)
@@ -171,8 +186,14 @@ func (n *Node) read(r *reader) {
 	n.Replica = r.internedStr()
 	n.Since = r.int()
 	n.Modified = r.int()
-	if more {
+	if optional > 0 {
 		n.Missing = readList(r, func() (m Missing) { m.read(r); return })
+	}
+	if optional > 1 {
+		n.sessionHosts = readStrings[string](r)
+	}
+	if optional > 2 {
+		n.former = readFormerSite(r)
 	}
 }
 
@@ -357,6 +378,8 @@ func readApps(list *[]AppHold, r *reader) {
 func (m *domainTombstone) write(w *writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case m.former != nil:
+		optional = 3
 	case m.Placement != Placement{}:
 		optional = 2
 	case m.Balancer != "":
@@ -374,10 +397,13 @@ func (m *domainTombstone) write(w *writer) {
 	if optional > 1 {
 		m.Placement.write(w)
 	}
+	if optional > 2 {
+		m.former.write(w)
+	}
 }
 
 func (m *domainTombstone) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 2)
+	optional := r.arrayWithUpTo(3, 3)
 	m.Route = JVMRoute(r.str())
 	m.Domain = r.str()
 	m.Since = r.int()
@@ -387,6 +413,9 @@ func (m *domainTombstone) read(r *reader) {
 	}
 	if optional > 1 {
 		m.Placement.read(r)
+	}
+	if optional > 2 {
+		m.former = readFormerSite(r)
 	}
 }
 

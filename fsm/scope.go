@@ -13,7 +13,7 @@ func (r *Rollout) scope() scope { return scope{r.Path, r.Alias, r.Balancer, r.Un
 
 // covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
 func (a scope) covers(balancer string, aliases []string) bool {
-	if a.unnamed && len(siteNames(aliases, "", "")) > 0 {
+	if a.unnamed && len(siteNames(aliases, "", "", nil)) > 0 {
 		return false
 	}
 	isAlias := func(alias string) bool { return alias == "*" || sameAlias(alias, a.alias) }

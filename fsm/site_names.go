@@ -10,26 +10,59 @@ import (
 
 // SiteNames returns the aliases of n that belong to a site, in the form of CanonicalHost. The list
 // can contain duplicates.
-func (n *Node) SiteNames() (names []string) {
+func (n *Node) SiteNames() []string { return n.siteNames(nil) }
+
+func (n *Node) siteNames(declared hostSet) (names []string) {
 	for i := range n.VHosts {
-		names = append(names, siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host)...)
+		names = append(names, siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, declared)...)
 	}
 	return names
 }
 
 // SiteNames is like Node.SiteNames, for the virtual host of an outage.
-func (o *Outage) SiteNames() []string { return siteNames(o.Aliases, o.Worker, "") }
+func (o *Outage) SiteNames() []string { return siteNames(o.Aliases, o.Worker, "", nil) }
 
-// siteNames omits "*" and the default aliases. It omits machine names only from a server's default
-// virtual host, because elsewhere a name such as "shop2" is as likely to be that of a site.
-func siteNames(aliases []string, route JVMRoute, address string) []string {
+// SiteNames returns those of a worker's aliases that belong to a site. Unlike Node.SiteNames, it includes
+// the hosts of shared.applications, whatever their spelling. The address is the worker's host.
+func (s *State) SiteNames(aliases []string, route JVMRoute, address string) []string {
+	return siteNames(aliases, route, address, s.declared)
+}
+
+// siteNames is SiteNames for Apply.
+func (s *State) siteNames(aliases []string, route JVMRoute, address string) []string {
+	return siteNames(aliases, route, address, s.declaredInSchema())
+}
+
+func (s *State) siteNamesOf(n *Node) []string { return n.siteNames(s.declaredInSchema()) }
+
+// declaredInSchema returns the declared hosts that Apply honors.
+func (s *State) declaredInSchema() hostSet {
+	if s.Schema() < claimsSchema {
+		return nil
+	}
+	return s.declared
+}
+
+func declaredHosts(list []Application) hostSet {
+	var names []string
+	for i := range list {
+		names = append(names, mapSlice(list[i].Hosts, CanonicalHost)...)
+	}
+	return newHostSet(slices.DeleteFunc(names, namesNoSite))
+}
+
+// siteNames omits "*" and the default aliases. It omits undeclared machine names only from a server's
+// default virtual host, because elsewhere a name such as "shop2" is as likely to be that of a site.
+func siteNames(aliases []string, route JVMRoute, address string, declared hostSet) []string {
 	names := mapSlice(aliases, CanonicalHost)
 	isDefaultVHost := slices.ContainsFunc(names, isDefaultAlias)
 	address = CanonicalHost(address)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return name == "" || name == "*" || isDefaultAlias(name) || isDefaultVHost && IsMachineName(name, route, address)
+		return namesNoSite(name) || isDefaultVHost && IsMachineName(name, route, address) && !declared.has(name)
 	})
 }
+
+func namesNoSite(name string) bool { return name == "" || name == "*" || isDefaultAlias(name) }
 
 func isDefaultAlias(name string) bool { return name == "localhost" || name == "default-host" }
 
@@ -46,9 +79,19 @@ func IsMachineName(name string, route JVMRoute, address string) bool {
 // it omits the default aliases, because the servers of other sites have them too. Only a name that is
 // hardly a machine's makes a site: it has a domain, and its first label is neither numbered nor the route.
 func DistinctAliases(aliases []string, route JVMRoute) []string {
+	return distinctAliases(aliases, route, nil)
+}
+
+// DistinctAliases is like the function of that name, but a host of shared.applications always makes a site.
+func (s *State) DistinctAliases(aliases []string, route JVMRoute) []string {
+	return distinctAliases(aliases, route, s.declared)
+}
+
+func distinctAliases(aliases []string, route JVMRoute, declared hostSet) []string {
 	isSite := func(alias string) bool {
-		label, _, qualified := strings.Cut(CanonicalHost(alias), ".")
-		return qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
+		name := CanonicalHost(alias)
+		label, _, qualified := strings.Cut(name, ".")
+		return declared.has(name) || qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
 	}
 	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
 	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {
@@ -62,7 +105,7 @@ func (s *State) distinctAliases(aliases []string, route JVMRoute) []string {
 	if s.Schema() < sitesSchema {
 		return aliases
 	}
-	return DistinctAliases(aliases, route)
+	return distinctAliases(aliases, route, s.declaredInSchema())
 }
 
 // CanonicalHost returns an alias in lower case, without a port or trailing dots.

@@ -8,7 +8,7 @@ import (
 // SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
 // A state's own version, State.Schema, stays lower until all replicas support this one. Any change
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
-const SchemaVersion uint16 = 6
+const SchemaVersion uint16 = 7
 
 // AutomaticSchema is the newest version to which an existing cluster moves automatically. Later versions need an
 // operator's command, because that step rules out a return to the previous release.
@@ -54,6 +54,7 @@ type State struct {
 	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
 
 	applications applicationIndex // shared.applications by context path and host
+	declared     hostSet          // the hosts of shared.applications
 
 	hostBytes int           // total length of the remembered host names
 	lastHost  *hostAddition // see HostsAddedSince
@@ -103,6 +104,8 @@ type domainTombstone struct {
 	BalancerNumber int64
 
 	Placement Placement // set if the cluster has zones, so that sessions can fail over within the node's zone
+
+	former *formerSite
 }
 
 // New returns the state before the first entry.

@@ -23,7 +23,7 @@ func (s *Server) endFalseOutages(ctx context.Context, c fsm.Command) error {
 		return nil
 	}
 	for _, o := range st.Outages() {
-		alias := fsm.DistinctAliases(o.Aliases, o.Worker)[0]
+		alias := st.DistinctAliases(o.Aliases, o.Worker)[0]
 		if o.Worker != c.Route || n.Context(alias, o.Path) != nil {
 			continue
 		}

@@ -143,14 +143,17 @@ func writeInfoXML(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 	io.WriteString(w, "</Contexts></Info>")
 }
 
-// eachAlias calls visit for each alias in the order of INFO, numbered from 0.
+// eachAlias calls visit for each alias in the order of INFO, numbered from 0. It omits the names that a worker
+// only keeps, because the Java client removes a registration whose aliases differ from its own.
 func eachAlias(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHost, alias string)) {
 	row := 0
 	for _, n := range nodes {
 		for i := range n.VHosts {
 			for _, a := range n.VHosts[i].Aliases {
-				visit(row, n, &n.VHosts[i], a)
-				row++
+				if !n.KeepsHost(a) {
+					visit(row, n, &n.VHosts[i], a)
+					row++
+				}
 			}
 		}
 	}

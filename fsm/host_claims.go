@@ -1,0 +1,142 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// Clients often reach a site under a name that no worker has, because an unknown host matches all
+// workers. Remembering a name claims it for the workers that have it. From schema version 7 on, adding such
+// a name to one worker after another does not interrupt the site: the claim waits until the first of them
+// accepts new sessions, and the others keep their sessions.
+
+// claimsSchema is the first schema version in which a host name can be unclaimed, kept or given up, and in
+// which a declared name is always that of a site.
+const claimsSchema = 7
+
+// rememberHostsOf records the site names of n, which is about to be stored.
+func (t applier) rememberHostsOf(n *Node) {
+	if !t.RemembersHosts() {
+		return
+	}
+	old := t.Node(n.Route)
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		switch {
+		case old == nil || i >= len(old.VHosts) || !slices.Equal(v.Aliases, old.VHosts[i].Aliases):
+			n.sessionHosts = nil // the worker may now serve another site
+			t.claimHosts(n, v)
+		case t.Schema() >= claimsSchema && n.startsSessionsOn(v) && !old.startsSessionsOn(&old.VHosts[i]):
+			t.claimHosts(n, v)
+		}
+	}
+}
+
+// claimDeclaredHosts reconsiders all unclaimed names after a change of the settings or the schema version.
+func (t applier) claimDeclaredHosts() {
+	if t.Schema() < claimsSchema {
+		return
+	}
+	for _, n := range t.Nodes() {
+		for i := range n.VHosts {
+			t.claimHosts(n, &n.VHosts[i])
+		}
+	}
+}
+
+func (n *Node) startsSessionsOn(v *VHost) bool {
+	return n.Load >= 0 && slices.ContainsFunc(v.Contexts, func(c Context) bool { return n.Effective(&c) == EffEnabled })
+}
+
+// claimHosts remembers the site names of the virtual host v of n, unless they must wait.
+func (t applier) claimHosts(n *Node, v *VHost) {
+	names := t.siteNames(v.Aliases, n.Route, n.Config.Host)
+	t.rememberHosts(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.mayGuess(n, name) }))
+	unclaimed := t.unclaimed(names)
+	if len(unclaimed) == 0 {
+		return
+	}
+	peers := t.peersWithout(unclaimed, n, v)
+	if len(peers) > 0 && !n.startsSessionsOn(v) {
+		return
+	}
+	claimed := t.rememberHosts(unclaimed)
+	for _, old := range peers {
+		peer := *old
+		peer.sessionHosts = slices.Concat(old.sessionHosts, claimed)
+		t.putNode(&peer)
+		t.r.nodeChanged(peer.Route)
+	}
+	if len(peers) > 0 {
+		detail := strings.Join(claimed, ",") + "; " + formatCount(len(peers), "worker") + " without the name will serve only existing sessions"
+		t.addEvent(Event{Op: OpRememberHosts.String(), Route: n.Route, Alias: claimed[0], Detail: detail})
+	}
+}
+
+// mayGuess reports whether the operator has left it open which workers serve a host name of n.
+func (s *State) mayGuess(n *Node, name string) bool {
+	return s.Schema() >= claimsSchema && s.Settings().UseAlias != "true" && !n.Config.Fixed && !s.declared.has(name)
+}
+
+// unclaimed returns those of the site names that are not remembered, although they could be.
+func (s *State) unclaimed(names []string) []string {
+	if s.Schema() < claimsSchema || s.hostBytes >= MaxHostBytes {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(names), s.HasHost)
+}
+
+// UnclaimedHosts returns those of a worker's aliases that still count as unknown hosts, in the form of
+// CanonicalHost.
+func (s *State) UnclaimedHosts(n *Node, aliases []string) []string {
+	return s.unclaimed(s.siteNames(aliases, n.Route, n.Config.Host))
+}
+
+// peersWithout returns the workers that seem to serve the same site as the virtual host v of n, but lack
+// one of its new names: they have one of its paths in the same balancer, and no site name that v lacks. It
+// returns none if another site has such a path, because the names may be those of a third.
+func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Node) {
+	own := newHostSet(mapSlice(v.Aliases, CanonicalHost))
+	for r := range s.nodes.all() {
+		other := r.value
+		if other.Route == n.Route || other.Config.Fixed || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
+			continue
+		}
+		names := s.siteNamesOf(other)
+		if !own.hasAll(names) {
+			return nil
+		}
+		if other.Config.Balancer == n.Config.Balancer && !newHostSet(names).hasAll(newNames) {
+			peers = append(peers, other)
+		}
+	}
+	return peers
+}
+
+func (v *VHost) sharesPathWith(other VHost) bool {
+	return slices.ContainsFunc(other.Contexts, func(c Context) bool { return v.contextStatus(c.Path) != 0 })
+}
+
+// SessionHosts returns the host names that other workers have claimed during this registration of n, and
+// under which n keeps its sessions. A client chooses its session ID, so the list omits a name under which
+// it could evade a rule for other hosts.
+func (s *State) SessionHosts(n *Node) []string {
+	return slices.DeleteFunc(slices.Clone(n.sessionHosts), func(name string) bool {
+		return !s.mayGuess(n, name) || slices.ContainsFunc(s.Settings().Rules, func(r Rule) bool { return r.restrictsOtherHosts(name) })
+	})
+}
+
+// restrictsOtherHosts reports whether r can deny requests for some hosts, but does not list the given one.
+func (r *Rule) restrictsOtherHosts(name string) bool {
+	canDeny := r.Action == "reject" || len(r.AllowClients) > 0 || r.ClientCertificate != "" || r.Auth.Type != ""
+	return canDeny && len(r.Hosts) > 0 && !shareAlias(r.Hosts, []string{name})
+}
+
+// claimedAliases returns the aliases of a virtual host of n without its unclaimed names.
+func (s *State) claimedAliases(n *Node, aliases []string) []string {
+	unclaimed := s.UnclaimedHosts(n, aliases)
+	if len(unclaimed) == 0 {
+		return aliases
+	}
+	return newHostSet(unclaimed).removeFrom(aliases)
+}

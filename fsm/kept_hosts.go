@@ -1,0 +1,149 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// From schema version 7 on, removing a site's names from one worker after another does not interrupt the
+// site. A worker that returns with the same applications and no site name keeps its former names as
+// aliases. The names are given up once no worker registers them, unless another site would receive their
+// requests.
+
+// A formerSite is what a worker had before it began to undeploy the applications of a site. It passes from
+// the node to its tombstone, and from there to the next registration. It is immutable.
+type formerSite struct {
+	names    hostSet // empty if the worker had several virtual hosts, and so cannot be recognized
+	paths    []Path
+	balancer string
+	isKept   bool // the worker has returned without the names
+}
+
+// formerSiteOf returns the record for n, which is about to lose contexts, or nil.
+func (s *State) formerSiteOf(n *Node) *formerSite {
+	if n.former != nil || s.Schema() < claimsSchema || n.Config.Fixed {
+		return n.former
+	}
+	names := slices.DeleteFunc(s.siteNamesOf(n), func(name string) bool { return !s.HasHost(name) })
+	switch {
+	case len(names) == 0:
+		return nil
+	case len(n.VHosts) > 1:
+		return new(formerSite)
+	}
+	var paths []Path
+	for _, c := range n.VHosts[0].Contexts {
+		paths = append(paths, c.Path)
+	}
+	return &formerSite{names: newHostSet(names), paths: paths, balancer: n.Config.Balancer}
+}
+
+// KeepsHost reports whether one of the aliases of n is a former name, which the worker no longer registers.
+func (n *Node) KeepsHost(alias string) bool {
+	return n.former != nil && n.former.isKept && n.former.names.has(alias)
+}
+
+// endFormerSite is called before the command adds its aliases and contexts to n, which must be a copy. A
+// worker that names its site again needs no guess. While it shuts down, it still sends messages about the
+// contexts that it has.
+func (t applier) endFormerSite(n *Node) {
+	if n.former == nil || len(t.siteNames(t.c.Aliases, n.Route, n.Config.Host)) == 0 {
+		return
+	}
+	if n.former.isKept || !n.vhostFor(t.c.Aliases).hasPaths(t.c.Contexts) {
+		n.dropKeptHosts(n.former.names)
+		n.former = nil
+	}
+}
+
+// keepFormerHosts is called after the command has added contexts to n, which must be a copy.
+func (t applier) keepFormerHosts(n *Node) {
+	if n.former == nil || len(n.VHosts) != 1 || len(t.siteNamesOf(n)) > 0 {
+		return
+	}
+	former, v := *n.former, &n.VHosts[0]
+	room := t.remainingCapacity(n)
+	former.names = slices.DeleteFunc(slices.Clone(former.names), func(name string) bool {
+		return !t.HasHost(name) || !t.mayGuess(n, name) || v.aliasIndex(name) >= 0 || room.reserveAlias(name) != 0
+	})
+	if len(former.names) == 0 || former.balancer != n.Config.Balancer || !v.hasPaths(former.paths) {
+		return
+	}
+	former.isKept = true
+	n.former, v.Aliases = &former, append(v.Aliases, former.names...)
+	t.imposeHolds(n)
+	detail := strings.Join(former.names, ",") + " is kept, although the worker no longer registers it"
+	t.addEvent(Event{Op: OpRememberHosts.String(), Route: n.Route, Alias: former.names[0], Detail: detail})
+}
+
+// hasPaths reports whether v, which can be nil, has a context at each path.
+func (v *VHost) hasPaths(paths []Path) bool {
+	return !slices.ContainsFunc(paths, func(p Path) bool { return v.contextStatus(p) == 0 })
+}
+
+// giveUpHosts forgets the names that n keeps, if no worker registers them and the cluster has no other
+// site. It accepts a nil node.
+func (t applier) giveUpHosts(n *Node) {
+	if n == nil || n.former == nil || !n.former.isKept {
+		return
+	}
+	names := n.former.names
+	isOnlySite := t.hosts.size == len(names) && len(t.declared) == 0 && slices.Equal(t.Hosts(), names)
+	if isOnlySite && t.mayGuess(n, names[0]) && newHostSet(t.siteNamesOf(n)).hasAll(names) && t.whyInUse(names) == "" {
+		t.forgetHosts(names, "because no worker registers it any more")
+	}
+}
+
+// endHostGuesses removes forgotten names from the workers that serve them without registering them.
+func (t applier) endHostGuesses(forgotten hostSet) {
+	for _, old := range t.Nodes() {
+		if !slices.ContainsFunc(forgotten, old.KeepsHost) && !slices.ContainsFunc(old.sessionHosts, forgotten.has) {
+			continue
+		}
+		n := old.clone()
+		n.dropKeptHosts(forgotten)
+		n.sessionHosts = forgotten.removeFrom(n.sessionHosts)
+		t.imposeHolds(n)
+		t.putNode(n)
+		t.r.nodeChanged(n.Route)
+	}
+}
+
+// dropKeptHosts deletes those of the names that n keeps from its aliases. n must be a copy.
+func (n *Node) dropKeptHosts(names hostSet) {
+	if !slices.ContainsFunc(names, n.KeepsHost) {
+		return
+	}
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		v.Aliases = slices.DeleteFunc(v.Aliases, func(alias string) bool { return n.KeepsHost(alias) && names.has(alias) })
+	}
+	n.VHosts = slices.DeleteFunc(n.VHosts, func(v VHost) bool { return len(v.Aliases) == 0 })
+	former := *n.former
+	former.names = names.removeFrom(former.names)
+	n.former = &former
+	if len(former.names) == 0 {
+		n.former = nil
+	}
+}
+
+func (f *formerSite) write(w *writer) {
+	w.array(4)
+	writeStrings(w, f.names)
+	writeStrings(w, f.paths)
+	w.str(f.balancer)
+	w.bool(f.isKept)
+}
+
+func readFormerSite(r *reader) *formerSite {
+	r.array(4)
+	return &formerSite{names: readStrings[string](r), paths: readStrings[Path](r), balancer: r.str(), isKept: r.bool()}
+}
+
+// withPseudonyms accepts a nil record.
+func (f *formerSite) withPseudonyms(n Names) *formerSite {
+	if f == nil {
+		return nil
+	}
+	return &formerSite{newHostSet(n.renameHosts(f.names)), mapSlice(f.paths, n.renamePath), n("b", f.balancer), f.isKept}
+}
