@@ -104,7 +104,8 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, o := range state.Outages() {
-		maps.DeleteFunc(u.byPath[o.Path], func(host string, _ *undeployment) bool { return host == "" || slices.Contains(o.Aliases, host) })
+		maps.DeleteFunc(u.byPath[o.Path], func(_ string, x *undeployment) bool { return slices.Equal(x.aliases, o.Aliases) })
+		delete(u.byPath[o.Path], appid.MainHost(o.Aliases, o.Worker, ""))
 	}
 	for path, byHost := range u.byPath {
 		for host, x := range byHost {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
@@ -60,7 +61,8 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 func (t *Table) WithNode(n *fsm.Node) *Table {
 	b := t.newBuilder()
 	b.setNode(n.Route, n)
-	b.rememberLocally(n.SiteNames())
+	// Without the cluster, a new name is claimed at once. One that was waiting continues to wait.
+	b.rememberLocally(slices.DeleteFunc(b.siteNamesOf(n), func(name string) bool { return t.isUnclaimed(hostname.NormalizeAlias(name)) }))
 	return b.Table
 }
 
@@ -81,6 +83,7 @@ func (b *builder) applySettings() {
 	b.settings = b.state.Settings()
 	b.applyZones()
 	b.resolveAllApplications()
+	b.nodes.each(func(r string, w *worker) { b.noteSessionHosts(fsm.JVMRoute(r), w.node.Record()) })
 	b.hasApplications = len(b.settings.Applications) > 0
 	b.expected.updateRequired(b.settings.Applications)
 	switch b.settings.UseAlias {
@@ -135,6 +138,7 @@ func (b *builder) balancerByName(name string) *Balancer {
 // setNode updates the node with route r, or removes it if n is nil.
 func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	old, had := b.nodes.get(string(r))
+	b.noteSessionHosts(r, n)
 	if n == nil {
 		if had {
 			b.replaceEntries(old, &worker{node: old.node})
@@ -170,8 +174,9 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 			b.fillEntries(next, n, old)
 		}
 		b.replaceEntries(old, next)
+		b.noteUnclaimed(next, n)
 		if !b.state.RemembersHosts() {
-			b.rememberLocally(n.SiteNames())
+			b.rememberLocally(b.siteNamesOf(n))
 		}
 		b.nodes.put(b.cow, string(r), next)
 	}
@@ -366,6 +371,7 @@ func (b *builder) removeEntry(from *Balancer, x *entry) {
 		return
 	}
 	if g = g.withoutEntry(b.cow, from, x); g != nil {
+		b.noteDeparture(g, from, x)
 		b.paths.put(b.cow, path, g)
 		return
 	}

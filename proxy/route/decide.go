@@ -115,9 +115,16 @@ func (d *Decision) Decide(t *Table, f *Request) {
 	d.decide(t, f, nil)
 }
 
-// decide implements Decide. It records each step in tr unless tr is nil. A step that ends the request
-// sets d.Why.
+// decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
+	d.decideForHost(t, f, f.host, tr)
+	if t.claims.sessionHosts.size > 0 {
+		d.keepEarlierSession(t, f, tr)
+	}
+}
+
+// decideForHost decides among the workers that serve a host. A step that ends the request sets d.Why.
+func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 	var m *rules.Matched // nil if the table has no rules
 	if len(t.rules.List) > 0 {
 		f, m = t.rulesFor(f)
@@ -128,7 +135,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		// loads of both lookups.
 		e.setBalancer(f, t.balancers[0])
 	}
-	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.RequiredBalancer())
+	g := t.findGroup(&e.filter, host, f.Path.Match, m.RequiredBalancer())
 
 	d.applyRules(t, f, m, g, tr)
 	if d.Why != None {

@@ -93,6 +93,8 @@ func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGrou
 		default:
 			tr.add("host", "%s: only applications with the alias %s are considered", f.host, hostname.Display(s.alias))
 		}
+	} else if t.isUnclaimed(f.host) {
+		tr.add("host", "%s counts as an unknown host until a worker with this alias accepts new sessions", f.host)
 	} else if others := t.workersForOtherHosts(s, f.Path.Match); len(others) > 0 {
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
 	}

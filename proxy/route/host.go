@@ -77,8 +77,12 @@ func (t *Table) aliasForHost(host string) (name string, known bool) {
 	return host, false
 }
 
-// isKnownAlias reports whether a normalized name is an alias of a worker, or is remembered.
+// isKnownAlias reports whether a normalized name is remembered, or is an alias of a worker and is not
+// waiting to be claimed.
 func (t *Table) isKnownAlias(name string) bool {
 	_, registered := t.aliases.get(name)
+	if registered && t.claims.unclaimed.size > 0 {
+		return !t.isUnclaimed(name)
+	}
 	return registered || t.remembered.vacant > 0 && t.remembers(name)
 }

@@ -33,7 +33,7 @@ type expectedApps struct {
 	source   []*fsm.Outage // from fsm.State.Outages, kept to detect changes
 	outages  []*expectedApp
 	required []*expectedApp
-	byHost   map[string]*expectedApp // for each normalized host in required, the first item that has it
+	byHost   map[string]*expectedApp // for each normalized host of shared.applications, an item that has it, preferably a required one
 }
 
 // updateOutages compiles the outages of s, and reuses those that are already compiled.
@@ -58,25 +58,30 @@ func (e *expectedApps) updateOutages(s *fsm.State) {
 	}
 }
 
-// updateRequired compiles the items of shared.applications that have min_workers.
+// updateRequired compiles the items of shared.applications.
 func (e *expectedApps) updateRequired(list []fsm.Application) {
 	e.required = nil
+	var optional []*expectedApp
 	for i := range list {
-		if a := &list[i]; a.MinWorkers > 0 {
-			e.required = append(e.required, newExpectedApp(expectedApp{path: a.Context, balancer: a.Balancer, required: a.MinWorkers}, a.Hosts))
+		a := &list[i]
+		x := newExpectedApp(expectedApp{path: a.Context, balancer: a.Balancer, required: a.MinWorkers}, a.Hosts)
+		if a.MinWorkers > 0 {
+			e.required = append(e.required, x)
+		} else {
+			optional = append(optional, x)
 		}
 	}
 	slices.SortStableFunc(e.required, func(a, b *expectedApp) int { return cmp.Compare(a.path, b.path) })
 	e.byHost = map[string]*expectedApp{}
-	for _, a := range slices.Backward(e.required) {
+	for _, a := range slices.Backward(slices.Concat(e.required, optional)) {
 		for _, host := range a.hosts {
 			e.byHost[host] = a
 		}
 	}
 }
 
-// requiredFor returns an item with min_workers that names host, exactly or with a wildcard, or nil.
-func (e *expectedApps) requiredFor(host string) *expectedApp {
+// declarationOf returns an item that names host, exactly or with a wildcard, or nil.
+func (e *expectedApps) declarationOf(host string) *expectedApp {
 	if len(e.byHost) == 0 || len(host) > maxDomainLength {
 		return nil
 	}
@@ -116,7 +121,7 @@ func (a *expectedApp) isIn(balancer string) bool {
 // comparing bits is much faster than comparing their names.
 func hostBit(host string) uint64 { return 1 << (hashOf(host) % 64) }
 
-func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required) == 0 }
+func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required)+len(e.byHost) == 0 }
 
 // missingApp returns the expected application with the longest path to which the request belongs, if
 // no worker has that application. g is the group that matched the request, or nil, and balancer is
@@ -154,17 +159,27 @@ func (t *Table) missingApp(f *Request, g *pathGroup, balancer string) *expectedA
 	}
 }
 
-// missingSite returns an item with min_workers that names host, if no worker has that name and g belongs
-// to another site. The item then protects the name at every path, unless a rule requires another balancer.
+// missingSite returns an item that names host, if no worker has that name and g belongs to another site.
+// The item then protects the name at every path, unless a rule requires another balancer. Workers without a
+// site name count as another site only with min_workers, because they usually are the site.
 func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expectedApp {
 	if g == nil || t.useAlias != aliasAuto {
 		return nil
 	}
-	a := t.expected.requiredFor(host)
-	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) {
+	a := t.expected.declarationOf(host)
+	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || a.required == 0 && !a.hasRivalIn(g, balancer) {
 		return nil
 	}
 	return a
+}
+
+// hasRivalIn reports whether g has a site that has none of the hosts of a, and that unknown hosts can reach.
+func (a *expectedApp) hasRivalIn(g *pathGroup, balancer string) bool {
+	filter := contextFilter{checkExclusive: true, balancer: balancer}
+	isOwn := func(name string) bool { return hostname.Matches(a.hosts, name) }
+	return slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool {
+		return filter.admits(&p) && p.anyContext().ID().Host != "" && !slices.ContainsFunc(p.aliases.names, isOwn)
+	})
 }
 
 // belongsToHost reports whether g, which has matched a request, is meant for host: the name is a known
@@ -222,6 +237,10 @@ func (d *Decision) respondMissing(a *expectedApp, tr *trace) {
 		tr.add("choose", "no worker until one returns or an operator runs `quorate contexts forget %s`", a.path)
 		return
 	}
-	tr.add("context", "%s has min_workers: %d in shared.applications", a.path, a.required)
+	if a.required == 0 {
+		tr.add("context", "shared.applications declares this host for %s, and other sites must not receive its requests", a.path)
+	} else {
+		tr.add("context", "%s has min_workers: %d in shared.applications", a.path, a.required)
+	}
 	tr.add("choose", "no worker has this application")
 }

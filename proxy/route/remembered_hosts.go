@@ -103,3 +103,10 @@ func (b *builder) rememberHost(spelling string) {
 		b.remembered.wildcards++
 	}
 }
+
+func (t *Table) siteNamesOf(n *fsm.Node) (names []string) {
+	for _, v := range n.VHosts {
+		names = append(names, t.state.SiteNames(v.Aliases, n.Route, n.Config.Host)...)
+	}
+	return names
+}

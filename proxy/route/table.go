@@ -56,6 +56,7 @@ type Table struct {
 	expected    expectedApps
 	trials      trials
 	remembered  rememberedHosts
+	claims      hostClaims
 }
 
 // aliasMode is the value of shared.use_alias.

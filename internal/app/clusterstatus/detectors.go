@@ -34,6 +34,8 @@ var detectors = []detector{
 	rolloutProblems,
 	overloadProblems,
 	failingProblems, // after the problems that can name its cause
+	sinceFirstSeen(unregisteredHostProblems),
+	sinceFirstSeen(fallbackProblems),
 	hostLimitProblems,
 	sinceFirstSeen(floatingIPProblems),
 	orderProblems,
@@ -44,7 +46,7 @@ var detectors = []detector{
 
 // pastDetectors are the detectors that need only the replicated state and the routing table, and
 // therefore also work for an earlier point in time.
-var pastDetectors = []detector{unservedProblems, shortageProblems, hostLimitProblems, rolloutProblems}
+var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, fallbackProblems, hostLimitProblems, rolloutProblems}
 
 // detect runs the detectors and returns their problems, which is never nil.
 func (a *analysis) detect(list []detector) []admin.Problem {

@@ -110,6 +110,8 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.WorkerProvisional, shop, admitProvisionalWorker},
 		{problem.AliasUnserved, shop.worker("w3", "blue", "a.example,b.example", "/shop").down("w3"), nil},
 		{problem.FewWorkers, shop.settings(func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/shop", MinWorkers: 3}} }), nil},
+		{problem.HostUnregistered, scenario{fsm.RememberHosts("old.example")}, nil},
+		{problem.BalancerFallback, withStaging.operator(fsm.OpDrain, "w1", ""), nil},
 		{problem.HostsFull, scenario{fsm.RememberHosts(hosts...)}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},
 		{problem.RolledBack, started.then(started.state(t).Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})), nil},

@@ -4,8 +4,6 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -34,14 +32,3 @@ func WhyNotFinalize(members []raftnode.Member) string {
 	}
 	return ""
 }
-
-// hostNotices returns a notice if there are remembered host names that no worker has.
-func hostNotices(t *route.Table) []string {
-	vacant, _ := t.HostUsage()
-	if vacant == 0 || ignoresHosts(t) {
-		return nil
-	}
-	return []string{"No worker is registered for " + textfmt.Plural(vacant, "remembered host name", "remembered host names") + ". For the list, run `quorate hosts`."}
-}
-
-func ignoresHosts(t *route.Table) bool { return t.State().Settings().UseAlias == "false" }

@@ -38,7 +38,6 @@ func BuildPast(in *PastInput) admin.Status {
 		Cluster:      admin.Cluster{ID: in.ClusterID},
 		Replica:      admin.Self{ID: in.Self.ID, Name: in.Self.Name, AppliedIndex: in.Moment.Index, StateHash: state.Hash().String()},
 		Replicas:     []admin.Replica{},
-		Notices:      hostNotices(in.Table),
 		FloatingIPs:  stateview.FloatingIPsOf(state),
 		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.Summarize),
 		Rollouts:     stateview.RolloutsOf(state),

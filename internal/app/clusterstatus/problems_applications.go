@@ -95,14 +95,3 @@ func overloadProblems(a *analysis) (list []admin.Problem) {
 	}
 	return list
 }
-
-// hostLimitProblems reports a full list of remembered host names, if host names affect routing.
-func hostLimitProblems(a *analysis) []admin.Problem {
-	_, full := a.Table.HostUsage()
-	if !full || ignoresHosts(a.Table) {
-		return nil
-	}
-	const summary = "the limit of remembered host names is reached"
-	return []admin.Problem{{Code: problem.HostsFull, Summary: summary,
-		Detail: summary + ", so a new site's requests can reach another site while it has no worker"}}
-}

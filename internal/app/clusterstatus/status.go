@@ -32,7 +32,7 @@ func analyze(in *Input) *analysis {
 		Cluster:      describeCluster(in),
 		Replica:      describeSelf(in),
 		Replicas:     []admin.Replica{},
-		Notices:      append(upgradeNotices(in.State, in.Members), hostNotices(in.Table)...),
+		Notices:      upgradeNotices(in.State, in.Members),
 		LastChange:   in.LastChange,
 		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
 		Certificates: in.Certificates,

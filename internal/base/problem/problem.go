@@ -13,6 +13,8 @@ const (
 	NoUsableWorker     = "no_usable_worker"
 	FewWorkers         = "few_workers"
 	AliasUnserved      = "alias_unserved"
+	HostUnregistered   = "host_unregistered"
+	BalancerFallback   = "balancer_fallback"
 	HostsFull          = "hosts_full"
 	NoLeader           = "no_leader"
 	FewVoters          = "few_voters"
@@ -201,6 +203,14 @@ var kinds = []Kind{
 		"An application is served, but not under an alias that belongs to one unavailable worker, such as the name of its machine. Requests for that host name receive 503.",
 		"Restart the worker if clients use that name.",
 		"If the worker is permanently gone, run `quorate contexts forget PATH`.", "applications.md#availability"},
+	{HostUnregistered, Warning, noEffect,
+		"No worker registers a remembered host name. Its requests are refused, or reach only the workers that had the name before.",
+		"Start a worker with that alias. If the site is retired, add a `reject` or `redirect` rule for the host.",
+		"To let all workers serve the name, including those of other sites, run `quorate hosts forget HOST`.", "sites.md#changing-host-names"},
+	{BalancerFallback, Warning, noEffect,
+		"An application's own balancer has lost it, so its new sessions go to a balancer that rules name for other hosts, such as a staging environment.",
+		"Deploy or release the application in its own balancer.",
+		"To decide where these clients go, add a last rule that routes the path to one balancer with `quorate config apply`.", "routing.md#several-balancers"},
 	{HostsFull, Warning, noEffect,
 		"The cluster cannot remember more host names. The names that it has stay protected, but the requests for a new name can reach another site while no worker has that name.",
 		"List the names with `quorate hosts`, and delete obsolete ones with `quorate hosts forget HOST`.", "", "routing.md#remembered-host-names"},

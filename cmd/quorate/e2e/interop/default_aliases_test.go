@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,5 +60,27 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 	}
 	if _, out, errs := c.RunCLI(0, "hosts"); !strings.Contains(out, "No host names are remembered") {
 		t.Errorf("quorate hosts:\n%s%s", out, errs)
+	}
+}
+
+// Follows "Changing host names" in docs/sites.md with default settings.
+func TestCheckRollsAddAndRemoveAnAlias(t *testing.T) {
+	const host = "shop.example"
+	classes, running := buildTomcat(t), map[string]*tomcat{}
+	k := newDeployScenario(t)
+	defer k.Print()
+	k.visits = slices.Clone(shopVisits)
+	for i := range k.visits {
+		k.visits[i].Host = host
+	}
+	var options []string
+	k.start = func(route string) { running[route] = startTomcat(t, classes, route, k.mcmp, options...) }
+	k.stop = func(route string) error { return running[route].Stop() }
+	k.startAll("blue1", "blue2", "blue3")
+	for _, options = range [][]string{{"-Daliases=" + host}, nil} {
+		k.roll()
+		if out := k.run(0, "hosts"); strings.Contains(out, host) != (options != nil) {
+			t.Errorf("quorate hosts after a roll with %q:\n%s", options, out)
+		}
 	}
 }

@@ -86,12 +86,13 @@ type deployScenario struct {
 	e2ekit.Report
 	c             *e2ekit.Cluster
 	traffic, mcmp []string
+	visits        []e2ekit.Visit
 	start         func(route string)
 	stop          func(route string) error
 }
 
 func newDeployScenario(t *testing.T) *deployScenario {
-	k := &deployScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t)}
+	k := &deployScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), visits: shopVisits}
 	k.traffic, k.mcmp = k.c.Addresses()
 	return k
 }
@@ -115,7 +116,7 @@ func (k *deployScenario) run(want int, args ...string) string {
 
 // underLoad runs f while clients use sessions and send POST requests. None of them may notice.
 func (k *deployScenario) underLoad(what string, f func()) {
-	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
+	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, k.visits)
 	users.WaitRequests(k.T, 50)
 	f()
 	users.WaitRequests(k.T, 50)

@@ -1,0 +1,58 @@
+package route
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+)
+
+// FallbackBalancers returns the applications whose own balancer has lost them, and whose new sessions
+// therefore go to a balancer that rules name only for other hosts. The values are the names of the latter.
+func (t *Table) FallbackBalancers() map[appid.ID]string {
+	forOtherHosts := map[string]bool{}
+	for i := range t.rules.List {
+		if r := &t.rules.List[i]; r.BalancerName != "" && len(r.Hosts) > 0 && r.BalancerName != fsm.Lower(t.settings.DefaultBalancer) {
+			forOtherHosts[r.BalancerName] = true
+		}
+	}
+	if len(forOtherHosts) == 0 {
+		return nil
+	}
+	found := map[appid.ID]string{}
+	check := func(host, path string) {
+		f, action, ok := t.sampleRequest(nil, cmp.Or(host, anyHost), path)
+		if !ok || action != nil && action.BalancerName != "" {
+			return
+		}
+		if d := Decide(t, &f); d.Balancer != nil && d.Path == path && forOtherHosts[d.Balancer.Name] {
+			found[appid.ID{Host: host, Path: fsm.Path(path)}] = d.Balancer.Name
+		}
+	}
+	t.paths.each(func(path string, g *pathGroup) {
+		if g.departed != nil {
+			check(*g.departed, path)
+		}
+		g.eachHostGroup(func(p *hostGroup) {
+			if len(p.enabled) == 0 && !forOtherHosts[p.balancer.Name] {
+				check(p.anyContext().ID().Host, path)
+			}
+		})
+	})
+	for _, a := range slices.Concat(t.expected.outages, t.expected.required) {
+		if a.balancer != "" && !forOtherHosts[a.balancer] {
+			check(a.mainHost, a.path)
+		}
+	}
+	return found
+}
+
+// noteDeparture records that the context x has left g and the given balancer, if that balancer
+// is meant for all hosts and others are not.
+func (b *builder) noteDeparture(g *pathGroup, from *Balancer, x *entry) {
+	_, isNamed := b.rules.Balancers[from.Name]
+	if len(b.rules.Balancers) > 0 && (!isNamed || from.Name == fsm.Lower(b.settings.DefaultBalancer)) {
+		g.departed = x.context.host.Load()
+	}
+}

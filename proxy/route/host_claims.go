@@ -1,0 +1,70 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+)
+
+// hostClaims mirrors what the state knows about host names that are being added to a site's workers. All
+// names are normalized.
+type hostClaims struct {
+	unclaimed    trie[struct{}] // registered names that count as unknown, unless they are remembered
+	sessionHosts trie[[]string] // by route; see fsm.State.SessionHosts
+}
+
+// noteUnclaimed records the unclaimed names of w, whose record is n. An entry ends with the last virtual
+// host that has the name.
+func (b *builder) noteUnclaimed(w *worker, n *fsm.Node) {
+	for _, v := range w.vhosts {
+		for _, name := range b.state.UnclaimedHosts(n, v.raw) {
+			b.claims.unclaimed.put(b.cow, hostname.NormalizeAlias(name), struct{}{})
+		}
+	}
+}
+
+func (t *Table) isUnclaimed(name string) bool {
+	_, listed := t.claims.unclaimed.get(name)
+	return listed && !t.remembers(name) && t.remembered.bytes < fsm.MaxHostBytes
+}
+
+// noteSessionHosts follows the record of the worker r, which can be nil.
+func (b *builder) noteSessionHosts(r fsm.JVMRoute, n *fsm.Node) {
+	var names []string
+	if n != nil {
+		for _, name := range b.state.SessionHosts(n) {
+			names = append(names, hostname.NormalizeAlias(name))
+		}
+	}
+	if names == nil {
+		b.claims.sessionHosts.remove(b.cow, string(r))
+	} else {
+		b.claims.sessionHosts.put(b.cow, string(r), names)
+	}
+}
+
+// keepEarlierSession replaces d if the request's session is on a worker that served its host before other
+// workers claimed that name.
+func (d *Decision) keepEarlierSession(t *Table, f *Request, tr *trace) {
+	name, known := t.aliasForHost(f.host)
+	if !known || d.Sticky || d.Balancer != nil && d.Wanted == "" {
+		return
+	}
+	var earlier Decision
+	var steps *trace
+	if tr != nil {
+		steps = &trace{request: tr.request}
+		steps.add("host", "other workers have claimed %s, but the session's worker served it before that", f.host)
+	}
+	earlier.decideForHost(t, f, anyHost, steps)
+	if !earlier.Sticky {
+		return
+	}
+	if names, _ := t.claims.sessionHosts.get(earlier.Node.Route); slices.Contains(names, name) {
+		*d = earlier
+		if tr != nil {
+			*tr = *steps
+		}
+	}
+}
