@@ -15,6 +15,7 @@ import (
 // Outage is an application that lost its last worker through a failure.
 type Outage struct {
 	Context  string    `json:"context"`                // the context path
+	Host     string    `json:"host,omitempty"`         // the host name in the application's [identity](sites.md#naming-an-application), if it has one
 	Aliases  []string  `json:"aliases"`                // the first 100 host names
 	More     int       `json:"more_aliases,omitempty"` // the number of further host names
 	Balancer string    `json:"balancer"`               // the balancer of the last worker
@@ -104,7 +105,7 @@ func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
 	}
 	var known []appid.ID
 	for _, o := range st.Outages() {
-		known = append(known, appid.ID{Host: appid.MainHost(o.Aliases, o.Worker, ""), Path: o.Path})
+		known = append(known, appid.ID{Host: appid.MainHost(st, o.Aliases, o.Worker, ""), Path: o.Path})
 	}
 	hint := "no application has an outage"
 	if len(known) > 0 {

@@ -109,9 +109,9 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 		if n.Removed != 0 {
 			continue
 		}
-		known = append(known, appid.On(n)...)
+		known = append(known, appid.On(st, n)...)
 		if q.Balancer == "" || strings.EqualFold(q.Balancer, n.Config.Balancer) {
-			deployments = append(deployments, appid.DeploymentsOf(n, r.Path)...)
+			deployments = append(deployments, appid.SitesOf(st, n, r.Path)...)
 		}
 	}
 	id := appid.ID{Host: r.Alias, Path: r.Path}
@@ -176,7 +176,7 @@ func checkNewWorkers(st *fsm.State, r *fsm.Rollout) error {
 		if n == nil || n.Removed != 0 || r.ContextOn(n) != nil {
 			continue
 		}
-		if others := appid.DeploymentsOf(n, r.Path); len(others) > 0 {
+		if others := appid.SitesOf(st, n, r.Path); len(others) > 0 {
 			return invalidField("to_workers", "to_workers has %s, which serves %s in the balancer %s, not this application",
 				name, appid.ID{Host: others[0].MainHost(), Path: r.Path}, n.Config.Balancer)
 		}

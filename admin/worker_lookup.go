@@ -41,7 +41,7 @@ func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) err
 	}
 	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
 		id, hint := appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}, "the worker has no applications"
-		if known := appid.On(n); len(known) > 0 {
+		if known := appid.On(st, n); len(known) > 0 {
 			hint = "known names: " + appid.Suggest(id, known)
 		}
 		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, id, hint).In("context")

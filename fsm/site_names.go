@@ -118,3 +118,6 @@ func CanonicalHost(alias string) string {
 	}
 	return Lower(strings.TrimRight(alias, "."))
 }
+
+// DeclaresHost reports whether shared.applications lists a site's name in the form of CanonicalHost.
+func (s *State) DeclaresHost(name string) bool { return s.declared.has(name) }

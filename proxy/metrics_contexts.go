@@ -88,7 +88,7 @@ func (s *stats) pruneApplications(state *fsm.State) {
 	}
 	deployed, departed, isPathUsed := map[appid.ID][]string{}, map[appid.ID]bool{}, map[string]bool{}
 	for _, n := range state.Nodes() {
-		maps.Copy(deployed, applicationsOf(n))
+		maps.Copy(deployed, applicationsOf(state, n))
 	}
 	for id, c := range all {
 		_, isDeployed := deployed[id]

@@ -40,13 +40,13 @@ type undeployments struct {
 }
 
 // applicationsOf returns the aliases of each application of a worker, which can be nil.
-func applicationsOf(n *fsm.Node) map[appid.ID][]string {
+func applicationsOf(state *fsm.State, n *fsm.Node) map[appid.ID][]string {
 	if n == nil || n.Removed != 0 {
 		return nil
 	}
 	all := map[appid.ID][]string{}
 	for _, v := range n.VHosts {
-		host := appid.MainHost(v.Aliases, n.Route, n.Config.Host)
+		host := appid.MainHost(state, v.Aliases, n.Route, n.Config.Host)
 		for _, c := range v.Contexts {
 			all[appid.ID{Host: host, Path: c.Path}] = v.Aliases
 		}
@@ -57,7 +57,7 @@ func applicationsOf(n *fsm.Node) map[appid.ID][]string {
 // followContexts notes the applications that a worker has gained or lost with the table t. Proxy.mu must be held.
 func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
 	u, next := &p.undeployed, t.Record(r)
-	u.update(u.records[r], next, p.stats)
+	u.update(t.State(), u.records[r], next, p.stats)
 	u.records[r] = next
 	if next == nil {
 		delete(u.records, r)
@@ -65,11 +65,11 @@ func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
 }
 
 // update follows the change of a worker's record.
-func (u *undeployments) update(old, next *fsm.Node, s *stats) {
+func (u *undeployments) update(state *fsm.State, old, next *fsm.Node, s *stats) {
 	if old != nil && next != nil && old.Removed == next.Removed && slices.EqualFunc(old.VHosts, next.VHosts, hasSamePaths) {
 		return
 	}
-	before, after := applicationsOf(old), applicationsOf(next)
+	before, after := applicationsOf(state, old), applicationsOf(state, next)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id := range after {
@@ -105,7 +105,7 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	defer u.mu.Unlock()
 	for _, o := range state.Outages() {
 		maps.DeleteFunc(u.byPath[o.Path], func(_ string, x *undeployment) bool { return slices.Equal(x.aliases, o.Aliases) })
-		delete(u.byPath[o.Path], appid.MainHost(o.Aliases, o.Worker, ""))
+		delete(u.byPath[o.Path], appid.MainHost(state, o.Aliases, o.Worker, ""))
 	}
 	for path, byHost := range u.byPath {
 		for host, x := range byHost {

@@ -81,7 +81,7 @@ func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) boo
 	for i := range workers {
 		for _, c := range workers[i].Contexts {
 			if c.Path == string(id.Path) {
-				all = append(all, appid.Deployment{Aliases: c.Aliases})
+				all = append(all, appid.Deployment{Aliases: c.Aliases, Site: c.Host})
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 )
 
@@ -14,7 +13,7 @@ import (
 func withShortages(all []*application, list *admin.Workers) []*application {
 	for i := range list.Outages {
 		o := &list.Outages[i]
-		all = append(all, &application{Context: &admin.Context{Path: o.Context, Host: appid.MainHost(o.Aliases, fsm.JVMRoute(o.Worker), ""), Aliases: o.Aliases, More: o.More}, Outage: o})
+		all = append(all, &application{Context: &admin.Context{Path: o.Context, Host: o.Host, Aliases: o.Aliases, More: o.More}, Outage: o})
 	}
 	if len(list.Shortages) == 0 {
 		return all
@@ -25,7 +24,7 @@ func withShortages(all []*application, list *admin.Workers) []*application {
 	}
 	for i, s := range list.Shortages {
 		if s.Available == 0 && !index.assigned[i] {
-			a := &application{Context: &admin.Context{Path: s.Context, Host: appid.MainHost(s.Hosts, "", ""), Aliases: s.Hosts}}
+			a := &application{Context: &admin.Context{Path: s.Context, Host: appid.MainOf(s.Hosts...), Aliases: s.Hosts}}
 			index.assign(a)
 			all = append(all, a)
 		}

@@ -47,7 +47,7 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 // context path that matches f, and the application's aliases.
 func (t *Table) WouldSelect(f *Request, path string, aliases []string) bool {
 	g, _ := t.matchGroup(f, "")
-	return t.takesPrecedence(newExpectedApp(expectedApp{path: path, outage: new(fsm.Outage)}, aliases), f.host, g)
+	return t.takesPrecedence(newExpectedApp(t.state, expectedApp{path: path, outage: new(fsm.Outage)}, aliases), f.host, g)
 }
 
 // mainHost returns the host name in the identity of the first application of g that the filter admits.
@@ -73,8 +73,14 @@ func (b *builder) resolveApplication(in *Balancer, x *entry) {
 // resolveAllApplications updates the application settings of every context in the table.
 func (b *builder) resolveAllApplications() {
 	b.nodes.each(func(_ string, w *worker) {
-		for i := range w.entries {
-			b.resolveApplication(w.balancer, &w.entries[i])
+		n := w.node.Record()
+		var host *string
+		for i, x := range w.entries {
+			if i == 0 || x.aliases != w.entries[i-1].aliases { // a declaration can change the identity
+				host = new(appid.MainHost(b.state, x.aliases.raw, n.Route, n.Config.Host))
+			}
+			x.host = host
+			b.resolveApplication(w.balancer, &x)
 		}
 	})
 }

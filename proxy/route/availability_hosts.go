@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
@@ -39,8 +40,8 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 	var public, machine []string
 	for _, name := range a.names {
 		switch {
-		case name == "localhost" || name == "default-host":
-		case fsm.IsMachineName(name, fsm.JVMRoute(route), hostname.NormalizeAlias(address)):
+		case name != "*" && !appid.IsSiteName(name):
+		case appid.IsMachineName(s.table.state, name, fsm.JVMRoute(route), hostname.NormalizeAlias(address)):
 			machine = append(machine, name)
 		default:
 			public = append(public, name)
@@ -121,7 +122,7 @@ func (s *survey) checkSite(o origin, x site, path string) {
 	}
 	for i, name := range names {
 		if u := results[i].failure; u != nil {
-			s.report(u, name, actions[i], served && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1))
+			s.report(u, name, actions[i], served && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)))
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (b *builder) applySettings() {
 	b.resolveAllApplications()
 	b.nodes.each(func(r string, w *worker) { b.noteSessionHosts(fsm.JVMRoute(r), w.node.Record()) })
 	b.hasApplications = len(b.settings.Applications) > 0
-	b.expected.updateRequired(b.settings.Applications)
+	b.expected.updateRequired(b.state)
 	switch b.settings.UseAlias {
 	case "true":
 		b.useAlias = aliasAlways
@@ -231,7 +231,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
 		names := w.addVHost(v.Aliases, n.Config.Fixed, old, &b.recent)
-		host := new(appid.MainHost(v.Aliases, n.Route, n.Config.Host))
+		host := new(appid.MainHost(b.state, v.Aliases, n.Route, n.Config.Host))
 		for j := range v.Contexts {
 			c := &v.Contexts[j]
 			w.addEntry(names, host, contextID{v.ID, c.Path}, int64(v.ID), contextStatus(n.Effective(c)))
@@ -243,7 +243,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 		l := &n.Linger[i]
 		if i == 0 || !l.SameAliases(&n.Linger[i-1]) {
 			names = w.addVHost(l.Aliases, n.Config.Fixed, old, &b.recent)
-			host = new(appid.MainHost(l.Aliases, n.Route, n.Config.Host))
+			host = new(appid.MainHost(b.state, l.Aliases, n.Route, n.Config.Host))
 		}
 		s := lingering
 		if n.EffectiveLinger() == fsm.EffStopped {

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
@@ -27,7 +28,7 @@ func (n *Node) PublicHost() (host string) { return publicHost(n.declaredNames())
 func publicHost(names iter.Seq[string]) (host string) {
 	for name := range names {
 		switch addr, err := netip.ParseAddr(name); {
-		case name == "localhost" || name == "default-host":
+		case !appid.IsSiteName(name):
 		case err == nil && addr.Is6():
 			return "[" + name + "]"
 		case !strings.HasPrefix(name, "."):

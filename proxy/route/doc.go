@@ -24,6 +24,8 @@
 //     capacity and ejection play no part in that.
 //  5. balance: any other request is balanced.
 //
+// While an alias is being added to a site, keepEarlierSession then returns a session to a worker that lacks it.
+//
 // # The order of selection
 //
 // In Decision.balance, each of the first four criteria chooses among the workers that the previous

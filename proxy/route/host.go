@@ -28,7 +28,7 @@ func newAliases(as []string, fixed bool) *aliasSet {
 	names = slices.Compact(names)
 	// Joining with commas is unambiguous, because no name can contain a comma.
 	a := &aliasSet{raw: as, names: names, key: strings.Join(names, ","), matchesAll: slices.Contains(names, "*")}
-	a.namesSite = appid.MainHost(as, "", "") != ""
+	a.namesSite = appid.MainOf(as...) != ""
 	if a.exclusive = fixed && !a.matchesAll; a.exclusive {
 		a.key += ","
 	}

@@ -54,17 +54,18 @@ func (e *expectedApps) updateOutages(s *fsm.State) {
 			at++
 			continue
 		}
-		e.outages[i] = newExpectedApp(expectedApp{path: string(o.Path), balancer: o.Balancer, outage: o}, o.Aliases)
+		e.outages[i] = newExpectedApp(s, expectedApp{path: string(o.Path), balancer: o.Balancer, outage: o}, o.Aliases)
 	}
 }
 
 // updateRequired compiles the items of shared.applications.
-func (e *expectedApps) updateRequired(list []fsm.Application) {
+func (e *expectedApps) updateRequired(s *fsm.State) {
+	list := s.Settings().Applications
 	e.required = nil
 	var optional []*expectedApp
 	for i := range list {
 		a := &list[i]
-		x := newExpectedApp(expectedApp{path: a.Context, balancer: a.Balancer, required: a.MinWorkers}, a.Hosts)
+		x := newExpectedApp(s, expectedApp{path: a.Context, balancer: a.Balancer, required: a.MinWorkers}, a.Hosts)
 		if a.MinWorkers > 0 {
 			e.required = append(e.required, x)
 		} else {
@@ -95,12 +96,12 @@ func (e *expectedApps) declarationOf(host string) *expectedApp {
 }
 
 // newExpectedApp returns a with the given hosts.
-func newExpectedApp(a expectedApp, aliases []string) *expectedApp {
+func newExpectedApp(s *fsm.State, a expectedApp, aliases []string) *expectedApp {
 	var lastWorker fsm.JVMRoute
 	if a.outage != nil {
 		lastWorker = a.outage.Worker
 	}
-	a.mainHost = appid.MainHost(aliases, lastWorker, "")
+	a.mainHost = appid.MainHost(s, aliases, lastWorker, "")
 	a.hosts = make([]string, len(aliases))
 	for i, alias := range aliases {
 		a.hosts[i] = hostname.NormalizeAlias(alias)

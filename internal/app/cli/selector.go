@@ -36,7 +36,7 @@ func deploymentsAt(workers []admin.Worker, path string) (list []appid.Deployment
 			if c.More > 0 { // the list is truncated
 				aliases = append(textfmt.NonEmpty(c.Host), aliases...)
 			}
-			list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: aliases})
+			list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: aliases, Site: c.Host})
 		}
 	}
 	return list

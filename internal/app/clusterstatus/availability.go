@@ -103,7 +103,7 @@ func (a availability) describe(apps []unservedApp) (list []admin.Unavailable) {
 		if u.Secondary {
 			continue
 		}
-		x := admin.Unavailable{Context: u.Path, Host: u.mainHost(), Hosts: u.Hosts, Partial: u.Partial || u.replica != "", Rule: u.Rule, Balancer: u.Balancer, Replica: u.replica, Workers: []string{}}
+		x := admin.Unavailable{Context: u.Path, Host: u.mainHost(a.table.State()), Hosts: u.Hosts, Partial: u.Partial || u.replica != "", Rule: u.Rule, Balancer: u.Balancer, Replica: u.replica, Workers: []string{}}
 		for _, d := range u.Deployments {
 			x.Workers = append(x.Workers, d.Node.Route)
 		}

@@ -24,7 +24,7 @@ func Conditions(in *Input, previous []admin.Event) []admin.Event {
 			continue
 		}
 		why := a.served.describe([]unservedApp{u})[0].Why
-		e := admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(), Detail: why}
+		e := admin.Event{Op: observation.Unavailable, Context: u.Path, Alias: u.mainHost(a.State), Detail: why}
 		if !u.isRegistering(in.Now) || earlier.Find(e) != nil {
 			list = append(list, e)
 		}
@@ -49,14 +49,14 @@ func (u *unservedApp) isRegistering(now time.Time) bool {
 }
 
 // mainHost returns the host name in the identity of the application.
-func (u *unservedApp) mainHost() string {
+func (u *unservedApp) mainHost(s *fsm.State) string {
 	switch {
 	case len(u.Deployments) > 0:
 		return u.Deployments[0].Context.ID().Host
 	case u.Outage != nil:
-		return appid.MainHost(u.Outage.Aliases, u.Outage.Worker, "")
+		return appid.MainHost(s, u.Outage.Aliases, u.Outage.Worker, "")
 	}
-	return appid.MainHost(u.Hosts, "", "")
+	return appid.MainOf(u.Hosts...)
 }
 
 // heldApplications returns an observation for each application that an operator has taken out of service.
@@ -69,8 +69,8 @@ func (a *analysis) heldApplications() (list []admin.Event) {
 		}
 		why := strings.Join(textfmt.NonEmpty(verb+" on all workers by "+h.Hold.By, h.Hold.Reason), ": ")
 		for _, w := range a.workers {
-			for _, d := range appid.DeploymentsOf(w.node, h.Path) {
-				id := appid.ID{Host: appid.MainHost(d.Aliases, w.node.Route, w.node.Config.Host), Path: h.Path}
+			for _, d := range appid.SitesOf(a.State, w.node, h.Path) {
+				id := appid.ID{Host: d.Site, Path: h.Path}
 				if isListed[id] || !(appid.ID{Host: h.Alias, Path: h.Path}).Selects(d.Aliases, h.Path) {
 					continue
 				}

@@ -12,17 +12,14 @@ import (
 )
 
 // mainHostOf returns the host name in the identity of the applications on one of a worker's virtual hosts.
-func mainHostOf(n *fsm.Node, vhost int) string {
+func mainHostOf(s *fsm.State, n *fsm.Node, vhost int) string {
 	for _, v := range n.VHosts {
 		if v.ID == vhost {
-			return appid.MainHost(v.Aliases, n.Route, n.Config.Host)
+			return appid.MainHost(s, v.Aliases, n.Route, n.Config.Host)
 		}
 	}
 	return ""
 }
-
-// siteOf returns an alias as the host name of an identity, or "" if it names no site.
-func siteOf(alias string) string { return appid.MainHost([]string{alias}, "", "") }
 
 // addSelectors sets Application in the problems that have only an identity. The two differ for an application
 // without a host name, whose path alone would also select the sites at that path.

@@ -128,7 +128,7 @@ func (a availability) serviceAt(least grade) service {
 		}
 	}
 	for _, u := range a.table.Unserved(hasGrade) {
-		if u.Secondary && !hasSiteName(&u) {
+		if u.Secondary && !hasSiteName(x.state, &u) {
 			continue
 		}
 		for _, d := range u.Deployments {
@@ -139,11 +139,11 @@ func (a availability) serviceAt(least grade) service {
 }
 
 // hasSiteName reports whether one of the hosts of u names a site rather than a worker's machine.
-func hasSiteName(u *route.Unserved) bool {
+func hasSiteName(s *fsm.State, u *route.Unserved) bool {
 	return slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
 		n := d.Node.Record()
 		return slices.ContainsFunc(u.Hosts, func(host string) bool {
-			return appid.IsSiteName(host) && !fsm.IsMachineName(host, n.Route, fsm.CanonicalHost(n.Config.Host))
+			return appid.IsSiteName(host) && !appid.IsMachineName(s, host, n.Route, n.Config.Host)
 		})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
@@ -79,7 +80,7 @@ func withRecordedProblems(derived []admin.Problem, seen observation.Conditions) 
 			if e.Op != observation.Problem {
 				detail = strings.Join(textfmt.NonEmpty(observation.Describe(&e), e.Detail), ": ")
 			}
-			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Host: siteOf(e.Alias), Detail: detail, Since: e.Time})
+			list = append(list, admin.Problem{Code: code, Replica: e.Peer, Worker: e.Route, Context: e.Context, Alias: e.Alias, Host: appid.MainOf(e.Alias), Detail: detail, Since: e.Time})
 		}
 	}
 	return list

@@ -35,7 +35,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 			return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.vhost, b.vhost))
 		}) {
 			h := contexts[key]
-			name := appid.ID{Host: mainHostOf(w.node, key.vhost), Path: key.path}
+			name := appid.ID{Host: mainHostOf(a.State, w.node, key.vhost), Path: key.path}
 			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),
 				Detail: fmt.Sprintf("%s on worker %s %s", name, w.node.Route, &h.ContextHealth)}
 			if h.State == route.HealthFailing {
@@ -79,7 +79,7 @@ func rolloutProblems(a *analysis) (list []admin.Problem) {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
 			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.OfRollout(a.State, r), r.Target())
 			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
-				Host: siteOf(r.Alias), Application: appid.OfRollout(a.State, r).String(), Summary: summary, Detail: summary + ": " + r.Reason})
+				Host: appid.MainOf(r.Alias), Application: appid.OfRollout(a.State, r).String(), Summary: summary, Detail: summary + ": " + r.Reason})
 		}
 	}
 	return list
@@ -90,7 +90,7 @@ func overloadProblems(a *analysis) (list []admin.Problem) {
 	for _, u := range a.status.Concurrency {
 		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
 			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias,
-				Host: siteOf(u.Alias), Application: u.Alias + u.Context, Summary: summary, Detail: summary + ": " + u.String()})
+				Host: appid.MainOf(u.Alias), Application: u.Alias + u.Context, Summary: summary, Detail: summary + ": " + u.String()})
 		}
 	}
 	return list

@@ -41,20 +41,20 @@ func unservedProblems(a *analysis) (list []admin.Problem) {
 func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	first := &apps[0]
 	p := admin.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first),
-		Host: first.mainHost(), Cause: a.causeCode(first)}
+		Host: first.mainHost(a.table.State()), Cause: a.causeCode(first)}
 	if first.Secondary {
 		p.Code, p.Cause, p.Application = problem.AliasUnserved, "", p.Alias+p.Context
 	}
 	var names, causes []string
 	for i := range apps {
 		u := &apps[i]
-		name := appid.ID{Host: textfmt.Short(u.mainHost()), Path: fsm.Path(u.Path)}.String()
+		name := appid.ID{Host: textfmt.Short(u.mainHost(a.table.State())), Path: fsm.Path(u.Path)}.String()
 		likePrevious := i > 0 && apps[i-1].Path == u.Path
 		likeNext := i+1 < len(apps) && apps[i+1].Path == u.Path
 		shared := u.Partial || likePrevious || likeNext
 		if shared && u.Rule != "" && !u.Misrouted {
 			name += " in the balancer " + textfmt.Short(u.Balancer)
-		} else if shared && len(u.Hosts) > 0 && (u.Secondary || !slices.Contains(u.Hosts, u.mainHost())) {
+		} else if shared && len(u.Hosts) > 0 && (u.Secondary || !slices.Contains(u.Hosts, u.mainHost(a.table.State()))) {
 			name = u.Path + " on " + textfmt.Short(u.Hosts[0])
 		}
 		names = append(names, name)
@@ -139,7 +139,7 @@ func reportedShortages(state *fsm.State, w *admin.WorkerSums) []admin.Shortage {
 }
 
 func shortageID(x admin.Shortage) appid.ID {
-	return appid.ID{Host: appid.MainHost(x.Hosts, "", ""), Path: fsm.Path(x.Context)}
+	return appid.ID{Host: appid.MainOf(x.Hosts...), Path: fsm.Path(x.Context)}
 }
 
 // shortageProblems combines the reported shortages into a problem.

@@ -17,20 +17,21 @@ type ContextCache map[contextCacheKey][]admin.Context
 // contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
 // change yields a different pointer to the first virtual host.
 type contextCacheKey struct {
-	first *fsm.VHost
-	hold  fsm.HoldMode
+	first    *fsm.VHost
+	hold     fsm.HoldMode
+	settings *fsm.Settings
 }
 
 // contextsOf returns the contexts of a worker, from the cache if possible. It also stores them in
 // the "next" cache, which replaces this one.
-func (c ContextCache) contextsOf(n *fsm.Node, next ContextCache) []admin.Context {
+func (c ContextCache) contextsOf(s *fsm.State, n *fsm.Node, next ContextCache) []admin.Context {
 	if len(n.VHosts) == 0 {
 		return []admin.Context{}
 	}
-	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode}
+	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode, s.Settings()}
 	list, known := c[key]
 	if !known {
-		list = stateview.ContextsOf(n)
+		list = stateview.ContextsOf(s, n)
 	}
 	next[key] = list
 	return list
@@ -49,7 +50,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
 	unasked := w.unasked()
 	for _, n := range w.listedWorkers(a.State) {
-		x := stateview.WorkerWith(table, n, served.unhealthy.annotate(n, last.contextsOf(n, next)), now)
+		x := stateview.WorkerWith(table, n, served.unhealthy.annotate(n, last.contextsOf(a.State, n, next)), now)
 		x.Provisional = w.isProvisional(n.Route)
 		s := served.workers[n.Route]
 		if s == nil || s.node != n { // the worker has just changed

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/appid"
 )
@@ -36,7 +37,7 @@ func (a availability) zones() *admin.Zones {
 			continue
 		}
 		row.Available++
-		w.eachAvailableApplication(func(id appid.ID) {
+		w.eachAvailableApplication(a.table.State(), func(id appid.ID) {
 			if earlier, seen := onlyZone[id]; !seen {
 				onlyZone[id] = zone
 			} else if earlier != zone && earlier != "" {
@@ -62,9 +63,9 @@ func rowOfZone(z *admin.Zones, name string) *admin.Zone {
 }
 
 // eachAvailableApplication calls f for each application for which the worker is available.
-func (s *workerStatus) eachAvailableApplication(f func(appid.ID)) {
+func (s *workerStatus) eachAvailableApplication(state *fsm.State, f func(appid.ID)) {
 	for _, v := range s.node.VHosts {
-		host := appid.MainHost(v.Aliases, s.node.Route, s.node.Config.Host)
+		host := appid.MainHost(state, v.Aliases, s.node.Route, s.node.Config.Host)
 		for i := range v.Contexts {
 			if c := &v.Contexts[i]; s.onAllReplicas(&v, c).IsAvailable() {
 				f(appid.ID{Host: host, Path: c.Path})

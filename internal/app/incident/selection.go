@@ -15,8 +15,8 @@ func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) err
 	var deployments []appid.Deployment
 	for _, s := range b.states {
 		for _, n := range s.Nodes() {
-			known = append(known, appid.On(n)...)
-			deployments = append(deployments, appid.DeploymentsOf(n, selector.Path)...)
+			known = append(known, appid.On(s, n)...)
+			deployments = append(deployments, appid.SitesOf(s, n, selector.Path)...)
 		}
 	}
 	hosts := map[string]bool{selector.Host: true}

@@ -105,7 +105,8 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	if d.Application.Host != "" || !s.AnyHost {
 		var err error
 		deployments, err = d.Application.Select(deployments)
-		if err != nil {
+		// A deployment that changes the aliases has two identities until it is complete.
+		if isUnderWay := d.isRecorded && len(d.workers) > 0; err != nil && !isUnderWay {
 			return nil, SelectorError{fmt.Errorf("--context: %w", err)}
 		}
 	}

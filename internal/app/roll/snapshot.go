@@ -66,7 +66,7 @@ func accepts(w *admin.Worker, c *admin.Context) bool {
 // A service is an application that a worker serves.
 type service struct {
 	admin.Context
-	balancer string
+	worker, balancer string
 }
 
 func (x *service) String() string { return x.Host + x.Path }
@@ -77,6 +77,9 @@ func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
 		return nil
 	}
 	hosts := fsm.DistinctAliases(x.Aliases, "")
+	if w.Route == x.worker { // the update may have changed the names of its virtual host
+		hosts = x.Aliases
+	}
 	isHost := func(alias string) bool { return alias == "*" || slices.Contains(hosts, alias) }
 	for i := range w.Contexts {
 		c := &w.Contexts[i]
@@ -108,7 +111,7 @@ func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Con
 	}
 	for i := range w.Contexts {
 		if c := &w.Contexts[i]; (t.Context == "" || c == contextOf(w, t.Context, t.Alias)) && isCounted(w, c) {
-			list = append(list, service{*c, w.Balancer})
+			list = append(list, service{*c, w.Route, w.Balancer})
 		}
 	}
 	return list
@@ -119,7 +122,7 @@ func deploymentsAt(path string, workers ...*admin.Worker) (list []appid.Deployme
 	for _, w := range workers {
 		for _, c := range w.Contexts {
 			if c.Path == path {
-				list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: c.Aliases})
+				list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: c.Aliases, Site: c.Host})
 			}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
@@ -95,8 +94,7 @@ var siteOutageDesc = prometheus.NewDesc("quorate_application_outage", "1 for an 
 func collectSiteOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
 	seen := map[[2]string]bool{} // several balancers can have the application
 	for _, o := range outages {
-		host := appid.MainHost(o.Aliases, fsm.JVMRoute(o.Worker), "")
-		labels := [2]string{strings.ToValidUTF8(o.Context, "?"), strings.ToValidUTF8(host, "?")}
+		labels := [2]string{strings.ToValidUTF8(o.Context, "?"), strings.ToValidUTF8(o.Host, "?")}
 		if !seen[labels] && len(seen) < maxOutageSeries {
 			seen[labels] = true
 			ch <- prometheus.MustNewConstMetric(siteOutageDesc, prometheus.GaugeValue, 1, labels[:]...)

@@ -10,9 +10,9 @@ import (
 
 func TestOutagesAreExportedByPathAndBySite(t *testing.T) {
 	outages := []admin.Outage{
-		{Context: "/", Aliases: []string{"localhost", "git.example"}, Balancer: "blue"},
-		{Context: "/", Aliases: []string{"git.example"}, Balancer: "green"},
-		{Context: "/", Aliases: []string{"sso.example"}},
+		{Context: "/", Host: "git.example", Balancer: "blue"},
+		{Context: "/", Host: "git.example", Balancer: "green"},
+		{Context: "/", Host: "sso.example"},
 	}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) {

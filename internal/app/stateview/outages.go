@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
@@ -14,6 +15,7 @@ func OutagesOf(s *fsm.State) (list []admin.Outage) {
 	for _, o := range s.Outages() {
 		shown := min(len(o.Aliases), admin.MostAliases)
 		list = append(list, admin.Outage{
+			Host:     appid.MainHost(s, o.Aliases, o.Worker, ""),
 			Context:  string(o.Path),
 			Aliases:  o.Aliases[:shown],
 			More:     len(o.Aliases) - shown,

@@ -33,7 +33,7 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 
 // WorkerOf describes a worker using the status and the local counters in a routing table.
 func WorkerOf(table *route.Table, n *fsm.Node, now time.Time) admin.Worker {
-	return WorkerWith(table, n, ContextsOf(n), now)
+	return WorkerWith(table, n, ContextsOf(table.State(), n), now)
 }
 
 // WorkerWith is like WorkerOf, but takes the precomputed result of ContextsOf, which it does not
@@ -103,7 +103,7 @@ func SetObstacles(w *admin.Worker, n *fsm.Node, obstacles eligibility.Lookup) {
 }
 
 // ContextsOf lists the applications of a worker, without in-flight request counts.
-func ContextsOf(n *fsm.Node) []admin.Context {
+func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 	many := 0
 	for i := range n.VHosts {
 		many += len(n.VHosts[i].Contexts)
@@ -111,7 +111,7 @@ func ContextsOf(n *fsm.Node) []admin.Context {
 	list := make([]admin.Context, 0, many)
 	for _, v := range n.VHosts {
 		some := min(len(v.Aliases), admin.MostAliases)
-		host := appid.MainHost(v.Aliases, n.Route, n.Config.Host)
+		host := appid.MainHost(s, v.Aliases, n.Route, n.Config.Host)
 		for i := range v.Contexts {
 			c := &v.Contexts[i]
 			list = append(list, admin.Context{

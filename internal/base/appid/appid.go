@@ -59,16 +59,16 @@ func namesHost(aliases []string, host string) bool {
 // The result depends neither on requests nor on other workers. Of several names, it is the one that
 // workers of the same site most likely have in common: "shop.example" rather than "www.shop.example",
 // "*.shop.example" or "node7".
-func MainHost(aliases []string, worker fsm.JVMRoute, address string) string {
-	names := siteNames(aliases, worker, address)
+func MainHost(s *fsm.State, aliases []string, worker fsm.JVMRoute, address string) string {
+	names := s.SiteNames(aliases, worker, address)
 	if len(names) == 0 {
 		return ""
 	}
 	rank := func(name string) int {
 		switch {
-		case fsm.IsMachineName(name, worker, fsm.CanonicalHost(address)):
+		case IsMachineName(s, name, worker, address):
 			return 3
-		case !strings.Contains(name, "."):
+		case !strings.Contains(name, ".") && !s.DeclaresHost(name):
 			return 2
 		case strings.HasPrefix(name, "*."):
 			return 1
@@ -80,10 +80,16 @@ func MainHost(aliases []string, worker fsm.JVMRoute, address string) string {
 	})
 }
 
-func siteNames(aliases []string, worker fsm.JVMRoute, address string) []string {
-	n := fsm.Node{Route: worker, Config: fsm.NodeConfig{Host: address}, VHosts: []fsm.VHost{{Aliases: aliases}}}
-	return n.SiteNames()
+// IsMachineName reports whether a name in lower case seems to be that of a worker's machine, and is not declared.
+func IsMachineName(s *fsm.State, name string, worker fsm.JVMRoute, address string) bool {
+	return fsm.IsMachineName(name, worker, fsm.CanonicalHost(address)) && !s.DeclaresHost(name)
 }
 
+// undeclared is a state that declares no hosts.
+var undeclared = fsm.New()
+
+// MainOf is MainHost for a list of names that does not come from a worker.
+func MainOf(hosts ...string) string { return MainHost(undeclared, hosts, "", "") }
+
 // IsSiteName reports whether a host name can identify a site, unlike "localhost", "default-host" or "*".
-func IsSiteName(host string) bool { return len(siteNames([]string{host}, "", "")) > 0 }
+func IsSiteName(host string) bool { return MainOf(host) != "" }

@@ -44,7 +44,7 @@ func TestMainHostIsTheNameThatWorkersShare(t *testing.T) {
 		"app-1.b.c www.shop.example":       "www.shop.example",
 		"wiki localhost":                   "wiki",
 	} {
-		if got := MainHost(strings.Fields(aliases), "app-1", "10.0.0.1"); got != want {
+		if got := MainHost(undeclared, strings.Fields(aliases), "app-1", "10.0.0.1"); got != want {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
 		}
 	}
@@ -95,6 +95,22 @@ func TestSelectRefusesOnlyDifferentWorkersUnderDifferentHosts(t *testing.T) {
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s of %s: got %q, want %q", c.selector, c.deployments, got, c.want)
+		}
+	}
+}
+
+func TestDeclaredNameIsASiteWhateverItsSpelling(t *testing.T) {
+	for _, name := range []string{"shop.example", "b2b.example", "intranet", "shop2", "app-1"} {
+		settings := fsm.DefaultSettings()
+		settings.Applications = []fsm.Application{{Context: "/", Hosts: []string{name}}}
+		s := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Version: 6}, {Op: fsm.OpSettings, Settings: &settings}})
+		if got := MainHost(s, []string{"localhost", "web7.corp.example", name}, "app-1", ""); got != name {
+			t.Errorf("%s: the main host is %q", name, got)
+		}
+		n := &fsm.Node{Route: "app-1", VHosts: []fsm.VHost{{Aliases: []string{"localhost", name}, Contexts: []fsm.Context{{Path: "/"}}}}}
+		both := append(SitesOf(s, n, "/"), Deployment{Worker: "other", Aliases: []string{"localhost"}})
+		if _, err := (ID{Path: "/"}).Select(both); err == nil || !strings.Contains(err.Error(), name+"/") {
+			t.Errorf("%s: beside another product, the path gives %v", name, err)
 		}
 	}
 }

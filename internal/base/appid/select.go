@@ -15,20 +15,41 @@ type Deployment struct {
 	Worker  fsm.JVMRoute
 	Address string // the worker's host
 	Aliases []string
+	Site    string // the result of MainHost, if the state or a replica has provided it
 }
 
 // MainHost returns the host name in the identity of the deployed application.
-func (d Deployment) MainHost() string { return MainHost(d.Aliases, d.Worker, d.Address) }
+func (d Deployment) MainHost() string {
+	if d.Site != "" {
+		return d.Site
+	}
+	return MainHost(undeclared, d.Aliases, d.Worker, d.Address)
+}
 
 // SiteNames returns the aliases that name a site.
-func (d Deployment) SiteNames() []string { return siteNames(d.Aliases, d.Worker, d.Address) }
+func (d Deployment) SiteNames() []string {
+	names := undeclared.SiteNames(d.Aliases, d.Worker, d.Address)
+	if d.Site != "" && !slices.Contains(names, d.Site) {
+		names = append(names, d.Site)
+	}
+	return names
+}
 
 // DeploymentsOf lists the virtual hosts of n that have a context at path.
 func DeploymentsOf(n *fsm.Node, path fsm.Path) (list []Deployment) {
 	for _, v := range n.VHosts {
 		if slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return c.Path == path }) {
-			list = append(list, Deployment{n.Route, n.Config.Host, v.Aliases})
+			list = append(list, Deployment{Worker: n.Route, Address: n.Config.Host, Aliases: v.Aliases})
 		}
+	}
+	return list
+}
+
+// SitesOf is like DeploymentsOf, but also sets Site, which Select needs to honor the declarations of s.
+func SitesOf(s *fsm.State, n *fsm.Node, path fsm.Path) []Deployment {
+	list := DeploymentsOf(n, path)
+	for i, d := range list {
+		list[i].Site = MainHost(s, d.Aliases, d.Worker, d.Address)
 	}
 	return list
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // On lists the identities of the applications on a worker.
-func On(n *fsm.Node) (list []ID) {
+func On(s *fsm.State, n *fsm.Node) (list []ID) {
 	for _, v := range n.VHosts {
-		host := MainHost(v.Aliases, n.Route, n.Config.Host)
+		host := MainHost(s, v.Aliases, n.Route, n.Config.Host)
 		for _, c := range v.Contexts {
 			list = append(list, ID{host, c.Path})
 		}

@@ -100,7 +100,7 @@ func (s *Applications) newIndex(old *index, settings *fsm.Settings) *index {
 		if a == nil {
 			a = &Application{set: s, name: NameOf(item), context: strings.ToValidUTF8(item.Context, "?")}
 			if len(item.Hosts) > 0 {
-				a.alias = strings.ToValidUTF8(cmp.Or(appid.MainHost(item.Hosts, "", ""), item.Hosts[0]), "?")
+				a.alias = strings.ToValidUTF8(cmp.Or(appid.MainOf(item.Hosts...), item.Hosts[0]), "?")
 			}
 			a.workers, a.round = map[string]*limit{}, 1
 			s.addSeries(a.context, a.alias)

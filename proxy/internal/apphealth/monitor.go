@@ -90,7 +90,7 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 	slices.SortFunc(members, func(a, b *member) int {
 		return cmp.Or(cmp.Compare(a.Context.Path, b.Context.Path), cmp.Compare(a.Node.Number, b.Node.Number), cmp.Compare(a.VHost, b.VHost))
 	})
-	for _, peers := range groupByApplication(members, table.State().Settings().UseAlias != "false") {
+	for _, peers := range groupByApplication(members, table.State()) {
 		evaluate(peers, now)
 	}
 	var findings []Finding
@@ -142,9 +142,10 @@ func (m *Monitor) remove(x *member) {
 }
 
 // groupByApplication partitions the members into sets of peers, which serve the same requests: they have
-// the same path, balancer and settings and, if byHost is set, a host in common. A member that serves all
+// the same path, balancer and settings and, unless aliases are ignored, a host in common. A member that serves all
 // hosts joins the first set with its path, balancer and settings.
-func groupByApplication(members []*member, byHost bool) (groups [][]*member) {
+func groupByApplication(members []*member, state *fsm.State) (groups [][]*member) {
+	byHost := state.Settings().UseAlias != "false"
 	type key struct {
 		path           fsm.Path
 		balancer, host string
@@ -158,7 +159,7 @@ func groupByApplication(members []*member, byHost bool) (groups [][]*member) {
 		own, candidates := []key{anyHost}, []key{first}
 		if hosts := x.Hosts(); byHost && len(hosts) > 0 {
 			own = nil
-			for _, host := range fsm.DistinctAliases(hosts, fsm.JVMRoute(x.Node.Route)) {
+			for _, host := range state.DistinctAliases(hosts, fsm.JVMRoute(x.Node.Route)) {
 				own = append(own, key{first.path, first.balancer, host, first.settings})
 			}
 			candidates = append(own, anyHost)
