@@ -94,7 +94,7 @@ type sampleResult struct {
 // A findingKey is equal for failed samples that match the same contexts or the same expected application.
 type findingKey struct {
 	first    *Context
-	count    int
+	workers  uint64 // sum of the hashes of the contexts' routes
 	missing  *expectedApp
 	balancer string // set if that balancer lacks the application
 }
@@ -280,7 +280,10 @@ func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment)
 	if len(deployments) == 0 {
 		return sampleResult{}
 	}
-	key.first, key.count = deployments[0].Context, len(deployments)
+	key.first = deployments[0].Context
+	for _, d := range deployments {
+		key.workers += d.Node.routeHash
+	}
 	if s.findings[key] == nil {
 		s.findings[key] = &Unserved{Path: g.path, Misrouted: key.balancer != "", Deployments: deployments}
 	}

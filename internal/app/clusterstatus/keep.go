@@ -72,7 +72,7 @@ func (w View) CheckKeep(c *fsm.Command, keep int, others []string) string {
 		if len(s.fit) < keep {
 			return describe(s.application, len(s.fit)) + s.describeUnfit()
 		}
-		isCovered = isCovered && slices.ContainsFunc(s.twins, func(name string) bool { return s.fit[name] })
+		isCovered = isCovered && s.coverAllRequests()
 	}
 	if isCovered {
 		return "" // the usual case, which needs no further routing tables
@@ -89,7 +89,13 @@ type substitutes struct {
 	application appid.ID
 	fit         map[string]bool
 	unfit       map[string]eligibility.Obstacles
-	twins       []string // the fit workers that have the same aliases, and therefore receive all of the requests
+	groups      [][]route.Deployment // see peersOf
+}
+
+// coverAllRequests reports whether every request that reaches the context also reaches a fit substitute.
+func (s substitutes) coverAllRequests() bool {
+	isFit := func(d route.Deployment) bool { return d.Enabled && s.fit[d.Node.Route] }
+	return !slices.ContainsFunc(s.groups, func(group []route.Deployment) bool { return !slices.ContainsFunc(group, isFit) })
 }
 
 func (s substitutes) describeUnfit() string {
@@ -115,15 +121,12 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 		if least == available {
 			least = reliable
 		}
-		s := substitutes{application: target.Context.ID(), fit: map[string]bool{}, unfit: map[string]eligibility.Obstacles{}}
-		for _, d := range peers[target.Context] {
+		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}, peers[target.Context]}
+		for _, d := range slices.Concat(s.groups...) {
 			switch o := a.obstaclesOf(d); {
 			case d.Node == target.Node || d.Balancer() != target.Balancer() || !isInService(o):
 			case o.grade() >= least:
 				s.fit[d.Node.Route] = true
-				if slices.Equal(d.Hosts(), target.Hosts()) {
-					s.twins = append(s.twins, d.Node.Route)
-				}
 			default:
 				s.unfit[d.Node.Route] = o.some
 			}
@@ -133,10 +136,10 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 	return list
 }
 
-// peersOf returns for each target the contexts that receive some of the same requests. For a target that no
-// request reaches, such as one in an idle balancer, they are those with a common alias.
-func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][]route.Deployment {
-	peers, paths := map[*route.Context][]route.Deployment{}, map[fsm.Path]bool{}
+// peersOf returns for each target the groups of contexts with which it shares requests. A target that no
+// request reaches, such as one in an idle balancer, has one group: the contexts with a common alias.
+func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][][]route.Deployment {
+	peers, paths := map[*route.Context][][]route.Deployment{}, map[fsm.Path]bool{}
 	for _, d := range targets {
 		peers[d.Context], paths[d.Context.Path] = nil, true
 	}
@@ -144,13 +147,14 @@ func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][]ro
 	for _, u := range t.Unserved(func(d route.Deployment) bool { return !paths[d.Context.Path] }) {
 		for _, d := range u.Deployments {
 			if known, isTarget := peers[d.Context]; isTarget {
-				peers[d.Context] = append(known, u.Deployments...)
+				peers[d.Context] = append(known, u.Deployments)
 			}
 		}
 	}
 	idle := map[fsm.Path][]route.Deployment{}
 	for _, d := range targets {
 		if peers[d.Context] == nil {
+			peers[d.Context] = make([][]route.Deployment, 1)
 			idle[d.Context.Path] = append(idle[d.Context.Path], d)
 		}
 	}
@@ -158,7 +162,7 @@ func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][]ro
 		for _, target := range idle[d.Context.Path] {
 			isShared := func(host string) bool { return slices.Contains(target.Hosts(), host) }
 			if ignoresHosts(t) || d.Hosts() == nil || target.Hosts() == nil || slices.ContainsFunc(d.Hosts(), isShared) {
-				peers[target.Context] = append(peers[target.Context], d)
+				peers[target.Context][0] = append(peers[target.Context][0], d)
 			}
 		}
 	}
