@@ -26,6 +26,7 @@ var operatorFaults = []Fault{
 		inject: (*localRunner).changeAndUndo, unsupported: requireOneVersion},
 	{Name: "lose-application", Text: "an application's only worker crashes and is removed; the outage is forgotten and restored", inject: (*localRunner).loseApplication},
 	{Name: "stop-site", Text: "the only worker of a host name shuts down; the name is forgotten and restored", inject: (*localRunner).stopSite, unsupported: requireOneVersion},
+	{Name: "change-alias", Text: "two workers add a host name in turn, and remove it again, while leaders are killed", inject: (*localRunner).changeAlias, unsupported: requireOneVersion},
 }
 
 func (l *localRunner) reloadChanged(ctx context.Context) (string, error) {
