@@ -15,8 +15,9 @@ type Hosts struct {
 
 // Host is a remembered host name, whose requests never reach another site.
 type Host struct {
-	Name       string `json:"name"`       // the host name
-	Registered bool   `json:"registered"` // a worker has the name as an alias
+	Name       string `json:"name"`           // the host name
+	Registered bool   `json:"registered"`     // a worker has the name as an alias
+	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#returning-to-a-site-without-a-name)
 }
 
 // ForgottenHosts is the response to POST /api/v1/hosts/forget.

@@ -92,10 +92,17 @@ func (s *State) UnclaimedHosts(n *Node, aliases []string) []string {
 	return s.unclaimed(s.siteNames(aliases, n.Route, n.Config.Host))
 }
 
+// maxHostsForPeers is the number of remembered names from which a new one is taken for a new site. The
+// search for its peers would otherwise make the registration of many sites quadratic.
+const maxHostsForPeers = 1000
+
 // peersWithout returns the workers that seem to serve the same site as the virtual host v of n, but lack
-// one of its new names: they have one of its paths in the same balancer, and no site name that v lacks. It
-// returns none if another site has such a path, because the names may be those of a third.
+// one of its new names: they have one of its paths and one of its aliases in the same balancer, and no site
+// name that v lacks. It returns none if another site has such a path, because the names may be a third's.
 func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Node) {
+	if s.hosts.size >= maxHostsForPeers {
+		return nil
+	}
 	own := newHostSet(mapSlice(v.Aliases, CanonicalHost))
 	for r := range s.nodes.all() {
 		other := r.value
@@ -103,7 +110,8 @@ func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Nod
 			continue
 		}
 		names := s.siteNamesOf(other)
-		if !own.hasAll(names) {
+		sharesAlias := slices.ContainsFunc(other.VHosts, func(w VHost) bool { return len(own.removeFrom(w.Aliases)) < len(w.Aliases) })
+		if !sharesAlias || !own.hasAll(names) {
 			return nil
 		}
 		if other.Config.Balancer == n.Config.Balancer && !newHostSet(names).hasAll(newNames) {

@@ -43,15 +43,16 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"drained":                  {plain + adds + "; DRAIN w1; LOAD w1", "w1:unclaimed:a.x"},
 		"released":                 {plain + adds + "; DRAIN w1; LOAD w1; RELEASE w1", "a.x w2:sessions:a.x"},
 		"fails before its claim":   {plain + adds + "; EXPIRE w1", ""},
-		"fails with only the name": {plain + "UP w1 a.x /; EXPIRE w1", ""},
+		"no alias in common":       {plain + "UP w1 a.x /; LOAD w1", "a.x"},
+		"had no default alias":     {plain + "UP w1 a.x /; " + returns, "a.x"},
 		"a second name":            {"UP w2 b.x /; UP w1 a.x,b.x /; LOAD w1", "a.x b.x w2:sessions:a.x"},
 		"two workers add the name": {plain + "UP w3 localhost,a.x /; " + adds + "; LOAD w1", "a.x w2:sessions:a.x"},
 		"the only worker":          {adds, "a.x"},
 		"another path":             {"UP w2 localhost /wiki; " + adds, "a.x"},
 		"another balancer":         {"UP w2 localhost / green; " + adds, "a.x"},
-		"beside another site":      {"UP w3 b.x /; " + plain + adds, "a.x b.x"},
+		"beside another site":      {"UP w3 localhost,b.x /; " + plain + adds, "a.x b.x"},
 		"a site at another path":   {"UP w3 b.x /wiki; " + plain + adds, "b.x w1:unclaimed:a.x"},
-		"a static worker":          {plain + "STATIC w1 a.x /", "a.x"},
+		"a static worker":          {plain + "STATIC w1 localhost,a.x /", "a.x"},
 		"declared":                 {"DECLARE a.x; " + plain + adds, "a.x"},
 		"declared while unclaimed": {plain + adds + "; DECLARE a.x", "a.x"},
 		"declared after the claim": {claimed + "; DECLARE a.x", "a.x"},
@@ -76,7 +77,7 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"another worker returns":    {adds + "; LEAVE w1; " + plain + "LOAD w2", "a.x"},
 		"returns in a new balancer": {adds + "; " + returns + " green", "a.x"},
 		"returns with another name": {adds + "; LEAVE w1; UP w1 localhost,b.x /", "a.x b.x"},
-		"lacks an application":      {"UP w1 a.x /,/b; REMOVE w1 a.x /b; STOP w1 a.x /; REMOVE w1 a.x /; " + returns, "a.x"},
+		"lacks an application":      {"UP w1 localhost,a.x /,/b; REMOVE w1 a.x /b; STOP w1 a.x /; REMOVE w1 a.x /; " + returns, "a.x"},
 		"undeploys before it stops": {adds + "; REMOVE w1 localhost,a.x /; " + returns, ""},
 		"two virtual hosts":         {"UP w1 localhost /; UP w1 a.x /; REMOVE w1 localhost /; " + returns, "a.x"},
 		"a declared name stays":     {"DECLARE a.x; " + adds + "; " + returns, "a.x"},
@@ -111,7 +112,7 @@ func TestSchema6ClaimsAtOnceAndGivesNothingUp(t *testing.T) {
 
 func TestPseudonymsCoverFormerHostNames(t *testing.T) {
 	s := runOutageScript(t, raisedState(t, claimsSchema),
-		"UP w3 localhost /secret; UP w1 secret.x /secret; LOAD w1; UP w2 secret.x /secret; REMOVE w1 secret.x /secret; LEAVE w2")
+		"UP w3 localhost /secret; UP w1 localhost,secret.x /secret; LOAD w1; UP w2 localhost,secret.x /secret; REMOVE w1 secret.x /secret; LEAVE w2")
 	renamed := s.Renamed(func(_, name string) string { return strings.ReplaceAll(name, "secret", "x") })
 	if bytes.Contains(snapshotBytes(t, renamed), []byte("secret")) {
 		t.Error("a name has no pseudonym")

@@ -13,7 +13,7 @@ import (
 // A formerSite is what a worker had before it began to undeploy the applications of a site. It passes from
 // the node to its tombstone, and from there to the next registration. It is immutable.
 type formerSite struct {
-	names    hostSet // empty if the worker had several virtual hosts, and so cannot be recognized
+	names    hostSet // empty unless they were aliases of the worker's only and default virtual host
 	paths    []Path
 	balancer string
 	isKept   bool // the worker has returned without the names
@@ -28,7 +28,7 @@ func (s *State) formerSiteOf(n *Node) *formerSite {
 	switch {
 	case len(names) == 0:
 		return nil
-	case len(n.VHosts) > 1:
+	case len(n.VHosts) > 1 || !slices.ContainsFunc(mapSlice(n.VHosts[0].Aliases, CanonicalHost), isDefaultAlias):
 		return new(formerSite)
 	}
 	var paths []Path

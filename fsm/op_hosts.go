@@ -95,7 +95,7 @@ func (t applier) forgetHosts(names []string, reason string) {
 	for _, name := range names {
 		if t.HasHost(name) {
 			t.dropHost(name)
-			t.addEvent(Event{Alias: name, Detail: strings.TrimSpace(name + " " + reason)})
+			t.addEvent(Event{Op: EventForgetHost, Alias: name, Detail: strings.TrimSpace(name + " " + reason)})
 		}
 	}
 	t.endHostGuesses(newHostSet(names))

@@ -117,7 +117,7 @@ func (t applier) removeFailed(n *Node, cause string) {
 	for _, v := range n.VHosts {
 		aliases := t.claimedAliases(n, v.Aliases)
 		if len(aliases) == 0 {
-			continue
+			continue // its other aliases have moved to another virtual host
 		}
 		for _, c := range v.Contexts {
 			lost = append(lost, &Outage{Path: c.Path, Balancer: n.Config.Balancer, Aliases: aliases, Worker: n.Route, Status: c.Status, Cause: cause, Since: t.timestamp()})

@@ -58,3 +58,28 @@ func TestHostNameWithoutAWorkerIsAProblem(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedNameOfTheOnlySiteHarmsClients(t *testing.T) {
+	plain := scenario{}.worker("w1", "blue", "localhost", "/shop")
+	refused := plain.then(fsm.RememberHosts("a.example"))
+	for want, s := range map[string]scenario{problem.CauseOnlySite: refused, "": refused.worker("w2", "blue", "b.example", "/wiki")} {
+		if got := unregisteredHostProblems(&analysis{Input: inputOf(s.state(t))}); len(got) != 1 || got[0].Cause != want {
+			t.Errorf("got %+v, want the cause %q", got, want)
+		}
+	}
+	adding := plain.worker("w2", "blue", "localhost,a.example", "/shop")
+	for name, c := range map[string]struct {
+		before, after scenario
+		want          string
+	}{
+		"restored":              {plain, refused, "[a.example/shop]"},
+		"aliases count again":   {refused.settings(func(s *fsm.Settings) { s.UseAlias = "false" }), refused, "[a.example/shop]"},
+		"already refused":       {refused, refused, "[]"},
+		"the last to add alias": {adding, adding.operator(fsm.OpDrain, "w1", ""), "[]"},
+	} {
+		before := c.before.state(t)
+		if got := fmt.Sprint(inputOf(before).Impact(before, c.after.state(t))); got != c.want {
+			t.Errorf("%s: the impact is %s, want %s", name, got, c.want)
+		}
+	}
+}

@@ -51,11 +51,12 @@ func (w View) whatIf(before, after *fsm.State) (losses []loss) {
 		// The workers of an application that the new rules shut out serve nobody.
 		maps.DeleteFunc(is.available, func(id appid.ID, _ []route.Deployment) bool { return wasRouted[id] && !isRouted[id] })
 		for id := range was.available {
-			if !was.isHeld(id) && (is.isHeld(id) || !is.hasReplacement(id)) {
+			if !was.isHeld(id) && (is.isHeld(id) || !is.hasReplacement(id) && !is.hasReplacement(was.claimedName(id))) {
 				losses = append(losses, loss{name: id})
 			}
 		}
 	}
+	losses = append(losses, newlyRefusedHosts(old.table, next.table)...)
 	slices.SortFunc(losses, func(a, b loss) int { return a.name.Compare(b.name) })
 	return losses
 }
@@ -160,6 +161,14 @@ func nameIn(u *route.Unserved, id appid.ID) appid.ID {
 // isHeld reports whether an application is drained or held on all workers.
 func (x service) isHeld(id appid.ID) bool {
 	return isHeldOnAllWorkers(x.state, string(id.Path), []string{id.Host})
+}
+
+// claimedName returns the identity that an application has on the workers that have already added a name to it.
+func (x service) claimedName(id appid.ID) appid.ID {
+	if names := x.state.SessionHosts(x.available[id][0].Node.Record()); id.Host == "" && len(names) > 0 {
+		id.Host = names[0]
+	}
+	return id
 }
 
 // hasReplacement reports whether a context accepts new sessions for the application id. It

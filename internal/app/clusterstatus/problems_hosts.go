@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -25,76 +27,78 @@ func unregisteredHostProblems(a *analysis) (list []admin.Problem) {
 	if ignoresHosts(a.Table) {
 		return nil
 	}
-	add := func(name, effect string) {
+	add := func(name, cause, effect string) {
 		summary := "no worker registers the host name " + name
-		list = append(list, admin.Problem{Code: problem.HostUnregistered, Host: name, Alias: name, Summary: summary, Detail: summary + ", so " + effect})
+		list = append(list, admin.Problem{Code: problem.HostUnregistered, Cause: cause, Host: name, Alias: name, Summary: summary, Detail: summary + ", so " + effect})
 	}
-	keepers := workersOfKeptHosts(a.State)
+	keepers := stateview.KeptHostsOf(a.State)
 	for _, name := range slices.Sorted(maps.Keys(keepers)) {
-		add(name, "its requests reach only "+textfmt.Some(keepers[name], 3)+", which had it before")
+		add(name, "", "its requests reach only "+textfmt.Some(keepers[name], 3)+", which had it before")
 	}
-	for _, name := range refusedHosts(a) {
-		add(name, "its requests are refused")
+	for _, name := range refusedHosts(a.Table, maxHostProblems+1) {
+		if pathOfOnlySite(a.Table) != "" {
+			add(name, problem.CauseOnlySite, "its requests are refused, although workers without a site name are running")
+		} else {
+			add(name, "", "its requests are refused")
+		}
 	}
-	if more := len(list) - maxHostProblems; more > 0 {
+	if len(list) > maxHostProblems {
 		list = list[:maxHostProblems]
 		list[maxHostProblems-1].Detail += "; `quorate hosts` lists further names"
 	}
 	return list
 }
 
-// workersOfKeptHosts returns the workers that keep each name that no worker registers.
-func workersOfKeptHosts(s *fsm.State) map[string][]string {
-	keepers := map[string][]string{}
-	eachAlias := func(visit func(n *fsm.Node, alias string)) {
-		for _, n := range s.Nodes() {
-			for i := range n.VHosts {
-				for _, alias := range n.VHosts[i].Aliases {
-					visit(n, alias)
-				}
-			}
-		}
-	}
-	eachAlias(func(n *fsm.Node, alias string) {
-		if n.KeepsHost(alias) {
-			keepers[alias] = append(keepers[alias], string(n.Route))
-		}
-	})
-	if len(keepers) == 0 {
-		return nil
-	}
-	eachAlias(func(n *fsm.Node, alias string) {
-		if !n.KeepsHost(alias) {
-			delete(keepers, fsm.CanonicalHost(alias))
-		}
-	})
-	return keepers
-}
-
-// refusedHosts returns some of the names without a worker that nothing else answers or reports: neither a
+// refusedHosts returns up to limit names without a worker that nothing else answers or reports: neither a
 // rule, nor a worker for all hosts, nor an outage.
-func refusedHosts(a *analysis) (names []string) {
-	if vacant, _ := a.Table.HostUsage(); vacant == 0 {
+func refusedHosts(t *route.Table, limit int) (names []string) {
+	if vacant, _ := t.HostUsage(); vacant == 0 || ignoresHosts(t) {
 		return nil
 	}
 	hasOutage := map[string]bool{}
-	for _, o := range a.State.Outages() {
+	for _, o := range t.State().Outages() {
 		for _, alias := range o.Aliases {
 			hasOutage[fsm.CanonicalHost(alias)] = true
 		}
 	}
 	path, _ := route.ParsePath("/-", route.PathOptions{})
-	for _, h := range a.Table.RememberedHosts() {
-		if h.Registered || hasOutage[h.Name] || len(names) > maxHostProblems {
+	for _, h := range t.RememberedHosts() {
+		if h.Registered || hasOutage[h.Name] || len(names) == limit {
 			continue
 		}
 		f := route.NewFacts(strings.Replace(h.Name, "*", "-", 1), path, nil)
 		f.Method, f.HTTPS = http.MethodGet, true
-		if d := route.Decide(a.Table, &f); d.Why == route.NoContext || d.Why == route.NotAllowed || d.Why == route.NoCertificate {
+		if d := route.Decide(t, &f); d.Why == route.NoContext || d.Why == route.NotAllowed || d.Why == route.NoCertificate {
 			names = append(names, h.Name)
 		}
 	}
 	return names
+}
+
+// pathOfOnlySite returns the first context path, if no worker has a site name, and otherwise "". A refused
+// name is then probably the one that the clients of these workers use.
+func pathOfOnlySite(t *route.Table) (first fsm.Path) {
+	for d := range t.Deployments() {
+		if d.Context.ID().Host != "" {
+			return ""
+		}
+		first = min(cmp.Or(first, d.Context.Path), d.Context.Path)
+	}
+	return first
+}
+
+// newlyRefusedHosts returns the names under which clients can no longer reach workers without a site name.
+func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
+	path := pathOfOnlySite(before)
+	if path == "" {
+		return nil
+	}
+	for _, name := range refusedHosts(after, maxHostProblems) {
+		if ignoresHosts(before) || !before.State().HasHost(name) {
+			losses = append(losses, loss{name: appid.ID{Host: name, Path: path}})
+		}
+	}
+	return losses
 }
 
 // fallbackProblems reports the applications whose clients reach a balancer that is meant for other hosts.

@@ -66,7 +66,8 @@ func accepts(w *admin.Worker, c *admin.Context) bool {
 // A service is an application that a worker serves.
 type service struct {
 	admin.Context
-	worker, balancer string
+	balancer string
+	onlyOn   string // the worker, if it has no other application at that path
 }
 
 func (x *service) String() string { return x.Host + x.Path }
@@ -76,10 +77,10 @@ func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
 	if w == nil || w.Balancer != x.balancer {
 		return nil
 	}
-	hosts := fsm.DistinctAliases(x.Aliases, "")
-	if w.Route == x.worker { // the update may have changed the names of its virtual host
-		hosts = x.Aliases
+	if w.Route == x.onlyOn && len(deploymentsAt(x.Path, w)) == 1 { // the update may have changed its aliases
+		return contextOf(w, x.Path, "")
 	}
+	hosts := fsm.DistinctAliases(x.Aliases, "")
 	isHost := func(alias string) bool { return alias == "*" || slices.Contains(hosts, alias) }
 	for i := range w.Contexts {
 		c := &w.Contexts[i]
@@ -111,7 +112,11 @@ func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Con
 	}
 	for i := range w.Contexts {
 		if c := &w.Contexts[i]; (t.Context == "" || c == contextOf(w, t.Context, t.Alias)) && isCounted(w, c) {
-			list = append(list, service{*c, w.Route, w.Balancer})
+			x := service{Context: *c, balancer: w.Balancer}
+			if len(deploymentsAt(c.Path, w)) == 1 {
+				x.onlyOn = w.Route
+			}
+			list = append(list, x)
 		}
 	}
 	return list

@@ -17,6 +17,7 @@ const (
 	CauseMissing   = "missing"
 	CauseMisrouted = "misrouted"
 	CauseExpired   = "expired"
+	CauseOnlySite  = "only_site"
 )
 
 const (
@@ -49,6 +50,9 @@ var causes = []struct {
 	{ApplicationFailing, outcome.ProxyError.String(), noEffect, listFailed + " The workers are not the cause: check the authentication service and the files that the application's rules use.", ""},
 	{ApplicationFailing, outcome.Vanished.String(), noEffect, "Deploy the application again. If a deployment has failed, the worker's log says why.",
 		"If the application is retired, add a `reject` or `redirect` rule for its host and path with `quorate config apply`."},
+
+	{HostUnregistered, CauseOnlySite, onClients, "Start a worker with that alias. If the site is retired, add a `reject` or `redirect` rule for the host.",
+		"If the running workers are meant to serve the name, run `quorate hosts forget HOST`."},
 
 	{CertificateExpires, CauseExpired, onClients, "Replace the file with a chain in which no certificate has expired. The replica reloads it within two seconds. If the file is no longer needed, delete it from the configuration and run `quorate reload`.", ""},
 	{ACMENoCertificate, CauseExpired, onClients, "Correct what keeps the certificate from being renewed.", "Then run `quorate certificates renew HOST`. If the host is retired, delete it from `shared.acme.hosts` with `quorate config apply`."},
