@@ -118,3 +118,38 @@ func TestPseudonymsCoverFormerHostNames(t *testing.T) {
 		t.Error("a name has no pseudonym")
 	}
 }
+
+func TestEveryRestrictionOfAnotherHostEndsSessionHosts(t *testing.T) {
+	claimed := runOutageScript(t, raisedState(t, claimsSchema), "UP w2 localhost /; UP w1 localhost,a.x /; LOAD w1")
+	for name, c := range map[string]struct {
+		rule Rule
+		want string
+	}{
+		"reject":             {Rule{Action: "reject"}, "a.x"},
+		"allow_clients":      {Rule{AllowClients: []string{"10.0.0.0/8"}}, "a.x"},
+		"client_certificate": {Rule{ClientCertificate: "required"}, "a.x"},
+		"auth":               {Rule{Auth: Auth{Type: "basic"}}, "a.x"},
+		"no restriction":     {Rule{ResponseTimeout: 1000}, "a.x w2:sessions:a.x"},
+	} {
+		s, settings := *claimed, *claimed.Settings()
+		c.rule.Hosts = []string{"intranet"}
+		settings.Rules = []Rule{c.rule}
+		s.putSettings(settings)
+		if got := describeHostNames(&s); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestKeptHostRespectsTheAliasLimit(t *testing.T) {
+	for aliases, want := range map[string]string{"localhost": "a.x w1:kept:a.x", "localhost,w1": "a.x"} {
+		s := raisedState(t, claimsSchema)
+		settings := *s.Settings()
+		settings.MaxAliases = 2
+		s, _ = Preview(s, Command{Op: OpSettings, Settings: &settings})
+		s = runOutageScript(t, s, "DECLARE b.x; UP w1 localhost,a.x /; LEAVE w1; UP w1 "+aliases+" /")
+		if got := describeHostNames(s); got != want {
+			t.Errorf("%s: got %q, want %q", aliases, got, want)
+		}
+	}
+}
