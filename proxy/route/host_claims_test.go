@@ -120,3 +120,26 @@ func TestFallbackBalancers(t *testing.T) {
 		check("with a rule for the path", none)
 	}
 }
+
+func TestDeclaredHostIgnoresSitesThatItCannotReach(t *testing.T) {
+	for name, c := range map[string]struct {
+		isStatic bool
+		want     string
+	}{
+		"a static worker serves only its names": {true, "w1"},
+		"a registered worker serves any host":   {false, "503"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newFixture()
+			w.start(t, 1, "localhost", 100, "/")
+			config := nodeConfig(9000)
+			config.Fixed = c.isStatic
+			for _, command := range []fsm.Command{{Op: fsm.OpConfig, Route: "w2", Config: config}, appCommand(fsm.OpEnable, "w2", "git.example", "/"), statusCommand("w2", 100)} {
+				command.Origin = fsm.FromOperator
+				w.apply(t, command)
+			}
+			w.setApplications(t, fsm.Application{Context: "/", Hosts: []string{"shop.example"}})
+			w.checkOutcomes(t, map[string]string{"shop.example/": c.want, "git.example/": "w2"})
+		})
+	}
+}
