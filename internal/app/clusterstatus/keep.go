@@ -117,15 +117,11 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 	}
 	peers := peersOf(a.table, targets)
 	for _, target := range targets {
-		least := a.obstaclesOf(target).grade() // the substitute for a broken worker only has to be no worse
-		if least == available {
-			least = reliable
-		}
 		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}, peers[target.Context]}
 		for _, d := range slices.Concat(s.groups...) {
 			switch o := a.obstaclesOf(d); {
 			case d.Node == target.Node || d.Balancer() != target.Balancer() || !isInService(o):
-			case o.grade() >= least:
+			case a.isNoWorse(d, target):
 				s.fit[d.Node.Route] = true
 			default:
 				s.unfit[d.Node.Route] = o.some
@@ -134,6 +130,25 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 		list = append(list, s)
 	}
 	return list
+}
+
+// isNoWorse reports whether d can replace the target. The substitute for a broken worker need not be reliable.
+func (a availability) isNoWorse(d, target route.Deployment) bool {
+	own, other := a.obstaclesOf(d), a.obstaclesOf(target)
+	switch {
+	case own.all.Has(eligibility.Silent): // it serves nobody, unlike most other last resorts
+		return other.all.Has(eligibility.Silent) || other.grade() == useless
+	case own.grade() != available || other.grade() != available:
+		return own.grade() >= other.grade()
+	}
+	// Both fail on some replicas, which must be the same.
+	reachable := a.workers[fsm.JVMRoute(d.Node.Route)].reachable
+	for replica, reaches := range a.workers[fsm.JVMRoute(target.Node.Route)].reachable {
+		if reaches && !reachable[replica] {
+			return false
+		}
+	}
+	return (own.some &^ eligibility.Unreachable).CanReplace()
 }
 
 // peersOf returns for each target the groups of contexts with which it shares requests. A target that no

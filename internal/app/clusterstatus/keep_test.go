@@ -42,11 +42,16 @@ func TestKeepCountsSubstitutesThatAreNoWorse(t *testing.T) {
 		others  []string
 		want    string
 	}{
-		"the other is frozen":       {two, frozen("w2"), 1, nil, none + silent},
-		"it is frozen itself":       {two, frozen("w1"), 1, nil, ""},
-		"both are frozen":           {two, frozen("w1", "w2"), 1, nil, ""},
-		"both are unreachable":      {two, func(in *Input) { loseWorkers(in, 0, "w1", "w2"); loseWorkers(in, 1, "w1", "w2") }, 1, nil, ""},
-		"each replica reaches one":  {two, func(in *Input) { loseWorkers(in, 0, "w1"); loseWorkers(in, 1, "w2") }, 1, nil, none + " (w2 does not count, because the worker is unreachable)"},
+		"the other is frozen":      {two, frozen("w2"), 1, nil, none + silent},
+		"it is frozen itself":      {two, frozen("w1"), 1, nil, ""},
+		"both are frozen":          {two, frozen("w1", "w2"), 1, nil, ""},
+		"both are unreachable":     {two, func(in *Input) { loseWorkers(in, 0, "w1", "w2"); loseWorkers(in, 1, "w1", "w2") }, 1, nil, ""},
+		"each replica reaches one": {two, func(in *Input) { loseWorkers(in, 0, "w1"); loseWorkers(in, 1, "w2") }, 1, nil, none + " (w2 does not count, because the worker is unreachable)"},
+		"one replica reaches none": {two, func(in *Input) { loseWorkers(in, 1, "w1", "w2") }, 1, nil, ""},
+		"ejected beside a frozen one": {two, func(in *Input) {
+			freeze(in, "w2")
+			reportEverywhere(in, raftnode.Unhealthy{Route: "w1", VHost: 1, Context: "/", State: route.HealthEjected})
+		}, 1, nil, none + silent},
 		"all checks fail":           {two, failing(1, true, "w1", "w2"), 1, nil, ""},
 		"another site fails":        {two.app(fsm.OpEnable, "w2", "b.example", "/"), failing(2, false, "w2"), 1, nil, ""},
 		"already drained":           {two.operator(fsm.OpDrain, "w1", ""), frozen("w2"), 1, nil, ""},
