@@ -20,6 +20,9 @@ func (t applier) rememberHostsOf(n *Node) {
 		return
 	}
 	old := t.Node(n.Route)
+	if len(n.sessionHosts) > 0 && (n.Config.Balancer != old.Config.Balancer || n.contextCount() > old.contextCount()) {
+		n.sessionHosts = nil // the names have never reached what the worker serves now
+	}
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
 		switch {
@@ -32,16 +35,19 @@ func (t applier) rememberHostsOf(n *Node) {
 	}
 }
 
-// claimDeclaredHosts reconsiders all unclaimed names after a change of the settings or the schema version.
+// claimDeclaredHosts remembers the names that a change of the settings or the schema version has settled.
 func (t applier) claimDeclaredHosts() {
 	if t.Schema() < claimsSchema {
 		return
 	}
 	for _, n := range t.Nodes() {
-		for i := range n.VHosts {
-			t.claimHosts(n, &n.VHosts[i])
-		}
+		t.claimSettledHosts(n, t.siteNamesOf(n))
 	}
+}
+
+// claimSettledHosts remembers those site names of n that leave nothing to guess.
+func (t applier) claimSettledHosts(n *Node, names []string) {
+	t.rememberHosts(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.mayGuess(n, name) }))
 }
 
 func (n *Node) startsSessionsOn(v *VHost) bool {
@@ -51,7 +57,7 @@ func (n *Node) startsSessionsOn(v *VHost) bool {
 // claimHosts remembers the site names of the virtual host v of n, unless they must wait.
 func (t applier) claimHosts(n *Node, v *VHost) {
 	names := t.siteNames(v.Aliases, n.Route, n.Config.Host)
-	t.rememberHosts(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.mayGuess(n, name) }))
+	t.claimSettledHosts(n, names)
 	unclaimed := t.unclaimed(names)
 	if len(unclaimed) == 0 {
 		return
@@ -109,6 +115,14 @@ func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Nod
 		if other.Route == n.Route || other.Config.Fixed || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
 			continue
 		}
+		// Most workers have the aliases of v, or those of the previous peer.
+		if len(other.VHosts) == 1 && slices.Equal(other.VHosts[0].Aliases, v.Aliases) {
+			continue
+		}
+		if len(peers) > 0 && haveSameHosts(other, peers[len(peers)-1]) {
+			peers = append(peers, other)
+			continue
+		}
 		names := s.siteNamesOf(other)
 		sharesAlias := slices.ContainsFunc(other.VHosts, func(w VHost) bool { return len(own.removeFrom(w.Aliases)) < len(w.Aliases) })
 		if !sharesAlias || !own.hasAll(names) {
@@ -121,6 +135,10 @@ func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Nod
 	return peers
 }
 
+func haveSameHosts(a, b *Node) bool {
+	return a.Config.Balancer == b.Config.Balancer && slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool { return slices.Equal(v.Aliases, w.Aliases) })
+}
+
 func (v *VHost) sharesPathWith(other VHost) bool {
 	return slices.ContainsFunc(other.Contexts, func(c Context) bool { return v.contextStatus(c.Path) != 0 })
 }
@@ -129,15 +147,27 @@ func (v *VHost) sharesPathWith(other VHost) bool {
 // under which n keeps its sessions. A client chooses its session ID, so the list omits a name under which
 // it could evade a rule for other hosts.
 func (s *State) SessionHosts(n *Node) []string {
+	if len(n.sessionHosts) == 0 {
+		return nil
+	}
+	isDeclaredSite := len(s.siteNamesOf(n)) > len(n.SiteNames()) // under a name that was taken for its machine's
 	return slices.DeleteFunc(slices.Clone(n.sessionHosts), func(name string) bool {
-		return !s.mayGuess(n, name) || slices.ContainsFunc(s.Settings().Rules, func(r Rule) bool { return r.restrictsOtherHosts(name) })
+		return isDeclaredSite || !s.mayGuess(n, name) || restrictsOtherHosts(s.Settings().Rules, name)
 	})
 }
 
-// restrictsOtherHosts reports whether r can deny requests for some hosts, but does not list the given one.
-func (r *Rule) restrictsOtherHosts(name string) bool {
-	canDeny := r.Action == "reject" || len(r.AllowClients) > 0 || r.ClientCertificate != "" || r.Auth.Type != ""
-	return canDeny && len(r.Hosts) > 0 && !shareAlias(r.Hosts, []string{name})
+// restrictsOtherHosts reports whether the rules can deny a request that they admit for the given host.
+func restrictsOtherHosts(rules []Rule, name string) bool {
+	isExempt := false // an earlier rule for some hosts takes precedence
+	for i := range rules {
+		r := &rules[i]
+		setsAccess := len(r.AllowClients) > 0 || r.ClientCertificate != "" || r.Auth.Type != ""
+		if (setsAccess || r.Action == "reject") && (len(r.Hosts) > 0 || isExempt) && !shareAlias(r.Hosts, []string{name}) {
+			return true
+		}
+		isExempt = isExempt || len(r.Hosts) > 0 && (setsAccess || r.Action == "route" || r.Action == "files")
+	}
+	return false
 }
 
 // claimedAliases returns the aliases of a virtual host of n without its unclaimed names.

@@ -16,12 +16,17 @@ type formerSite struct {
 	names    hostSet // empty unless they were aliases of the worker's only and default virtual host
 	paths    []Path
 	balancer string
-	isKept   bool // the worker has returned without the names
+	since    int64 // leader time of the first undeployment
+	isKept   bool  // the worker has returned without the names
 }
 
 // formerSiteOf returns the record for n, which is about to lose contexts, or nil.
 func (s *State) formerSiteOf(n *Node) *formerSite {
-	if n.former != nil || s.Schema() < claimsSchema || n.Config.Fixed {
+	if s.Schema() < claimsSchema || n.Config.Fixed {
+		return nil
+	}
+	// An undeployment long ago was not part of this shutdown.
+	if n.former != nil && (n.former.isKept || s.Time()-n.former.since < tombstoneMillis) {
 		return n.former
 	}
 	names := slices.DeleteFunc(s.siteNamesOf(n), func(name string) bool { return !s.HasHost(name) })
@@ -29,13 +34,13 @@ func (s *State) formerSiteOf(n *Node) *formerSite {
 	case len(names) == 0:
 		return nil
 	case len(n.VHosts) > 1 || !slices.ContainsFunc(mapSlice(n.VHosts[0].Aliases, CanonicalHost), isDefaultAlias):
-		return new(formerSite)
+		return &formerSite{since: s.Time()}
 	}
 	var paths []Path
 	for _, c := range n.VHosts[0].Contexts {
 		paths = append(paths, c.Path)
 	}
-	return &formerSite{names: newHostSet(names), paths: paths, balancer: n.Config.Balancer}
+	return &formerSite{names: newHostSet(names), paths: paths, balancer: n.Config.Balancer, since: s.Time()}
 }
 
 // KeepsHost reports whether one of the aliases of n is a former name, which the worker no longer registers.
@@ -128,16 +133,17 @@ func (n *Node) dropKeptHosts(names hostSet) {
 }
 
 func (f *formerSite) write(w *writer) {
-	w.array(4)
+	w.array(5)
 	writeStrings(w, f.names)
 	writeStrings(w, f.paths)
 	w.str(f.balancer)
+	w.int(f.since)
 	w.bool(f.isKept)
 }
 
 func readFormerSite(r *reader) *formerSite {
-	r.array(4)
-	return &formerSite{names: readStrings[string](r), paths: readStrings[Path](r), balancer: r.str(), isKept: r.bool()}
+	r.array(5)
+	return &formerSite{names: readStrings[string](r), paths: readStrings[Path](r), balancer: r.str(), since: r.int(), isKept: r.bool()}
 }
 
 // withPseudonyms accepts a nil record.
@@ -145,5 +151,5 @@ func (f *formerSite) withPseudonyms(n Names) *formerSite {
 	if f == nil {
 		return nil
 	}
-	return &formerSite{newHostSet(n.renameHosts(f.names)), mapSlice(f.paths, n.renamePath), n("b", f.balancer), f.isKept}
+	return &formerSite{newHostSet(n.renameHosts(f.names)), mapSlice(f.paths, n.renamePath), n("b", f.balancer), f.since, f.isKept}
 }

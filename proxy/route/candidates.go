@@ -48,11 +48,10 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 
 // whyPassedOver describes the obstacles of an enabled context that have no status of their own, or returns "".
 func (x *Explanation) whyPassedOver(p *hostGroup, c *candidate) string {
-	t := x.Decision.table
-	if t == nil || c.status != enabled {
+	if c.status != enabled {
 		return ""
 	}
-	o := c.context.obstacles() | eligibility.Withheld.If(t.isWithheld(p.deployment(c)))
+	o := c.context.obstacles() | eligibility.Withheld.If(x.table.isWithheld(p.deployment(c)))
 	return o.WhyNot(eligibility.Obstacles.CanReplace)
 }
 

@@ -118,6 +118,9 @@ func (d *Decision) Decide(t *Table, f *Request) {
 // decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	d.decideForHost(t, f, f.host, tr)
+	if t.claims.unclaimed.size > 0 {
+		d.refuseOtherSites(t, f, tr)
+	}
 	if t.claims.sessionHosts.size > 0 {
 		d.keepEarlierSession(t, f, tr)
 	}

@@ -24,7 +24,8 @@
 //     capacity and ejection play no part in that.
 //  5. balance: any other request is balanced.
 //
-// While an alias is being added to a site, keepEarlierSession then returns a session to a worker that lacks it.
+// While an alias is being added to a site, refuseOtherSites then keeps its requests from other sites, and
+// keepEarlierSession returns a session to a worker that lacks it.
 //
 // # The order of selection
 //

@@ -22,6 +22,7 @@ type Explanation struct {
 	Steps    []Step
 	Outcome  string // one-line summary, such as "app-2, session moved from app-4"
 
+	table  *Table
 	group  *pathGroup    // the group of the matching context, or nil
 	filter contextFilter // selects the host groups that apply to the request
 }
@@ -37,7 +38,7 @@ func Explain(t *Table, f *Request) Explanation {
 	if d.Node != nil && t.IsProvisional(d.Node) {
 		tr.add("route", "%s is provisional: this replica routes to it, but the cluster has not stored its registration yet", d.Node.Route)
 	}
-	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.describeOutcome(), group: tr.group, filter: tr.filter}
+	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.describeOutcome(), table: t, group: tr.group, filter: tr.filter}
 }
 
 func (d *Decision) describeOutcome() string {

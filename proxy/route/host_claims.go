@@ -1,7 +1,10 @@
 package route
 
 import (
+	"cmp"
+	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
@@ -10,16 +13,16 @@ import (
 // hostClaims mirrors what the state knows about host names that are being added to a site's workers. All
 // names are normalized.
 type hostClaims struct {
-	unclaimed    trie[struct{}] // registered names that count as unknown, unless they are remembered
-	sessionHosts trie[[]string] // by route; see fsm.State.SessionHosts
+	unclaimed    trie[*aliasSet] // registered names that count as unknown unless they are remembered, each with a virtual host
+	sessionHosts trie[[]string]  // by route; see fsm.State.SessionHosts
 }
 
-// noteUnclaimed records the unclaimed names of w, whose record is n. An entry ends with the last virtual
-// host that has the name.
+// noteUnclaimed records the unclaimed names of w, whose record is n. An entry ends with the claim, or with the last
+// virtual host that has the name.
 func (b *builder) noteUnclaimed(w *worker, n *fsm.Node) {
 	for _, v := range w.vhosts {
 		for _, name := range b.state.UnclaimedHosts(n, v.raw) {
-			b.claims.unclaimed.put(b.cow, hostname.NormalizeAlias(name), struct{}{})
+			b.claims.unclaimed.put(b.cow, hostname.NormalizeAlias(name), v)
 		}
 	}
 }
@@ -42,6 +45,32 @@ func (b *builder) noteSessionHosts(r fsm.JVMRoute, n *fsm.Node) {
 	} else {
 		b.claims.sessionHosts.put(b.cow, string(r), names)
 	}
+}
+
+// refuseOtherSites replaces d if it sends the request for an unclaimed name to another site.
+func (d *Decision) refuseOtherSites(t *Table, f *Request, tr *trace) {
+	if d.Node == nil || d.Context.ID().Host == "" {
+		return
+	}
+	site := d.Context.ID().Host
+	for name := f.host; name != "" && !t.isKnownAlias(name); name = parentWildcard(name) {
+		if own, waits := t.claims.unclaimed.get(name); waits && !own.has(site) && !slices.Contains(own.raw, site) {
+			if tr != nil {
+				tr.add("host", "%s belongs to another site", d.Node.Route)
+			}
+			*d = Decision{Why: NoContext, Status: cmp.Or(t.settings.NoContextStatus, http.StatusNotFound)}
+			return
+		}
+	}
+}
+
+// parentWildcard returns the next less specific alias for a normalized name, or "".
+func parentWildcard(name string) string {
+	dot := strings.IndexByte(name[1:], '.')
+	if dot < 0 || len(name) > maxDomainLength {
+		return ""
+	}
+	return name[dot+1:]
 }
 
 // keepEarlierSession replaces d if the request's session is on a worker that served its host before other

@@ -49,7 +49,10 @@ func TestSessionIDReachesNoOtherSite(t *testing.T) {
 		}, "w1"},
 		"a rule for other hosts": {rule(fsm.Rule{Hosts: []string{"intranet"}, AllowClients: []string{"10.0.0.0/8"}}), "w1"},
 		"a rule for this host":   {rule(fsm.Rule{Hosts: []string{"sso.example"}, PathPrefix: "/admin", Action: "reject"}), "w2"},
-		"a rule for all hosts":   {rule(fsm.Rule{PathPrefix: "/admin", Action: "reject"}), "w2"},
+		"a rule for the remaining hosts": {func(s *fsm.Settings) {
+			s.Rules = []fsm.Rule{{Hosts: []string{"sso.example", "git.example"}, Action: "route"}, {Action: "reject"}}
+		}, "w1"},
+		"a rule for all hosts": {rule(fsm.Rule{PathPrefix: "/admin", Action: "reject"}), "w2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture()
@@ -142,4 +145,14 @@ func TestDeclaredHostIgnoresSitesThatItCannotReach(t *testing.T) {
 			w.checkOutcomes(t, map[string]string{"shop.example/": c.want, "git.example/": "w2"})
 		})
 	}
+}
+
+func TestUnclaimedNameReachesNoOtherSite(t *testing.T) {
+	w := newFixture()
+	w.start(t, 3, "localhost,git.example", 100, "/")
+	w.start(t, 2, "localhost", 100, "/shop")
+	w.start(t, 1, "localhost,shop.example,*.shop.example", -1, "/shop")
+	w.setApplications(t, fsm.Application{Context: "/shop", Hosts: []string{"old.example", "www.git.example"}})
+	w.checkOutcomes(t, map[string]string{"shop.example/shop/": "w2", "shop.example/login": "404", "eu.shop.example/login": "404",
+		"other.example/login": "w3", "old.example/shop/": "w2", "www.git.example/": "w3"})
 }

@@ -168,18 +168,23 @@ func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expecte
 		return nil
 	}
 	a := t.expected.declarationOf(host)
-	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || a.required == 0 && !a.hasRivalIn(g, balancer) {
+	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || a.required == 0 && !t.hasRival(a, g, balancer) {
 		return nil
 	}
 	return a
 }
 
-// hasRivalIn reports whether g has a site that has none of the hosts of a, and that unknown hosts can reach.
-func (a *expectedApp) hasRivalIn(g *pathGroup, balancer string) bool {
+// hasRival reports whether g has a site that unknown hosts can reach, and that has none of the hosts of a,
+// with or without "www".
+func (t *Table) hasRival(a *expectedApp, g *pathGroup, balancer string) bool {
 	filter := contextFilter{checkExclusive: true, balancer: balancer}
-	isOwn := func(name string) bool { return hostname.Matches(a.hosts, name) }
+	isOwn := func(name string) bool {
+		isVariant := func(host string) bool { return strings.TrimPrefix(host, "www.") == strings.TrimPrefix(name, "www.") }
+		return hostname.Matches(a.hosts, name) || slices.ContainsFunc(a.hosts, isVariant)
+	}
 	return slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool {
-		return filter.admits(&p) && p.anyContext().ID().Host != "" && !slices.ContainsFunc(p.aliases.names, isOwn)
+		site := p.anyContext().ID().Host
+		return filter.admits(&p) && site != "" && !t.isUnclaimed(site) && !slices.ContainsFunc(p.aliases.names, isOwn)
 	})
 }
 

@@ -96,6 +96,9 @@ func (b *builder) rememberHost(spelling string) {
 		return
 	}
 	b.remembered.names.put(b.cow, name, spelling)
+	if b.state.HasHost(spelling) {
+		b.claims.unclaimed.remove(b.cow, name)
+	}
 	if _, registered := b.aliases.get(name); !registered {
 		b.remembered.vacant++
 	}
