@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -18,6 +19,14 @@ var forum = portal{"forum.test", "forum1", "forum2"}
 // is drained, the other must receive the visitors. The leader is killed in between.
 func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 	defer l.pauseOperator(ctx)()
+	if err := l.awaitCaughtUp(ctx); err != nil {
+		return forum.host, err
+	}
+	settings, _, err := admin.GetSettings.Call(ctx, l.cluster.Running()[0], admin.AtRequest{})
+	if err != nil {
+		return forum.host, err
+	}
+	requiresAlias := slices.ContainsFunc(settings.Keys, func(k admin.SharedKey) bool { return strings.HasSuffix(k.Key, "use_alias") && k.Value == "true" })
 	names, workers := []string{forum.oldWorker, forum.newWorker}, make([]*worker, 2)
 	defer func() {
 		err = errors.Join(err, l.removePortals(ctx, slices.DeleteFunc(workers, func(w *worker) bool { return w == nil })))
@@ -40,7 +49,9 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 		if err != nil {
 			return names[i], err
 		}
-		l.visitPortal(ctx, forum, names[1-i])
+		if other := workers[1-i]; !requiresAlias || other.spec.Host == forum.host {
+			l.visitPortal(ctx, forum, other.Name)
+		}
 		if err := l.insist(ctx, l.rng, intentOrder("release", names[i], "")); err != nil {
 			return names[i], err
 		}
