@@ -284,7 +284,7 @@ func TestAJPWrongSecretIsReported(t *testing.T) {
 		t.Error(err)
 	}
 	testenv.Eventually(t, "it is shown", func() bool {
-		return why() == "responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
+		return why() == "the worker responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
 	})
 	w.setHandler(wants("s3cret"))
 	r.get("/").want(t, 200, "")
