@@ -47,6 +47,8 @@ type RollPlan struct {
 	OnlyContext bool   `json:"only_context,omitempty"` // only the application is drained, not the whole worker
 	Domain      string `json:"domain,omitempty"`       // the domain to which it is restricted
 	Explicit    bool   `json:"explicit,omitempty"`     // an operator has listed the workers
+
+	SkipJudgement bool `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it; requires schema version 7
 }
 
 // RollWorker is a worker in a rolling deployment.
@@ -73,6 +75,8 @@ type RollVerdict struct {
 	Doubt  string         `json:"doubt,omitempty"` // why the deployment must not go on yet
 	New    RolloutVersion `json:"new"`             // the updated workers
 	Old    RolloutVersion `json:"old"`             // the workers that still have the old version
+
+	OldIsWorse bool `json:"old_is_worse,omitempty"` // the old version fails most requests, or clearly more than the new one
 }
 
 // Progress returns a phrase such as "1 of 3 workers updated; app-2 draining".
@@ -161,6 +165,7 @@ func (q *RollStartRequest) Command() (fsm.Command, error) {
 		return fsm.Command{}, err
 	}
 	r.Script, r.Artifacts, r.OnlyContext, r.Domain, r.IsExplicit = q.Script, q.Artifacts, q.OnlyContext, q.Domain, q.Explicit
+	r.SkipsJudgement = q.SkipJudgement
 	return r.StartCommand(q.Replaces), nil
 }
 

@@ -37,6 +37,8 @@ type Roll struct {
 	Domain      string // if set, only the workers of this domain take part
 	IsExplicit  bool   // an operator has listed the workers, so no others take part
 
+	SkipsJudgement bool // neither harm nor doubt stops the deployment; requires schema version 7
+
 	Workers []RollWorker // sorted by route
 	Failure string       // why the deployment has stopped, or ""
 	By      string
@@ -209,7 +211,24 @@ func (t applier) startRoll(r Roll, replaces int64) {
 	}
 	r.By, r.Since = t.c.By, t.Time()
 	t.putRoll(&r)
-	t.addRollEvent(&r, "started, "+r.String())
+	t.addRollEvent(&r, "started"+judgementNote(r.SkipsJudgement)+", "+r.String())
+}
+
+// overruleSchema is the schema version from which an operator can skip the judgement of a new version.
+const overruleSchema = 7
+
+// judgementNote returns what an event adds to its verb if the judgement is skipped.
+func judgementNote(isSkipped bool) string {
+	if isSkipped {
+		return " without judgement"
+	}
+	return ""
+}
+
+// skipsJudgement reports whether c turns off the judgement of a deployment.
+func (c *Command) skipsJudgement() bool {
+	change := rollChangePayload.get(c)
+	return change != nil && change.roll.SkipsJudgement
 }
 
 // updateRoll stores r, which must be a copy, with the workers and the failure of the change.
@@ -266,6 +285,9 @@ var rollFields = fieldTable[Roll]{
 		validator("The reason has a bad value", func(text string) bool { return len(text) <= maxReason && !hasControlChars(text) })),
 	newField("by", func(r *Roll) *string { return &r.By }, userCodec, "", nil),
 	newField("since", func(r *Roll) *int64 { return &r.Since }, millisCodec, 0, nil),
+	sinceSchema(overruleSchema, fieldTable[Roll]{
+		newField("skip_judgement", func(r *Roll) *bool { return &r.SkipsJudgement }, boolCodec, false, nil),
+	}),
 }
 
 func renameRollWorkers(n Names, list []RollWorker) []RollWorker {

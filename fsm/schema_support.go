@@ -43,6 +43,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the deadline of a rollout is new: " + upgradeAdvice
 	case c.Rollout != nil && c.Rollout.ReusesWorkers && version < versionsSchema:
 		return "a rollout that reuses workers is new: " + upgradeAdvice
+	case version < overruleSchema && c.skipsJudgement():
+		return "skipping the judgement is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.Zone != "" && version < zonesSchema:
 		return "the zone of a worker is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.KeepsBalancer && version < 5:

@@ -22,7 +22,7 @@ func RollsOf(s *fsm.State) (list []admin.Roll) {
 func RollOf(r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 	out := admin.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []admin.RollWorker{}, RollPlan: admin.RollPlan{
 		RollKey: admin.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
-		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit,
+		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
 	}}
 	out.Judged = v != nil
 	if v == nil {
