@@ -73,9 +73,8 @@ func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
 // any time, which depends on the client too.
 func (d *Decision) Responded(status int) {
 	if d.assignment.trial != nil || d.inRoll.trial != nil {
-		succeeded := outcome.OfStatus(status) == outcome.Served
-		d.assignment.stopTiming(succeeded)
-		d.inRoll.stopTiming(succeeded)
+		d.assignment.responded(d.Context, status)
+		d.inRoll.responded(d.Context, status)
 	}
 	if d.group != nil && !d.receiving {
 		d.receiving = true

@@ -74,10 +74,10 @@ func (d *Decision) Begin() {
 		d.group.Start()
 	}
 	if d.assignment.trial != nil {
-		d.assignment.begin(d.Node, d.crossesZones())
+		d.assignment.begin(d.Node, d.Context, d.crossesZones())
 	}
 	if d.inRoll.trial != nil {
-		d.inRoll.begin(d.Node, d.crossesZones())
+		d.inRoll.begin(d.Node, d.Context, d.crossesZones())
 	}
 }
 
@@ -182,6 +182,9 @@ func (d *Decision) balance(e *selection, f *Request, tr *trace) (best *candidate
 	if best != nil && best != e.lastResort {
 		if e.table.hasApplications {
 			best = e.refine(best)
+		}
+		if e.table.trials.byPath != nil {
+			best = d.skipCold(e, best, f, tr)
 		}
 		best = e.skipFull(best, f)
 		if e.version == fsm.NewVersion {

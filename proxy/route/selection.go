@@ -27,6 +27,7 @@ type selection struct {
 
 	capacity     capacity // set by skipFull
 	skipsFull    bool     // workers without capacity are skipped; set by skipFull
+	skipsCold    bool     // cold workers are skipped; set by skipCold
 	skipOutliers bool     // suspected outliers are skipped; set by divertFromOutlier
 
 	checks checkVerdict // computed on first use; see verdict
@@ -149,7 +150,7 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || e.skipsFull && e.lacksCapacity(c)
+	return slices.Contains(e.tried, c.node) || e.skipsFull && e.lacksCapacity(c) || e.skipsCold && e.table.isCold(c)
 }
 
 // isSkippedOutlier is separate from isExcluded so that the compiler can inline it.

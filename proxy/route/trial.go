@@ -26,6 +26,7 @@ type trial struct {
 
 	counters *trialstats.Counters
 	owed     *atomic.Int64 // the new sessions that the new version of a rollout lacks in this step, in hundredths
+	others   *otherTrials
 }
 
 // trials holds the trials of a table.
@@ -34,7 +35,8 @@ type trials struct {
 	rollouts []*fsm.Rollout
 	rolls    []*fsm.Roll
 
-	byPath map[string][]*trial // nil if there are none
+	byPath         map[string][]*trial // nil if there are none
+	ofWholeWorkers []*trial            // the rolls that restart workers
 }
 
 func isSameSlice[T any](a, b []T) bool {
@@ -64,6 +66,7 @@ func (all *trials) add(path fsm.Path, t *trial, earlier map[string][]*trial) {
 		if was.id != t.id || (was.roll == nil) != (t.roll == nil) {
 			continue
 		}
+		t.others = was.others
 		if was.step == t.step {
 			t.counters, t.owed = was.counters, was.owed
 		} else {
@@ -71,7 +74,10 @@ func (all *trials) add(path fsm.Path, t *trial, earlier map[string][]*trial) {
 		}
 	}
 	if t.counters == nil {
-		t.counters, t.owed = trialstats.New(), new(atomic.Int64)
+		t.counters, t.owed, t.others = trialstats.New(), new(atomic.Int64), newOtherTrials()
+	}
+	if t.roll != nil && !t.roll.OnlyContext {
+		all.ofWholeWorkers = append(all.ofWholeWorkers, t)
 	}
 	if all.byPath == nil {
 		all.byPath = map[string][]*trial{}
@@ -92,6 +98,7 @@ type assignment struct {
 	trialstats.Attempt
 	setsCookie bool // the response sets the version cookie
 	diverted   bool // the new version had no free slot for the request
+	isOther    bool // the request is for another application of a worker in a roll
 }
 
 // join makes the request take part in t.
@@ -115,9 +122,13 @@ func (t *trial) bucketOfAddress(client netip.Addr) uint8 {
 	return t.bucket(binary.BigEndian.Uint64(b[:8]))
 }
 
-// joinRoll makes the request take part in the rolling deployment that covers d.Context, if there is one.
+// joinRoll makes the request take part in the rolling deployment that covers d.Context or its worker.
 func (d *Decision) joinRoll(e *selection, f *Request) {
-	if t := e.rollOf(d.Path, d.Node); t != nil {
+	t := e.rollOf(d.Path, d.Node)
+	if t == nil {
+		t, d.inRoll.isOther = e.table.trials.rollOfWorker(d.Node), true
+	}
+	if t != nil {
 		d.inRoll.join(t, e, f)
 		d.inRoll.Drawn = d.newSession && t.isSplit
 	}
@@ -147,8 +158,8 @@ func (e *selection) hasAlias(alias string) bool {
 	return false
 }
 
-// begin records that the request goes to the worker n.
-func (a *assignment) begin(n *Node, crossesZones bool) {
+// begin records that the request goes to the context c of the worker n.
+func (a *assignment) begin(n *Node, c *Context, crossesZones bool) {
 	t := a.trial
 	if a.diverted {
 		a.Version = fsm.NewVersion
@@ -162,13 +173,28 @@ func (a *assignment) begin(n *Node, crossesZones bool) {
 	if a.diverted {
 		a.Version, a.Drawn = fsm.OldVersion, false
 	}
-	t.counters.StartTiming(&a.Attempt, crossesZones)
+	a.selectCounters(n, c)
+	if a.trial == nil {
+		return
+	}
+	if a.Version == fsm.NewVersion {
+		a.trial.counters.NoteRequest(c)
+	}
+	a.trial.counters.StartTiming(&a.Attempt, crossesZones)
 }
 
-// stopTiming ends the wait for the response headers, if the request takes part in a trial.
-func (a *assignment) stopTiming(succeeded bool) {
+// selectCounters replaces the trial of a roll with that of the other application, if the request is for one.
+func (a *assignment) selectCounters(n *Node, c *Context) {
+	if a.isOther {
+		a.trial, a.isOther = a.trial.others.of(n, c), false
+	}
+}
+
+// responded ends the wait for the response headers, if the request takes part in a trial.
+func (a *assignment) responded(c *Context, status int) {
 	if a.trial != nil {
-		a.trial.counters.StopTiming(&a.Attempt, succeeded)
+		a.trial.counters.NoteResponse(c)
+		a.trial.counters.Responded(&a.Attempt, status)
 	}
 }
 
@@ -177,15 +203,52 @@ func (a *assignment) record(kind outcome.Kind) { a.trial.counters.Record(&a.Atte
 // RecordRejection counts a request for which d.Node had no free slot as a failure of that worker's
 // version, if the application is being deployed. Call it instead of Begin.
 func (d *Decision) RecordRejection() {
-	d.assignment.recordRejection(d.Node)
-	d.inRoll.recordRejection(d.Node)
+	d.assignment.recordRejection(d.Node, d.Context)
+	d.inRoll.recordRejection(d.Node, d.Context)
 }
 
-func (a *assignment) recordRejection(n *Node) {
-	if a.trial != nil {
-		a.Version = a.trial.versionOf(n)
-		a.record(outcome.Overloaded)
+func (a *assignment) recordRejection(n *Node, c *Context) {
+	if a.trial == nil {
+		return
 	}
+	rejected := *a
+	rejected.Version = a.trial.versionOf(n)
+	rejected.selectCounters(n, c)
+	if rejected.trial != nil {
+		rejected.record(outcome.Overloaded)
+	}
+}
+
+// maxColdRequests is the number of requests that a cold worker receives. It suffices to prove that it hangs.
+const maxColdRequests = errorrate.MinFailures
+
+// isCold reports whether enough requests are waiting for the first response of a new version on c.
+func (t *Table) isCold(c *candidate) bool {
+	return c.context.InFlight() >= maxColdRequests &&
+		slices.ContainsFunc(t.trials.byPath[string(c.context.Path)], func(x *trial) bool { return x.counters.IsCold(c.context) })
+}
+
+// skipCold replaces a selected worker that is cold with an ordinary one, preferably of the same version.
+func (d *Decision) skipCold(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
+	if e.method() != methodRoundRobin || !e.table.isCold(selected) {
+		return selected
+	}
+	before := *e
+	e.skipsCold = true
+	other, _ := e.scanCandidates(passEnabled + 1)
+	if other == nil && e.version == fsm.NewVersion && e.rollout.IsAnalyzed() && !e.known && !d.assignment.trial.rollout.isTester(f) {
+		e.version = fsm.OldVersion
+		other, _ = e.scanCandidates(passEnabled + 1)
+	}
+	if other == nil {
+		*e = before
+		return selected
+	}
+	d.assignment.Drawn = d.assignment.Drawn && e.version == before.version
+	if tr != nil {
+		tr.add("choose", "skipping %s, which has not answered its first requests yet", selected.node.Route)
+	}
+	return e.refine(other)
 }
 
 // RolloutOutcomes returns this replica's outcomes for each rollout that is running or paused, and for each
@@ -196,8 +259,9 @@ func (t *Table) RolloutOutcomes() (list []errorrate.Step) {
 			if x.rollout != nil && !x.rollout.IsAnalyzed() {
 				continue
 			}
-			step := errorrate.Step{Context: path, Rollout: x.id, IsRoll: x.roll != nil, Number: x.step}
-			step.Old, step.New = x.counters.Collect()
+			step := x.counters.Collect()
+			step.Context, step.Rollout, step.IsRoll, step.Number = path, x.id, x.roll != nil, x.step
+			step.Others = x.others.collect()
 			list = append(list, step)
 		}
 	}

@@ -217,10 +217,12 @@ func TestTrialClassifiesRequestsByTheOldVersionsPace(t *testing.T) {
 		if got := w.stepOutcomes(t).New.All(); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
-		<-time.After(time.Millisecond)
-		w.stepOutcomes(t)
+		<-time.After(time.Minute) // past the warm-up
+		if got := w.stepOutcomes(t).New.All(); got.Hung != 1 {
+			t.Errorf("during the hang: got %+v", got)
+		}
 		hung.Record(true)
-		want = errorrate.Tally{Requests: 3, Failures: 1, ClientErrors: 1, Slow: 2, Hung: 1}
+		want = errorrate.Tally{Requests: 3, Failures: 1, ClientErrors: 1, Slow: 1}
 		if got := w.stepOutcomes(t).New.All(); got != want {
 			t.Errorf("after the hang: got %+v, want %+v", got, want)
 		}
@@ -269,6 +271,16 @@ func TestRollCountsOutcomesByTheStageOfTheWorker(t *testing.T) {
 	got := w.stepOutcomes(t)
 	if !got.IsRoll || got.Rollout != 7 || got.New.Drawn.Failures != 1 || got.Old.All().Failures != 2 {
 		t.Errorf("got %+v and %+v", got.New.All(), got.Old.All())
+	}
+	w.apply(t, (&fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "w4", Port: 1, Stage: fsm.RollDraining}}}).UpdateCommand())
+	if others := w.stepOutcomes(t).Others; len(others) != 1 || others[0].Context != "/api" || others[0].New.Drawn.Failures == 0 || others[0].Old.Drawn.Failures < 2 {
+		t.Errorf("the other applications have %+v", others)
+	}
+	r.Run, r.OnlyContext = 8, true
+	w.apply(t, r.StartCommand(7))
+	w.complete(pathRequest("/api", "JSESSIONID=a.w1"), true)
+	if others := w.stepOutcomes(t).Others; others != nil {
+		t.Errorf("a roll of one context counts %+v", others)
 	}
 	r.Failure = "stopped"
 	w.apply(t, r.UpdateCommand())
@@ -329,4 +341,34 @@ func TestRollIgnoresAnotherSiteOfTheSameWorker(t *testing.T) {
 	if got := w.stepOutcomes(t).New.All(); got != (errorrate.Tally{Requests: 1}) {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestColdWorkerReceivesOnlyAFewNewSessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startRollout(t, 1)
+		w.act(t, fsm.RolloutPromote)
+		w.act(t, fsm.RolloutPromote)
+		begin := func(want string, cookies ...string) *Decision {
+			t.Helper()
+			d := Decide(w.table, pathRequest("/shop", cookies...))
+			if d.Node.Route != want {
+				t.Errorf("got %s, want %s", d.Node.Route, want)
+			}
+			d.Begin()
+			return &d
+		}
+		first := begin("w1")
+		<-time.After(time.Second)
+		for range maxColdRequests - 1 {
+			begin("w1")
+		}
+		begin("w2")
+		begin("w1", "beta=1")
+		begin("w1", "JSESSIONID=a.w1")
+		w.apply(t, statusCommand("w2", -1))
+		begin("w1") // there is no other
+		w.apply(t, statusCommand("w2", 100))
+		first.Responded(200)
+		begin("w1")
+	})
 }

@@ -10,7 +10,7 @@ import (
 
 // The analysis compares two kinds of requests separately. No client can choose the version of a drawn
 // request, so bad requests of that kind affect both versions alike. A client can aim all others at the new
-// version, with a cookie. They are therefore compared without the client that has the symptom most, unless
+// version, with a cookie. They are therefore compared without the client that is worst off, unless
 // the new version has practically no other client.
 
 // criteria are the terms on which two versions are compared.
@@ -21,8 +21,10 @@ type criteria struct {
 	// the baseline counts too.
 	isReplaced bool
 	baseline   errorrate.Tally // the old version's earlier requests
-	// hasOnlyErrors is set if the baseline lacks the other symptoms, because this replica has not seen it.
+	// hasOnlyErrors is set if the baseline lacks the other results, because this replica has not seen it.
 	hasOnlyErrors bool
+	// isOther is set for another application of the workers in a roll, which may hardly have any traffic.
+	isOther bool
 }
 
 // A period holds the outcomes of all replicas.
@@ -60,7 +62,7 @@ const recentSpan = time.Minute
 // An analysis collects the outcomes of one step of a rollout, or of a whole rolling deployment.
 type analysis struct {
 	whole  period
-	recent period // reveals a symptom that starts late, and the end of a warm-up
+	recent period // reveals a fault that starts late, and the end of a warm-up
 }
 
 func (a *analysis) add(old, new *errorrate.Version, elapsed time.Duration) {
@@ -68,7 +70,7 @@ func (a *analysis) add(old, new *errorrate.Version, elapsed time.Duration) {
 	a.recent.add(old, new, elapsed, math.Exp(-float64(elapsed)/float64(recentSpan)))
 }
 
-// A comparison holds the counts of a symptom in the new version, and what they should be.
+// A comparison holds the counts of a level in the new version, and what they should be.
 type comparison struct{ new, reference errorrate.Counts }
 
 func (c comparison) increase() float64 { return c.new.Rate() - c.reference.Rate() }
@@ -76,9 +78,9 @@ func (c comparison) increase() float64 { return c.new.Rate() - c.reference.Rate(
 // isSignificant reports whether chance does not explain the increase.
 func (c comparison) isSignificant() bool { return c.new.Exceeds(c.reference, 4) }
 
-func (c comparison) describe(s *symptom) string {
+func (c comparison) describe(l *level) string {
 	format := func(rate float64) string { return fmt.Sprintf("%.3g%%", math.Round(rate*1e4)/100) }
-	return "the " + s.name + " is " + format(c.new.Rate()) + " instead of " + format(c.reference.Rate())
+	return "the " + l.name + " is " + format(c.new.Rate()) + " instead of " + format(c.reference.Rate())
 }
 
 // minSample is the number of requests below which a group counts as empty.
@@ -86,39 +88,39 @@ const minSample = 20
 
 // reference returns the counts that the new version is compared with, given a group of the old version's
 // requests.
-func (p *period) reference(s *symptom, c *criteria, old errorrate.Tally) errorrate.Counts {
-	n, rate := p.old.All().Requests, max(s.counts(old).Rate(), s.counts(p.expectedOthers).Rate())
+func (p *period) reference(l *level, c *criteria, old errorrate.Tally) errorrate.Counts {
+	n, rate := p.old.All().Requests, max(l.counts(old).Rate(), l.counts(p.expectedOthers).Rate())
 	if c.isReplaced {
-		n, rate = n+c.baseline.Requests, max(rate, s.counts(c.baseline).Rate())
-		if n < minSample { // nothing is known about the old version, so assume that it had no symptom
-			n = max(minSample, s.counts(p.new.All()).Requests)
+		n, rate = n+c.baseline.Requests, max(rate, l.counts(c.baseline).Rate())
+		if n < minSample { // nothing is known about the old version, so assume that it served every request quickly
+			n = max(minSample, l.counts(p.new.All()).Requests)
 		}
 	}
 	return errorrate.Counts{Requests: n, Failures: n * rate}
 }
 
-// isGuess reports whether the reference of a symptom is an assumption. That is safe for errors, but many
+// isGuess reports whether the reference of a level is an assumption. That is safe for errors, but many
 // applications have 4xx responses or long requests.
-func (p *period) isGuess(s *symptom, c *criteria) bool {
+func (p *period) isGuess(l *level, c *criteria) bool {
 	known := p.old.All().Requests
 	if !c.hasOnlyErrors {
 		known += c.baseline.Requests
 	}
-	return c.isReplaced && !s.isErrors() && known < minSample
+	return c.isReplaced && !l.isErrors() && known < minSample
 }
 
 // withoutWorstClient returns the counts of the new version's other requests, except those of the client that
 // is furthest above the rate. Clients are told apart by address or, if nearly all share one, by session.
-func (p *period) withoutWorstClient(s *symptom, c *criteria, rate float64) errorrate.Counts {
+func (p *period) withoutWorstClient(l *level, c *criteria, rate float64) errorrate.Counts {
 	worstOf := func(buckets *[errorrate.Buckets]errorrate.Tally) (at int, worst errorrate.Counts) {
 		for i := range buckets {
-			if x := s.counts(buckets[i]); i == 0 || x.Failures-x.Requests*rate > worst.Failures-worst.Requests*rate {
+			if x := l.counts(buckets[i]); i == 0 || x.Failures-x.Requests*rate > worst.Failures-worst.Requests*rate {
 				at, worst = i, x
 			}
 		}
 		return at, worst
 	}
-	all := s.counts(p.new.Others())
+	all := l.counts(p.new.Others())
 	at, worst := worstOf(&p.new.ByAddress)
 	elsewhere := all.Requests - worst.Requests + p.old.Others().Requests - p.old.ByAddress[at].Requests
 	if elsewhere < minSample {
@@ -126,7 +128,7 @@ func (p *period) withoutWorstClient(s *symptom, c *criteria, rate float64) error
 	}
 	// A gateway can be the only caller, and its experience is then that of all users.
 	hasNoOtherAddress := p.seconds >= minLoneSeconds && elsewhere < maxLoneRate*p.seconds
-	if c.isReplaced && hasNoOtherAddress && p.largestSession(s) >= minLoneShare*all.Requests {
+	if c.isReplaced && hasNoOtherAddress && p.largestSession(l) >= minLoneShare*all.Requests {
 		return all
 	}
 	return all.Plus(worst.Times(-1))
@@ -140,80 +142,97 @@ const (
 	minLoneShare   = 0.9
 )
 
-func (p *period) largestSession(s *symptom) (requests float64) {
+func (p *period) largestSession(l *level) (requests float64) {
 	for _, t := range p.new.BySession {
-		requests = max(requests, s.counts(t).Requests)
+		requests = max(requests, l.counts(t).Requests)
 	}
 	return requests
 }
 
 // comparable returns the comparisons that no single client can distort.
-func (p *period) comparable(s *symptom, c *criteria) [2]comparison {
-	drawn := s.counts(p.old.Drawn)
-	drawn.Failures = max(drawn.Failures, drawn.Requests*s.counts(p.expectedDrawn).Rate())
-	others := p.reference(s, c, p.old.Others())
-	return [2]comparison{{s.counts(p.new.Drawn), drawn}, {p.withoutWorstClient(s, c, others.Rate()), others}}
+func (p *period) comparable(l *level, c *criteria) [2]comparison {
+	drawn := l.counts(p.old.Drawn)
+	drawn.Failures = max(drawn.Failures, drawn.Requests*l.counts(p.expectedDrawn).Rate())
+	others := p.reference(l, c, p.old.Others())
+	return [2]comparison{{l.counts(p.new.Drawn), drawn}, {p.withoutWorstClient(l, c, others.Rate()), others}}
 }
 
 // overall compares all requests.
-func (p *period) overall(s *symptom, c *criteria) comparison {
-	return comparison{s.counts(p.new.All()), p.reference(s, c, p.old.All())}
+func (p *period) overall(l *level, c *criteria) comparison {
+	return comparison{l.counts(p.new.All()), p.reference(l, c, p.old.All())}
 }
 
-// harm returns how the new version clearly harms its users with a symptom, or "".
-func (a *analysis) harm(s *symptom, c *criteria) string {
-	_, limit := s.limits(c)
-	if a.whole.isGuess(s, c) {
+// harm returns how the new version clearly harms its users at a level, or "".
+func (a *analysis) harm(l *level, c *criteria) string {
+	_, limit := l.limits(c)
+	if a.whole.isGuess(l, c) {
 		return ""
 	}
-	whole, recent := a.whole.comparable(s, c), a.recent.comparable(s, c)
+	whole, recent := a.whole.comparable(l, c), a.recent.comparable(l, c)
 	for i := range whole {
 		found := recent[i]
 		isClear := found.increase() > limit && found.isSignificant()
-		if s.warmUp > 0 {
+		if l.warmUp > 0 {
 			isClear = found.increase() > limit && whole[i].isSignificant()
 		} else if whole[i].increase() > limit && whole[i].isSignificant() {
 			found, isClear = whole[i], true
 		}
 		switch {
-		case isClear && s.isErrors():
-			return fmt.Sprintf("among comparable requests, %s; max_error_increase is %g", found.describe(s), limit)
+		case isClear && l.isErrors():
+			return fmt.Sprintf("among comparable requests, %s; max_error_increase is %g", found.describe(l), limit)
 		case isClear:
-			return "among comparable requests, " + found.describe(s)
+			return "among comparable requests, " + found.describe(l)
 		}
 	}
 	return ""
 }
 
-// doubt returns why a symptom does not allow the next step yet, or "".
-func (a *analysis) doubt(s *symptom, c *criteria) string {
-	limit, harmLimit := s.limits(c)
-	if a.whole.isGuess(s, c) {
+// doubt returns why a level does not allow the next step yet, or "".
+func (a *analysis) doubt(l *level, c *criteria) string {
+	limit, harmLimit := l.limits(c)
+	if a.whole.isGuess(l, c) {
 		limit = harmLimit
 	}
 	periods := []*period{&a.whole, &a.recent}
-	if s.warmUp > 0 {
+	if l.warmUp > 0 {
 		periods = periods[1:]
 	}
 	// One client is to blame only if enough other requests show that the version works.
-	groups := a.whole.comparable(s, c)
+	groups := a.whole.comparable(l, c)
 	hasWitnesses := groups[0].new.Requests+groups[1].new.Requests >= max(float64(c.minRequests), 1)
 	for _, p := range periods {
-		all, groups := p.overall(s, c), p.comparable(s, c)
+		all, groups := p.overall(l, c), p.comparable(l, c)
 		isWorse := func(g comparison) bool { return g.increase() > limit }
 		switch {
 		case !isWorse(all) && !(isWorse(groups[0]) && groups[0].new.Failures >= errorrate.MinFailures):
 		case hasWitnesses && !isWorse(groups[0]) && !isWorse(groups[1]):
-		case s.warmUp > 0:
-			return all.describe(s) + ", but that can be a warm-up"
+		case l.warmUp > 0:
+			return all.describe(l) + ", but that can be a warm-up"
 		default:
-			return all.describe(s) + ", but chance or a single client could explain that"
+			return all.describe(l) + ", but chance or a single client could explain that"
 		}
 	}
-	if all := a.whole.overall(s, c); s.isErrors() && all.lacksEvidence(limit) {
-		return all.describe(s) + ", and there are too few requests to rule out a higher one"
+	if all := a.whole.overall(l, c); l.isErrors() && all.lacksEvidence(limit) {
+		return all.describe(l) + ", and there are too few requests to rule out a higher one"
 	}
 	return ""
+}
+
+// minRepair is the decrease of the share of failed and hung requests from which a version is a repair.
+const minRepair = 0.1
+
+// compareOutage reports whether the new version serves clearly more requests than the old one, however
+// slowly, and whether the old one fails most requests and no fewer than the new one.
+func (a *analysis) compareOutage(c *criteria) (isRepair, isOldDown bool) {
+	compare := func(r errorrate.Result) comparison { return a.recent.overall(&levels[r], c) }
+	failed := compare(errorrate.Hung)
+	if failed.reference.Rate() < minRepair {
+		return false, false
+	}
+	isClear := -failed.increase() >= minRepair && failed.reference.Exceeds(failed.new, 1)
+	isRepair = isClear && compare(errorrate.ClientError).increase() < 0 && compare(errorrate.Redirected).increase() < minRepair
+	errors := compare(errorrate.Failed)
+	return isRepair, errors.reference.Failures >= errorrate.MinFailures && errors.reference.Rate() > 0.5 && errors.increase() <= 0
 }
 
 // A small sample with a few errors can come from a version that fails far more often. Below smallSample requests,

@@ -34,7 +34,7 @@ func withDrawn(v errorrate.Version, requests, failures float64) errorrate.Versio
 // are exact in binary.
 var split = criteria{minRequests: 200, maxErrorIncrease: 0.125}
 
-var errorRate = &symptoms[0]
+var errorRate = &levels[0]
 
 func analysisOf(old, new errorrate.Version) *analysis {
 	var a analysis
@@ -187,25 +187,68 @@ func judgeFor(j *judge, seconds int, c *criteria, old, new errorrate.Tally) (v V
 	return v
 }
 
-func TestEachSymptomHasALimitForDoubtAndOneForHarm(t *testing.T) {
-	old := errorrate.Tally{Requests: 100, ClientErrors: 10, Slow: 10, Hung: 10}
-	for _, c := range []struct {
-		more        errorrate.Tally
+func TestUsersAreWorseOffIfACumulativeShareGrows(t *testing.T) {
+	type tally = errorrate.Tally
+	usual := tally{ClientErrors: 10, Slow: 15, Hung: 5}
+	for name, c := range map[string]struct {
+		old, new    tally
 		harm, doubt string
+		oldIsWorse  bool
 	}{
-		{errorrate.Tally{Hung: 1, ClientErrors: 19, Slow: 24}, "", ""},
-		{errorrate.Tally{Hung: 3}, "", "hang is 13% instead of 10%"},
-		{errorrate.Tally{Hung: 51}, "hang is 61% instead of 10%", ""},
-		{errorrate.Tally{ClientErrors: 21}, "", "4xx responses is 31%"},
-		{errorrate.Tally{ClientErrors: 49}, "", "4xx responses is 59%"},
-		{errorrate.Tally{ClientErrors: 51}, "4xx responses is 61%", ""},
-		{errorrate.Tally{Slow: 26}, "", "slow or find no free slot is 36%"},
-		{errorrate.Tally{Slow: 51}, "slow or find no free slot is 61%", ""},
-		{errorrate.Tally{Diverted: 200}, "slow or find no free slot is 70%", ""},
+		"just below each limit":    {old: usual, new: tally{Hung: 6, ClientErrors: 28, Slow: 21}},
+		"some hang":                {old: usual, new: usual.Plus(tally{Hung: 3, Slow: 3}), doubt: "fail or hang is 8% instead of 5%"},
+		"most hang":                {new: tally{Hung: 51, Slow: 51}, harm: "fail or hang is 51%"},
+		"some 4xx":                 {old: usual, new: usual.Plus(tally{ClientErrors: 21}), doubt: "4xx responses or worse is 36%"},
+		"nearly half 4xx":          {new: tally{ClientErrors: 49}, doubt: "4xx responses or worse is 49%"},
+		"mostly 4xx":               {new: tally{ClientErrors: 51}, harm: "4xx responses or worse is 51%"},
+		"some redirects":           {new: tally{Redirects: 26}, doubt: "redirects or worse is 26%"},
+		"a redirect loop":          {old: usual, new: tally{Redirects: 100}, harm: "redirects or worse is 100%"},
+		"always many redirects":    {old: tally{Redirects: 80}, new: tally{Redirects: 85}},
+		"some slow":                {new: tally{Slow: 26}, doubt: "slow responses or worse is 26%"},
+		"mostly slow":              {new: tally{Slow: 51}, harm: "slow responses or worse is 51%"},
+		"no free slot":             {new: tally{Diverted: 300}, harm: "slow responses or worse is 75%"},
+		"a little of everything":   {new: tally{ClientErrors: 18, Redirects: 18, Slow: 18}, harm: "slow responses or worse is 54%"},
+		"4xx becomes slow":         {old: tally{ClientErrors: 75}, new: tally{Slow: 75}},
+		"a slow repair":            {old: tally{Failures: 20}, new: tally{Slow: 100}, oldIsWorse: true},
+		"a slow repair of hangs":   {old: tally{Hung: 20, Slow: 20}, new: tally{Slow: 100}, oldIsWorse: true},
+		"too small a repair":       {old: tally{Failures: 5}, new: tally{Slow: 100}, harm: "slow responses"},
+		"a repair that loops":      {old: tally{Failures: 20}, new: tally{Redirects: 100}, harm: "redirects"},
+		"both fail":                {old: tally{Failures: 100}, new: tally{Failures: 100}, oldIsWorse: true},
+		"worse than a bad version": {old: tally{Failures: 60}, new: tally{Failures: 100}, harm: "error rate"},
 	} {
-		v := judgeFor(new(judge), 125, &split, old, old.Plus(c.more))
-		if (v.Harm == "") != (c.harm == "") || (v.Doubt == "") != (c.doubt == "") || !strings.Contains(v.Harm+v.Doubt, c.harm+c.doubt) {
-			t.Errorf("%+v: harm %q, doubt %q", c.more, v.Harm, v.Doubt)
+		c.old.Requests, c.new.Requests = 100, 100
+		v := judgeFor(new(judge), 125, &criteria{minRequests: 200, maxErrorIncrease: 0.02}, c.old, c.new)
+		if (v.Harm == "") != (c.harm == "") || (v.Doubt == "") != (c.doubt == "") || !strings.Contains(v.Harm+v.Doubt, c.harm+c.doubt) || v.OldIsWorse != c.oldIsWorse {
+			t.Errorf("%s: harm %q, doubt %q, the old version is worse: %t", name, v.Harm, v.Doubt, v.OldIsWorse)
+		}
+		if want := new(time.Time).Add(time.Second); v.DoubtSince.Equal(want) != (c.doubt != "") {
+			t.Errorf("%s: in doubt since %s", name, v.DoubtSince)
+		}
+	}
+}
+
+func TestRollIsJudgedByTheOtherApplicationsOfItsWorkers(t *testing.T) {
+	for name, c := range map[string]struct {
+		other       errorrate.Step
+		later       time.Duration
+		harm, doubt bool
+	}{
+		"broken":              {other: errorrate.Step{Old: drawn(100, 0), New: drawn(10, 10)}, harm: true},
+		"broken before":       {other: errorrate.Step{Old: drawn(100, 100), New: drawn(10, 10)}},
+		"one error":           {other: errorrate.Step{Old: drawn(3, 0), New: drawn(1, 1)}, doubt: true},
+		"one error, long ago": {other: errorrate.Step{Old: drawn(3, 0), New: drawn(1, 1)}, later: 2 * time.Minute},
+		"warming up":          {other: errorrate.Step{Waiting: 1}, doubt: true},
+		"4xx, no reference":   {other: errorrate.Step{New: errorrate.Version{Drawn: errorrate.Tally{Requests: 9, ClientErrors: 9}}}},
+	} {
+		var j judge
+		c.other.Context = "/api"
+		outcomes := map[string][]errorrate.Step{"lb1": {{Context: "/", IsRoll: true, Old: drawn(1000, 0), New: drawn(1000, 0), Others: []errorrate.Step{c.other}}}}
+		for _, at := range []time.Duration{0, c.later} {
+			j.collect(trialID{"/", 0, true}, 0, outcomes, time.Unix(1, 0).Add(at))
+		}
+		v := j.decide(&split, j.updated)
+		if strings.HasPrefix(v.Harm, "for /api") != c.harm || strings.HasPrefix(v.Doubt, "for /api") != c.doubt {
+			t.Errorf("%s: harm %q, doubt %q", name, v.Harm, v.Doubt)
 		}
 	}
 }

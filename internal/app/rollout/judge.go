@@ -2,10 +2,13 @@ package rollout
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // A Verdict is the judgement of a new version. It is the same for rollouts and rolling deployments.
@@ -13,6 +16,11 @@ type Verdict struct {
 	Harm     string // how the version clearly harms its users, or ""
 	Doubt    string // if there is no harm: why the deployment must not go on yet, or ""
 	Old, New errorrate.Tally
+
+	DoubtSince time.Time // since when there has been a doubt without a break
+	// OldIsWorse is set if a return to the old version would not help: it fails clearly more requests than the
+	// new one, or it fails most requests and no fewer than the new one.
+	OldIsWorse bool
 }
 
 // Figures returns the part of v that the state records.
@@ -30,44 +38,69 @@ type trialID struct {
 	isRoll bool
 }
 
-// A judge holds what a replica has learned about one trial.
+// A judge holds what a replica has learned about one application in a trial.
 type judge struct {
 	// These fields concern the current step.
 	step int
 	analysis
 	reported map[string]*errorrate.Step // the last outcomes of each replica
+	waiting  int                        // the sum of errorrate.Step.Waiting
 
-	updated   time.Time
-	baseline  errorrate.Tally // the old version's requests in the last earlier step that had any
-	losses    lossLog
-	harmSince [len(symptoms)]time.Time
+	updated    time.Time
+	baseline   errorrate.Tally // the old version's requests in the last earlier step that had any
+	losses     lossLog
+	harmSince  [len(levels)]time.Time
+	doubtSince time.Time
+	others     map[string]*judge // for a roll, the other applications of its workers
 }
 
 // collect adds what the replicas have counted in a step since the last call.
 func (j *judge) collect(id trialID, step int, outcomes map[string][]errorrate.Step, now time.Time) {
+	own, others := map[string]*errorrate.Step{}, map[string]map[string]*errorrate.Step{}
+	for replica, list := range outcomes {
+		for i := range list {
+			if x := &list[i]; (trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}) == id && x.Number == step {
+				own[replica] = x
+			}
+		}
+	}
+	j.addReports(step, own, now)
+	for replica, x := range own {
+		for i := range x.Others {
+			name := x.Others[i].Context
+			if others[name] == nil {
+				others[name], j.others[name] = map[string]*errorrate.Step{}, cmp.Or(j.others[name], new(judge))
+			}
+			others[name][replica] = &x.Others[i]
+		}
+	}
+	for name, other := range j.others {
+		other.addReports(step, others[name], now)
+	}
+}
+
+// addReports adds the differences between the totals of each replica and its previous ones.
+func (j *judge) addReports(step int, totals map[string]*errorrate.Step, now time.Time) {
 	if j.reported == nil || j.step != step {
 		if old := j.whole.old.All(); old.Requests > 0 {
 			j.baseline = old
 		}
-		j.step, j.analysis, j.reported, j.updated = step, analysis{}, map[string]*errorrate.Step{}, now
+		j.step, j.analysis, j.updated = step, analysis{}, now
+		j.reported, j.others = map[string]*errorrate.Step{}, map[string]*judge{}
 	}
 	var old, new errorrate.Version
-	for replica, list := range outcomes {
-		for i := range list {
-			x := &list[i]
-			if (trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}) != id || x.Number != step {
-				continue
-			}
-			last := cmp.Or(j.reported[replica], &errorrate.Step{})
-			// Lower counts mean that the replica has restarted.
-			if x.Old.All().Requests >= last.Old.All().Requests && x.New.All().Requests >= last.New.All().Requests {
-				old.Add(&x.Old, 1)
-				old.Add(&last.Old, -1)
-				new.Add(&x.New, 1)
-				new.Add(&last.New, -1)
-			}
-			j.reported[replica] = x
+	j.waiting = 0
+	for replica, x := range totals {
+		last := cmp.Or(j.reported[replica], &errorrate.Step{})
+		// Lower counts mean that the replica has restarted.
+		if x.Old.All().Requests >= last.Old.All().Requests && x.New.All().Requests >= last.New.All().Requests {
+			old.Add(&x.Old, 1)
+			old.Add(&last.Old, -1)
+			new.Add(&x.New, 1)
+			new.Add(&last.New, -1)
 		}
+		j.reported[replica] = x
+		j.waiting += x.Waiting
 	}
 	j.add(&old, &new, now.Sub(j.updated))
 	j.updated = now
@@ -75,29 +108,71 @@ func (j *judge) collect(id trialID, step int, outcomes map[string][]errorrate.St
 
 // decide returns the verdict on what has been collected.
 func (j *judge) decide(c *criteria, now time.Time) Verdict {
-	v := Verdict{Old: j.whole.old.All(), New: j.whole.new.All()}
-	for i := range symptoms {
-		s := &symptoms[i]
-		if s.counts(v.New).Failures == 0 { // the usual case needs no comparison
-			j.harmSince[i] = time.Time{}
-			continue
-		}
-		harm := j.harm(s, c)
-		if harm == "" {
-			j.harmSince[i] = time.Time{}
-			v.Doubt = cmp.Or(v.Doubt, j.doubt(s, c))
-			continue
-		}
-		j.harmSince[i] = cmp.Or(j.harmSince[i], now)
-		if now.Sub(j.harmSince[i]) >= s.warmUp {
-			v.Harm = cmp.Or(v.Harm, harm)
-		} else {
-			v.Doubt = cmp.Or(v.Doubt, harm+", but that can be a warm-up")
-		}
+	v := j.compareLevels(c, now)
+	v.add("", j.losses.harm(now), j.losses.doubt(now))
+	for _, name := range slices.Sorted(maps.Keys(j.others)) {
+		other, terms := j.others[name], *c
+		terms.baseline, terms.isOther = other.whole.old.All(), true
+		found := other.compareLevels(&terms, now)
+		v.add("for "+name+" on the same workers, ", found.Harm, found.Doubt)
 	}
-	v.Harm, v.Doubt = cmp.Or(v.Harm, j.losses.harm(now)), cmp.Or(v.Doubt, j.losses.doubt(now))
 	if v.Harm != "" {
 		v.Doubt = ""
 	}
+	if v.Doubt != "" {
+		v.DoubtSince = cmp.Or(j.doubtSince, now)
+	}
+	j.doubtSince = v.DoubtSince
 	return v
+}
+
+// add records a harm and a doubt, either of which can be "", unless v already has one.
+func (v *Verdict) add(prefix, harm, doubt string) {
+	if v.Harm == "" && harm != "" {
+		v.Harm = prefix + harm
+	}
+	if v.Doubt == "" && doubt != "" {
+		v.Doubt = prefix + doubt
+	}
+}
+
+// compareLevels answers whether the application's users are worse off with the new version.
+func (j *judge) compareLevels(c *criteria, now time.Time) Verdict {
+	isRepair, isOldDown := j.compareOutage(c)
+	v := Verdict{Old: j.whole.old.All(), New: j.whole.new.All(), OldIsWorse: isRepair || isOldDown}
+	for i := range levels {
+		l := &levels[i]
+		// A level without requests of its own shows no more than the one before it. A slow response is
+		// better than none, however many there are.
+		if v.New.With(l.result) <= 0 || c.isOther && !j.isCurrent(l, c) || isRepair && l.result == errorrate.Slow {
+			j.harmSince[i] = time.Time{}
+			continue
+		}
+		harm := j.harm(l, c)
+		if harm == "" {
+			j.harmSince[i] = time.Time{}
+			v.add("", "", j.doubt(l, c))
+			continue
+		}
+		j.harmSince[i] = cmp.Or(j.harmSince[i], now)
+		if now.Sub(j.harmSince[i]) >= l.warmUp {
+			v.add("", harm, "")
+		} else {
+			v.add("", "", harm+", but that can be a warm-up")
+		}
+	}
+	if j.waiting > 0 {
+		v.add("", "", textfmt.Plural(j.waiting, "request hangs", "requests hang")+", but that can be a warm-up")
+	}
+	return v
+}
+
+// minRecentWeight is the weight that a request has in the recent period after about two minutes.
+const minRecentWeight = 0.15
+
+// isCurrent reports whether a level of another application counts. It needs recent requests with its result,
+// because the application may never have enough others to end a doubt.
+func (a *analysis) isCurrent(l *level, c *criteria) bool {
+	recent := a.recent.new.All()
+	return (l.isErrors() || c.baseline.Requests > 0) && recent.With(l.result) >= minRecentWeight
 }

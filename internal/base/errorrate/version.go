@@ -30,7 +30,7 @@ func (v *Version) combine(own float64, o *Version, other float64) {
 // Others returns the outcomes of the requests whose version was not drawn.
 func (v *Version) Others() (sum Tally) {
 	for i := range v.ByAddress {
-		sum.combine(1, &v.ByAddress[i], 1)
+		sum.add(&v.ByAddress[i])
 	}
 	return sum
 }
@@ -46,4 +46,8 @@ type Step struct {
 	Number  int     `json:"number"`
 	Old     Version `json:"old"`
 	New     Version `json:"new"`
+	// Waiting is the number of requests that are waiting for a worker of the new version to warm up.
+	Waiting int `json:"waiting,omitempty"`
+	// Others has the other applications of the workers that a roll restarts. Their Context can include a host name.
+	Others []Step `json:"others,omitempty"`
 }

@@ -1,7 +1,6 @@
 package deploymatrix
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ const (
 	requestsPerVisit = 5
 	thinkTime        = 2 * time.Second
 	scannerShare     = 0.3 // of the visitors' rate
+	otherShare       = 0.3
 )
 
 // A client is a visitor, or the scanner.
@@ -24,6 +24,7 @@ type client struct {
 	id        int
 	address   netip.Addr
 	isScanner bool
+	usesOther bool     // it sends one request to the second application
 	left      int      // requests
 	cookies   []string // NAME=VALUE
 
@@ -63,6 +64,12 @@ func (w *world) startClients() {
 		w.visitors++
 		w.request(&client{id: w.visitors, address: addressOf(w.visitors), left: requestsPerVisit})
 	})
+	if w.version.breaksOther {
+		w.repeatAtRandom(w.rate*otherShare, func() {
+			w.visitors++
+			w.request(&client{id: w.visitors, address: addressOf(w.visitors), usesOther: true, left: 1})
+		})
+	}
 	if w.version.hasScanner {
 		w.repeatAtRandom(w.rate*scannerShare, func() { w.request(&client{address: addressOf(0), isScanner: true, left: 1}) })
 	}
@@ -89,6 +96,9 @@ func (w *world) request(c *client) {
 	}
 	r := &request{client: c, facts: route.NewFacts("localhost", shopPath, cookies)}
 	r.facts.Client = c.address
+	if c.usesOther {
+		r.facts.Path, _ = route.ParsePath(otherPath, route.PathOptions{})
+	}
 	r.ticket.Wake = func() { w.after(0, func() { w.resume(r) }) }
 	w.dispatch(r)
 }
@@ -155,7 +165,7 @@ func (w *world) acquire(r *request) (outcome overload.Outcome, isFinal bool) {
 
 func (w *world) forward(r *request, x *worker) {
 	r.worker, x.inFlight[r] = x, true
-	status, took := w.respond(x, r.client.isScanner)
+	status, took := w.respond(x, r.client)
 	if x.hangs {
 		w.after(10*time.Second, func() { w.noteFault(x) })
 	}
@@ -171,8 +181,18 @@ func (w *world) complete(r *request, status int) {
 	x, d, c := r.worker, &r.decision, r.client
 	delete(x.inFlight, r)
 	x.lastUsed = time.Now()
-	withoutResponse := map[int]kinds.Kind{connectionLost: kinds.NoResponse, clientGaveUp: kinds.Abandoned}
-	d.RecordOutcome(cmp.Or(withoutResponse[status], kinds.OfStatus(status)))
+	switch status {
+	case connectionLost:
+		d.RecordOutcome(kinds.NoResponse)
+	case clientGaveUp:
+		d.RecordOutcome(kinds.Abandoned)
+	case cutOff:
+		d.Responded(200)
+		d.RecordOutcome(kinds.Incomplete)
+	default:
+		d.Responded(status)
+		d.RecordOutcome(kinds.OfStatus(status))
+	}
 	d.End()
 	r.ticket.Release()
 	if x.slowFor == forever || status == x.status {
@@ -197,13 +217,14 @@ func (w *world) deliver(r *request, x *worker, status int) {
 	o.requests++
 	isOwn := x != nil && c.worker == x && c.life == x.life
 	isMishap := status == backgroundError || status == connectionLost && x.hadMishap
+	isServed := status == 200 || status == usualRedirect
 	switch {
-	case status != 200 && !isMishap:
+	case !isServed && !isMishap:
 		o.failed++
 		if c.isOnGoodVersion && !c.worker.hadMishap {
 			o.harmedSessions++
 		}
-	case status == 200 && !isOwn && w.sessions != noSession:
+	case isServed && !isOwn && w.sessions != noSession:
 		if c.isOnGoodVersion && !c.worker.hadMishap {
 			o.harmedSessions++
 		}

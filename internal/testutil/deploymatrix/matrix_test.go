@@ -39,6 +39,9 @@ func runMatrix(t *testing.T, count int) {
 	t.Run("scenarios", func(t *testing.T) {
 		for _, m := range []method{rolling, canary, blueGreen} {
 			for _, v := range versions {
+				if v.breaksOther && m != rolling {
+					continue // a rollout does not control the traffic of other applications
+				}
 				list := allConditions()
 				sample.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 				for _, c := range list[:min(count, len(list))] {

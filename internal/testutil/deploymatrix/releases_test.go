@@ -83,6 +83,9 @@ func (w *world) beginRelease(number int, v version) *outcome {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.current = &outcome{version: v, number: number, previousNumber: w.liveNumber}
+	for _, x := range w.workers {
+		x.failing = v.outage
+	}
 	soon := func() time.Duration { return time.Duration(10+w.IntN(200)) * time.Second }
 	if v.hasUnrelatedCrash {
 		w.after(soon(), w.crashAnyWorker)

@@ -18,18 +18,25 @@ type version struct {
 	name  string
 	isBad bool
 
-	neverStarts bool
-	status      int           // of a faulty response
-	faulty      float64       // the share of faulty responses
-	hangs       bool          // on every page, but not on its health page
-	slowFor     time.Duration // it is ten times slower for this long after its start
-	warmUp      time.Duration // it responds with 503, also on its health page, for this long after its start
-	lifetime    time.Duration // after which it crashes
-	restarts    bool          // after a crash
+	neverStarts  bool
+	status       int           // of a faulty response
+	faulty       float64       // the share of faulty responses
+	hangs        bool          // on every page, but not on its health page
+	slowFor      time.Duration // it is ten times slower for this long after its start
+	warmUp       time.Duration // it responds with 503, also on its health page, for this long after its start
+	lifetime     time.Duration // after which it crashes
+	restarts     bool          // after a crash
+	firstRequest time.Duration // its first request takes this long, and others wait for it
+	breaksOther  bool          // the workers' second application responds with 500
+
+	// These shares of the requests are the same for all versions of the application. Beside static files, pages
+	// are five times slower.
+	static, redirects float64
 
 	// These are events during the release of a good version.
 	hasUnrelatedCrash bool
 	hasScanner        bool
+	outage            float64 // the share of its pages that the previous version has begun to fail
 }
 
 const forever = 1000 * time.Hour
@@ -45,12 +52,20 @@ var versions = []version{
 	{name: "ten-times-slower", isBad: true, slowFor: forever},
 	{name: "crash-loop", isBad: true, lifetime: 20 * time.Second, restarts: true},
 	{name: "dies-after-a-minute", isBad: true, lifetime: time.Minute},
+	{name: "incomplete-responses", isBad: true, status: cutOff, faulty: 1},
+	{name: "redirect-loop", isBad: true, status: 302, faulty: 1},
+	{name: "breaks-second-application", isBad: true, breaksOther: true},
 
 	goodVersion,
 	{name: "warms-up", warmUp: time.Minute},
 	{name: "slow-at-first", slowFor: 30 * time.Second},
 	{name: "unrelated-crash", hasUnrelatedCrash: true},
 	{name: "scanner", hasScanner: true},
+	{name: "fixes-total-outage", outage: 1, static: 0.25},
+	{name: "fixes-partial-outage", outage: 0.5, static: 0.4},
+	{name: "slow-first-request", firstRequest: 15 * time.Second},
+	{name: "static-files-and-pages", static: 0.5},
+	{name: "mostly-redirects", redirects: 0.7},
 }
 
 type sessionKind string

@@ -1,6 +1,7 @@
 package deploymatrix
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -23,6 +24,8 @@ type worker struct {
 	isUp      bool
 	life      int // changes with each start and stop, which loses the sessions
 	started   time.Time
+	readyAt   time.Time // when its first request ends
+	failing   float64   // see version.outage
 	inFlight  map[*request]bool
 	lastUsed  time.Time
 	hadMishap bool // its last stop was a crash that has nothing to do with the release
@@ -58,11 +61,15 @@ func (w *world) send(x *worker, commands ...fsm.Command) {
 }
 
 func (w *world) start(x *worker) {
-	x.isUp, x.started = true, time.Now()
+	x.isUp, x.started, x.readyAt = true, time.Now(), time.Time{}
+	paths := []fsm.Path{path}
+	if w.version.breaksOther {
+		paths = append(paths, otherPath)
+	}
 	x.life++
 	w.send(x, fsm.Command{Op: fsm.OpConfig, Config: &fsm.NodeConfig{Type: "http", Host: x.name, Port: 8080, Domain: x.domain,
 		Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid", MaxAttempts: 1}},
-		fsm.Command{Op: fsm.OpEnable, Aliases: []string{"localhost"}, Contexts: []fsm.Path{path}}, fsm.Command{Op: fsm.OpStatus, Load: 100})
+		fsm.Command{Op: fsm.OpEnable, Aliases: []string{"localhost"}, Contexts: paths}, fsm.Command{Op: fsm.OpStatus, Load: 100})
 	if x.lifetime > 0 {
 		w.later(x, x.lifetime, func() {
 			w.noteFault(x)
@@ -92,7 +99,7 @@ func (w *world) stop(x *worker) {
 // deploy restarts a worker with the release in progress.
 func (w *world) deploy(x *worker) {
 	w.stop(x)
-	x.version, x.number = w.current.version, w.current.number
+	x.version, x.number, x.failing = w.current.version, w.current.number, 0
 	if x.neverStarts {
 		w.noteFault(x)
 		return
@@ -115,31 +122,48 @@ func (w *world) crashAnyWorker() {
 	}
 }
 
-// The statuses that stand for no response, and for an error that any version can have.
+// The statuses that stand for no response or an incomplete one, and for an error that any version can have.
 const (
 	connectionLost  = 502
 	clientGaveUp    = 504
+	cutOff          = 598
 	backgroundError = 599
 )
 
+// usualRedirect is the status of a redirect that the application intends.
+const usualRedirect = 303
+
 // respond returns how a worker responds to a request, and when.
-func (w *world) respond(x *worker, isScan bool) (status int, took time.Duration) {
+func (w *world) respond(x *worker, c *client) (status int, took time.Duration) {
 	age := time.Since(x.started)
 	took = time.Duration(float64(medianLatency) * math.Exp(0.5*w.NormFloat64()))
 	if age < x.slowFor {
 		took *= 10
 	}
+	if w.version.static > 0 {
+		if w.Float64() < w.version.static {
+			return 200, time.Millisecond
+		}
+		took *= 5
+	}
+	x.readyAt = cmp.Or(x.readyAt, time.Now().Add(x.firstRequest))
+	took += max(0, time.Until(x.readyAt))
 	switch {
 	case x.hangs:
 		return clientGaveUp, 30 * time.Second
 	case age < x.warmUp:
 		return 503, took
-	case isScan:
+	case c.usesOther && x.breaksOther:
+		w.noteFault(x)
+		return 500, took
+	case c.isScanner:
 		return 404, took
 	case w.Float64() < x.faulty:
 		return x.status, took
-	case w.Float64() < backgroundErrors:
+	case w.Float64() < backgroundErrors+x.failing:
 		return backgroundError, took
+	case w.version.redirects > 0 && w.Float64() < w.version.redirects:
+		return usualRedirect, took
 	}
 	return 200, took
 }

@@ -22,6 +22,7 @@ import (
 
 const (
 	path           = "/shop"
+	otherPath      = "/api"
 	sessionTimeout = time.Minute
 	// tick is the resolution of the events.
 	tick = 10 * time.Millisecond

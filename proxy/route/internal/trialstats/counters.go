@@ -3,6 +3,7 @@
 package trialstats
 
 import (
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -27,8 +28,9 @@ type Key struct {
 // An Attempt is a request to one worker.
 type Attempt struct {
 	Key
-	watchSlot uint16 // see latencyWatch.start
-	pace      pace   // of the response headers
+	watchSlot  uint16 // see latencyWatch.start
+	pace       pace   // of the response headers
+	isRedirect bool
 }
 
 // New returns the counters for a first step.
@@ -38,44 +40,51 @@ func New() *Counters { return &Counters{watch: &latencyWatch{epoch: time.Now()}}
 func (c *Counters) NextStep() *Counters { return &Counters{watch: c.watch} }
 
 // CountDiverted counts a request for which its version had no free slot.
-func (c *Counters) CountDiverted(key Key) { c.add(key, tallyDiverted) }
+func (c *Counters) CountDiverted(key Key) { c.add(key, 1, tallyDiverted) }
 
 // StartTiming begins the wait for the response headers.
 func (c *Counters) StartTiming(a *Attempt, crossesZones bool) {
 	a.watchSlot = c.watch.start(a.Key, crossesZones)
 }
 
-// StopTiming ends the wait for the response headers, unless it has already ended.
-func (c *Counters) StopTiming(a *Attempt, succeeded bool) {
+// Responded ends the wait for the response headers, which have the given status.
+func (c *Counters) Responded(a *Attempt, status int) {
+	a.isRedirect = status/100 == 3 && status != http.StatusNotModified
+	c.stopTiming(a, outcome.OfStatus(status) == outcome.Served)
+}
+
+func (c *Counters) stopTiming(a *Attempt, succeeded bool) {
 	if a.watchSlot != 0 {
 		a.pace, a.watchSlot = c.watch.stop(a.watchSlot, succeeded), 0
 	}
 }
 
-// Record counts the outcome of a request, if it says something about the version.
+// Record counts the worst result of a request, if its outcome says something about the version.
 func (c *Counters) Record(a *Attempt, kind outcome.Kind) {
-	c.StopTiming(a, kind == outcome.Served)
-	if !kind.IsAnswered() && !kind.BlamesVersion() {
-		return
-	}
-	switch a.pace {
-	case paceUsual:
-		c.add(a.Key, tallyRequests)
-	case paceSlow:
-		c.add(a.Key, tallyRequests, tallySlow)
-	case paceHung: // Collect has counted it
-	}
-	if kind.BlamesVersion() {
-		c.add(a.Key, tallyFailures)
-	} else if kind == outcome.ClientError {
-		c.add(a.Key, tallyClientErrors)
+	c.stopTiming(a, kind == outcome.Served)
+	switch {
+	case a.pace == paceHung && kind.BlamesVersion():
+		c.add(a.Key, 1, tallyFailures)
+		c.add(a.Key, -1, tallySlow, tallyHung)
+	case a.pace == paceHung: // Collect has counted it
+	case kind.BlamesVersion():
+		c.add(a.Key, 1, tallyRequests, tallyFailures)
+	case !kind.IsAnswered():
+	case kind == outcome.ClientError:
+		c.add(a.Key, 1, tallyRequests, tallyClientErrors)
+	case a.isRedirect:
+		c.add(a.Key, 1, tallyRequests, tallyRedirects)
+	case a.pace == paceSlow:
+		c.add(a.Key, 1, tallyRequests, tallySlow)
+	default:
+		c.add(a.Key, 1, tallyRequests)
 	}
 }
 
 // Collect counts the requests that have begun to hang, and returns the totals of both versions.
-func (c *Counters) Collect() (oldVersion, newVersion errorrate.Version) {
-	c.watch.sweep(func(key Key) { c.add(key, tallyRequests, tallySlow, tallyHung) })
-	return c.versions[fsm.OldVersion].load(), c.versions[fsm.NewVersion].load()
+func (c *Counters) Collect() errorrate.Step {
+	waiting := c.watch.sweep(func(key Key) { c.add(key, 1, tallyRequests, tallySlow, tallyHung) })
+	return errorrate.Step{Old: c.versions[fsm.OldVersion].load(), New: c.versions[fsm.NewVersion].load(), Waiting: waiting}
 }
 
 // versionCounters is the concurrent form of errorrate.Version.
@@ -93,20 +102,21 @@ const (
 	tallyRequests tallyField = iota
 	tallyFailures
 	tallyClientErrors
+	tallyRedirects
 	tallySlow
 	tallyHung
 	tallyDiverted
 	tallyFields
 )
 
-func (c *Counters) add(key Key, fields ...tallyField) {
+func (c *Counters) add(key Key, n int64, fields ...tallyField) {
 	v := &c.versions[key.Version]
 	for _, field := range fields {
 		if key.Drawn {
-			v.drawn[field].Add(1)
+			v.drawn[field].Add(n)
 		} else {
-			v.byAddress[key.Address][field].Add(1)
-			v.bySession[key.Session][field].Add(1)
+			v.byAddress[key.Address][field].Add(n)
+			v.bySession[key.Session][field].Add(n)
 		}
 	}
 }
@@ -114,7 +124,7 @@ func (c *Counters) add(key Key, fields ...tallyField) {
 func (c *tallyCounters) load() errorrate.Tally {
 	get := func(field tallyField) float64 { return float64(c[field].Load()) }
 	return errorrate.Tally{Failures: get(tallyFailures), ClientErrors: get(tallyClientErrors), Slow: get(tallySlow), Hung: get(tallyHung),
-		Diverted: get(tallyDiverted), Requests: get(tallyRequests)}
+		Redirects: get(tallyRedirects), Diverted: get(tallyDiverted), Requests: get(tallyRequests)}
 }
 
 func (c *versionCounters) load() (v errorrate.Version) {

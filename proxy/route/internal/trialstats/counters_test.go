@@ -18,12 +18,14 @@ func TestAttemptsAreCountedByOutcomeAndPace(t *testing.T) {
 		crossesZones bool
 		want         errorrate.Tally
 	}{
-		"usual":        {outcome.Served, limit, false, errorrate.Tally{Requests: 1}},
-		"slow":         {outcome.Served, limit + 1, false, errorrate.Tally{Requests: 1, Slow: 1}},
-		"distant":      {outcome.Served, limit + zoneAllowance, true, errorrate.Tally{Requests: 1}},
-		"client error": {outcome.ClientError, 0, false, errorrate.Tally{Requests: 1, ClientErrors: 1}},
-		"hung":         {outcome.NoResponse, MinHang, false, errorrate.Tally{Requests: 1, Failures: 1, Slow: 1, Hung: 1}},
-		"no evidence":  {outcome.Unknown, time.Second, false, errorrate.Tally{}},
+		"usual":             {outcome.Served, limit, false, errorrate.Tally{Requests: 1}},
+		"slow":              {outcome.Served, limit + 1, false, errorrate.Tally{Requests: 1, Slow: 1}},
+		"distant":           {outcome.Served, limit + zoneAllowance, true, errorrate.Tally{Requests: 1}},
+		"client error":      {outcome.ClientError, 0, false, errorrate.Tally{Requests: 1, ClientErrors: 1}},
+		"hung":              {outcome.ClientError, MinHang, false, errorrate.Tally{Requests: 1, Slow: 1, Hung: 1}},
+		"hung, then failed": {outcome.NoResponse, MinHang, false, errorrate.Tally{Requests: 1, Failures: 1}},
+		"slow error":        {outcome.WorkerError, time.Second, false, errorrate.Tally{Requests: 1, Failures: 1}},
+		"no evidence":       {outcome.Unknown, time.Second, false, errorrate.Tally{}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			counters := New()
@@ -38,13 +40,13 @@ func TestAttemptsAreCountedByOutcomeAndPace(t *testing.T) {
 			counters.StartTiming(&a, c.crossesZones)
 			time.Sleep(c.took)
 			counters.Collect()
-			counters.StopTiming(&a, true)
+			counters.Responded(&a, 200)
 			time.Sleep(time.Hour) // the body is not timed
 			counters.Record(&a, c.kind)
 			var want errorrate.Version
 			want.ByAddress[1], want.BySession[2] = c.want, c.want
-			if old, got := counters.Collect(); got != want || old.All().Requests != 0 {
-				t.Errorf("%s: got %+v and %+v, want only %+v", name, old.All(), got.All(), c.want)
+			if got := counters.Collect(); got.New != want || got.Old.All().Requests != 0 {
+				t.Errorf("%s: got %+v and %+v, want only %+v", name, got.Old.All(), got.New.All(), c.want)
 			}
 		})
 	}
@@ -53,7 +55,44 @@ func TestAttemptsAreCountedByOutcomeAndPace(t *testing.T) {
 func TestDrawnRequestHasNoBucket(t *testing.T) {
 	counters := New()
 	counters.CountDiverted(Key{Version: fsm.NewVersion, Drawn: true, Address: 1})
-	if _, got := counters.Collect(); got != (errorrate.Version{Drawn: errorrate.Tally{Diverted: 1}}) {
+	if got := counters.Collect().New; got != (errorrate.Version{Drawn: errorrate.Tally{Diverted: 1}}) {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestNotModifiedIsNoRedirect(t *testing.T) {
+	for status, want := range map[int]float64{200: 0, 301: 1, 304: 0, 307: 1} {
+		counters, a := New(), Attempt{Key: Key{Version: fsm.NewVersion, Drawn: true}}
+		counters.Responded(&a, status)
+		counters.Record(&a, outcome.Served)
+		if got := counters.Collect().New.Drawn; got != (errorrate.Tally{Requests: 1, Redirects: want}) {
+			t.Errorf("%d: got %+v", status, got)
+		}
+	}
+}
+
+func TestRequestHangsOnlyAfterTheWarmUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		counters, worker := New(), new(int)
+		counters.NoteRequest(worker)
+		counters.StartTiming(&Attempt{Key: Key{Version: fsm.OldVersion}}, false)
+		counters.StartTiming(&Attempt{Key: Key{Version: fsm.NewVersion}}, false)
+		began := time.Now()
+		for _, c := range []struct {
+			at               time.Duration
+			waiting          int
+			oldHung, newHung float64
+		}{{minColdWait - 1, 0, 0, 0}, {minColdWait, 1, 0, 0}, {warmUpTime - 1, 1, 1, 0}, {warmUpTime, 0, 1, 1}} {
+			<-time.After(c.at - time.Since(began))
+			counters.NoteRequest(new(int)) // a further worker does not excuse the request for longer
+			got := counters.Collect()
+			if got.Waiting != c.waiting || got.Old.All().Hung != c.oldHung || got.New.All().Hung != c.newHung || counters.IsCold(worker) != (c.at >= minColdWait) {
+				t.Errorf("after %s: %d wait, old %+v, new %+v", c.at, got.Waiting, got.Old.All(), got.New.All())
+			}
+		}
+		counters.NoteResponse(worker)
+		if counters.IsCold(worker) {
+			t.Error("the worker is still cold after its response")
+		}
+	})
 }

@@ -19,6 +19,7 @@ type latencyWatch struct {
 	// usual counts the old version's successful requests by the bit length of their time in milliseconds.
 	usual     [24]atomic.Int64
 	slowAbove atomic.Int64 // a time.Duration; 0 until the old version has had enough requests
+	warmUps   warmUps
 }
 
 const (
@@ -107,8 +108,9 @@ func (w *latencyWatch) stop(number uint16, succeeded bool) pace {
 	return paceUsual
 }
 
-// sweep updates the limit for slow requests, and calls hung once for each request that hangs.
-func (w *latencyWatch) sweep(hung func(Key)) {
+// sweep updates the limit for slow requests, and calls hung once for each request that hangs. It returns
+// the number of slow requests that a warm-up excuses so far.
+func (w *latencyWatch) sweep(hung func(Key)) (waiting int) {
 	limit := w.slowLimit()
 	w.slowAbove.Store(int64(limit))
 	now := time.Since(w.epoch)
@@ -118,10 +120,19 @@ func (w *latencyWatch) sweep(hung func(Key)) {
 			continue
 		}
 		key, start := unpackRequest(slot)
-		if now-start >= max(MinHang, limit) && w.slots[i].CompareAndSwap(slot, slot|slotHung) {
-			hung(key)
+		waited := now - start
+		isExcused := key.Version == fsm.NewVersion && now < time.Duration(w.warmUps.until.Load()) && waited < warmUpTime
+		switch {
+		case isExcused && waited >= max(minColdWait, limit):
+			waiting++
+		case waited >= max(MinHang, limit):
+			isInFlight := w.slots[i].CompareAndSwap(slot, slot|slotHung)
+			if isInFlight {
+				hung(key)
+			}
 		}
 	}
+	return waiting
 }
 
 func (w *latencyWatch) slowLimit() time.Duration {
