@@ -135,8 +135,8 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 // selects, or "". A command with another alias, or without one, would add a second hold, which the next
 // rollout would not end.
 func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
-	n, i := st.Node(c.Route), st.Intent(c.Route)
-	if n == nil || i == nil || c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1 {
+	n, i := st.Node(c.Route), st.EffectiveIntent(c.Route)
+	if n == nil || c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1 {
 		return ""
 	}
 	selected := n.Context(c.Alias, c.Context)

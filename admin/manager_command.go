@@ -155,12 +155,11 @@ func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerE
 // each of the worker's contexts, to match httpd, where enabling a node enables all its contexts.
 func workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
-	intent := st.Intent(r)
-	if op != fsm.OpRelease || intent == nil {
+	if op != fsm.OpRelease {
 		return out
 	}
 	last := fsm.Path("")
-	for _, h := range intent.Contexts { // sorted by path
+	for _, h := range st.EffectiveIntent(r).Contexts { // sorted by path
 		if h.Path != last {
 			out = append(out, fsm.Command{Op: op, Route: r, Context: h.Path})
 		}
@@ -195,7 +194,7 @@ func contextCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *manager
 				return nil, refused
 			}
 		}
-		alias := holdAlias(st.Intent(n.Route), h, c.Path)
+		alias := holdAlias(st.EffectiveIntent(n.Route), h, c.Path)
 		one := fsm.Command{Op: op, Route: n.Route, Alias: alias, Context: c.Path}
 		if op == fsm.OpDrop {
 			one = fsm.Command{Op: fsm.OpRemove, Route: n.Route, Aliases: []string{alias}, Contexts: []fsm.Path{c.Path}}

@@ -102,14 +102,17 @@ func (t applier) saveAppHolds(list []AppHold) {
 }
 
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It
-// considers the worker's Intent i and the application holds. The application hold wins a tie,
-// because releasing only the worker's hold would have no effect.
+// considers the worker's Intent i, its domain and the application holds. The application hold wins
+// a tie, because releasing only the worker's hold would have no effect.
 //
 // An application hold for one host name is ignored here if the virtual host has other aliases,
 // because clients must still reach the application under those aliases. In that case the proxy
 // itself blocks the requests for the held host name.
-func (s *State) effectiveHold(i *Intent, aliases []string, p Path) Hold {
+func (s *State) effectiveHold(n *Node, i *Intent, aliases []string, p Path) Hold {
 	strictest := i.strictestHold(aliases, p)
+	if d := s.lostDomainOf(n, aliases, p); d != nil && d.mode > strictest.Mode && !strictest.IsByRollout() {
+		strictest = d.hold(d.since)
+	}
 	list := s.AppHolds()
 	at, _ := findAppHold(list, "", p)
 	for ; at < len(list) && list[at].Path == p; at++ {

@@ -52,13 +52,14 @@ func (s *State) expire(r *Result) {
 // purgeNode deletes a removed node, and its balancer if that has no other nodes. The worker's
 // Intent is retained.
 func (s *State) purgeNode(n *Node, r *Result) {
+	s.leaveDomain(n, r)
 	s.dropNode(n)
 	s.dropBalancerIfEmpty(n.Config.Balancer, r)
 	if old := s.Intent(n.Route); old != nil {
 		i := *old
 		i.Left, i.Placement = s.timestamp(), s.placementToRemember(n)
 		s.putIntent(&i)
-		s.trimIntents()
+		s.trimIntents(r)
 	}
 	r.nodeChanged(n.Route)
 	r.Events = append(r.Events, Event{Op: EventPurge, Route: n.Route, Detail: n.Config.URL()})
@@ -103,11 +104,27 @@ func (s *State) trimTombstones(r *Result) {
 	}
 }
 
-func (s *State) trimIntents() {
+func (s *State) trimIntents(r *Result) {
 	for s.exceedsMaxWorkers(s.orphanedIntents.size) {
-		name, _ := s.orphanedIntents.first()
-		s.dropIntent(s.Intent(JVMRoute(name)))
+		i := s.intentToEvict()
+		s.dropIntent(i)
+		if s.Schema() >= derivedSchema && i.isByOperator() {
+			r.Events = append(r.Events, Event{Op: EventRelease, Route: i.Route, Detail: "more absent workers than shared.limits.workers have a drain, hold or weight"})
+		}
 	}
+}
+
+// intentToEvict returns the oldest Intent of an absent worker. Those of rollouts precede those of operators.
+func (s *State) intentToEvict() *Intent {
+	if s.Schema() >= derivedSchema {
+		for name := range s.orphanedIntents.all() {
+			if i := s.Intent(JVMRoute(name)); !i.isByOperator() {
+				return i
+			}
+		}
+	}
+	name, _ := s.orphanedIntents.first()
+	return s.Intent(JVMRoute(name))
 }
 
 // exceedsMaxWorkers reports whether n exceeds Settings.MaxWorkers, where 0 means unlimited.

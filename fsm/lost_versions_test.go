@@ -38,84 +38,96 @@ func wantDrained(t *testing.T, s *State, want ...JVMRoute) {
 }
 
 func TestNextRolloutWaitsUntilALoserDeploysAgain(t *testing.T) {
-	s := release(t, deployment(t, 6, "blue1", "blue2"), "green1")
-	s = mustAccept(t, s, deployCommands("blue1")...) // a restart of the old version
-	wantDrained(t, s, "blue1", "blue2")
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		s := release(t, deployment(t, schema, "blue1", "blue2"), "green1")
+		s = mustAccept(t, s, deployCommands("blue1")...) // a restart of the old version
+		wantDrained(t, s, "blue1", "blue2")
 
-	reusing := startCommand("blue")
-	reusing.Rollout.ReusesWorkers = true
-	wantDrained(t, mustAccept(t, s, reusing))
+		reusing := startCommand("blue")
+		reusing.Rollout.ReusesWorkers = true
+		wantDrained(t, mustAccept(t, s, reusing))
 
-	s = mustAccept(t, s, startCommand("blue"), deployCommands("blue1")[0]) // a worker sends CONFIG whenever it reconnects
-	wantDrained(t, s, "blue1", "blue2")
-	restored := deployCommands("blue1")[1]
-	restored.Origin = FromOperator
-	wantDrained(t, mustAccept(t, s, restored), "blue1", "blue2")
-	wantDrained(t, mustAccept(t, s, deployCommands("blue1")...), "blue2")
-	wantDrained(t, mustAccept(t, s, deployCommands("blue3")...), "blue1", "blue2")
+		s = mustAccept(t, s, startCommand("blue"), deployCommands("blue1")[0]) // a worker sends CONFIG whenever it reconnects
+		wantDrained(t, s, "blue1", "blue2")
+		restored := deployCommands("blue1")[1]
+		restored.Origin = FromOperator
+		wantDrained(t, mustAccept(t, s, restored), "blue1", "blue2")
+		wantDrained(t, mustAccept(t, s, deployCommands("blue1")...), "blue2")
+		wantDrained(t, mustAccept(t, s, deployCommands("blue3")...), "blue1", "blue2")
+	})
 }
 
 func TestLosingDomainIsDrainedUnderANewName(t *testing.T) {
-	started := mustAccept(t, deployment(t, 6, "blue1", "green1"), startCommand("green"))
-	for name, c := range map[string]struct {
-		state *State
-		want  []JVMRoute
-	}{
-		"rolled back":              {act(t, started, RolloutRollBack, RolloutFinish), []JVMRoute{"green1", "green2"}},
-		"rolled back and replaced": {mustAccept(t, act(t, started, RolloutRollBack), startCommand("red")), []JVMRoute{"green1", "green2"}},
-		"completed":                {act(t, started, RolloutPromote, RolloutPromote, RolloutFinish), []JVMRoute{"blue1", "blue2"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, c.state)))
-			if err != nil {
-				t.Fatal(err)
-			}
-			wantDrained(t, mustAccept(t, s, slices.Concat(deployCommands("blue2"), deployCommands("green2"), deployCommands("other1"))...), c.want...)
-		})
-	}
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		started := mustAccept(t, deployment(t, schema, "blue1", "green1"), startCommand("green"))
+		for name, c := range map[string]struct {
+			state *State
+			want  []JVMRoute
+		}{
+			"rolled back":              {act(t, started, RolloutRollBack, RolloutFinish), []JVMRoute{"green1", "green2"}},
+			"rolled back and replaced": {mustAccept(t, act(t, started, RolloutRollBack), startCommand("red")), []JVMRoute{"green1", "green2"}},
+			"completed":                {act(t, started, RolloutPromote, RolloutPromote, RolloutFinish), []JVMRoute{"blue1", "blue2"}},
+		} {
+			t.Run(name, func(t *testing.T) {
+				s, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, c.state)))
+				if err != nil {
+					t.Fatal(err)
+				}
+				wantDrained(t, mustAccept(t, s, slices.Concat(deployCommands("blue2"), deployCommands("green2"), deployCommands("other1"))...), c.want...)
+			})
+		}
+	})
 }
 
 func TestLosingDomainConcernsOnlyItsSite(t *testing.T) {
-	s := sitesState(t, 6)
-	start := startSiteRollout(s, "git.example", "")
-	start.Rollout.NewWorkers, start.Rollout.Domain = nil, "green"
-	s = applySites(t, s, OK, start)
-	s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}), s.Rollout("/").Command(RolloutFinish, Figures{}))
-	for alias, want := range map[string]int{"git.example": 1, "sso.example": 0} {
-		after := applySites(t, s, OK, deployCommands("green1")[0], Command{Op: OpEnable, Route: "green1", Aliases: []string{alias}, Contexts: []Path{"/"}})
-		if got := len(after.Intents()); got != want {
-			t.Errorf("%s: %d drains, want %d", alias, got, want)
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		s := sitesState(t, schema)
+		start := startSiteRollout(s, "git.example", "")
+		start.Rollout.NewWorkers, start.Rollout.Domain = nil, "green"
+		s = applySites(t, s, OK, start)
+		s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}), s.Rollout("/").Command(RolloutFinish, Figures{}))
+		for alias, want := range map[string]int{"git.example": 1, "sso.example": 0} {
+			after := applySites(t, s, OK, deployCommands("green1")[0], Command{Op: OpEnable, Route: "green1", Aliases: []string{alias}, Contexts: []Path{"/"}})
+			if got := len(after.EffectiveIntents()); got != want {
+				t.Errorf("%s: %d drains, want %d", alias, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestReleaseOfALoserForgetsItsDomain(t *testing.T) {
-	s := release(t, deployment(t, 6, "blue1"), "green1")
-	s = mustAccept(t, s, Command{Op: OpRelease, Origin: FromOperator, Route: "blue1", Context: "/shop"})
-	wantDrained(t, mustAccept(t, s, slices.Concat(deployCommands("blue1"), deployCommands("blue2"))...))
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		s := release(t, deployment(t, schema, "blue1"), "green1")
+		s = mustAccept(t, s, Command{Op: OpRelease, Origin: FromOperator, Route: "blue1", Context: "/shop"})
+		wantDrained(t, mustAccept(t, s, slices.Concat(deployCommands("blue1"), deployCommands("blue2"))...))
+	})
 }
 
 func TestWinnerInALosingDomainSurvivesARestart(t *testing.T) {
-	start := startCommand("")
-	start.Rollout.NewWorkers = []JVMRoute{"blue2"}
-	s := mustAccept(t, release(t, deployment(t, 6, "blue1"), "green1"), append([]Command{start}, deployCommands("blue2")...)...)
-	s = act(t, s, RolloutPromote, RolloutPromote, RolloutFinish)
-	wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue1", "green1")
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		start := startCommand("")
+		start.Rollout.NewWorkers = []JVMRoute{"blue2"}
+		s := mustAccept(t, release(t, deployment(t, schema, "blue1"), "green1"), append([]Command{start}, deployCommands("blue2")...)...)
+		s = act(t, s, RolloutPromote, RolloutPromote, RolloutFinish)
+		wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue1", "green1")
+	})
 }
 
 func TestOperatorDoesNotTakeOverTheDrainOfALoser(t *testing.T) {
-	for _, op := range []Op{OpDrain, OpHold} {
-		s := release(t, deployment(t, 6, "blue1"), "green1")
-		s = mustAccept(t, s, Command{Op: op, Origin: FromOperator, Route: "blue1", Context: "/shop", By: "ops", Reason: "ticket 12"})
-		if got := s.Node("blue1").Context("", "/shop").Hold.Mode; (got == HoldAll) != (op == OpHold) {
-			t.Errorf("after %s: the mode is %s", op, got)
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		for _, op := range []Op{OpDrain, OpHold} {
+			s := release(t, deployment(t, schema, "blue1"), "green1")
+			s = mustAccept(t, s, Command{Op: op, Origin: FromOperator, Route: "blue1", Context: "/shop", By: "ops", Reason: "ticket 12"})
+			if got := s.Node("blue1").Context("", "/shop").Hold.Mode; (got == HoldAll) != (op == OpHold) {
+				t.Errorf("after %s: the mode is %s", op, got)
+			}
+			wantDrained(t, release(t, s, "blue1"), "green1")
 		}
-		wantDrained(t, release(t, s, "blue1"), "green1")
-	}
+	})
 }
 
 func TestRestoreLeavesALaterReleaseInService(t *testing.T) {
-	for _, schema := range []uint16{5, 6} {
+	for _, schema := range []uint16{5, 6, 7} {
 		backup := release(t, deployment(t, schema, "blue1"), "green1")
 		s := release(t, backup, "blue1")
 		plan := s.PlanRestore(backup, func(JVMRoute) bool { return true })
@@ -128,10 +140,12 @@ func TestRestoreLeavesALaterReleaseInService(t *testing.T) {
 }
 
 func TestRestoreIntoANewClusterRemembersTheLoser(t *testing.T) {
-	backup := release(t, deployment(t, 6, "blue1"), "green1")
-	s := deployment(t, 6, "blue1", "green1") // the workers have registered again
-	s = mustAccept(t, s, s.PlanRestore(backup, func(JVMRoute) bool { return true }).Commands...)
-	wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue1", "blue2")
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		backup := release(t, deployment(t, schema, "blue1"), "green1")
+		s := deployment(t, schema, "blue1", "green1") // the workers have registered again
+		s = mustAccept(t, s, s.PlanRestore(backup, func(JVMRoute) bool { return true }).Commands...)
+		wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue1", "blue2")
+	})
 }
 
 func TestKeepProtectsTheLastOldWorkerFromSchema6(t *testing.T) {
@@ -146,12 +160,191 @@ func TestKeepProtectsTheLastOldWorkerFromSchema6(t *testing.T) {
 }
 
 func TestAgentsRepeatedMessageIsNoDeployment(t *testing.T) {
-	agent := deployCommands("blue1")
-	agent[0].Config.KeepsBalancer = true
-	s := release(t, mustAccept(t, raisedState(t, 6), agent...), "green1")
-	s = mustAccept(t, s, append([]Command{startCommand("blue")}, agent...)...)
-	wantDrained(t, s, "blue1")
-	stop := agent[1]
-	stop.Op = OpStop
-	wantDrained(t, mustAccept(t, s, stop, agent[1]))
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		agent := deployCommands("blue1")
+		agent[0].Config.KeepsBalancer = true
+		s := release(t, mustAccept(t, raisedState(t, schema), agent...), "green1")
+		s = mustAccept(t, s, append([]Command{startCommand("blue")}, agent...)...)
+		wantDrained(t, s, "blue1")
+		stop := agent[1]
+		stop.Op = OpStop
+		wantDrained(t, mustAccept(t, s, stop, agent[1]))
+	})
+}
+
+// inBothSchemas runs a test with drains by name, and with drains that follow from the domain.
+func inBothSchemas(t *testing.T, test func(*testing.T, uint16)) {
+	t.Run("by name", func(t *testing.T) { test(t, versionsSchema) })
+	t.Run("derived", func(t *testing.T) { test(t, derivedSchema) })
+}
+
+// deployIn is like deployCommands, with the given domain.
+func deployIn(w JVMRoute, domain string) []Command {
+	commands := deployCommands(w)
+	commands[0].Config.Domain = domain
+	return commands
+}
+
+// depart unregisters workers, and waits until the state has forgotten their domains.
+func depart(t *testing.T, s *State, workers ...JVMRoute) *State {
+	for _, w := range workers {
+		s = mustAccept(t, s, Command{Op: OpRemove, Route: w, Whole: true})
+	}
+	s, _ = mustApply(t, s, Entry{Schema: s.Schema(), Time: s.Time() + tombstoneMillis, Commands: []Command{{Op: OpTick}}})
+	return s
+}
+
+func onShop(op Op, w JVMRoute) Command {
+	return Command{Op: op, Origin: FromOperator, Route: w, Context: "/shop", By: "ops"}
+}
+
+func startOnWorkers(workers ...JVMRoute) Command {
+	start := startCommand("")
+	start.Rollout.NewWorkers = workers
+	return start
+}
+
+func restoreFrom(t *testing.T, s, backup *State) *State {
+	return mustAccept(t, s, s.PlanRestore(backup, func(JVMRoute) bool { return true }).Commands...)
+}
+
+var finalize = Command{Op: OpSchema, Version: derivedSchema}
+
+func wantIntents(t *testing.T, s *State, want ...JVMRoute) {
+	t.Helper()
+	var got []JVMRoute
+	for _, i := range s.Intents() {
+		got = append(got, i.Route)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("records of %v, want %v", got, want)
+	}
+}
+
+func TestDrainFollowsTheCurrentDomain(t *testing.T) {
+	for _, old := range []string{"blue", ""} {
+		s := release(t, mustAccept(t, raisedState(t, 7), deployIn("a", old)...), "green1")
+		s = mustAccept(t, s, onShop(OpDrain, "a")) // waits for the last sessions
+		wantDrained(t, s, "a")
+		wantIntents(t, s)
+		if len(s.EffectiveIntents()) != 1 || s.LosingAliases("a", "mycluster", "/shop") == nil || s.LosingAliases("a", "other", "/shop") != nil {
+			t.Errorf("the drain of the domain %q is not reported", old)
+		}
+		s = mustAccept(t, s, onShop(OpHold, "a")) // moves them
+		wantDrained(t, mustAccept(t, s, deployIn("a", "green")[0]))
+		wantDrained(t, mustAccept(t, depart(t, s, "a"), slices.Concat(deployIn("a", "green"), deployIn("b", old))...), "b")
+	}
+}
+
+func TestDomainLosesLongAfterItsWorkersHaveLeft(t *testing.T) {
+	s := act(t, mustAccept(t, deployment(t, 7, "blue1", "green1"), startCommand("green")), RolloutPromote, RolloutPromote)
+	s = act(t, depart(t, s, "blue1"), RolloutFinish)
+	wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue2")
+}
+
+func TestRolloutToADomainForgetsTheNamesOfEarlierLosers(t *testing.T) {
+	s := mustAccept(t, deployment(t, 7, "a1", "a2", "a3"), startOnWorkers("a3"))
+	s = depart(t, act(t, s, RolloutPromote, RolloutPromote, RolloutFinish), "a1")
+	wantIntents(t, s, "a1", "a2")
+	wantIntents(t, release(t, s, "b1"))
+}
+
+func TestReleaseOfOneLoserLeavesTheOthersAndCanBeRestored(t *testing.T) {
+	backup := release(t, deployment(t, 7, "blue1", "blue2"), "green1")
+	s := mustAccept(t, backup, onShop(OpRelease, "blue1"))
+	wantDrained(t, s, "blue2")
+	s = restoreFrom(t, s, backup)
+	wantDrained(t, s, "blue1", "blue2")
+	wantIntents(t, s)
+}
+
+func TestRestoreOfAnotherSchemaKeepsTheLoserDrained(t *testing.T) {
+	for _, schemas := range [][2]uint16{{5, 7}, {6, 7}, {7, 6}} {
+		backup := release(t, deployment(t, schemas[0], "blue1"), "green1")
+		s := restoreFrom(t, deployment(t, schemas[1], "blue1", "green1"), backup)
+		wantDrained(t, s, "blue1")
+		if schemas[0] == 6 {
+			wantIntents(t, s)
+		}
+		wantDrained(t, release(t, s, "blue1"), "green1")
+	}
+}
+
+func TestRestoreThatEndsAnOperatorsHoldLeavesTheLoserDrained(t *testing.T) {
+	backup := deployment(t, 7, "blue1", "blue2")
+	s := release(t, mustAccept(t, backup, onShop(OpHold, "blue1")), "green1")
+	wantDrained(t, restoreFrom(t, s, backup), "blue1", "blue2")
+}
+
+func TestRolloutNeverEndsAnOperatorsDrain(t *testing.T) {
+	for _, start := range []Command{startCommand("green"), startOnWorkers("green1")} {
+		start.Rollout.Plan.HoldOnFailure, start.Rollout.ReusesWorkers = true, true
+		drain := onShop(OpDrain, "green1")
+		drain.By, drain.Reason = rolloutAuthor, RolledBack
+		s := act(t, mustAccept(t, deployment(t, 7, "blue1", "green1"), start, drain), RolloutRollBack)
+		wantDrained(t, mustAccept(t, s, start), "green1")
+	}
+}
+
+func TestOperatorsHoldIsEvictedLastAndWithAnEvent(t *testing.T) {
+	s := depart(t, mustAccept(t, deployment(t, 7, "a1", "a2", "a3", "a4"), onShop(OpHold, "a1"), onShop(OpHold, "a2")), "a1", "a2")
+	s = depart(t, act(t, mustAccept(t, s, startOnWorkers("a4")), RolloutPromote, RolloutPromote, RolloutFinish), "a3")
+	settings := *s.Settings()
+	settings.MaxWorkers = 1
+	s, result := Preview(s, Command{Op: OpSettings, Settings: &settings})
+	wantIntents(t, s, "a2")
+	releases := slices.DeleteFunc(result.Events, func(e Event) bool { return e.Op != EventRelease })
+	if len(releases) != 1 || releases[0].Route != "a1" {
+		t.Errorf("got the events %v", releases)
+	}
+}
+
+func TestFinalizingCleansUpTheDrainsByName(t *testing.T) {
+	s := mustAccept(t, deployment(t, 6, "a1", "a2", "a3"), onShop(OpHold, "a3"))
+	s = release(t, depart(t, release(t, s, "b1"), "a1", "a2", "a3"), "c1")
+	s = mustAccept(t, s, deployIn("a1", "c")...)
+	wantDrained(t, s, "a1", "b1")
+	s = mustAccept(t, s, finalize)
+	wantDrained(t, mustAccept(t, s, deployCommands("a2")...), "a2", "b1")
+	wantIntents(t, s, "a3")
+}
+
+func TestFinalizingKeepsTheResultOfARollback(t *testing.T) {
+	for _, start := range []Command{startCommand("green"), startOnWorkers("green1", "green2")} {
+		s := act(t, mustAccept(t, deployment(t, 6, "blue1", "green1", "green2"), start), RolloutRollBack)
+		wantDrained(t, mustAccept(t, s, onShop(OpRelease, "green1"), finalize), "green2")
+		s = mustAccept(t, depart(t, s, "green2"), finalize)
+		wantDrained(t, mustAccept(t, s, deployCommands("green2")...), "green1", "green2")
+	}
+}
+
+func TestRolloutWithoutWorkersCanBeEnded(t *testing.T) {
+	s := depart(t, act(t, mustAccept(t, deployment(t, 7, "blue1", "green1"), startCommand("green")), RolloutPromote), "blue1", "green1")
+	act(t, s, RolloutRollBack, RolloutFinish)
+	wantDrained(t, mustAccept(t, act(t, s, RolloutFinish), slices.Concat(deployCommands("blue1"), deployCommands("green1"))...))
+}
+
+func TestRolloutCanRepairAnOutage(t *testing.T) {
+	start := startCommand("green")
+	start.SetFailedWorkers([]JVMRoute{"blue1"})
+	mustAccept(t, deployment(t, 7, "blue1"), start)
+	if mustAccept(t, deployment(t, 7, "blue1", "green1"), start).Rollout("/shop").Percent() == 0 {
+		t.Error("the only worker that serves is withheld")
+	}
+	if _, why := try(t, deployment(t, 7, "green1"), start); why == "" {
+		t.Error("started without an old version")
+	}
+}
+
+func TestSkippingTheJudgementIsRecordedAndNeedsSchema7(t *testing.T) {
+	s := deployment(t, 7, "blue1")
+	started := mustAccept(t, s, startCommand("green"))
+	start, resume := startCommand("green"), started.Rollout("/shop").Command(RolloutResume, Figures{})
+	for state, c := range map[*State]Command{s: start, started: resume} {
+		c.Rollout.SkipsJudgement = true
+		got := describeResult(state, c)
+		if !strings.Contains(got, "without judgement") || !mustAccept(t, state, c).Rollout("/shop").SkipsJudgement || raisedState(t, 6).NotYet(&c) == "" {
+			t.Errorf("after %q", got)
+		}
+	}
 }

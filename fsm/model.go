@@ -28,7 +28,18 @@ type Hold struct {
 	Reason string
 	Since  int64 // leader time, Unix ms
 	All    bool  // set if the hold comes from an AppHold
+
+	owner holdOwner
 }
+
+// A holdOwner tells who can end a Hold: only an operator, or also a rollout.
+type holdOwner uint8
+
+const (
+	ownerUnrecorded holdOwner = iota // the hold is from before schema version 7
+	ownerOperator
+	ownerRollout
+)
 
 // A Node is a worker with its virtual hosts and contexts. It is immutable: every change creates a
 // new Node, so readers can retain it.

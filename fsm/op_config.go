@@ -81,6 +81,9 @@ func (t applier) configureNode() {
 		t.evictNode(owner)
 	}
 	rewritten := t.updateBalancer(cfg)
+	if old != nil && old.Config.Domain != cfg.Domain {
+		t.leaveDomain(old, t.r)
+	}
 	var n *Node
 	what := cfg.URL()
 	switch {
@@ -105,6 +108,9 @@ func (t applier) configureNode() {
 		n.Since = max(n.Since, old.Since+1)
 	}
 	changed := !known || n.Config != old.Config || n.Since != old.Since
+	if known && changed && t.Schema() >= derivedSchema {
+		t.imposeHolds(n) // they depend on the domain and the balancer
+	}
 	var failed failures
 	if len(t.c.Contexts) > 0 {
 		failed = t.deploy(n, Stopped, false)

@@ -77,6 +77,7 @@ func (t applier) applyHold() {
 	if t.c.Op == OpHold {
 		want.Mode = HoldAll
 	}
+	want.owner = t.ownerOfHold()
 	if t.targetsAllWorkers(t.c) {
 		t.applyAppHold(want)
 		return
@@ -103,7 +104,7 @@ func (t applier) applyHold() {
 			t.reject("Can't hold more contexts of \"" + string(t.c.Route) + `"`)
 			return
 		default:
-			i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(t.c.Alias), Path: t.c.Context})
+			i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(t.c.Alias), Path: t.c.Context, Hold: t.derivedHold(n)})
 		}
 		slot = &i.Contexts[at].Hold
 	}
@@ -114,13 +115,33 @@ func (t applier) applyHold() {
 	// Schema version 5 recognizes only a command that waits for that drain.
 	isOnlyWaiting := t.Schema() == 5 && slot.Mode == want.Mode && want.Reason == ""
 	if slot.IsByRollout() && !t.isRestoring() && (t.Schema() >= versionsSchema || isOnlyWaiting) {
-		want.By, want.Reason = slot.By, slot.Reason
+		want.By, want.Reason, want.owner = slot.By, slot.Reason, slot.owner
 	}
 	if *slot == want {
 		return
 	}
 	*slot = want
 	t.saveIntent(i, n)
+}
+
+// ownerOfHold returns the owner of the hold that the command sets. Only a restore can set that of a rollout.
+func (t applier) ownerOfHold() holdOwner {
+	switch {
+	case t.Schema() < derivedSchema:
+		return ownerUnrecorded
+	case t.isRestoring() && t.c.isByRollout():
+		return ownerRollout
+	}
+	return ownerOperator
+}
+
+// derivedHold returns the hold that the domain of n imposes on the one context that the command selects, if any.
+func (t applier) derivedHold(n *Node) Hold {
+	lost := t.lostDomainsOn(n, t.c.Alias, t.c.Context)
+	if lost == nil || t.isRestoring() || t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1 {
+		return Hold{}
+	}
+	return lost[0].hold(lost[0].since)
 }
 
 // applyRelease ends a drain or hold of a worker or a context. The worker need not be registered.
@@ -131,8 +152,11 @@ func (t applier) applyRelease() {
 	}
 	n := t.liveNode()
 	i := t.cloneIntent()
+	var lost []*lostDomain
+	if !t.isRestoring() {
+		lost = t.lostDomainsOn(n, t.c.Alias, t.c.Context)
+	}
 	before := *i
-	before.Contexts = slices.Clone(i.Contexts)
 	switch {
 	case n == nil && t.Intent(t.c.Route) == nil:
 		t.rejectUnknownNode()
@@ -156,21 +180,26 @@ func (t applier) applyRelease() {
 			return h.Path == t.c.Context && (all && h.Alias == "" || shareAlias(names, []string{h.Alias}))
 		})
 	}
-	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) {
+	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) && lost == nil {
 		return
+	}
+	for _, d := range lost {
+		t.dissolveLostDomain(d)
 	}
 	t.saveIntent(i, n)
 	t.forgetReleasedDomain(n)
 }
 
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.
-func (t applier) cloneIntent() *Intent {
-	old := t.Intent(t.c.Route)
+func (t applier) cloneIntent() *Intent { return t.copyIntent(t.c.Route) }
+
+func (s *State) copyIntent(route JVMRoute) *Intent {
+	old := s.Intent(route)
 	switch {
-	case old == nil && t.Node(t.c.Route) == nil:
-		return &Intent{Route: t.c.Route, Left: t.timestamp()}
+	case old == nil && s.Node(route) == nil:
+		return &Intent{Route: route, Left: s.timestamp()}
 	case old == nil:
-		return &Intent{Route: t.c.Route}
+		return &Intent{Route: route}
 	}
 	i := *old
 	i.Contexts = slices.Clone(old.Contexts)
@@ -190,13 +219,7 @@ func (t applier) addIntentEvent(detail string) {
 // storeIntent stores the Intent i, or deletes it if it is empty. If n is not nil, the holds
 // are also applied to that node.
 func (t applier) storeIntent(i *Intent, n *Node) {
-	if i.Weight == (Weight{}) && i.Hold == (Hold{}) && len(i.Contexts) == 0 {
-		if old := t.Intent(i.Route); old != nil {
-			t.dropIntent(old)
-		}
-	} else {
-		t.putIntent(i)
-	}
+	t.replaceIntent(i)
 	if n != nil {
 		next := n.clone()
 		t.imposeHolds(next)
@@ -204,6 +227,22 @@ func (t applier) storeIntent(i *Intent, n *Node) {
 			t.saveNode(next)
 		}
 	}
+}
+
+// replaceIntent stores i, or deletes it if it is empty.
+func (s *State) replaceIntent(i *Intent) {
+	if !i.isEmpty() {
+		s.putIntent(i)
+	} else if old := s.Intent(i.Route); old != nil {
+		s.dropIntent(old)
+	}
+}
+
+func (i *Intent) isEmpty() bool { return len(i.Contexts) == 0 && !i.isByOperator() }
+
+// isByOperator reports whether an operator has set any part of i.
+func (i *Intent) isByOperator() bool {
+	return i.Weight != (Weight{}) || i.Hold != (Hold{}) || slices.ContainsFunc(i.Contexts, func(h ContextHold) bool { return !h.Hold.IsByRollout() })
 }
 
 // imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must
@@ -217,10 +256,10 @@ func (s *State) imposeHolds(n *Node) {
 	for k := range n.VHosts {
 		v := &n.VHosts[k]
 		for j := range v.Contexts {
-			v.Contexts[j].Hold = s.effectiveHold(i, v.Aliases, v.Contexts[j].Path)
+			v.Contexts[j].Hold = s.effectiveHold(n, i, v.Aliases, v.Contexts[j].Path)
 		}
 	}
-	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool { return s.effectiveHold(i, l.Aliases, l.Path).Mode == HoldAll })
+	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool { return s.effectiveHold(n, i, l.Aliases, l.Path).Mode == HoldAll })
 	if len(n.Linger) == 0 {
 		n.Linger = nil
 	}

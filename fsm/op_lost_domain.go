@@ -21,7 +21,8 @@ var lostDomainOp = operation{
 
 // A lostDomain is a domain whose version of an application has lost a finished rollout. A worker that
 // deploys the application in that domain is drained, whatever its name. The record ends with a rollout to
-// the domain, or when an operator releases the application on one of its workers.
+// the domain, or when an operator releases the application on one of its workers. From schema version 7 on,
+// the workers without a domain count as the domain "".
 type lostDomain struct {
 	scope
 	defeat
@@ -37,8 +38,7 @@ var lostDomainFields = fieldTable[lostDomain]{
 	newField("alias", func(d *lostDomain) *string { return &d.alias }, hostCodec, "", validator("Alias field has bad value", isRolloutName)),
 	newField("balancer", func(d *lostDomain) *string { return &d.balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
 	newField("unnamed", func(d *lostDomain) *bool { return &d.unnamed }, boolCodec, false, nil),
-	newField("domain", func(d *lostDomain) *string { return &d.domain }, domainCodec, "",
-		validator("LBGroup field has bad value", func(domain string) bool { return domain != "" && isRolloutName(domain) })),
+	newField("domain", func(d *lostDomain) *string { return &d.domain }, domainCodec, "", validator("LBGroup field has bad value", isRolloutName)),
 	newField("rollback", func(d *lostDomain) *bool { return &d.isRollback }, boolCodec, false, nil),
 	newField("mode", func(d *lostDomain) *HoldMode { return &d.mode }, numberCodec[HoldMode](), 0,
 		validator("The mode of the hold is unknown", func(m HoldMode) bool { return m == HoldDrain || m == HoldAll })),
@@ -52,13 +52,16 @@ func (d *lostDomain) read(r *reader)  { lostDomainFields.read(r, d) }
 
 // String returns a phrase such as "losing domain blue of shop.example/".
 func (d *lostDomain) String() string {
-	return "losing domain " + d.domain + " of " + d.alias + string(d.path)
+	return "losing domain " + cmp.Or(d.domain, "(none)") + " of " + d.alias + string(d.path)
 }
 
-func (*State) validateLostDomain(c *Command) string {
+func (s *State) validateLostDomain(c *Command) string {
 	d := lostDomainPayload.get(c)
 	if d == nil {
 		return "No domain"
+	}
+	if d.domain == "" && s.Schema() < derivedSchema {
+		return "LBGroup field has bad value"
 	}
 	return lostDomainFields.check(d)
 }
@@ -70,6 +73,7 @@ func (t applier) applyLostDomain() {
 		d.since = min(d.since, t.Time())
 		t.addLostDomain(&d)
 		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: d.domain})
+		t.refreshHolds()
 	}
 }
 
@@ -89,10 +93,14 @@ func (s *State) lostDomainsAt(p Path, domain string) []*lostDomain {
 	return s.lostDomains[first:end:end]
 }
 
+// addLostDomain stores d, unless its domain has already lost.
 func (s *State) addLostDomain(d *lostDomain) {
+	if _, exists := s.findLostDomain(d); exists {
+		return
+	}
 	s.putLostDomain(d)
 	if len(s.lostDomains) > maxLostDomains {
-		s.dropLostDomain(slices.MinFunc(s.lostDomains, func(a, b *lostDomain) int { return cmp.Compare(a.since, b.since) }))
+		s.dissolveLostDomain(slices.MinFunc(s.lostDomains, func(a, b *lostDomain) int { return cmp.Compare(a.since, b.since) }))
 	}
 }
 
@@ -121,9 +129,8 @@ func (s *State) rememberLosers(r *Rollout) {
 		domains = s.domainsOf(workers)
 	}
 	for _, domain := range domains {
-		d := &lostDomain{r.scope(), how, domain, s.Time()}
-		if _, exists := s.findLostDomain(d); !exists {
-			s.addLostDomain(d)
+		if domain != "" {
+			s.addLostDomain(&lostDomain{r.scope(), how, domain, s.Time()})
 		}
 	}
 	for _, n := range s.Nodes() {
@@ -133,14 +140,18 @@ func (s *State) rememberLosers(r *Rollout) {
 	}
 }
 
-// domainsOf returns the domains of workers, including those that have been removed recently.
+// domainOf returns the domain of a worker that is registered, or has been removed recently.
+func (s *State) domainOf(route JVMRoute) (domain string, isKnown bool) {
+	if n := s.Node(route); n != nil {
+		return n.Config.Domain, true
+	}
+	return s.Remembered(route)
+}
+
+// domainsOf returns the known domains of workers.
 func (s *State) domainsOf(workers []JVMRoute) (domains []string) {
 	for _, route := range workers {
-		domain, _ := s.Remembered(route)
-		if n := s.Node(route); n != nil {
-			domain = n.Config.Domain
-		}
-		if domain != "" && !slices.Contains(domains, domain) {
+		if domain, isKnown := s.domainOf(route); isKnown && !slices.Contains(domains, domain) {
 			domains = append(domains, domain)
 		}
 	}
@@ -149,6 +160,9 @@ func (s *State) domainsOf(workers []JVMRoute) (domains []string) {
 
 // holdIfInLostDomain drains or holds a context of n if its application has lost in the domain of n.
 func (t applier) holdIfInLostDomain(n *Node, aliases []string, p Path) {
+	if t.Schema() >= derivedSchema {
+		return
+	}
 	for _, d := range t.lostDomainsAt(p, n.Config.Domain) {
 		if c := d.contextOn(n); d.covers(n.Config.Balancer, aliases) && (c.Hold.Mode == HoldNone || c.Hold.All) {
 			t.holdLoser(n.Route, d.scope, d.defeat)
@@ -159,7 +173,7 @@ func (t applier) holdIfInLostDomain(n *Node, aliases []string, p Path) {
 // forgetReleasedDomain is called after a release of the command's context on n, which is the earlier record
 // of the worker. An operator who returns a losing version to service wants its other workers too.
 func (t applier) forgetReleasedDomain(n *Node) {
-	if n == nil {
+	if n == nil || t.Schema() >= derivedSchema {
 		return
 	}
 	for _, d := range t.lostDomainsAt(t.c.Context, n.Config.Domain) {

@@ -228,7 +228,7 @@ func judgementNote(isSkipped bool) string {
 // skipsJudgement reports whether c turns off the judgement of a deployment.
 func (c *Command) skipsJudgement() bool {
 	change := rollChangePayload.get(c)
-	return change != nil && change.roll.SkipsJudgement
+	return change != nil && change.roll.SkipsJudgement || c.Rollout != nil && c.Rollout.SkipsJudgement
 }
 
 // updateRoll stores r, which must be a copy, with the workers and the failure of the change.

@@ -42,7 +42,8 @@ const (
 
 // Command returns the command for an action on r, which for RolloutStart is the requested rollout. Any
 // other command is rejected if r has been replaced since it was read, and RolloutPromote also if r has
-// advanced. The caller adds the workers that no replica can use with SetFailedWorkers.
+// advanced. The caller adds the workers that no replica can use with SetFailedWorkers. For RolloutResume,
+// it can set SkipsJudgement in the command's Rollout.
 func (r *Rollout) Command(a RolloutAction, f Figures) Command {
 	c := Command{Op: OpRollout, Load: int(a), Rollout: r}
 	if a != RolloutStart && a != rolloutRestore {
@@ -91,7 +92,9 @@ func (t applier) applyRollout() {
 	}
 	if why != "" {
 		t.reject(why)
+		return
 	}
+	t.refreshHolds()
 }
 
 // Each of the following methods performs one transition, or returns why it is not possible.
@@ -114,18 +117,23 @@ func (t applier) startRollout(action RolloutAction) string {
 		t.makeRoomFor(&r, previous)
 		t.saveRollout(&r, "restored, "+r.String())
 		return ""
-	case !t.HasAvailableWorker(&r, OldVersion, t.c.failedWorkers()):
+	case !t.isAvailable(&r, OldVersion) && !t.isRepair(&r):
 		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
 	r.ID, r.State, r.Step, r.Since, r.By, r.Reason = t.timestamp(), RolloutRunning, 0, t.Time(), t.c.By, t.c.Reason
+	if !t.isAvailable(&r, OldVersion) && t.isAvailable(&r, NewVersion) {
+		r.Step = 1 // 0% would withhold the only workers that serve
+	}
 	for _, old := range previous {
 		r.ID = max(r.ID, old.ID+1)
-		failed := *old // its workers may have registered after the rollback
-		t.recordVersions(&failed)
-		t.holdLosers(&failed)
-		t.rememberLosers(&failed)
+		t.withdrawLosers(new(*old), true) // its workers may have registered after the rollback
 	}
-	t.forgetLostDomain(r.scope(), r.Domain)
+	if !r.ReusesWorkers {
+		t.holdUntilDeployed(&r)
+	}
+	if r.Domain != "" {
+		t.forgetLostDomain(r.scope(), r.Domain)
+	}
 	t.makeRoomFor(&r, previous)
 	t.recordVersions(&r)
 	if t.Schema() < versionsSchema || r.ReusesWorkers {
@@ -137,8 +145,23 @@ func (t applier) startRollout(action RolloutAction) string {
 	for i, percent := range r.Plan.Steps {
 		steps[i] = strconv.Itoa(percent) + "%"
 	}
-	t.saveRollout(&r, "started to "+r.Target()+", with the steps "+strings.Join(steps, ", "))
+	t.saveRollout(&r, "started"+judgementNote(r.SkipsJudgement)+" to "+r.Target()+", with the steps "+strings.Join(steps, ", "))
 	return ""
+}
+
+// isRepair reports whether r can start although its old version is unavailable. It cannot if the new version
+// is already the only one, and serves.
+func (t applier) isRepair(r *Rollout) bool {
+	return t.Schema() >= overruleSchema && (t.isDeployed(r, OldVersion) || !t.isAvailable(r, NewVersion))
+}
+
+func (t applier) isAvailable(r *Rollout, v Version) bool {
+	return t.HasAvailableWorker(r, v, t.c.failedWorkers())
+}
+
+// isDeployed reports whether a registered worker has a version of the application of r.
+func (s *State) isDeployed(r *Rollout, v Version) bool {
+	return slices.ContainsFunc(s.Nodes(), func(n *Node) bool { return n.Removed == 0 && r.VersionOf(n) == v && r.ContextOn(n) != nil })
 }
 
 // makeRoomFor deletes the rollouts that r replaces, and makes its ID unique among those of other sites.
@@ -155,7 +178,7 @@ func (t applier) promote(r Rollout) string {
 	switch {
 	case !r.IsAnalyzed() || r.State == RolloutPaused && t.c.Origin != FromOperator || r.Step != t.c.Rollout.Step:
 		return "the rollout is now " + r.String()
-	case !t.HasAvailableWorker(&r, NewVersion, t.c.failedWorkers()):
+	case !t.isAvailable(&r, NewVersion):
 		return "no worker of " + r.Target() + " is available"
 	}
 	r.Figures = t.c.Rollout.Figures
@@ -181,6 +204,9 @@ func (t applier) pauseRollout(r Rollout, pause bool) string {
 	case pause && r.State == RolloutRunning:
 		r.State = RolloutPaused
 		t.saveRollout(&r, "paused"+at)
+	case !pause && t.c.skipsJudgement() && !r.SkipsJudgement:
+		r.State, r.SkipsJudgement = RolloutRunning, true
+		t.saveRollout(&r, "resumed"+judgementNote(true)+at)
 	case !pause && r.State == RolloutPaused:
 		r.State = RolloutRunning
 		t.saveRollout(&r, "resumed"+at)
@@ -194,12 +220,12 @@ func (t applier) rollBack(r Rollout) string {
 		return ""
 	case r.State == RolloutComplete && t.c.Origin != FromOperator:
 		return "the rollout is complete"
-	case r.Step > 0 && !t.HasAvailableWorker(&r, OldVersion, t.c.failedWorkers()):
+	case t.Schema() >= overruleSchema && t.c.Origin == FromOperator && !t.isAvailable(&r, NewVersion): // it withdraws nothing that serves
+	case r.Step > 0 && !t.isAvailable(&r, OldVersion):
 		return "no worker of the old version is available; start or release one first"
 	}
 	r.State, r.Since, r.By, r.Reason, r.Figures = RolloutRolledBack, t.Time(), t.c.By, t.c.Reason, t.c.Rollout.Figures
-	t.recordVersions(&r)
-	t.holdLosers(&r)
+	t.withdrawLosers(&r, false)
 	t.saveRollout(&r, RolledBack+" at "+strconv.Itoa(r.stepPercent())+"%; "+r.Figures.String())
 	return ""
 }
@@ -207,14 +233,16 @@ func (t applier) rollBack(r Rollout) string {
 func (t applier) finishRollout(r Rollout) string {
 	switch {
 	case r.State == RolloutRolledBack:
+	case t.Schema() >= overruleSchema && !t.isDeployed(&r, OldVersion) && !t.isDeployed(&r, NewVersion):
+		t.dropRollout(&r)
+		t.addRolloutEvent(&r, "finished without workers, so neither version has lost")
+		return ""
 	case r.Percent() < 100:
 		return "the rollout is " + r.String() + "; promote it to 100% or roll it back first"
-	case !t.HasAvailableWorker(&r, NewVersion, t.c.failedWorkers()):
+	case !t.isAvailable(&r, NewVersion):
 		return "no worker of " + r.Target() + " is available"
 	}
-	t.recordVersions(&r)
-	t.holdLosers(&r)
-	t.rememberLosers(&r)
+	t.withdrawLosers(&r, true)
 	t.dropRollout(&r)
 	t.addRolloutEvent(&r, "finished at "+strconv.Itoa(r.Percent())+"%")
 	return ""
@@ -260,4 +288,8 @@ func (s *State) recordVersions(r *Rollout) {
 	}
 	r.OldWorkers = slices.Compact(slices.Sorted(slices.Values(lists[OldVersion])))
 	r.NewWorkers = slices.Compact(slices.Sorted(slices.Values(lists[NewVersion])))
+	if s.Schema() >= derivedSchema && r.Domain != "" {
+		domains := slices.DeleteFunc(slices.Concat(r.oldDomains, s.domainsOf(r.OldWorkers)), func(d string) bool { return d == r.Domain })
+		r.oldDomains = slices.Compact(slices.Sorted(slices.Values(domains)))
+	}
 }

@@ -58,6 +58,9 @@ func (t applier) applySchema() {
 		t.rememberHosts(t.c.initialHosts())
 	}
 	t.claimDeclaredHosts()
+	if was < derivedSchema && c.Schema >= derivedSchema {
+		t.convertRolloutHolds()
+	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)
 	}

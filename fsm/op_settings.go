@@ -56,7 +56,7 @@ func (t applier) adoptSettings(s *Settings) {
 	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
 	t.trimTombstones(t.r)
 	t.trimRemoved(t.r)
-	t.trimIntents()
+	t.trimIntents(t.r)
 	for _, n := range t.Nodes() {
 		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
 	}

@@ -61,7 +61,7 @@ func (n Names) renamePath(p Path) Path {
 }
 
 func (n Names) renameHold(h Hold) Hold {
-	if !h.IsByRollout() {
+	if !h.hasRolloutWording() {
 		h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
 	}
 	return h

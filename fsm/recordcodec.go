@@ -26,13 +26,23 @@ func (h *Hold) write(w *writer) {
 		w.null()
 		return
 	}
-	w.arrayWithOptional(4, h.All)
+	optional := 0 // the optional elements are written up to the last one that is set
+	switch {
+	case h.owner != ownerUnrecorded:
+		optional = 2
+	case h.All:
+		optional = 1
+	}
+	w.array(4 + optional)
 	w.int(int64(h.Mode))
 	w.str(h.By)
 	w.str(h.Reason)
 	w.int(h.Since)
-	if h.All {
-		w.bool(true)
+	if optional > 0 {
+		w.bool(h.All)
+	}
+	if optional > 1 {
+		w.int(int64(h.owner))
 	}
 }
 
@@ -40,13 +50,14 @@ func (h *Hold) read(r *reader) {
 	if r.skipNil() {
 		return
 	}
-	more := r.arrayWithOptional(4)
+	optional := r.arrayWithUpTo(4, 2)
 	h.Mode = HoldMode(r.boundedInt(int64(HoldAll)))
 	h.By = r.str()
 	h.Reason = r.str()
 	h.Since = r.int()
-	if more {
-		h.All = r.bool()
+	h.All = optional > 0 && r.bool()
+	if optional > 1 {
+		h.owner = holdOwner(r.boundedInt(int64(ownerRollout)))
 	}
 }
 

@@ -28,6 +28,9 @@ type Restore struct {
 // PlanRestore plans the restore of a backup into s. The isRunning callback reports whether a
 // registered worker is running.
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
+	if s.Schema() >= derivedSchema && backup.Schema() == versionsSchema {
+		backup, _ = Preview(backup, Command{Op: OpSchema, Origin: FromSystem, Version: derivedSchema}) // see convertRolloutHolds
+	}
 	return s.planRestore(backup, isRunning, findLaterReleases(s, backup))
 }
 
@@ -86,7 +89,8 @@ func (s *State) Holds() int {
 
 // markRestoring marks a drain, hold, weight or STATUS as part of a restore, because its worker may be
 // absent. A drain, hold or weight then needs neither a registered worker nor a deployed context, and
-// a STATUS sets Node.Resync. The mark is the command's own worker in Gone.
+// a STATUS sets Node.Resync. A release leaves lost domains alone.
+// The mark is the command's own worker in Gone.
 func (c *Command) markRestoring() { c.Gone = []JVMRoute{c.Route} }
 
 // isRestoring reports whether markRestoring was called for the command, and takes effect.

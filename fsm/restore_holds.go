@@ -89,6 +89,9 @@ func (r *restorePlanner) endHolds(current func() []Command, want []Command) (mis
 	ended, _ := diffHolds(current(), want)
 	released := Path("")
 	for _, c := range ended {
+		if c.Op == OpRelease && c.Route != "" && r.state.Schema() >= derivedSchema {
+			c.markRestoring()
+		}
 		// A release for one alias can affect others, or be rejected. Release the context for all
 		// aliases instead; the wanted holds then count as missing.
 		if c.Alias = ""; c.Context == "" || c.Context != released {
@@ -103,7 +106,7 @@ func (r *restorePlanner) endHolds(current func() []Command, want []Command) (mis
 // restoreIntents makes the holds and weights of the selected workers match the backup.
 func (r *restorePlanner) restoreIntents(selected func(JVMRoute) bool) {
 	var routes []JVMRoute
-	for _, i := range slices.Concat(r.state.Intents(), r.backup.Intents()) {
+	for _, i := range slices.Concat(r.state.Intents(), r.backup.Intents(), r.backup.EffectiveIntents()) {
 		routes = append(routes, i.Route)
 	}
 	for _, route := range slices.Compact(slices.Sorted(slices.Values(routes))) {

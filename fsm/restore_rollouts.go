@@ -30,7 +30,7 @@ func findLaterReleases(s, backup *State) (later []scope) {
 	return later
 }
 
-func (c *Command) isByRollout() bool { return Hold{By: c.By, Reason: c.Reason}.IsByRollout() }
+func (c *Command) isByRollout() bool { return Hold{By: c.By, Reason: c.Reason}.hasRolloutWording() }
 
 // hasLaterRelease reports whether an application has had a rollout since the backup.
 func (r *restorePlanner) hasLaterRelease(app scope) bool {
@@ -46,7 +46,11 @@ func (r *restorePlanner) isOfLaterRelease(c Command) bool {
 
 // wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
 func (r *restorePlanner) wantedIntent(route JVMRoute) []Command {
-	want := slices.DeleteFunc(intentCommands(r.backup.Intent(route)), r.isOfLaterRelease)
+	stored := r.backup.Intent(route)
+	if r.state.Schema() < derivedSchema {
+		stored = r.backup.EffectiveIntent(route)
+	}
+	want := slices.DeleteFunc(intentCommands(stored), r.isOfLaterRelease)
 	for _, c := range intentCommands(r.original.Intent(route)) {
 		hasSameTarget := func(other Command) bool { return other.Context == c.Context && other.Alias == c.Alias }
 		if r.isOfLaterRelease(c) {
@@ -63,6 +67,9 @@ func (r *restorePlanner) restoreRollouts() {
 	for _, stored := range r.backup.rollouts {
 		want, what := *stored, r.backup.describeRollout(stored)
 		want.Deadline = 0
+		if r.state.Schema() < overruleSchema {
+			want.SkipsJudgement, want.oldDomains = false, nil
+		}
 		if want.State == RolloutRunning {
 			want.State = RolloutPaused
 		}
@@ -80,7 +87,13 @@ func (r *restorePlanner) restoreRollouts() {
 // restoreLostDomains adds the lost domains that the state lacks.
 func (r *restorePlanner) restoreLostDomains() {
 	for _, d := range r.backup.lostDomains {
-		if !r.hasLaterRelease(d.scope) {
+		switch _, exists := r.state.findLostDomain(d); {
+		case exists:
+		case r.hasLaterRelease(d.scope):
+			if r.state.Schema() >= derivedSchema { // earlier versions report the drain of each worker
+				r.skipIf(d.String(), laterRelease)
+			}
+		default:
 			r.skipIf(d.String(), r.add(Command{Op: opLostDomain, payload: d}))
 		}
 	}

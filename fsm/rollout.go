@@ -29,6 +29,10 @@ type Rollout struct {
 	Deadline      int64 // leader time at which it is rolled back unless it is complete, or 0
 	ReusesWorkers bool  // the running workers of the new version need not deploy the application again
 
+	// These fields require schema version 7.
+	SkipsJudgement bool     // neither harm nor doubt stops the rollout
+	oldDomains     []string // with a Domain: the sorted domains of OldWorkers
+
 	ID       int64 // distinguishes the rollouts of a path
 	State    RolloutState
 	Step     int   // the number of steps started; the share is 0% before the first
@@ -248,6 +252,10 @@ var rolloutFields = slices.Concat(fieldTable[Rollout]{
 		newField("unnamed", func(r *Rollout) *bool { return &r.Unnamed }, boolCodec, false, nil),
 		newField("deadline", func(r *Rollout) *int64 { return &r.Deadline }, millisCodec, 0, nil),
 		newField("reuses_workers", func(r *Rollout) *bool { return &r.ReusesWorkers }, boolCodec, false, nil),
+		sinceSchema(overruleSchema, fieldTable[Rollout]{
+			newField("skip_judgement", func(r *Rollout) *bool { return &r.SkipsJudgement }, boolCodec, false, nil),
+			newField("old_domains", func(r *Rollout) *[]string { return &r.oldDomains }, nameSetCodec(domainCodec.rename), nil, nil),
+		}),
 	}),
 })
 
@@ -276,6 +284,25 @@ func namedStringCodec[T ~string](rename func(Names, T) T) fieldCodec[T] {
 	}
 }
 
+// nameSetCodec returns the codec of a sorted list of names.
+func nameSetCodec[T ~string](rename func(Names, T) T) fieldCodec[[]T] {
+	return fieldCodec[[]T]{
+		write: writeStrings[T],
+		read:  readStrings[T],
+		same:  slices.Equal[[]T],
+		clone: slices.Clone[[]T],
+		rename: func(n Names, list []T) []T {
+			return slices.Sorted(slices.Values(mapSlice(list, func(name T) T { return rename(n, name) })))
+		},
+		size: func(list []T) (n int) {
+			for _, r := range list {
+				n += 1 + len(r)
+			}
+			return n
+		},
+	}
+}
+
 var (
 	contextCodec = namedStringCodec(Names.renamePath)
 	routeCodec   = namedStringCodec(Names.renameRoute)
@@ -283,21 +310,7 @@ var (
 	domainCodec  = stringCodec.withRename(func(n Names, v string) string { return n("d", v) })
 	reasonCodec  = stringCodec.withRename(func(n Names, v string) string { return n("reason", v) })
 
-	routesCodec = fieldCodec[[]JVMRoute]{
-		write: writeStrings[JVMRoute],
-		read:  readStrings[JVMRoute],
-		same:  slices.Equal[[]JVMRoute],
-		clone: slices.Clone[[]JVMRoute],
-		rename: func(n Names, list []JVMRoute) []JVMRoute {
-			return slices.Sorted(slices.Values(mapSlice(list, n.renameRoute)))
-		},
-		size: func(list []JVMRoute) (n int) {
-			for _, r := range list {
-				n += 1 + len(r)
-			}
-			return n
-		},
-	}
+	routesCodec   = nameSetCodec(Names.renameRoute)
 	outcomesCodec = fieldCodec[Outcomes]{
 		write: func(w *writer, o Outcomes) {
 			w.array(2)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A rollout keeps the version that has lost out of service with ordinary drains or holds, which outlast
+// A rollout drains or holds losers by name where lost_versions.go does not apply. These holds outlast
 // the rollout and which an operator can release. From schema version 6 on, the next rollout ends one
 // only when its worker deploys the application again, because until then it still runs that version.
 
@@ -23,6 +23,10 @@ const (
 
 // IsByRollout reports whether a rollout set h on its losing version.
 func (h Hold) IsByRollout() bool {
+	return h.owner == ownerRollout || h.owner == ownerUnrecorded && h.hasRolloutWording()
+}
+
+func (h Hold) hasRolloutWording() bool {
 	return h.By == rolloutAuthor && (h.Reason == RolledBack || h.Reason == replaced)
 }
 
@@ -30,6 +34,15 @@ func (h Hold) IsByRollout() bool {
 type defeat struct {
 	isRollback bool
 	mode       HoldMode
+}
+
+// hold returns the hold on a version that has lost at the given time.
+func (d defeat) hold(since int64) Hold {
+	h := Hold{Mode: d.mode, By: rolloutAuthor, Reason: replaced, Since: since, owner: ownerRollout}
+	if d.isRollback {
+		h.Reason = RolledBack
+	}
+	return h
 }
 
 // losers returns the workers of the version that has lost r, and how it has lost.
@@ -49,7 +62,7 @@ func (t applier) holdLosers(r *Rollout) {
 	for _, route := range workers {
 		t.holdLoser(route, r.scope(), how)
 	}
-	t.trimIntents()
+	t.trimIntents(t.r)
 }
 
 // holdLoser drains or holds an application on one worker. It never weakens an existing hold.
@@ -58,19 +71,8 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	if t.isOfAnotherSite(n, app) {
 		return
 	}
-	c := &Command{Op: OpDrain, Route: route, Alias: app.alias, Context: app.path, By: rolloutAuthor, Reason: replaced}
-	if how.isRollback {
-		c.Reason = RolledBack
-	}
-	if how.mode == HoldAll {
-		c.Op = OpHold
-	}
-	if n != nil && n.Context(app.alias, app.path) == nil {
-		c.Alias = "" // a static worker for all hosts has no such alias
-	}
-	if app.unnamed && app.contextOn(n) != nil && n.countVHostsWith(app.path) > 1 {
-		c.Alias = app.vhostOn(n).Aliases[0] // the worker's named sites take no part
-	}
+	want := how.hold(t.timestamp())
+	c := new(want.toCommand(Command{Route: route, Alias: app.holdAlias(n), Context: app.path}))
 	t.c = c
 	i := t.cloneIntent()
 	at, ok := i.find(c.Alias, c.Context)
@@ -78,7 +80,12 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 		i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})
 	}
 	if h := &i.Contexts[at].Hold; h.Mode < how.mode {
-		*h = Hold{Mode: how.mode, By: c.By, Reason: c.Reason, Since: t.timestamp()}
+		if t.Schema() < derivedSchema {
+			want.owner = ownerUnrecorded
+		} else if h.Mode != HoldNone { // an operator's drain must not end with the next rollout
+			want.By, want.Reason, want.owner = h.By, h.Reason, h.owner
+		}
+		*h = want
 		t.saveIntent(i, n)
 	}
 }
@@ -121,10 +128,7 @@ func (t applier) isDeployment(old *Node, r *Rollout) bool {
 // releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the
 // new version of r. A worker that has been away for long is known only once it registers.
 func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
-	domain, _ := t.Remembered(route)
-	if n := t.Node(route); n != nil {
-		domain = n.Config.Domain
-	}
+	domain, _ := t.domainOf(route)
 	n := t.registeredNode(route)
 	deployed := r.ContextOn(n)
 	// A worker without the application can still turn out to serve another site.

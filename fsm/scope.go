@@ -73,3 +73,17 @@ func (s *State) haveCommonContext(a, b scope) bool {
 func (s *State) isOfAnotherSite(n *Node, a scope) bool {
 	return s.Schema() >= sitesSchema && n != nil && n.Context("", a.path) != nil && a.contextOn(n) == nil
 }
+
+// holdAlias returns the alias under which the application is held on n, which can be nil.
+func (a scope) holdAlias(n *Node) string {
+	switch {
+	case a.unnamed && a.contextOn(n) != nil && n.countVHostsWith(a.path) > 1:
+		return a.vhostOn(n).Aliases[0] // the worker's named sites take no part
+	case n != nil && n.Context(a.alias, a.path) == nil:
+		return "" // a static worker for all hosts has no such alias
+	}
+	return a.alias
+}
+
+// includes reports whether h has the path and the alias of the scope.
+func (a scope) includes(h ContextHold) bool { return h.Path == a.path && sameAlias(h.Alias, a.alias) }

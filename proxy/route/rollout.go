@@ -197,10 +197,8 @@ func (t *trial) startsNoSessionsOn(n *Node) bool {
 // hasLostRollout reports whether the session's worker runs a version that has lost a rollout of the
 // request's application. Its domain then has no future, so the session must be able to leave it.
 func (e *selection) hasLostRollout(path string) bool {
-	i := e.table.state.Intent(fsm.JVMRoute(e.route))
-	return i != nil && slices.ContainsFunc(i.Contexts, func(h fsm.ContextHold) bool {
-		return string(h.Path) == path && h.Hold.IsByRollout() && !e.isOfAnotherSite(h.Alias)
-	})
+	aliases := e.table.state.LosingAliases(fsm.JVMRoute(e.route), e.balancer.Name, fsm.Path(path))
+	return slices.ContainsFunc(aliases, func(alias string) bool { return !e.isOfAnotherSite(alias) })
 }
 
 // isOfAnotherSite reports whether an alias belongs only to virtual hosts that the request cannot reach.

@@ -47,10 +47,8 @@ func (w View) lostBy(s *fsm.State, x withdrawal, others []string) (names []appid
 func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) (paths []string) {
 	s := w.Table.State()
 	releases := []fsm.Command{{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker}}
-	if i := s.Intent(worker); i != nil {
-		for _, h := range i.Contexts {
-			releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker, Context: h.Path})
-		}
+	for _, h := range s.EffectiveIntent(worker).Contexts {
+		releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker, Context: h.Path})
 	}
 	for _, name := range w.lostBy(s.PreviewAll(releases), withdrawal{worker, path, alias}, others) {
 		paths = append(paths, string(name.Path))

@@ -110,7 +110,7 @@ func awayIntents(s *fsm.State) (list []admin.Away) {
 
 // workerIntents lists the drains and holds of individual workers and their contexts.
 func workerIntents(s *fsm.State) (list []admin.Intent) {
-	for _, i := range s.Intents() {
+	for _, i := range s.EffectiveIntents() {
 		if h := stateview.HoldOf(i.Hold); h != nil {
 			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
 		}

@@ -39,7 +39,7 @@ func (b *builder) holds(affected []Application) (list []Hold, omitted int) {
 		add("", h.Alias, h.Path, h.Hold)
 	}
 	isUnrelated := map[string]int{}
-	for _, i := range state.Intents() {
+	for _, i := range state.EffectiveIntents() {
 		add(i.Route, "", "", i.Hold)
 		for _, h := range i.Contexts {
 			add(i.Route, h.Alias, h.Path, h.Hold)

@@ -195,15 +195,13 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) a
 // drainStatusOf is like drainStatus. The selector can have a host.
 func (o operator) drainStatusOf(ctx context.Context, r fsm.JVMRoute, id appid.ID) (d admin.Drain) {
 	now, p := o.replica.State(), id.Path
-	var hold *admin.Hold
-	if i := now.State.Intent(r); i != nil {
-		hold = stateview.HoldOf(i.Hold)
-		n := now.State.Node(r)
-		for _, c := range i.Contexts {
-			isOfAnotherSite := n != nil && id.Host != "" && c.Alias != "" && n.Context(c.Alias, p) != n.Context(id.Host, p)
-			if p != "" && c.Path == p && !isOfAnotherSite {
-				hold = stateview.HoldOf(c.Hold)
-			}
+	i := now.State.EffectiveIntent(r)
+	hold := stateview.HoldOf(i.Hold)
+	n := now.State.Node(r)
+	for _, c := range i.Contexts {
+		isOfAnotherSite := n != nil && id.Host != "" && c.Alias != "" && n.Context(c.Alias, p) != n.Context(id.Host, p)
+		if p != "" && c.Path == p && !isOfAnotherSite {
+			hold = stateview.HoldOf(c.Hold)
 		}
 	}
 	for _, h := range now.State.AppHolds() {

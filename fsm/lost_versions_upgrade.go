@@ -1,0 +1,66 @@
+package fsm
+
+import "slices"
+
+// convertRolloutHolds replaces the drains by name of earlier schema versions with lost domains, as far as the
+// state has those. It takes no worker out of service.
+func (t applier) convertRolloutHolds() {
+	for _, old := range t.rollouts {
+		r := *old
+		t.recordVersions(&r)
+		t.putRollout(&r)
+		if _, how := r.losers(); how.isRollback && r.Domain != "" {
+			t.addLostDomain(&lostDomain{r.scope(), how, r.Domain, r.Since})
+		}
+	}
+	for _, d := range t.lostDomains {
+		if t.isServedIn(d.scope, d.domain) { // an operator has released a worker
+			t.dropLostDomain(d)
+		}
+	}
+	for _, old := range t.Intents() {
+		i := t.copyIntent(old.Route)
+		for k := range i.Contexts {
+			if h := &i.Contexts[k].Hold; h.IsByRollout() {
+				h.owner = ownerRollout
+			}
+		}
+		t.putIntent(i)
+		t.dropRolloutHolds(i.Route, t.r, func(h ContextHold) bool { return t.isLeftOver(i.Route, h) })
+	}
+	t.refreshHolds()
+}
+
+// isLeftOver reports whether a lost domain has the effect that a rollout's hold of a worker was meant to have.
+func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
+	n := s.registeredNode(route)
+	if lost := s.lostDomainsOn(n, h.Alias, h.Path); lost != nil {
+		return lost[0].mode == h.Hold.Mode
+	}
+	if domain, isKnown := s.domainOf(route); n == nil && isKnown {
+		return s.hasLostIn(domain, h)
+	}
+	at := slices.IndexFunc(s.lostDomains, func(d *lostDomain) bool {
+		return d.includes(h) && (d.since == h.Hold.Since || d.since > h.Hold.Since && !d.isRollback)
+	})
+	if at < 0 || n == nil {
+		return at >= 0
+	}
+	hasInheritedName := n.Since > h.Hold.Since && len(s.RolloutsAt(h.Path)) == 0
+	return hasInheritedName && s.isServedIn(s.lostDomains[at].scope, n.Config.Domain)
+}
+
+// isServedIn reports whether a worker of a domain has enabled an application, and has no hold on it.
+func (s *State) isServedIn(app scope, domain string) bool {
+	for record := range s.nodes.all() {
+		n := record.value
+		if n.Removed != 0 || n.Config.Domain != domain {
+			continue
+		}
+		v := app.vhostOn(n)
+		if v.contextStatus(app.path) == Enabled && s.copyIntent(n.Route).strictestHold(v.Aliases, app.path).Mode == HoldNone {
+			return true
+		}
+	}
+	return false
+}
