@@ -21,7 +21,7 @@ func checkAppChange(st *fsm.State, q *IntentRequest) error {
 		return invalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
 	}
 	if st.Schema() < 3 {
-		return endpoint.Errorf(endpoint.Refused, "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
+		return endpoint.Errorf(endpoint.Refused, "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate; name its workers instead")
 	}
 	return nil
 }

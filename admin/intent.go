@@ -93,6 +93,8 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	if _, err := c.propose(q.Reason, commands...); err != nil {
 		if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused && q.Keep > 0 {
 			e.Detail += keepAdvice // a concurrent command has taken another worker
+		} else if ok && e.Code == endpoint.Refused && op != fsm.OpRelease {
+			e.Hint = "Run `quorate workers` to see the drains and holds, and `quorate release` to end one"
 		}
 		return Drain{}, err
 	}

@@ -29,6 +29,8 @@ type RolloutRequest struct {
 	// ReuseWorkers lets running workers that have lost an earlier rollout take part without deploying the
 	// application again.
 	ReuseWorkers bool `json:"reuse_workers,omitempty"`
+	// SkipJudgement lets the rollout go on despite harm or doubt.
+	SkipJudgement bool `json:"skip_judgement,omitempty"`
 	RolloutPlan
 }
 
@@ -47,7 +49,13 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 	if err != nil {
 		return RolloutResult{}, err
 	}
-	return s.proposeRollout(c, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{}, false)
+	x.SkipsJudgement = q.SkipJudgement
+	command := x.Command(fsm.RolloutStart, fsm.Figures{})
+	// Before schema version 7, a list of failed workers would prevent the repair of an outage.
+	if c.state.HasAvailableWorker(x, fsm.NewVersion, nil) {
+		command.SetFailedWorkers(s.cfg.Failed(&command))
+	}
+	return s.proposeRollout(c, q.Reason, command, Rollout{}, false)
 }
 
 // rollout returns the requested rollout, with the defaults of its application.
@@ -95,7 +103,7 @@ func (q *RolloutRequest) setOptions(st *fsm.State, r *fsm.Rollout) error {
 	for _, n := range st.Nodes() {
 		c := r.ContextOn(n)
 		if alwaysReuses && !q.ReuseWorkers && n.Removed == 0 && c != nil && c.Hold.IsByRollout() && r.VersionOf(n) == fsm.NewVersion {
-			return endpoint.Errorf(endpoint.Refused, "%s may still run the version that has lost; stop it first, or reuse the workers if they have the new version", n.Route).In("reuse_workers")
+			return endpoint.Errorf(endpoint.Refused, "%s may still run the version that has lost; stop it first, or add --reuse-workers if it has the new version", n.Route).In("reuse_workers")
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -39,6 +40,10 @@ type Rollout struct {
 	// version has no available worker.
 	ActualPercent *int       `json:"actual_percent,omitempty"`
 	Deadline      *time.Time `json:"deadline,omitempty"` // when it is rolled back unless it is complete
+
+	DoubtSince    time.Time `json:"doubt_since,omitzero"`     // since when there has been a doubt
+	SkipJudgement bool      `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it
+	Overrule      string    `json:"overrule,omitempty"`       // the command that goes on despite a doubt or a rollback
 
 	New RolloutVersion `json:"new"` // the new version
 	Old RolloutVersion `json:"old"` // the old version
@@ -107,7 +112,43 @@ func (r *Rollout) Progress() string {
 	if r.State == "rolled_back" {
 		return "rolled back from " + r.Target
 	}
-	return fmt.Sprintf("%s at %d%% to %s (step %d of %d)", r.State, r.Percent, r.Target, r.Step, len(r.Steps))
+	text := fmt.Sprintf("%s at %d%% to %s (step %d of %d)", r.State, r.Percent, r.Target, r.Step, len(r.Steps))
+	if r.SkipJudgement {
+		text += " without judgement"
+	}
+	return text
+}
+
+// Commands returns the commands with which an operator can go on and go back, by their purpose.
+func (r *Rollout) Commands() map[string]string {
+	command := func(action string) string {
+		return textfmt.Command("quorate", "rollout", action).Operands(r.Name()).String()
+	}
+	const goOn, end = "To continue", "To end it"
+	goBack := "To undo it"
+	if r.Step > 0 && len(r.Old.Workers) == 0 || r.Share() > r.Percent {
+		goBack += ", once an old worker is available"
+	}
+	commands := map[string]string{goBack: command("rollback")}
+	switch {
+	case r.State == "rolled_back":
+		commands = map[string]string{end: command("finish")}
+	case r.Step > 0 && len(r.New.Workers)+len(r.Old.Workers) == 0:
+		return map[string]string{end: command("finish")}
+	case r.State == "complete":
+		commands[end] = command("finish")
+	case r.Doubt != "":
+	case r.State == "paused":
+		commands[goOn] = command("resume")
+	case r.Manual:
+		commands[goOn] = command("promote")
+	case len(r.New.Workers) > 0:
+		commands[goOn+" now"] = command("promote")
+	}
+	if r.Overrule != "" {
+		commands[goOn+" anyway"] = r.Overrule
+	}
+	return commands
 }
 
 func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
@@ -128,6 +169,8 @@ type RolloutActionRequest struct {
 	Reason  string `json:"reason,omitempty"`
 	Step    *int   `json:"step,omitempty"`  // if set, the response is 409 at any other step
 	Force   bool   `json:"force,omitempty"` // act even if an application would become unavailable, as a rollback always does
+
+	SkipJudgement bool `json:"skip_judgement,omitempty"` // only for `resume`: from now on, neither harm nor doubt stops the rollout
 }
 
 func (q *RolloutActionRequest) validate() error { return checkReason(q.Reason) }
@@ -135,6 +178,9 @@ func (q *RolloutActionRequest) validate() error { return checkReason(q.Reason) }
 // changeRollout returns the handler of an action on an existing rollout.
 func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRequest, RolloutResult] {
 	return func(c *call, q *RolloutActionRequest) (RolloutResult, error) {
+		if q.SkipJudgement && action != fsm.RolloutResume {
+			return RolloutResult{}, invalidField("skip_judgement", "skip_judgement applies only to start and resume")
+		}
 		x, err := q.find(c.state)
 		if err != nil {
 			return RolloutResult{}, err
@@ -144,8 +190,11 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 			New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures},
 			Old: fsm.Outcomes{Requests: before.Old.Requests, Failures: before.Old.Failures},
 		}
+		command := x.Command(action, figures)
+		command.Rollout.SkipsJudgement = q.SkipJudgement
+		command.SetFailedWorkers(s.cfg.Failed(&command))
 		// A rollback ends an emergency, so nothing but the lack of an old version may delay it.
-		return s.proposeRollout(c, q.Reason, x.Command(action, figures), before, q.Force || action == fsm.RolloutRollBack)
+		return s.proposeRollout(c, q.Reason, command, before, q.Force || action == fsm.RolloutRollBack)
 	}
 }
 
@@ -162,7 +211,7 @@ func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 	}
 	x := found[0]
 	if q.Step != nil && *q.Step != x.Step {
-		return nil, endpoint.Errorf(endpoint.Refused, "the rollout is now %s", x).In("step")
+		return nil, endpoint.Errorf(endpoint.Refused, "the rollout is now %s; check its figures, and repeat the action", x).In("step")
 	}
 	return x, nil
 }
@@ -177,13 +226,18 @@ func rolloutIDs(st *fsm.State, list []*fsm.Rollout) (ids []appid.ID) {
 // proposeRollout proposes a command, and returns the rollout after it. Unless force is set, it refuses
 // a command that would make an application unavailable.
 func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout, force bool) (RolloutResult, error) {
-	command.SetFailedWorkers(s.cfg.Failed(&command))
+	if err := checkSchema(c.state, &command); err != nil {
+		return RolloutResult{}, err
+	}
 	impact := s.impactOf(c.state, command)
 	if len(impact) > 0 && !force {
-		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start, repair or release another worker first, roll back and start a rollout of one host, or force the action",
+		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start, repair or release another worker first, roll back and start a rollout of one host, or add --force to promote or finish",
 			textfmt.Some(impact, 10))
 	}
 	index, err := c.propose(reason, command)
+	if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused {
+		e.Hint = rolloutHint(c.state, &before)
+	}
 	if err != nil {
 		return RolloutResult{}, err
 	}
@@ -200,8 +254,19 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 			return result, nil
 		}
 	}
-	result.State, result.Waiting = "finished", ""
+	result.State, result.Waiting, result.Overrule = "finished", "", ""
 	return result, nil
+}
+
+// rolloutHint returns the way out after the state has rejected an action on r, which is empty for a start.
+func rolloutHint(st *fsm.State, r *Rollout) string {
+	switch {
+	case r.ID != 0 && len(r.New.Workers)+len(r.Old.Workers) == 0 && st.Schema() < fsm.SchemaVersion:
+		return "To end a rollout without workers, first run `quorate upgrade finalize`"
+	case len(st.Rollouts()) > 0:
+		return "Run `quorate rollout status` for the commands to go on and to go back"
+	}
+	return "Workers of the new version serve without a rollout. If they are drained, run `quorate release WORKER`"
 }
 
 // RolloutResult is the response to an action on a rollout.

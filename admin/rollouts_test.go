@@ -65,7 +65,9 @@ func TestRolloutDoesNotCountFailedWorkers(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
 		c.Failed = func(*fsm.Command) []fsm.JVMRoute { return []fsm.JVMRoute{"app-3"} } // the old version
 	})
-	a.call("POST /api/v1/rollouts/start", startToBlue).wantError(409, "")
+	a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200) // a repair, which begins at its first step
+	a.call("POST /api/v1/rollouts/rollback", `{"context": "/shop"}`).wantError(409, "")
+	a.call("POST /api/v1/rollouts/pause", `{"context": "/shop", "skip_judgement": true}`).wantRejected(400, "skip_judgement")
 }
 
 func TestDrainRoleCanOnlyPauseAndRollBack(t *testing.T) {

@@ -76,7 +76,8 @@ type RollVerdict struct {
 	New    RolloutVersion `json:"new"`             // the updated workers
 	Old    RolloutVersion `json:"old"`             // the workers that still have the old version
 
-	OldIsWorse bool `json:"old_is_worse,omitempty"` // the old version fails most requests, or clearly more than the new one
+	DoubtSince time.Time `json:"doubt_since,omitzero"`   // since when there has been a doubt
+	OldIsWorse bool      `json:"old_is_worse,omitempty"` // the old version fails most requests, or clearly more than the new one
 }
 
 // Progress returns a phrase such as "1 of 3 workers updated; app-2 draining".

@@ -12,7 +12,7 @@ func TestRolloutsPageShowsTheActualShareTheDoubtAndTheRolls(t *testing.T) {
 	status.Rolls = []admin.Roll{{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/", Alias: "git.example"}}, Failure: "it fails",
 		Workers: []admin.RollWorker{{Route: "git-1", Stage: admin.RollUpdating}}}}
 	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return status } }).URL
-	assertPageContains(t, url+"/rollouts", "100% of new sessions", "instead of 25%", "it is &lt;slow&gt;",
+	assertPageContains(t, url+"/rollouts", "100% of new sessions", "instead of 25%", "quorate rollout rollback /shop", "it is &lt;slow&gt;",
 		"Rolling deployment of <bdi>git.example/</bdi>", "0 of 1 worker updated; git-1 taken out of service; stopped: it fails")
 	assertPageContains(t, url+"/", "in doubt</span> Rollout of <bdi>/shop</bdi> to <bdi>green</bdi> at 100%: <bdi>it is &lt;slow&gt;",
 		"stopped</span> Rolling deployment of <bdi>git.example/</bdi>")

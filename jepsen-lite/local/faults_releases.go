@@ -174,7 +174,7 @@ func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 	const blue1, blue2, green1 = "news-blue1", "news-blue2", "news-green1"
 	return newsApp, l.withNewsSite(ctx, []string{blue1, green1}, func(s newsSite) error {
 		start := func(domain string) error {
-			return s.insist(ctx, s.rng, order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain,
+			return s.insist(ctx, s.rng, order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
 				RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})})
 		}
 		finish := func() error { return s.insist(ctx, s.rng, finishNewsRollout) }

@@ -131,11 +131,11 @@ func printRolloutLines(w io.Writer, list []admin.Rollout) {
 
 // describeRollout describes a rollout with its figures and the next thing to do.
 func describeRollout(r *admin.Rollout) string {
-	command := func(action string) textfmt.CommandLine {
-		return textfmt.Command("quorate", "rollout", action).Operands(r.Name())
-	}
 	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
 	if r.State == "finished" {
+		if len(r.Old.Workers)+len(r.New.Workers) == 0 {
+			return fmt.Sprintf("Rollout of %s finished.", r.Alias+r.Context)
+		}
 		losers := r.Old
 		if r.Percent == 0 {
 			losers = r.New
@@ -146,18 +146,19 @@ func describeRollout(r *admin.Rollout) string {
 	if r.Deadline != nil {
 		lines = append(lines, "  Deadline: "+textfmt.Time(*r.Deadline, time.Local))
 	}
-	switch {
-	case r.Doubt != "":
-		lines = append(lines, fmt.Sprintf("The new version is in doubt. To undo it: %s", command("rollback")))
-	case r.State == "rolled_back":
-		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "), fmt.Sprintf("To end it: %s", command("finish")))
-	case r.State == "complete":
-		lines = append(lines, fmt.Sprintf("To end it: %s\nTo undo it: %s", command("finish"), command("rollback")))
-	case r.State == "paused":
-		lines = append(lines, fmt.Sprintf("To continue: %s", command("resume")))
-	case r.Manual:
-		lines = append(lines, fmt.Sprintf("To continue: %s", command("promote")))
+	if r.State == "rolled_back" {
+		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "))
 	}
+	return strings.Join(append(lines, rolloutCommands(r)), "\n")
+}
+
+// rolloutCommands returns a line for each command that goes on or goes back.
+func rolloutCommands(r *admin.Rollout) string {
+	var lines []string
+	for purpose, command := range r.Commands() {
+		lines = append(lines, purpose+": "+command)
+	}
+	slices.Sort(lines)
 	return strings.Join(lines, "\n")
 }
 
@@ -165,11 +166,17 @@ func describeRollout(r *admin.Rollout) string {
 func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
+	hasAdvised := false
 	for printed := ""; r.State == "running" || r.State == "paused"; {
 		if r.Progress() != printed {
 			p.End()
 			printed = r.Progress()
 			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", r.Alias+r.Context, printed)
+		}
+		if r.Doubt != "" && otherDoubt(r) == "" && !hasAdvised {
+			p.End()
+			hasAdvised = true
+			fmt.Fprintf(g.stderr, "The new version is in doubt: %s.\n%s\n", r.Doubt, rolloutCommands(r))
 		}
 		if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil {
 			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Name()).Switch("--wait", true)))

@@ -142,7 +142,12 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	}
 	printTruncatedList(w, holds)
 	printTruncatedList(w, describeWeights(s.Workers.Weights, now))
-	printRolloutLines(w, s.Rollouts)
+	for _, r := range s.Rollouts {
+		fmt.Fprintln(w, rolloutLine(&r))
+		if r.State != "running" || r.Doubt != "" {
+			fmt.Fprintln(w, rolloutCommands(&r))
+		}
+	}
 	printRollLines(w, s.Rolls)
 	printTruncatedList(w, s.Notices)
 	if len(s.Replicas) > 0 { // empty until the cluster is formed

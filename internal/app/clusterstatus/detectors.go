@@ -32,6 +32,7 @@ var detectors = []detector{
 	localFailureProblems,
 	healthProblems,
 	rolloutProblems,
+	doubtProblems,
 	overloadProblems,
 	failingProblems, // after the problems that can name its cause
 	sinceFirstSeen(unregisteredHostProblems),

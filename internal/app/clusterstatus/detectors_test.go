@@ -115,6 +115,8 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.HostsFull, scenario{fsm.RememberHosts(hosts...)}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},
 		{problem.RolledBack, started.then(started.state(t).Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})), nil},
+		{problem.RolloutInDoubt, nil, func(in *Input) { in.Rollouts = []admin.Rollout{rolloutInDoubt(1, time.Minute)} }},
+		{problem.RollInDoubt, nil, func(in *Input) { in.Rolls = []admin.Roll{rollInDoubt(false)} }},
 		{problem.ApplicationFailing, nil, atPeer(func(r *raftnode.Report) { r.Applications = shopErrors(10, 10) })},
 		{problem.VotersNotSpread, zonedShop, withMembers("A A B c")},
 		{problem.ZoneUndefined, zonedShop, atPeer(func(r *raftnode.Report) { r.Zone = "d" })},

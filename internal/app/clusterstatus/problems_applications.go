@@ -85,6 +85,31 @@ func rolloutProblems(a *analysis) (list []admin.Problem) {
 	return list
 }
 
+// lastingDoubt is how long a new version can be in doubt before that is a problem.
+const lastingDoubt = time.Minute
+
+// doubtProblems reports the deployments whose new version has users, and stays in doubt.
+func doubtProblems(a *analysis) (list []admin.Problem) {
+	add := func(p admin.Problem, doubt string) {
+		if !p.Since.IsZero() && a.Now.Sub(p.Since) >= lastingDoubt {
+			p.Host, p.Summary = appid.MainOf(p.Alias), "the new version of "+p.Application+" is in doubt"
+			p.Detail = p.Summary + ": " + doubt
+			list = append(list, p)
+		}
+	}
+	for _, r := range a.Rollouts {
+		if r.Step > 0 {
+			add(admin.Problem{Code: problem.RolloutInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.Name()}, r.Doubt)
+		}
+	}
+	for _, r := range a.Rolls {
+		if !r.SkipJudgement {
+			add(admin.Problem{Code: problem.RollInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.ID().String()}, r.Doubt)
+		}
+	}
+	return list
+}
+
 // overloadProblems reports the applications that are at their concurrency limit.
 func overloadProblems(a *analysis) (list []admin.Problem) {
 	for _, u := range a.status.Concurrency {

@@ -19,6 +19,7 @@ func TestNextNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
 		manual = "only an operator promotes it"
 		lost   = "no worker of green is available"
 		harm   = "it fails"
+		noHelp = ", but the old version fails its requests, so a rollback would not help"
 	)
 	atStep := func(s *situation) { s.Step = 1 }
 	withLeft := func(left time.Duration) func(*situation) {
@@ -62,6 +63,13 @@ func TestNextNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
 		{"harm under an operator's control", func(s *situation) { s.Step, s.State, s.Manual, s.verdict.Harm = 1, fsm.RolloutPaused, true, harm }, fsm.RolloutRollBack, harm},
 		{"harm without the old version", func(s *situation) { s.Step, s.hasOld, s.verdict.Harm = 1, false, harm }, 0,
 			harm + ", but no worker of the old version is available for a rollback"},
+
+		{"harm during a repair", func(s *situation) { s.Step, s.verdict = 1, Verdict{Harm: harm, OldIsWorse: true} }, 0, harm + noHelp},
+		{"loss during a repair", func(s *situation) { s.Step, s.hasNew, s.isLost, s.verdict.OldIsWorse = 1, false, true, true }, 0, lost + noHelp},
+		{"deadline during a repair", func(s *situation) { s.Step, s.Deadline, s.verdict.OldIsWorse = 1, 1, true }, fsm.RolloutPromote, ""},
+		{"repair with few workers", func(s *situation) { s.minWorkers, s.verdict.OldIsWorse = 99, true }, fsm.RolloutPromote, ""},
+		{"no baseline without judgement", func(s *situation) { s.Plan.Steps, s.verdict, s.SkipsJudgement = []int{100}, Verdict{}, true }, fsm.RolloutPromote, ""},
+		{"no requests without judgement", func(s *situation) { s.Step, s.verdict, s.SkipsJudgement = 1, Verdict{}, true }, fsm.RolloutPromote, ""},
 
 		{"before the deadline", func(s *situation) { s.hasNew, s.Deadline = false, s.now.UnixMilli()+1 }, 0, lost},
 		{"at the deadline", func(s *situation) { s.hasNew, s.Deadline = false, s.now.UnixMilli() }, fsm.RolloutRollBack, "the deadline has passed while " + lost},

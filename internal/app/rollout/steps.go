@@ -32,6 +32,7 @@ type situation struct {
 // evaluateRollout updates t.progress, and returns the transition that is due.
 func (t *trial) evaluateRollout(state *fsm.State, r *fsm.Rollout, o *Observation, now time.Time) (command fsm.Command, isDue bool) {
 	health := healthOf(o, r.Path, r.ContextOn)
+	doubtSince := t.progress.DoubtSince
 	t.progress, t.state = Progress{Failed: health.failed}, r.State
 	if !r.IsAnalyzed() {
 		return command, false
@@ -39,6 +40,9 @@ func (t *trial) evaluateRollout(state *fsm.State, r *fsm.Rollout, o *Observation
 	s := t.assess(state, r, o, health, now)
 	action, reason := s.next()
 	t.progress.Verdict = s.verdict
+	if s.verdict.Harm != "" { // harm that no rollback can end needs an operator, like a doubt
+		t.progress.DoubtSince = cmp.Or(doubtSince, now)
+	}
 	switch {
 	case !o.HasLeader:
 		t.progress.Waiting = noLeader
@@ -87,6 +91,9 @@ func (t *trial) assess(state *fsm.State, r *fsm.Rollout, o *Observation, h healt
 		c.baseline, c.hasOnlyErrors = tallyOf(r.Baseline), true
 	}
 	s.verdict = t.decide(&c, now)
+	if r.SkipsJudgement {
+		s.verdict.Harm, s.verdict.Doubt, s.verdict.DoubtSince = "", "", time.Time{}
+	}
 	return s
 }
 
@@ -108,8 +115,8 @@ func DescribeHolds(state *fsm.State, r *fsm.Rollout) string {
 
 // next returns the transition that is due with its reason, or 0 and what the rollout is waiting for.
 func (s *situation) next() (fsm.RolloutAction, string) {
-	waiting := s.delay()
-	isOverdue := s.Deadline != 0 && s.now.UnixMilli() >= s.Deadline
+	waiting, obstacle := s.delay(), s.obstacleToRollback()
+	isOverdue := s.Deadline != 0 && s.now.UnixMilli() >= s.Deadline && obstacle == "" // a repair goes on
 	var failure string
 	switch {
 	case s.Step > 0 && s.isLost:
@@ -122,14 +129,27 @@ func (s *situation) next() (fsm.RolloutAction, string) {
 		failure = "the deadline has passed"
 	}
 	switch {
-	case failure != "" && (s.hasOld || s.Step == 0):
+	case failure != "" && obstacle == "":
 		return fsm.RolloutRollBack, textfmt.Truncate(failure, maxReason)
 	case failure != "":
-		return 0, failure + ", but no worker of the old version is available for a rollback"
+		return 0, failure + ", but " + obstacle
 	case waiting != "":
 		return 0, waiting
 	}
 	return fsm.RolloutPromote, ""
+}
+
+// obstacleToRollback returns why a rollback would leave users worse off, or "".
+func (s *situation) obstacleToRollback() string {
+	switch {
+	case s.Step == 0:
+		return ""
+	case !s.hasOld:
+		return "no worker of the old version is available for a rollback"
+	case s.verdict.OldIsWorse:
+		return "the old version fails its requests, so a rollback would not help"
+	}
+	return ""
 }
 
 // maxReason keeps the reason for a rollback below the limit of the state machine.
@@ -162,7 +182,7 @@ func (s *situation) delay() string {
 		return "the step lasts for another " + textfmt.Duration(left.Truncate(time.Second)+time.Second)
 	case s.verdict.Doubt != "":
 		return s.verdict.Doubt
-	case s.verdict.New.Requests < float64(s.Plan.MinRequests):
+	case s.verdict.New.Requests < float64(s.Plan.MinRequests) && !s.SkipsJudgement:
 		return fmt.Sprintf("the new version has had %.0f of %d requests (min_requests)", s.verdict.New.Requests, s.Plan.MinRequests)
 	}
 	return s.lackOfWorkers()
@@ -181,7 +201,7 @@ func (s *situation) lackOfWorkers() string {
 	switch {
 	case len(s.working) == 0:
 		return withObstacle("no worker of "+s.Target()+" has passed its health check", s.obstacle)
-	case !s.hasOld && s.Step == 0: // a few workers are better than none
+	case (!s.hasOld || s.verdict.OldIsWorse) && s.Step == 0: // a few workers are better than none
 		return ""
 	case missing != nil:
 		return withObstacle("the new version lacks "+textfmt.Some(missing, 5), s.obstacle)
@@ -199,7 +219,7 @@ func (s *situation) delayOfStart() string {
 		return ""
 	case s.warming != "":
 		return string(s.warming) + " is in slow start"
-	case s.Plan.Steps[0] == 100 && n < s.Plan.MinRequests: // this is the only chance to measure the old version
+	case s.Plan.Steps[0] == 100 && n < s.Plan.MinRequests && !s.SkipsJudgement: // this is the only chance to measure the old version
 		return fmt.Sprintf("the old version has had %d of %d requests (min_requests) for its baseline", n, s.Plan.MinRequests)
 	}
 	return ""

@@ -291,7 +291,7 @@ func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []
 	}
 	for _, c := range cmds { // verify the result, because a concurrent change may have been committed first
 		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
-			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
+			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation: try again"}
 		}
 	}
 	return index, nil

@@ -79,7 +79,7 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 		case string(n.Route) == w.Name:
 			return &admin.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
 		case n.Config.Port == port && strings.EqualFold(n.Config.Host, host):
-			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests", n.Route, at)}
+			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests. To replace it, stop and remove that worker", n.Route, at)}
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

@@ -2,8 +2,10 @@ package stateview
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -28,12 +30,19 @@ func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
 
 // RolloutOf describes a rollout of s with what a replica knows about its progress.
 func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Rollout {
+	if r.SkipsJudgement && progress.Harm+progress.Doubt != "" { // from the last evaluation before the operator overruled it
+		progress.Harm, progress.Doubt, progress.Waiting, progress.DoubtSince = "", "", "", time.Time{}
+	}
 	p := r.Plan
 	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
 		State: r.State.String(), Percent: r.Percent(), Step: r.Step, Manual: r.Manual, Since: time.UnixMilli(r.Since).UTC(), By: r.By, Reason: r.Reason,
 		RolloutPlan: admin.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
 			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},
 		New: versionOf(progress.New), Old: versionOf(progress.Old), Waiting: progress.Waiting, Doubt: cmp.Or(progress.Harm, progress.Doubt),
+		DoubtSince: progress.DoubtSince.UTC(), SkipJudgement: r.SkipsJudgement,
+	}
+	if r.State == fsm.RolloutRolledBack || out.Doubt != "" {
+		out.Overrule = overrulingCommand(s, r).String()
 	}
 	for _, n := range LiveNodes(s) {
 		switch {
@@ -64,6 +73,41 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 		out.Waiting = cmp.Or(out.Waiting, rollout.DescribeHolds(s, r))
 	}
 	return out
+}
+
+// overrulingCommand returns the command that goes on with a rollout that is in doubt or has been rolled back.
+func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
+	command := func(action string) textfmt.CommandLine {
+		return textfmt.Command("quorate", "rollout", action).Operands(appid.OfRollout(s, r).String())
+	}
+	canSkip := s.NotYet(&fsm.Command{Op: fsm.OpRollout, Rollout: &fsm.Rollout{SkipsJudgement: true}}) == ""
+	switch {
+	case r.IsAnalyzed() && canSkip:
+		return command("resume").Switch("--skip-judgement", true)
+	case r.IsAnalyzed():
+		return command("promote")
+	}
+	start, p := command("start").Flag("--to", r.Domain), &r.Plan
+	if r.Domain == "" {
+		start = start.Flag("--to-workers", commaList(r.NewWorkers))
+	}
+	if len(s.Balancers()) > 1 {
+		start = start.Flag("--balancer", r.Balancer)
+	}
+	if p.HoldOnFailure {
+		start = start.Flag("--on-failure", p.OnFailure())
+	}
+	return start.Flag("--steps", commaList(p.Steps)).Flag("--interval", (time.Duration(p.Interval)*time.Millisecond).String()).
+		Flag("--preview-clients", commaList(p.PreviewClients)).Flag("--preview-cookie", p.PreviewCookie).
+		Switch("--manual", r.Manual).Switch("--no-wait", r.Manual).Switch("--reuse-workers", true).Switch("--skip-judgement", canSkip)
+}
+
+func commaList[T any](list []T) string {
+	var texts []string
+	for _, v := range list {
+		texts = append(texts, fmt.Sprint(v))
+	}
+	return strings.Join(texts, ",")
 }
 
 func versionOf(t errorrate.Tally) admin.RolloutVersion {

@@ -52,6 +52,8 @@ const (
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
 	RolledBack         = "rollout_rolled_back"
+	RolloutInDoubt     = "rollout_in_doubt"
+	RollInDoubt        = "roll_in_doubt"
 	OtherCluster       = "other_cluster"
 	Removed            = "removed"
 	ChangesUndone      = "changes_undone"
@@ -226,8 +228,16 @@ var kinds = []Kind{
 		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold WORKER --context PATH`.", "health-checks.md#outlier-detection"},
 	{RolledBack, Warning, noEffect,
 		"quorate has rolled back a rollout, because the new version harmed its users, lost its workers or missed its deadline. New sessions go to the old version.",
-		"Run `quorate rollout status` for the figures, and read the application's log on the new version's workers.",
+		"Run `quorate rollout status` for the figures and the command that overrules the rollback, and read the application's log on the new version's workers.",
 		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
+	{RolloutInDoubt, Warning, noEffect,
+		"The new version of a rollout has been in doubt for a minute. It keeps its share of new sessions, and the rollout does not advance.",
+		"Run `quorate rollout status` for the figures.",
+		"To go on, run `quorate rollout resume PATH --skip-judgement`. To go back, run `quorate rollout rollback PATH`.", "deploying.md#how-a-version-is-judged"},
+	{RollInDoubt, Warning, noEffect,
+		"The new version of a rolling deployment has been in doubt for a minute. The updated workers keep serving, and no further one is updated.",
+		"Run `quorate requests --context PATH` to see what its users get.",
+		"To go on, interrupt the roll, and repeat its command with `--resume --skip-judgement`. To go back, repeat it with `--start-over` and the previous version.", "deploying.md#when-a-roll-stops"},
 	{FloatingIPConflict, Error, noEffect,
 		"A host other than the holder uses a floating IP address. Replicas do not take an address that is in use.",
 		"Remove the address from the other host, and stop any keepalived that manages it.",
