@@ -148,13 +148,20 @@ func (r rollCluster) EndRoll(ctx context.Context, q admin.RollEndRequest) error 
 	return changeRollRecord(ctx, r, admin.EndRoll, q)
 }
 
+// holdsAtOnce reports whether the operator does not want to wait for sessions. Their requests could
+// keep a draining worker busy for ever, so only the wait after the hold applies.
+func (r rollCluster) holdsAtOnce() bool { return r.drain.idleGiven && r.drain.idle == 0 }
+
 func (r rollCluster) AwaitDrain(ctx context.Context, t roll.Target, began time.Time) error {
+	if r.holdsAtOnce() {
+		return nil
+	}
 	return r.awaitIdle(ctx, r.drainerOf(t), began)
 }
 
 // AwaitRequests waits for the requests that have started between the end of the drain and the hold.
 func (r rollCluster) AwaitRequests(ctx context.Context, t roll.Target) error {
-	if r.force {
+	if r.force && !r.holdsAtOnce() {
 		return nil
 	}
 	d := r.drainerOf(t)
