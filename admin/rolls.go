@@ -48,7 +48,7 @@ type RollPlan struct {
 	Domain      string `json:"domain,omitempty"`       // the domain to which it is restricted
 	Explicit    bool   `json:"explicit,omitempty"`     // an operator has listed the workers
 
-	SkipJudgement bool `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it; requires schema version 7
+	SkipJudgement bool `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it; before schema version 7, only the history records this
 }
 
 // RollWorker is a worker in a rolling deployment.
@@ -189,8 +189,22 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 	return r.EndCommand(), nil
 }
 
-// changeRoll is the handler of all changes to the record of a rolling deployment.
-func changeRoll[Q interface{ Command() (fsm.Command, error) }](c *call, q Q) (RollResult, error) {
+// startRoll stores the record of a rolling deployment. If the record cannot say yet that the judgement is
+// skipped, the reason of its event does.
+func startRoll(c *call, q *RollStartRequest) (RollResult, error) {
+	if q.SkipJudgement && c.state.NotYet(new((&fsm.Roll{SkipsJudgement: true}).StartCommand(0))) != "" {
+		q.SkipJudgement = false
+		return c.proposeRoll(q, "without judgement")
+	}
+	return c.proposeRoll(q, "")
+}
+
+type rollRequest interface{ Command() (fsm.Command, error) }
+
+// changeRoll is the handler of the other changes to the record.
+func changeRoll[Q rollRequest](c *call, q Q) (RollResult, error) { return c.proposeRoll(q, "") }
+
+func (c *call) proposeRoll(q rollRequest, reason string) (RollResult, error) {
 	command, err := q.Command()
 	if err != nil {
 		return RollResult{}, err
@@ -198,6 +212,6 @@ func changeRoll[Q interface{ Command() (fsm.Command, error) }](c *call, q Q) (Ro
 	if why := c.state.NotYet(&command); why != "" {
 		return RollResult{}, endpoint.Errorf(endpoint.Refused, "%s", why)
 	}
-	index, err := c.propose("", command)
+	index, err := c.propose(reason, command)
 	return RollResult{index}, err
 }

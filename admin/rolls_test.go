@@ -85,3 +85,13 @@ func TestRolloutBeforeTheFinalizationRefusesARunningLoser(t *testing.T) {
 		t.Error("schema version 5 accepts a deadline")
 	}
 }
+
+func TestSkippedJudgementOfARollIsItsReasonBeforeSchemaSeven(t *testing.T) {
+	for schema, reason := range map[uint16]string{6: "without judgement", 7: ""} {
+		f := newClusterAt(t, schema)
+		f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } }).
+			call("POST /api/v1/rolls/start", `{`+rollKey+`, "skip_judgement": true}`).wantStatus(200)
+		wantEqual(t, "the reason", f.log[len(f.log)-1].Reason, reason)
+		wantEqual(t, "the record", f.state().Rolls()[0].SkipsJudgement, schema == 7)
+	}
+}
