@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // roller holds the flags of `workers roll`, and connects the deployment with the admin API, the
@@ -44,14 +47,15 @@ COMMAND runs without a shell, and gets the variables QUORATE_WORKER,
 QUORATE_WORKER_HOST, QUORATE_WORKER_PORT and QUORATE_CONTEXT. It should not
 return before the old version has stopped.
 
-At the first failure, the roll stops and the exit code is 1. To continue after a
-failure or an interruption, repeat the command with --resume.`,
+At the first failure, the roll stops and the exit code is 1. It prints the
+commands to go on, to go back and to give up. If the workers replicate their
+sessions, --idle 0s moves the users instead of waiting for them.`,
 		Example: `  quorate workers roll --context /shop -- ./deploy.sh shop-2.4.war
   quorate workers roll --context shop.example/ --deadline 4h -- ./deploy.sh
   quorate workers roll --context /shop --resume -- ./deploy.sh`,
 		Args: r.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := r.run(cmd.Context(), args); err != nil {
+			if err := r.run(cmd.Context(), invocationOf(cmd, args)); err != nil {
 				return r.describeError(cmd.Context(), err)
 			}
 			return nil
@@ -63,7 +67,7 @@ failure or an interruption, repeat the command with --resume.`,
 	f.StringSliceVar(&r.Options.Workers, "worker", nil, "only the workers with these `NAMES`")
 	f.IntVar(&r.Parallel, "parallel", 1, "take up to `N` workers at a time")
 	f.IntVar(&r.Keep, "keep", 1, "keep at least `N` workers available")
-	f.StringSliceVar(&r.Expendable, "allow-outage", nil, "context `PATHS` of other applications to which --keep does not apply")
+	f.StringSliceVar(&r.Expendable, "allow-outage", nil, "context `PATHS` of the applications to which --keep does not apply")
 	f.BoolVar(&r.OnlyContext, "only-context", false, "drain only the application, because COMMAND does not restart the worker")
 	r.drain.addDurationFlags(c, "drain-timeout")
 	f.BoolVar(&r.force, "force", false, "continue after --drain-timeout; the remaining sessions fail over")
@@ -74,10 +78,12 @@ failure or an interruption, repeat the command with --resume.`,
 	f.DurationVar(&r.DoubtTimeout, "doubt-timeout", 30*time.Minute, "maximum time to wait while the new version is in doubt")
 	f.DurationVar(&r.Deadline, "deadline", 0, "maximum time for the whole roll (default: none)")
 	f.BoolVar(&r.Resume, "resume", false, "continue an earlier run that has stopped")
-	f.BoolVar(&r.abandon, "abandon", false, "delete the record of an earlier run, instead of deploying")
+	f.BoolVar(&r.StartOver, "start-over", false, "like --resume, but also run COMMAND for the workers that are already updated")
+	f.BoolVar(&r.SkipJudgement, "skip-judgement", false, "go on even if the new version seems to harm its users")
+	f.BoolVar(&r.abandon, "abandon", false, "end an earlier run, and release the workers that it has only drained")
 	f.BoolVar(&r.drain.dryRun, "dry-run", false, "list the workers without changing anything")
 	c.MarkFlagsMutuallyExclusive("domain", "worker")
-	c.MarkFlagsMutuallyExclusive("abandon", "resume")
+	c.MarkFlagsMutuallyExclusive("abandon", "resume", "start-over")
 	c.MarkFlagsMutuallyExclusive("abandon", "dry-run")
 	g.addClientFlags(c)
 	return c
@@ -102,22 +108,49 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 		return errors.New("--domain and --worker must not be empty")
 	}
 	for _, path := range r.Expendable {
-		if !strings.HasPrefix(path, "/") || path == string(r.Application.Path) {
-			return fmt.Errorf("--allow-outage: %q: must be the context path of another application, such as /manager", path)
+		if !strings.HasPrefix(path, "/") {
+			return fmt.Errorf("--allow-outage: %q: must be a context path, such as /manager", path)
 		}
 	}
 	return r.drain.checkDurations(cmd, "drain-timeout")
 }
 
-func (r *roller) run(ctx context.Context, command []string) error {
-	d := &roll.Deployment{Options: r.Options, Cluster: newRollCluster(r), Output: r}
+// urlCredentials matches the user name and password in each URL of --addr.
+var urlCredentials = regexp.MustCompile(`[^/,]*@`)
+
+// invocationOf returns the flags that the operator has specified, and the script.
+func invocationOf(cmd *cobra.Command, script []string) roll.Invocation {
+	client := new(cobra.Command)
+	new(globals).addClientFlags(client)
+	in := roll.Invocation{Script: script}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		words := []string{"--" + f.Name, f.Value.String()}
+		switch list, isList := f.Value.(pflag.SliceValue); {
+		case isList:
+			words[1] = strings.Join(list.GetSlice(), ",")
+		case f.Name == "addr":
+			words[1] = urlCredentials.ReplaceAllString(words[1], "")
+		case f.NoOptDefVal != "":
+			words = []string{strings.TrimSuffix(words[0]+"="+words[1], "=true")}
+		}
+		if client.Flags().Lookup(f.Name) != nil {
+			in.ClientFlags = append(in.ClientFlags, words...)
+		} else if !slices.Contains(roll.DerivedFlags, f.Name) {
+			in.Flags = append(in.Flags, words...)
+		}
+	})
+	return in
+}
+
+func (r *roller) run(ctx context.Context, in roll.Invocation) error {
+	d := &roll.Deployment{Options: r.Options, Invocation: in, Cluster: newRollCluster(r), Output: r}
 	if r.abandon {
 		return r.abandonRun(ctx, d)
 	}
-	if _, err := exec.LookPath(command[0]); err != nil {
+	if _, err := exec.LookPath(in.Script[0]); err != nil {
 		return usageError{err}
 	}
-	r.script.command, r.script.output = command, commandOutput(r.g.stderr)
+	r.script.command, r.script.output = in.Script, commandOutput(r.g.stderr)
 	d.Script, d.Artifacts = r.script.digests()
 	if r.drain.dryRun {
 		names, err := d.Preview(ctx)
@@ -133,23 +166,27 @@ func (r *roller) run(ctx context.Context, command []string) error {
 		return err
 	}
 	r.Printf("Deployed %s to %s in %s.", r.Application, textfmt.Plural(result.Updated, "worker", "workers"), textfmt.Duration(time.Since(began)))
-	if result.Requests != nil && result.Requests.Requests == 0 {
+	switch {
+	case r.SkipJudgement:
+		r.Printf("The new version was not judged (--skip-judgement).")
+	case result.Requests == nil:
+	case result.Requests.Requests == 0:
 		r.Printf("The new version has had no requests, so only its health checks were judged.")
-	} else if result.Requests != nil {
+	default:
 		r.Printf("New version: %s.", result.Requests)
 	}
 	return nil
 }
 
 func (r *roller) abandonRun(ctx context.Context, d *roll.Deployment) error {
-	withdrawn, err := d.Abandon(ctx)
+	withdrawn, advice, err := d.Abandon(ctx)
 	if err != nil {
 		return err
 	}
 	raw, _ := json.Marshal(map[string][]string{"workers": append([]string{}, withdrawn...)})
 	message := "The rolling deployment of " + r.Application.String() + " is abandoned."
 	if withdrawn != nil {
-		message += fmt.Sprintf(" Still out of service: %s.\nTo release: %s", strings.Join(withdrawn, ", "), textfmt.Command("quorate", "release").Operands(withdrawn...))
+		message += " Still out of service, with a harmful or unknown version: " + strings.Join(withdrawn, ", ") + ".\n" + strings.TrimSpace(advice)
 	}
 	return r.g.printResult(append(raw, '\n'), "%s", message)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -250,7 +251,7 @@ func TestWorkersRoll(t *testing.T) {
 			t.Errorf("the status lacks the run:\n%s", got.stdout)
 		}
 		runRoll(t, s, "--context /shown --resume --dry-run", nil).want(t, 0, "deployed to s2.")
-		runAgainst(s, "workers roll --context /shown --abandon").want(t, 0, "quorate release s2")
+		runAgainst(s, "workers roll --context /shown --abandon").want(t, 0, "`quorate release --addr "+s.Admin+" s2`")
 		runAgainst(s, "workers roll --context /shown --abandon").want(t, 1, "no record")
 		runAgainst(s, "release s2").want(t, 0)
 	})
@@ -272,6 +273,44 @@ func TestWorkersRoll(t *testing.T) {
 		runRoll(t, s, "--context /both --domain canary", nil).wantOrder(t, "r3", "r4").want(t, 0, "/both stays drained by rollout")
 	})
 
+	t.Run("an only worker needs --allow-outage", func(t *testing.T) {
+		addWorkers(t, s, "/only", "", "y1")
+		runRoll(t, s, "--context /only", nil).wantOrder(t).want(t, 1, "--allow-outage /only -- ")
+		runRoll(t, s, "--context /only --allow-outage /only", nil).wantOrder(t, "y1").want(t, 0)
+	})
+
+	t.Run("a skipped judgement is reported", func(t *testing.T) {
+		addWorkers(t, s, "/skip", "", "j1", "j2")
+		runRoll(t, s, "--context /skip", func(worker string) bool { return worker == "j1" }).want(t, 1, "--start-over")
+		runRoll(t, s, "--context /skip --start-over --skip-judgement", nil).wantOrder(t, "j2", "j1").want(t, 0, "was not judged")
+	})
+
+	t.Run("without an idle time, a busy worker is held and its requests are awaited", func(t *testing.T) {
+		arrived, finish := make(chan struct{}), make(chan struct{})
+		s.AddWorker(t, servertest.Worker{Name: "u1", Contexts: []string{"/busy"}, Handler: func(_ http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/busy/" {
+				close(arrived)
+				<-finish
+			}
+		}})
+		var client sync.WaitGroup
+		defer client.Wait()
+		defer close(finish)
+		client.Go(func() {
+			response, err := http.Get("http://" + s.Traffic + "/busy/")
+			if err == nil {
+				response.Body.Close()
+			}
+		})
+		<-arrived
+		addWorkers(t, s, "/busy", "", "u2")
+		runRoll(t, s, "--context /busy --drain-timeout 1ms", nil).wantOrder(t).want(t, 1, "1 request in flight")
+		runAgainst(s, "workers u1").want(t, 0, "held")
+		runAgainst(s, "workers roll --context /busy --abandon").want(t, 0, "u1 is back in service")
+		wantHolds(t, s, "u")
+		runRoll(t, s, "--context /busy --worker u1 --drain-timeout 1ms --force", nil).wantOrder(t, "u1").want(t, 0, "1 request in flight")
+	})
+
 	t.Run("a mistyped application is named", func(t *testing.T) {
 		addWorkers(t, s, "/plan", "", "p2")
 		addWorkers(t, s, "/all", "", "a1")
@@ -286,4 +325,14 @@ func TestWorkersRoll(t *testing.T) {
 			runRoll(t, s, "--context /none "+flags, nil).want(t, 2)
 		}
 	})
+}
+
+func TestInvocationOfARollKeepsItsFlagsButNoCredentials(t *testing.T) {
+	cmd := workersRollCommand(new(globals))
+	err := cmd.ParseFlags(strings.Fields("--context /shop --resume --addr https://me:secret@lb1,lb2 --token-file token " +
+		"--allow-outage /a --allow-outage /b --force --dry-run=false --idle 5s"))
+	const want = "{[--addr https://lb1,lb2 --token-file token] [--allow-outage /a,/b --dry-run=false --force --idle 5s] [deploy]}"
+	if got := fmt.Sprint(invocationOf(cmd, []string{"deploy"})); err != nil || got != want {
+		t.Errorf("got %s, %v", got, err)
+	}
 }

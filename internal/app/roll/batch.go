@@ -26,7 +26,7 @@ func (d *Deployment) checkUndisturbed(ctx context.Context, w *worker) error {
 	case h == nil && w.reason == "", h != nil && w.reason != "" && h.Reason == w.reason:
 		return nil
 	}
-	return fmt.Errorf("%s: %w", w.Route, errDisturbed)
+	return disturbedError{w}
 }
 
 // withdraw drains or holds a worker.

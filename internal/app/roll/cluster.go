@@ -18,9 +18,12 @@ type Options struct {
 	Workers     []string // if set, only these take part
 	Parallel    int
 	Keep        int
-	Expendable  []string // context paths of other applications, for which Keep does not apply
+	Expendable  []string // context paths of the applications to which Keep does not apply
 	OnlyContext bool     // only the application is drained, not the whole worker
-	Resume      bool
+
+	Resume        bool // continue an earlier run
+	StartOver     bool // replace an earlier run, if there is one, and update its finished workers again
+	SkipJudgement bool // neither harm nor doubt stops the deployment
 
 	// Digests of the command line, and of the archives that it names. The second is "" if there are none.
 	Script, Artifacts string

@@ -20,20 +20,21 @@ const drainTime = 10 * time.Minute
 
 // A fakeCluster has workers of /shop, and records what a deployment does to them. It needs a synctest bubble.
 type fakeCluster struct {
-	mu       sync.Mutex
-	workers  []admin.Worker
-	holds    map[string]admin.Hold
-	rolls    admin.Rolls
-	rollouts []admin.Rollout
-	verdict  admin.RollVerdict
-	onUpdate func(worker string) error // is called with the lock
-	holdErr  error                     // the error of HoldOf
-	updated  []string
-	output   strings.Builder
+	mu        sync.Mutex
+	workers   []admin.Worker
+	holds     map[string]admin.Hold
+	rolls     admin.Rolls
+	rollouts  []admin.Rollout
+	verdict   admin.RollVerdict
+	onUpdate  func(worker string) error // is called with the lock
+	holdErr   error                     // the error of HoldOf
+	drainTime time.Duration
+	updated   []string
+	output    strings.Builder
 }
 
 func newFakeCluster(names ...string) *fakeCluster {
-	c := &fakeCluster{holds: map[string]admin.Hold{}, rolls: admin.Rolls{Recorded: true}, verdict: admin.RollVerdict{Judged: true}}
+	c := &fakeCluster{drainTime: drainTime, holds: map[string]admin.Hold{}, rolls: admin.Rolls{Recorded: true}, verdict: admin.RollVerdict{Judged: true}}
 	for _, name := range names {
 		c.add(name, "/shop")
 	}
@@ -71,10 +72,15 @@ func (c *fakeCluster) afterUpdate(name string, d time.Duration, change func()) {
 	}
 }
 
-// run runs a deployment with the defaults of the command.
+// deployment returns a deployment with the defaults of the command.
+func (c *fakeCluster) deployment() *Deployment {
+	return &Deployment{Cluster: c, Output: c, Options: Options{Application: appid.Parse("/shop"), Parallel: 1, Keep: 1,
+		Timeout: 5 * time.Minute, Settle: 15 * time.Second, Observe: time.Minute, DoubtTimeout: 30 * time.Minute},
+		Invocation: Invocation{ClientFlags: []string{"--addr", "lb1"}, Script: []string{"deploy"}}}
+}
+
 func (c *fakeCluster) run(t *testing.T, change func(*Options)) error {
-	d := Deployment{Cluster: c, Output: c, Options: Options{Application: appid.Parse("/shop"), Parallel: 1, Keep: 1,
-		Timeout: 5 * time.Minute, Settle: 15 * time.Second, Observe: time.Minute, DoubtTimeout: 30 * time.Minute}}
+	d := c.deployment()
 	if change != nil {
 		change(&d.Options)
 	}
@@ -106,7 +112,10 @@ func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.workers {
-		_, isWithdrawn := c.holds[w.Route]
+		hold, isWithdrawn := c.holds[w.Route]
+		if isWithdrawn {
+			w.Hold = &hold
+		}
 		w.Usable, w.Contexts = !isWithdrawn && w.Load >= 0 && !slices.Contains(slices.Collect(maps.Values(w.Reachable)), false), slices.Clone(w.Contexts)
 		for i := range w.Contexts {
 			w.Contexts[i].Effective = w.Contexts[i].Status
@@ -202,7 +211,7 @@ func (c *fakeCluster) EndRoll(context.Context, admin.RollEndRequest) error {
 }
 
 func (c *fakeCluster) AwaitDrain(ctx context.Context, _ Target, began time.Time) error {
-	return syncutil.Sleep(ctx, drainTime-time.Since(began))
+	return syncutil.Sleep(ctx, c.drainTime-time.Since(began))
 }
 
 func (c *fakeCluster) AwaitRequests(context.Context, Target) error { return nil }

@@ -1,6 +1,7 @@
 package roll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,9 @@ import (
 // A Deployment is one run of a rolling deployment. Set the exported fields, and call one of its methods.
 type Deployment struct {
 	Options
-	Cluster Cluster
-	Output  Output
+	Invocation Invocation
+	Cluster    Cluster
+	Output     Output
 
 	run        int64
 	isRecorded bool        // the cluster stores the progress
@@ -25,14 +27,13 @@ type Deployment struct {
 	workers    map[string]*worker
 	hosts      map[string]bool   // see isOfSameSite
 	shortage   string            // the result of findShortage at the last poll
-	verdict    admin.RollVerdict // the last one that let the deployment go on
-	suspects   []string          // the workers that have a harmful version, and are still in service
+	verdict    admin.RollVerdict // the latest judgement
 }
 
 // A Result describes a deployment that is complete.
 type Result struct {
-	Updated int // the number of workers that this run has updated
-	// Requests describes the requests to the new version. It is nil if the cluster has not counted them.
+	Updated int // the number of workers that this run has updated, or judged again
+	// Requests describes the requests to the new version. It is nil if they were not judged.
 	Requests *admin.RolloutVersion
 }
 
@@ -43,7 +44,7 @@ func (d *Deployment) Preview(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	queue, expectsMore := d.queue(s), false
+	queue, expectsMore := d.queue(s), len(d.drainedAfterHarm()) > 0
 	for _, w := range queue {
 		if w.Stage == admin.RollPending {
 			err = d.drainKeeping(ctx, s, w, Change{DryRun: true})
@@ -71,22 +72,47 @@ func (d *Deployment) Run(ctx context.Context) (result Result, err error) {
 		return result, err
 	}
 	if err := d.startRecord(ctx); err != nil {
-		return result, textfmt.WithHint(err, "Nothing was changed")
+		return result, textfmt.WithHint(err, "Nothing was changed.\n"+offer("To try again", d.repeatCommand()))
 	}
 	result.Updated, err = d.updateAll(ctx)
 	if err != nil {
 		return result, d.stop(ctx, err)
 	}
-	if d.isRecorded {
+	if d.isRecorded && !d.SkipJudgement {
 		result.Requests = &d.verdict.New
 	}
 	if err := d.endRecord(ctx, nil); err != nil {
-		d.Output.Printf("Warning: failed to delete the record of the deployment: %v. Delete it with --abandon.", err)
+		d.Output.Printf("Warning: failed to delete the record of the deployment: %v. Delete it with `%s`.", err, d.abandonCommand())
 	}
 	return result, nil
 }
 
+// drainedAfterHarm returns the updated workers that are out of service.
+func (d *Deployment) drainedAfterHarm() []*worker {
+	return slices.DeleteFunc(d.withdrawn(), func(w *worker) bool { return w.Stage != admin.RollUpdated })
+}
+
+// judgeAgain watches the workers that an earlier run has updated, because each run starts without
+// evidence. It returns how many it had to release for that.
+func (d *Deployment) judgeAgain(ctx context.Context) (released int, err error) {
+	for _, w := range d.drainedAfterHarm() {
+		if err := d.release(ctx, w); err != nil {
+			return released, err
+		}
+		d.Output.Printf("%s is back in service without another update, because the command and its archives are unchanged.", w.Route)
+		released++
+	}
+	if len(d.inStage(admin.RollUpdated)) == 0 {
+		return 0, nil
+	}
+	return released, d.awaitEvidence(ctx, true)
+}
+
 func (d *Deployment) updateAll(ctx context.Context) (updated int, err error) {
+	updated, err = d.judgeAgain(ctx)
+	if err != nil {
+		return updated, err
+	}
 	for {
 		s, err := d.refresh(ctx)
 		if err != nil {
@@ -112,7 +138,7 @@ func (d *Deployment) updateAll(ctx context.Context) (updated int, err error) {
 	if absent := namesOf(d.inStage(admin.RollPending)); absent != nil {
 		return updated, fmt.Errorf("not registered any more, and therefore not updated: %s", textfmt.Some(absent, 10))
 	}
-	return updated, d.awaitEvidence(ctx, updated == 0)
+	return updated, nil
 }
 
 // refresh returns the workers, and adds those that have registered since the last call.
@@ -140,23 +166,54 @@ func (d *Deployment) stop(ctx context.Context, failure error) error {
 		failure = fmt.Errorf("%w after %s: %v", errDeadline, textfmt.Duration(d.Deadline), failure)
 	}
 	if errors.Is(failure, errTakenOver) {
-		return textfmt.WithHint(failure, "Run `quorate status` to see its progress")
+		return textfmt.WithHint(failure, offer("To see its progress", d.command("status")))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
 	defer cancel()
-	if slices.ContainsFunc([]error{errHarm, errShortage, errNoProof, errDeadline, errRollout}, func(kind error) bool { return errors.Is(failure, kind) }) {
-		d.releaseUntouched(ctx)
+	if e, ok := errors.AsType[disturbedError](failure); ok {
+		e.worker.reason = "" // the deployment's drain is gone
 	}
-	if errors.Is(failure, errHarm) {
-		d.withdrawUpdated(ctx)
-	}
+	d.contain(ctx, failure)
 	if err := d.endRecord(ctx, failure); err != nil {
 		d.Output.Printf("Warning: failed to record that the deployment has stopped: %v.", err)
 	}
-	if errors.Is(failure, errDisturbed) {
-		return textfmt.WithHint(failure, "Run `quorate status` to see the drains and holds")
+	return textfmt.WithHint(failure, d.advice(failure))
+}
+
+// contain moves new sessions to the old version as far as a failure requires, unless that serves them worse.
+func (d *Deployment) contain(ctx context.Context, failure error) {
+	switch {
+	case errors.Is(failure, errShortage):
+		d.releaseUntouched(ctx)
+	case !isAnyOf(failure, errHarm, errNoProof, errDeadline, errRollout):
+	case d.verdict.OldIsWorse && d.hasWorkingUpdate(ctx):
+		d.Output.Printf("The workers stay as they are, because the old version fails its users.")
+	default:
+		d.releaseUntouched(ctx)
+		if errors.Is(failure, errHarm) && !d.verdict.OldIsWorse {
+			d.withdrawUpdated(ctx)
+		}
 	}
-	return textfmt.WithHint(failure, d.advice())
+}
+
+func isAnyOf(err error, kinds ...error) bool {
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// hasWorkingUpdate reports whether an updated worker is known to serve the application.
+func (d *Deployment) hasWorkingUpdate(ctx context.Context) bool {
+	s, err := d.snapshot(ctx)
+	return err == nil && d.countServing(s, admin.RollUpdated) > 0
+}
+
+// countServing returns the number of workers in a stage that serve the application.
+func (d *Deployment) countServing(s *snapshot, stage string) (n int) {
+	for _, w := range d.inStage(stage) {
+		if x := s.byName[w.Route]; serves(x, contextOf(x, d.path(), w.Alias)) {
+			n++
+		}
+	}
+	return n
 }
 
 // releaseUntouched returns the drained workers that still have the old version to service.
@@ -173,52 +230,38 @@ func (d *Deployment) releaseUntouched(ctx context.Context) {
 	}
 }
 
-// withdrawUpdated drains the workers that have a harmful version, as far as --keep allows. If they are the
-// majority, the others could not take their load, so it leaves them in service.
+// withdrawUpdated drains the workers that have a harmful version, as far as --keep allows. It leaves them
+// in service if fewer old workers could take their load, or if another application depends on them.
 func (d *Deployment) withdrawUpdated(ctx context.Context) {
 	updated := d.inStage(admin.RollUpdated)
-	d.suspects = namesOf(updated)
 	s, err := d.snapshot(ctx)
-	if err != nil || len(updated) > len(d.inStage(admin.RollPending)) {
+	if err != nil || len(updated) > d.countServing(s, admin.RollPending) {
 		return
 	}
 	for _, w := range updated {
-		err := d.checkUndisturbed(ctx, w)
+		err := cmp.Or(d.checkDispensable(s, w), d.checkUndisturbed(ctx, w))
 		if err == nil {
 			err = d.drainKeeping(ctx, s, w, Change{Patient: true})
 		}
-		if err == nil {
-			d.Output.Printf("%s is drained, so that it receives no new sessions.", w.Route)
-			err = d.setStage(ctx, admin.RollUpdating, w)
-		}
 		if err != nil {
 			d.Output.Printf("Warning: failed to drain %s: %v.", w.Route, err)
+		} else {
+			d.Output.Printf("%s is drained, so that it receives no new sessions.", w.Route)
 		}
 	}
-	d.suspects = namesOf(d.inStage(admin.RollUpdated))
 }
 
-// advice describes the state of the workers after a failure, and how to continue.
-func (d *Deployment) advice() (text string) {
-	updated, withdrawn, left := namesOf(d.inStage(admin.RollUpdated)), namesOf(d.withdrawn()), namesOf(d.inStage(admin.RollPending))
-	if d.suspects != nil {
-		text = "Still in service with the new version: " + textfmt.Some(d.suspects, 10) + ".\n"
-	} else if updated != nil {
-		text = "Already deployed: " + textfmt.Some(updated, 10) + ".\n"
+// checkDispensable returns an error if w is the last worker that serves an application. The cluster's
+// check of --keep also counts outliers, and workers whose failed health check is ignored.
+func (d *Deployment) checkDispensable(s *snapshot, w *worker) error {
+	withdrawn := namesOf(d.withdrawn()) // the snapshot can be older than their drains
+	remains := func(x *admin.Worker, c *admin.Context) bool {
+		return serves(x, c) && !slices.Contains(withdrawn, x.Route)
 	}
-	switch {
-	case withdrawn != nil:
-		return text + "Still drained: " + strings.Join(withdrawn, ", ") + ". Correct the fault, and repeat the command with --resume"
-	case d.suspects != nil:
-		return text + "Deploy the previous or a corrected version by repeating the command, without --resume"
-	case updated != nil && d.isRecorded:
-		return text + "To continue, repeat the command with --resume"
-	case updated != nil && left == nil:
-		return text + "No worker is left to update"
-	case updated != nil:
-		return text + "To continue, repeat the command with --worker " + textfmt.Word(strings.Join(left, ","))
-	case !d.OnlyContext:
-		return "Nothing was changed. If the command does not restart the workers, --only-context leaves their other applications in service"
+	for _, x := range s.servicesOf(d.targetOf(w), serves) {
+		if s.count(&x, w.Route, 1, remains) == 0 && !slices.Contains(d.Expendable, x.Path) {
+			return fmt.Errorf("no other worker serves %s", &x)
+		}
 	}
-	return "Nothing was changed"
+	return nil
 }

@@ -16,83 +16,125 @@ import (
 
 func resume(o *Options) { o.Resume = true }
 
+func skipJudgement(o *Options) { o.SkipJudgement = true }
+
+const duringNextDrain = 5 * time.Minute
+
+// harmAfterFirst returns a preparation in which the version of w1 turns out harmful, along with another change.
+func harmAfterFirst(change func(*fakeCluster)) func(*fakeCluster) {
+	return func(c *fakeCluster) {
+		c.afterUpdate("w1", duringNextDrain, func() {
+			c.verdict.Harm = "it fails"
+			change(c)
+		})
+	}
+}
+
+var outlier = &admin.ContextHealth{State: "outlier", Available: true}
+
+// scenarios lists what can happen during a deployment to w1, w2 and w10.
+var scenarios = map[string]struct {
+	prepare                 func(*fakeCluster)
+	options                 func(*Options)
+	err, updated, withdrawn string
+}{
+	"nothing happens": {func(*fakeCluster) {}, nil, "", "w1 w2 w10", ""},
+	"harm after the first release": {func(c *fakeCluster) { c.afterUpdate("w1", 20*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
+		"harms its users: it fails", "w1", "w1"},
+	"harm during the next drain": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
+		"harms its users", "w1", "w1"},
+	"harm once most workers are updated": {func(c *fakeCluster) { c.afterUpdate("w2", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
+		"harms its users", "w1 w2", ""},
+	"harm after the last release": {func(c *fakeCluster) { c.afterUpdate("w10", 25*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
+		"harms its users", "w1 w2 w10", ""},
+	"a doubt during the next drain lasts": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Doubt = "who knows" }) }, nil,
+		"no evidence that the new version works after 30m: who knows", "w1", ""},
+	"a doubt passes": {func(c *fakeCluster) {
+		c.afterUpdate("w1", duringNextDrain, func() {
+			c.verdict.Doubt = "who knows"
+			c.after(30*time.Minute, func() { c.verdict.Doubt = "" })
+		})
+	}, nil, "", "w1 w2 w10", ""},
+	"no judgement": {func(c *fakeCluster) { c.verdict.Judged = false }, nil, "has not judged", "w1", ""},
+	"an updated worker dies": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Load = -1 }) }, nil,
+		"/shop on w1 does not work", "w1", ""},
+	"too few workers during a drain": {func(c *fakeCluster) { c.after(time.Minute, func() { c.worker("w10").Load = -1 }) }, func(o *Options) { o.Keep = 2 },
+		"/shop has 1 available worker, and must keep 2", "", ""},
+	"the deadline passes": {func(*fakeCluster) {}, func(o *Options) { o.Deadline = drainTime + duringNextDrain }, "the deadline has passed after 15m", "w1", ""},
+	"the command fails":   {func(c *fakeCluster) { c.onUpdate = func(string) error { return errors.New("exit status 1") } }, nil, "exit status 1", "w1", "w1"},
+	"another application does not return": {func(c *fakeCluster) {
+		c.workers = nil
+		c.add("w1", "/shop", "/api")
+		c.add("w2", "/shop", "/api")
+		c.afterUpdate("w1", 0, func() { c.worker("w1").Contexts = c.worker("w1").Contexts[:1] })
+	}, nil, "/api on w1 does not work: it is not deployed", "w1", "w1"},
+	"a broken worker comes first": {func(c *fakeCluster) {
+		c.worker("w2").Load = -1
+		c.afterUpdate("w2", 0, func() { c.worker("w2").Load = 1 })
+	}, func(o *Options) { o.Keep = 2 }, "", "w2 w1 w10", ""},
+	"all checks fail until the update": {func(c *fakeCluster) {
+		for _, w := range c.workers {
+			w.Contexts[0].Health = &admin.ContextHealth{State: "failing", AllFailing: true}
+		}
+		c.onUpdate = func(name string) error {
+			c.worker(name).Contexts[0].Health = nil
+			return nil
+		}
+	}, nil, "", "w1 w2 w10", ""},
+	"a worker registers":                  {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.add("w0", "/shop") }) }, nil, "", "w1 w2 w10 w0", ""},
+	"a worker registers, but is unlisted": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.add("w0", "/shop") }) }, func(o *Options) { o.Workers = []string{"w1"} }, "", "w1", ""},
+	"a worker leaves before its turn": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.workers = slices.Delete(c.workers, 1, 2) }) }, nil,
+		"not updated: w2", "w1 w10", ""},
+	"another run takes over": {func(c *fakeCluster) { c.after(time.Minute, func() { c.rolls.Rolls[0].Run++ }) }, nil, "taken over", "", "w1"},
+	"a rollout starts during a drain": {func(c *fakeCluster) {
+		c.afterUpdate("w1", duringNextDrain, func() {
+			c.rollouts = []admin.Rollout{{Context: "/shop", State: "running", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+		})
+	}, nil, "w2 has the old version in the rollout", "w1", ""},
+	"an operator takes over the hold during a doubt": {func(c *fakeCluster) {
+		c.afterUpdate("w1", duringNextDrain, func() {
+			c.verdict.Doubt = "who knows"
+			c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", admin.Hold{Mode: "hold", Reason: "heap dump"} })
+		})
+	}, nil, "w2: another command has changed", "w1", "w2"},
+	"an operator's hold cannot be read": {func(c *fakeCluster) {
+		c.afterUpdate("w1", 0, func() {
+			c.holds["w1"], c.holdErr = admin.Hold{Mode: "hold", Reason: "heap dump"}, errors.New("no quorum")
+		})
+	}, nil, "w1: failed to read its drain or hold: no quorum", "w1", "w1"},
+	"a worker is absent when its hold is read": {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.holdErr = ErrAbsent }) }, nil, "", "w1 w2 w10", ""},
+	"an outlier before the finalization": {func(c *fakeCluster) {
+		c.rolls.Recorded = false
+		c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })
+	}, nil, "w1 is an outlier", "w1", "w1"},
+	"harm, but the old version is worse": {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse = true }), nil, "harms", "w1", "w2"},
+	"harm, and neither version works":    {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse, c.worker("w1").Load = true, -1 }), nil, "harms", "w1", ""},
+	"harm, but no old worker serves": {harmAfterFirst(func(c *fakeCluster) {
+		c.worker("w2").Contexts[0].Health, c.holds["w10"] = outlier, admin.Hold{Mode: "hold", Reason: "repair"}
+	}), nil, "harms", "w1", "w10"},
+	"harm, but another application needs the worker": {harmAfterFirst(func(c *fakeCluster) {
+		c.workers = c.workers[:1]
+		c.add("w1", "/shop", "/api")
+		c.add("w2", "/shop", "/api")
+		c.worker("w2").Contexts[1].Health = outlier
+	}), nil, "harms", "w1", ""},
+	"too few workers, although the old version is worse": {func(c *fakeCluster) {
+		c.afterUpdate("w1", duringNextDrain, func() { c.verdict.OldIsWorse, c.worker("w10").Load = true, -1 })
+	}, func(o *Options) { o.Keep = 2 }, "must keep 2", "w1", ""},
+	"harm and doubt are skipped":    {harmAfterFirst(func(c *fakeCluster) { c.verdict.Doubt = "who knows" }), skipJudgement, "", "w1 w2 w10", ""},
+	"a dead worker is not skipped":  {harmAfterFirst(func(c *fakeCluster) { c.worker("w1").Load = -1 }), skipJudgement, "does not work", "w1", ""},
+	"an operator has held a worker": {func(c *fakeCluster) { c.holds["w2"] = admin.Hold{Mode: "hold"} }, nil, "w2 is out of service", "", "w2"},
+	"a rollout is complete": {func(c *fakeCluster) {
+		c.rollouts = []admin.Rollout{{Context: "/shop", State: "complete", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
+	}, nil, "w2 has the old version", "", ""},
+	"an application has one worker": {func(c *fakeCluster) { c.add("w3", "/shop", "/manager") }, nil, "/manager would have 0", "", ""},
+	"nothing to resume":             {func(*fakeCluster) {}, resume, "no earlier run", "", ""},
+	"the deadline passes without a record": {func(c *fakeCluster) { c.rolls.Recorded = false },
+		func(o *Options) { o.Deadline = drainTime + duringNextDrain }, "the deadline has passed", "w1", ""},
+}
+
 func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
-	const duringNextDrain = 5 * time.Minute
-	for name, c := range map[string]struct {
-		prepare                 func(*fakeCluster)
-		options                 func(*Options)
-		err, updated, withdrawn string
-	}{
-		"nothing happens": {func(*fakeCluster) {}, nil, "", "w1 w2 w10", ""},
-		"harm after the first release": {func(c *fakeCluster) { c.afterUpdate("w1", 20*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
-			"harms its users: it fails", "w1", "w1"},
-		"harm during the next drain": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
-			"harms its users", "w1", "w1"},
-		"harm once most workers are updated": {func(c *fakeCluster) { c.afterUpdate("w2", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
-			"harms its users", "w1 w2", ""},
-		"harm after the last release": {func(c *fakeCluster) { c.afterUpdate("w10", 25*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
-			"harms its users", "w1 w2 w10", ""},
-		"a doubt during the next drain lasts": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Doubt = "who knows" }) }, nil,
-			"no evidence that the new version works after 30m: who knows", "w1", ""},
-		"a doubt passes": {func(c *fakeCluster) {
-			c.afterUpdate("w1", duringNextDrain, func() {
-				c.verdict.Doubt = "who knows"
-				c.after(30*time.Minute, func() { c.verdict.Doubt = "" })
-			})
-		}, nil, "", "w1 w2 w10", ""},
-		"no judgement": {func(c *fakeCluster) { c.verdict.Judged = false }, nil, "has not judged", "w1", ""},
-		"an updated worker dies": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Load = -1 }) }, nil,
-			"/shop on w1 does not work", "w1", ""},
-		"too few workers during a drain": {func(c *fakeCluster) { c.after(time.Minute, func() { c.worker("w10").Load = -1 }) }, func(o *Options) { o.Keep = 2 },
-			"/shop has 1 available worker, and must keep 2", "", ""},
-		"the deadline passes": {func(*fakeCluster) {}, func(o *Options) { o.Deadline = drainTime + duringNextDrain }, "the deadline has passed after 15m", "w1", ""},
-		"the command fails":   {func(c *fakeCluster) { c.onUpdate = func(string) error { return errors.New("exit status 1") } }, nil, "exit status 1", "w1", "w1"},
-		"another application does not return": {func(c *fakeCluster) {
-			c.workers = nil
-			c.add("w1", "/shop", "/api")
-			c.add("w2", "/shop", "/api")
-			c.afterUpdate("w1", 0, func() { c.worker("w1").Contexts = c.worker("w1").Contexts[:1] })
-		}, nil, "/api on w1 does not work: it is not deployed", "w1", "w1"},
-		"a broken worker comes first": {func(c *fakeCluster) {
-			c.worker("w2").Load = -1
-			c.afterUpdate("w2", 0, func() { c.worker("w2").Load = 1 })
-		}, func(o *Options) { o.Keep = 2 }, "", "w2 w1 w10", ""},
-		"all checks fail until the update": {func(c *fakeCluster) {
-			for _, w := range c.workers {
-				w.Contexts[0].Health = &admin.ContextHealth{State: "failing", AllFailing: true}
-			}
-			c.onUpdate = func(name string) error {
-				c.worker(name).Contexts[0].Health = nil
-				return nil
-			}
-		}, nil, "", "w1 w2 w10", ""},
-		"a worker registers":                  {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.add("w0", "/shop") }) }, nil, "", "w1 w2 w10 w0", ""},
-		"a worker registers, but is unlisted": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.add("w0", "/shop") }) }, func(o *Options) { o.Workers = []string{"w1"} }, "", "w1", ""},
-		"a worker leaves before its turn": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.workers = slices.Delete(c.workers, 1, 2) }) }, nil,
-			"not updated: w2", "w1 w10", ""},
-		"another run takes over": {func(c *fakeCluster) { c.after(time.Minute, func() { c.rolls.Rolls[0].Run++ }) }, nil, "taken over", "", "w1"},
-		"a rollout starts during a drain": {func(c *fakeCluster) {
-			c.afterUpdate("w1", duringNextDrain, func() {
-				c.rollouts = []admin.Rollout{{Context: "/shop", State: "running", Old: admin.RolloutVersion{Workers: []string{"w2"}}}}
-			})
-		}, nil, "w2 has the old version in the rollout", "w1", ""},
-		"an operator takes over the hold during a doubt": {func(c *fakeCluster) {
-			c.afterUpdate("w1", duringNextDrain, func() {
-				c.verdict.Doubt = "who knows"
-				c.after(drainTime, func() { c.verdict.Doubt, c.holds["w2"] = "", admin.Hold{Mode: "hold", Reason: "heap dump"} })
-			})
-		}, nil, "w2: another command has changed", "w1", "w2"},
-		"an operator's hold cannot be read": {func(c *fakeCluster) {
-			c.afterUpdate("w1", 0, func() {
-				c.holds["w1"], c.holdErr = admin.Hold{Mode: "hold", Reason: "heap dump"}, errors.New("no quorum")
-			})
-		}, nil, "w1: failed to read its drain or hold: no quorum", "w1", "w1"},
-		"a worker is absent when its hold is read": {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.holdErr = ErrAbsent }) }, nil, "", "w1 w2 w10", ""},
-		"an outlier before the finalization": {func(c *fakeCluster) {
-			c.rolls.Recorded = false
-			c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })
-		}, nil, "w1 is an outlier", "w1", "w1"},
-	} {
+	for name, c := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cluster := newFakeCluster("w10", "w2", "w1")
@@ -189,5 +231,82 @@ func TestRecordNamesAnInterrupt(t *testing.T) {
 		if got := c.rolls.Rolls[0].Failure; got != "w1: interrupted" {
 			t.Errorf("the record has the failure %q", got)
 		}
+	})
+}
+
+// stoppedByHarm returns a cluster in which w1 was drained after its update.
+func stoppedByHarm(t *testing.T) *fakeCluster {
+	c := newFakeCluster("w1", "w2", "w3")
+	c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Harm = "it fails" })
+	c.want(t, c.run(t, nil), "harms", "w1", "w1")
+	c.onUpdate, c.verdict.Harm, c.drainTime = nil, "", 0
+	return c
+}
+
+func TestResumeUpdatesAHarmfulWorkerOnlyIfThatCanChangeIt(t *testing.T) {
+	for name, test := range map[string]struct {
+		change  func(*fakeCluster, *Options)
+		updated string
+	}{
+		"unchanged":            {func(*fakeCluster, *Options) {}, "w2 w3"},
+		"another command line": {func(_ *fakeCluster, o *Options) { o.Script = "b" }, "w1 w2 w3"},
+		"another archive":      {func(_ *fakeCluster, o *Options) { o.Artifacts = "b" }, "w1 w2 w3"},
+		"--start-over":         {func(_ *fakeCluster, o *Options) { o.Resume, o.StartOver = false, true }, "w1 w2 w3"},
+		"it has crashed": {func(c *fakeCluster, _ *Options) {
+			c.worker("w1").Load = -1
+			c.afterUpdate("w1", 0, func() { c.worker("w1").Load = 1 })
+		}, "w1 w2 w3"},
+		"release 0.5.0 has recorded its version as unknown": {func(c *fakeCluster, _ *Options) {
+			list := c.rolls.Rolls[0].Workers
+			list[slices.IndexFunc(list, func(w admin.RollWorker) bool { return w.Route == "w1" })].Stage = admin.RollUpdating
+		}, "w1 w2 w3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := stoppedByHarm(t)
+				c.want(t, c.run(t, func(o *Options) {
+					o.Resume = true
+					test.change(c, o)
+				}), "", test.updated, "")
+			})
+		})
+	}
+}
+
+func TestResumeJudgesBeforeItTakesAnotherWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := stoppedByHarm(t)
+		c.after(10*time.Second, func() { c.verdict.Harm = fmt.Sprint(len(c.holds), " are drained") })
+		c.want(t, c.run(t, resume), "0 are drained", "", "w1")
+	})
+}
+
+func TestSkippedJudgementIsRecordedAndGivesNoEvidence(t *testing.T) {
+	for _, isRecorded := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newFakeCluster("w1", "w2")
+			c.rolls.Recorded = isRecorded
+			c.onUpdate = func(string) error { return errors.New("failed") }
+			c.want(t, c.run(t, skipJudgement), "failed", "w1", "w1")
+			if isRecorded && !c.rolls.Rolls[0].SkipJudgement || !isRecorded && !strings.HasSuffix(c.holds["w1"].Reason, "without judgement") {
+				t.Errorf("not recorded in %+v or %+v", c.rolls, c.holds)
+			}
+			d := c.deployment()
+			c.onUpdate, d.Resume, d.SkipJudgement = nil, true, true
+			result, err := d.Run(t.Context())
+			if err != nil || result != (Result{Updated: 2}) {
+				t.Errorf("got %+v, %v", result, err)
+			}
+		})
+	}
+}
+
+func TestAbandonLeavesOnlyAHarmfulWorkerToTheNextRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := stoppedByHarm(t)
+		c.holds["w2"] = c.holds["w1"] // as if the run had been killed just after a drain
+		_, _, err := c.deployment().Abandon(t.Context())
+		c.want(t, err, "", "w1", "w1")
+		c.want(t, c.run(t, nil), "", "w1 w2 w3", "")
 	})
 }

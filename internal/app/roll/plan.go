@@ -41,8 +41,11 @@ func (d *Deployment) inStage(stages ...string) []*worker {
 	return slices.DeleteFunc(d.all(), func(w *worker) bool { return !slices.Contains(stages, w.Stage) })
 }
 
-// withdrawn returns the workers that the deployment has drained or held.
-func (d *Deployment) withdrawn() []*worker { return d.inStage(admin.RollDraining, admin.RollUpdating) }
+// withdrawn returns the workers that the deployment has drained or held. After harm, they can include
+// updated ones.
+func (d *Deployment) withdrawn() []*worker {
+	return slices.DeleteFunc(d.all(), func(w *worker) bool { return w.reason == "" })
+}
 
 func (d *Deployment) path() string { return string(d.Application.Path) }
 
@@ -80,7 +83,8 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 		return nil, err
 	}
 	for _, name := range d.Workers {
-		if d.workers[name] == nil {
+		wasSelected := d.takesOver() && d.findRecorded(name) != nil // resumeRecord has warned if it is absent
+		if d.workers[name] == nil && !wasSelected {
 			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, d.Application)
 		}
 	}
@@ -91,8 +95,13 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 		return nil, ErrNoWorker
 	}
 	d.hosts = d.findHosts(s)
+	d.adoptAbandoned(holds)
 	pending := d.inStage(admin.RollPending)
-	return s, cmp.Or(d.checkHolds(s, pending, holds), d.checkRollouts(s, pending), d.checkSubstitutes(s, pending))
+	if err := d.checkRollouts(s, pending); err != nil {
+		return nil, textfmt.WithHint(err, d.offerRemedy(err)+offer("To go on", d.repeatCommand())+
+			"To keep the rollout, select the workers of its new version with --domain or --worker")
+	}
+	return s, cmp.Or(d.checkHolds(s, pending, holds), d.checkSubstitutes(s, pending))
 }
 
 // selectFrom returns the workers that the options select.
@@ -189,7 +198,8 @@ func (d *Deployment) checkHolds(s *snapshot, pending []*worker, holds []admin.In
 		x := s.byName[w.Route]
 		held := contextOf(x, h.Context, h.Alias)
 		if isOfAnotherSite := h.Alias != "" && held != nil && held != contextOf(x, h.Context, w.Alias); !isOfAnotherSite {
-			return textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, describeHold(&h.Hold)), "Release it, or select the other workers with --worker")
+			return textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, describeHold(&h.Hold)),
+				offer("To update it too", d.releaseCommand(w), d.repeatCommand())+"To leave it out, select the other workers with --worker")
 		}
 	}
 	return nil
@@ -203,6 +213,16 @@ func describeHold(h *admin.Hold) string {
 	return strings.Join(textfmt.NonEmpty(verb+" by "+cmp.Or(h.By, "an operator"), h.Reason), ": ")
 }
 
+// A rolloutError names a worker that has the old version of an unfinished rollout.
+type rolloutError struct {
+	rollout admin.Rollout
+	worker  string
+}
+
+func (e rolloutError) Error() string {
+	return fmt.Sprintf("%s has the old version in the rollout of %s, which a rollback needs", e.worker, e.rollout.Name())
+}
+
 // checkRollouts returns an error if the deployment would overwrite the version that a rollout can return to.
 func (d *Deployment) checkRollouts(s *snapshot, pending []*worker) error {
 	for _, r := range s.Rollouts {
@@ -212,8 +232,7 @@ func (d *Deployment) checkRollouts(s *snapshot, pending []*worker) error {
 		for _, w := range pending {
 			c := contextOf(s.byName[w.Route], d.path(), w.Alias)
 			if c != nil && slices.Contains(r.Old.Workers, w.Route) && (r.Alias == "" || slices.Contains(c.Aliases, r.Alias)) {
-				return textfmt.WithHint(fmt.Errorf("%s has the old version in the rollout of %s, which a rollback needs", w.Route, r.Name()),
-					"Finish the rollout first, or select the workers of its new version with --domain or --worker")
+				return rolloutError{r, w.Route}
 			}
 		}
 	}
@@ -231,7 +250,7 @@ func (d *Deployment) checkSubstitutes(s *snapshot, pending []*worker) error {
 			}
 			if n := s.count(&x, w.Route, d.Keep, exists); n < d.Keep {
 				return textfmt.WithHint(fmt.Errorf("without %s, %s would have %s, and must keep %d", w.Route, &x, textfmt.Plural(n, "worker", "workers"), d.Keep),
-					"To accept that, add --allow-outage "+textfmt.Word(x.Path)+". If the command does not restart the workers, add --only-context")
+					offer("To accept that", d.repeatCommand().Flag("--allow-outage", x.Path))+offer(ifNoRestart, d.repeatCommand().Switch("--only-context", true)))
 			}
 		}
 	}
@@ -252,5 +271,5 @@ func (d *Deployment) queue(s *snapshot) []*worker {
 			working = append(working, w)
 		}
 	}
-	return slices.Concat(d.withdrawn(), broken, working)
+	return slices.Concat(d.inStage(admin.RollDraining, admin.RollUpdating), broken, working)
 }

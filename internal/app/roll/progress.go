@@ -30,7 +30,11 @@ func (d *Deployment) reasonFor(w *worker) string {
 	if rest := slices.DeleteFunc(d.inStage(admin.RollPending), func(x *worker) bool { return x == w }); len(rest) > 0 {
 		next = rest[0].Route
 	}
-	return fmt.Sprintf(markerFormat, d.Application.String(), d.run, w.Host, w.Port, next)
+	marker := fmt.Sprintf(markerFormat, d.Application.String(), d.run, w.Host, w.Port, next)
+	if d.SkipJudgement {
+		marker += ", without judgement"
+	}
+	return marker
 }
 
 func reasonOf(application appid.ID) string { return "workers roll of " + application.String() }
@@ -39,6 +43,9 @@ func reasonOf(application appid.ID) string { return "workers roll of " + applica
 // presumed dead. A run that does continue notices that it has been replaced.
 const silenceLimit = 10 * time.Minute
 
+// takesOver reports whether this run may take the workers of an earlier one.
+func (d *Deployment) takesOver() bool { return d.Resume || d.StartOver }
+
 // loadProgress adds the workers of an earlier run, if this one resumes it.
 func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admin.Intent) error {
 	list, err := d.Cluster.Rolls(ctx)
@@ -46,26 +53,33 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 		return err
 	}
 	d.isRecorded, d.earlier = list.Recorded, d.findRecord(list.Rolls, s)
-	next, err := d.loadMarkers(s, holds)
-	if err != nil {
-		return err
-	}
+	next, wasOnlyContext := d.loadMarkers(s, holds)
 	if d.earlier != nil {
 		d.loadHolds(holds)
+		wasOnlyContext = d.earlier.OnlyContext
+	}
+	refuse := func(err error) error {
+		d.OnlyContext = wasOnlyContext
+		return textfmt.WithHint(err, "Make sure that the other run has stopped.\n"+offer("To go on", d.rollCommand("--resume"))+d.offerStartOver()+d.offerAbandon(d.earlier != nil))
 	}
 	isActive := d.earlier != nil && d.earlier.Failure == "" && time.Since(d.earlier.Since) < silenceLimit && !d.wasReleased()
 	switch withdrawn := namesOf(d.withdrawn()); {
-	case !d.Resume && withdrawn != nil:
-		return textfmt.WithHint(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(withdrawn, ", ")),
-			fmt.Sprintf("If it has stopped, continue it with --resume, or abandon it with `%s`", textfmt.Command("quorate", "release").Operands(withdrawn...)))
-	case !d.Resume && isActive:
-		return textfmt.WithHint(fmt.Errorf("another run is in progress, or was interrupted: %s", d.earlier.Progress()), "If it was interrupted, continue it with --resume, or end it with --abandon")
-	case !d.Resume:
+	case !d.takesOver() && withdrawn != nil:
+		return refuse(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(withdrawn, ", ")))
+	case !d.takesOver() && isActive:
+		return refuse(fmt.Errorf("another run is in progress, or was interrupted: %s", d.earlier.Progress()))
+	case !d.takesOver():
 		return nil
+	case (d.earlier != nil || withdrawn != nil) && d.OnlyContext != wasOnlyContext:
+		return refuse(errors.New("--resume and --start-over require the same --only-context setting as the earlier run"))
 	case d.earlier != nil:
-		return d.resumeRecord(s)
+		d.resumeRecord(s)
+		return nil
+	case d.StartOver:
+		return nil
 	case withdrawn == nil:
-		return errors.New("--resume: no earlier run has left a worker of " + d.Application.String() + " drained")
+		return textfmt.WithHint(errors.New("--resume: no earlier run has left a worker of "+d.Application.String()+" drained"),
+			offer("To update all workers", d.rollCommand()))
 	}
 	return d.resumeMarkers(s, next)
 }
@@ -81,16 +95,40 @@ func (d *Deployment) findRecord(list []admin.Roll, s *snapshot) *admin.Roll {
 	return nil
 }
 
+// findRecorded returns a worker of the recorded run, or nil.
+func (d *Deployment) findRecorded(name string) *admin.RollWorker {
+	if d.earlier == nil {
+		return nil
+	}
+	for _, w := range d.earlier.Workers {
+		if w.Route == name {
+			return &w
+		}
+	}
+	return nil
+}
+
 // loadHolds adds the workers that the recorded run has left drained or held.
 func (d *Deployment) loadHolds(holds []admin.Intent) {
 	for _, h := range holds {
-		at := slices.IndexFunc(d.earlier.Workers, func(w admin.RollWorker) bool { return w.Route == h.Route })
-		if at >= 0 && h.Hold.Reason == reasonOf(d.earlier.ID()) {
-			w := &worker{RollWorker: d.earlier.Workers[at], reason: h.Hold.Reason}
-			if w.Stage != admin.RollDraining {
-				w.Stage = admin.RollUpdating
+		recorded := d.findRecorded(h.Route)
+		if recorded != nil && h.Hold.Reason == reasonOf(d.earlier.ID()) {
+			w := &worker{RollWorker: *recorded, reason: h.Hold.Reason}
+			if w.Stage == admin.RollPending { // the run has ended before it could record the drain
+				w.Stage = admin.RollDraining
 			}
 			d.workers[w.Route] = w
+		}
+	}
+}
+
+// adoptAbandoned takes over the workers that an abandoned run has left out of service, so that a bad
+// version need not be released before it can be replaced.
+func (d *Deployment) adoptAbandoned(holds []admin.Intent) {
+	for _, h := range holds {
+		w := d.workers[h.Route]
+		if w != nil && w.reason == "" && h.Hold.Reason == reasonOf(d.Application) && h.Context == d.targetOf(w).Context {
+			w.Stage, w.reason = admin.RollUpdating, h.Hold.Reason
 		}
 	}
 }
@@ -103,13 +141,15 @@ func (d *Deployment) wasReleased() bool {
 	})
 }
 
-var errOtherScope = errors.New("--resume requires the same --only-context setting as the earlier run")
-
 // resumeRecord takes over the selection and the other workers of the recorded run.
-func (d *Deployment) resumeRecord(s *snapshot) error {
+func (d *Deployment) resumeRecord(s *snapshot) {
 	r := d.earlier
-	if r.OnlyContext != d.OnlyContext {
-		return errOtherScope
+	isSameVersion := !d.StartOver && r.Artifacts == d.Artifacts
+	// A worker that was drained after harm returns as it is, unless the command could repair it.
+	for _, w := range d.inStage(admin.RollUpdated) {
+		if !isSameVersion || r.Script != d.Script || d.findFault(s, []*worker{w}) != "" {
+			w.Stage = admin.RollUpdating
+		}
 	}
 	isSelected := d.Domain != "" || d.Workers != nil
 	if !isSelected {
@@ -122,13 +162,13 @@ func (d *Deployment) resumeRecord(s *snapshot) error {
 		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || x != nil && d.Domain != "" && x.Domain == d.Domain
 		switch {
 		case d.workers[w.Route] != nil:
-		case w.Stage == admin.RollUpdated && r.Artifacts == d.Artifacts:
+		case w.Stage == admin.RollUpdated && isSameVersion:
 			d.workers[w.Route], updated = w, append(updated, w.Route)
 		case !isWanted:
 		case x == nil:
 			d.Output.Printf("Warning: %s is not registered, so it is left out. It may not have the new version.", w.Route)
 		default:
-			if w.Stage == admin.RollUpdated {
+			if w.Stage == admin.RollUpdated && !d.StartOver {
 				d.Output.Printf("%s is updated again, because the files that the command names have changed.", w.Route)
 			}
 			d.workers[w.Route] = d.newWorker(x, admin.RollPending)
@@ -138,13 +178,13 @@ func (d *Deployment) resumeRecord(s *snapshot) error {
 		d.Workers = namesOf(d.all())
 	}
 	if updated != nil && r.Script != d.Script {
-		d.Output.Printf("Warning: another command line has updated %s. To update them with this one, run it again afterwards, without --resume.", textfmt.Some(updated, 10))
+		d.Output.Printf("Warning: another command line has updated %s. To update them with this one, use --start-over instead of --resume.", textfmt.Some(updated, 10))
 	}
-	return nil
 }
 
-// loadMarkers adds the workers whose drain has a marker, and returns the workers with which to continue.
-func (d *Deployment) loadMarkers(s *snapshot, holds []admin.Intent) (next []string, err error) {
+// loadMarkers adds the workers whose drain has a marker. It returns the workers with which to continue,
+// and whether the drains are for the application only.
+func (d *Deployment) loadMarkers(s *snapshot, holds []admin.Intent) (next []string, isOnlyContext bool) {
 	for _, h := range holds {
 		var application, successor string
 		w := &worker{RollWorker: admin.RollWorker{Route: h.Route, Stage: admin.RollUpdating}, reason: h.Hold.Reason}
@@ -152,15 +192,13 @@ func (d *Deployment) loadMarkers(s *snapshot, holds []admin.Intent) (next []stri
 		if err != nil || !d.isSameApplication(appid.Parse(application), h.Route, s) {
 			continue
 		}
-		if d.Resume && d.OnlyContext != (h.Context != "") {
-			return nil, errOtherScope
-		}
+		isOnlyContext = h.Context != ""
 		if x := s.byName[w.Route]; x != nil {
 			w.Alias = d.aliasOn(x)
 		}
 		d.workers[w.Route], next = w, append(next, textfmt.NonEmpty(successor)...)
 	}
-	return next, nil
+	return next, isOnlyContext
 }
 
 // resumeMarkers adds the workers that precede those with which to continue, as updated.
@@ -189,11 +227,13 @@ func recordsOf(workers []*worker) []admin.RollWorkerRequest {
 // startRecord stores the plan.
 func (d *Deployment) startRecord(ctx context.Context) error {
 	if !d.isRecorded {
-		d.Output.Printf("Note: until the upgrade is finalized, the new version is judged only by health checks and outlier detection.")
+		if !d.SkipJudgement {
+			d.Output.Printf("Note: until the upgrade is finalized, the new version is judged only by health checks and outlier detection.")
+		}
 		return nil
 	}
 	q := admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
-		Explicit: d.Workers != nil}, Workers: recordsOf(d.all())}
+		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement}, Workers: recordsOf(d.all())}
 	if d.earlier != nil {
 		q.Replaces = d.earlier.Run
 	}
@@ -229,24 +269,28 @@ func (d *Deployment) endRecord(ctx context.Context, failure error) error {
 // maxFailure is the number of bytes that the record keeps of an error.
 const maxFailure = 500
 
-// Abandon deletes the record of an earlier run, and returns the workers that it has left out of service.
-func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, err error) {
+// Abandon deletes the record of an earlier run, and releases the workers for which that has not run its
+// command. It returns those that stay out of service, and advice on them.
+func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, advice string, err error) {
 	s, err := d.snapshot(ctx)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	list, err := d.Cluster.Rolls(ctx)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	holds, err := d.Cluster.Holds(ctx)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	d.workers, d.earlier = map[string]*worker{}, d.findRecord(list.Rolls, s)
 	if d.earlier == nil {
-		return nil, errors.New("--abandon: there is no record of a run for " + d.Application.String())
+		return nil, "", errors.New("--abandon: there is no record of a run for " + d.Application.String())
 	}
+	d.isRecorded, d.Application, d.run, d.OnlyContext = true, d.earlier.ID(), d.earlier.Run, d.earlier.OnlyContext
 	d.loadHolds(holds)
-	return namesOf(d.withdrawn()), d.Cluster.EndRoll(ctx, admin.RollEndRequest{RollKey: d.earlier.RollKey})
+	d.releaseUntouched(ctx)
+	advice = offer("The next roll updates them first. To release them as they are", d.releaseCommands()...)
+	return namesOf(d.withdrawn()), advice, d.endRecord(ctx, nil)
 }

@@ -27,8 +27,12 @@ var (
 	errRollout  = errors.New("a rollout has started")
 )
 
-// errDisturbed ends a deployment without any further change to the worker.
-var errDisturbed = errors.New("another command has changed its drain or hold")
+// A disturbedError ends a deployment without any further change to the worker.
+type disturbedError struct{ worker *worker }
+
+func (e disturbedError) Error() string {
+	return e.worker.Route + ": another command has changed its drain or hold"
+}
 
 // A report is what the cluster knows about the deployment at one moment.
 type report struct {
@@ -80,7 +84,13 @@ func (d *Deployment) poll(ctx context.Context) (r report, missing string, err er
 		return r, "", err
 	case err != nil:
 		return r, err.Error(), nil
-	case r.Harm != "":
+	case r.Judged:
+		d.verdict = r.RollVerdict
+	}
+	if d.SkipJudgement {
+		r.RollVerdict = admin.RollVerdict{Judged: true}
+	}
+	if r.Harm != "" {
 		return r, "", fmt.Errorf("%w: %s", errHarm, r.Harm)
 	}
 	conflict := d.checkRollouts(r.snapshot, d.inStage(admin.RollDraining))
@@ -185,7 +195,6 @@ func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) err
 		case r.Doubt != "" && waited >= d.DoubtTimeout:
 			return fmt.Errorf("%w after %s: %s", errNoProof, textfmt.Duration(d.DoubtTimeout), r.Doubt)
 		case fault == "" && r.Doubt == "" && !isEarly:
-			d.verdict = r.RollVerdict
 			return nil
 		case fault+r.Doubt != "" && waited >= 2*pollInterval && time.Since(lastPrinted) >= time.Minute:
 			d.Output.Printf("Waiting: %s.", textfmt.NonEmpty(fault, r.Doubt)[0])

@@ -101,7 +101,7 @@ func (s Server) CheckRolls(t *testing.T) {
 	k := s.start(t, all...)
 	k.roll(second, all)
 	k.roll(hanging, all[:1])
-	k.roll(corrected, all, "--resume")
+	k.roll(corrected, all, "--start-over")
 }
 
 func (k *scenario) roll(r Release, wantUpdated []string, flags ...string) {
