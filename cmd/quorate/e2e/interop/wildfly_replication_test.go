@@ -1,0 +1,93 @@
+//go:build check
+
+package interop
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Follows "With replicated sessions" in docs/deploying.md. An ordinary roll would wait for 30 minutes
+// at each worker.
+func TestCheckRollWithReplicatedSessions(t *testing.T) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
+		"shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health"}})
+	c.StartAll()
+	k := &deployScenario{Report: e2ekit.Report{T: t}, c: c, visits: shopVisits}
+	defer k.Print()
+	k.traffic, k.mcmp = c.Addresses()
+	members := []string{e2ekit.FreeAddress(t), e2ekit.FreeAddress(t)}
+	running := map[string]*wildfly{
+		"blue1": {home: k.installClusteredWildFly(members[0], members)},
+		"blue2": {home: k.installClusteredWildFly(members[1], members)},
+	}
+	k.stop = func(route string) error { return running[route].stop() }
+	k.start = func(route string) {
+		running[route] = startWildFly(t, running[route].home, route, "ajp", k.mcmp, running[route].ports)
+	}
+	k.startAll("blue1", "blue2")
+
+	idle := make([]*e2ekit.SessionClient, 20)
+	for i := range idle {
+		idle[i] = e2ekit.NewSessionClient()
+		defer idle[i].Close()
+	}
+	// Each visit uses another replica, because an idle connection does not outlast the roll.
+	visit := func(number int) {
+		for _, u := range idle {
+			response, _, err := u.Do(k.traffic[number], shopVisits[0])
+			if _, count := response.Session(); err != nil || count != number {
+				t.Errorf("visit %d of an idle user: %+v, %v", number, response, err)
+			}
+		}
+	}
+	visit(1)
+	// These users always have a request in flight.
+	slow := e2ekit.Visit{Method: http.MethodGet, Path: "/shop/slow?ms=2000"}
+	busy := e2ekit.StartCrowd(t, k.traffic, 8, 100, []e2ekit.Visit{slow, shopVisits[0], slow})
+	began := time.Now()
+	k.deploy("short sessions", "blue1 blue2", true, func(command []string) {
+		t.Log(k.run(0, append(strings.Fields("workers roll --context /shop --idle 0s --deadline 10m --"), command...)...))
+	})
+	k.Add("the roll", "%s", textfmt.Seconds(time.Since(began)))
+	total := busy.Stop()
+	k.AddStats("busy sessions", total, false)
+	if total.Moved > 0 {
+		t.Errorf("%d busy sessions were lost", total.Moved)
+	}
+	visit(2)
+}
+
+// installClusteredWildFly returns the home of a server with a distributable /shop. JGroups listens at
+// the given address, and finds the members over TCP, without multicast.
+func (k *deployScenario) installClusteredWildFly(address string, members []string) string {
+	home, war := unpackWildFly(k.T), k.T.TempDir()
+	k.c.Must(os.Mkdir(filepath.Join(war, "WEB-INF"), 0o755))
+	k.c.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), `<web-app xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0"><distributable/></web-app>`)
+	buildWar(k.T, home, "shop", war, "testdata/wildfly/Shop.java")
+
+	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
+	text, err := os.ReadFile(file)
+	k.c.Must(err)
+	host, port, err := net.SplitHostPort(address)
+	k.c.Must(err)
+	names, bindings := outboundBindings("member", members)
+	k.c.WriteFile(file, replaceOnce(k.T, string(text), [][2]string{
+		{`stack="udp"`, `stack="tcp"`},
+		{`<socket-protocol type="MPING" socket-binding="jgroups-mping"/>`, fmt.Sprintf(`<socket-discovery-protocol type="TCPPING" socket-bindings=%q/>`, names)},
+		{`${jboss.bind.address.private:127.0.0.1}`, host},
+		{`port="7600"`, fmt.Sprintf("port=%q", port)},
+		bindings,
+	}...))
+	return home
+}
