@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // Release 0.4.0 keeps the progress of a roll in the reason of a drain, and 0.5.0 in a record. This CLI
@@ -32,7 +33,7 @@ func resumeAtEachStage(t *testing.T, commit string) {
 	t.Run("after finalizing", func(t *testing.T) {
 		resumeReleasedRoll(t, released, func(c *e2ekit.Cluster) {
 			upgrade(c)
-			awaitCLI(t, c, "upgrade finalize", 0, "from log schema")
+			awaitCLI(t, c, "upgrade finalize", 0, " to 7")
 		})
 	})
 }
@@ -81,4 +82,39 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
 		t.Errorf("still out of service: %+v", holds)
 	}
+}
+
+// A version that release 0.5.0 has rolled back stays drained through the upgrade, the finalization and the restore
+// of that release's backup, and its unfinished roll continues.
+func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
+	t.Parallel()
+	resumeReleasedRoll(t, releasedBinary(t, schema6Release), func(c *e2ekit.Cluster) {
+		start := func(name, domain string) {
+			cfg := localcluster.WorkerConfig{Name: name, Contexts: []string{"/news"}, Registration: func(r *client.Config) { r.Node.Domain = domain }}
+			for _, r := range c.Replicas {
+				cfg.Balancers = append(cfg.Balancers, r.MCMP)
+			}
+			e2ekit.NewWorker(t, cfg).Register()
+			awaitCLI(t, c, "workers "+name, 0, "/news")
+		}
+		start("blue1", "blue")
+		start("green1", "green")
+		awaitCLI(t, c, "rollout start /news --to green --manual --no-wait", 0)
+		wantOutput(c, "rollout rollback /news", 0)
+		backup := filepath.Join(t.TempDir(), "backup")
+		wantOutput(c, "backup "+backup, 0)
+		for i := range c.Replicas {
+			upgradeReplica(c, i)
+			awaitCLI(t, c, "workers green1", 0, "rolled back")
+			checkSameState(c)
+		}
+		for _, command := range []string{"upgrade finalize", "restore --yes " + backup, "rollout finish /news"} {
+			awaitCLI(t, c, command, 0)
+			wantOutput(c, "workers green1", 0, "rolled back")
+		}
+		start("green2", "green")
+		wantOutput(c, "workers green2", 0, "rolled back")
+		wantOutput(c, "release --domain green --context /news", 0)
+		checkSameState(c)
+	})
 }
