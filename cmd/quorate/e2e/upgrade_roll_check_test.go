@@ -53,7 +53,7 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	targets, _ := c.Addresses()
 	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Move: true, Path: "/shop/"})
 
-	roll := func(cli, flags, failAt string, wantCode int, wantUpdated, wantText string) {
+	roll := func(cli, flags, failAt string, wantCode int, wantUpdated, wantText string) string {
 		t.Helper()
 		log := filepath.Join(t.TempDir(), "updated")
 		c.WriteFile(log, "")
@@ -66,13 +66,22 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 		if cmd.ProcessState.ExitCode() != wantCode || updated != wantUpdated || !strings.Contains(string(output), wantText) {
 			t.Fatalf("roll %s: %v after %q, want exit code %d after %q and %q:\n%s", flags, runErr, updated, wantCode, wantUpdated, wantText, output)
 		}
+		return string(output)
 	}
 	roll(released, "", "w2", 1, "w1 w2", "Still drained: w2")
 	upgrade(c)
 	roll(e2ekit.Binary, "", "", 1, "", "--resume")
 	roll(e2ekit.Binary, "--resume", "w3", 1, "w2 w3", "Still drained: w3")
 	roll(e2ekit.Binary, "--resume", "", 0, "w3 w4", "to 2 workers")
-	roll(e2ekit.Binary, "--resume", "", 1, "", "no earlier run")
+	refusal := roll(e2ekit.Binary, "--resume --worker w1", "", 1, "", "no earlier run")
+	printed := strings.Split(refusal, "`")[1]
+	if !strings.Contains(printed, "--addr "+c.Replicas[0].Admin) {
+		t.Fatalf("the address is missing from %s", printed)
+	}
+	output, err := exec.Command("sh", "-c", `quorate() { "$0" "$@"; }; `+printed, e2ekit.Binary).CombinedOutput()
+	if err != nil || !strings.Contains(string(output), "to 1 worker") {
+		t.Errorf("%s: %v\n%s", printed, err, output)
+	}
 
 	seen := clients.End()
 	t.Logf("figure: %s", seen)

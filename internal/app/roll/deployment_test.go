@@ -112,6 +112,11 @@ var scenarios = map[string]struct {
 	"harm, but no old worker serves": {harmAfterFirst(func(c *fakeCluster) {
 		c.worker("w2").Contexts[0].Health, c.holds["w10"] = outlier, admin.Hold{Mode: "hold", Reason: "repair"}
 	}), nil, "harms", "w1", "w10"},
+	"harm, but all workers are outliers": {harmAfterFirst(func(c *fakeCluster) {
+		for _, w := range c.workers {
+			w.Contexts[0].Health = outlier
+		}
+	}), nil, "harms", "w1", ""},
 	"harm, but another application needs the worker": {harmAfterFirst(func(c *fakeCluster) {
 		c.workers = c.workers[:1]
 		c.add("w1", "/shop", "/api")
