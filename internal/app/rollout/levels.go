@@ -6,42 +6,37 @@ import (
 	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
-// A symptom is one way in which a version can be worse for its users than another.
-type symptom struct {
-	name   string                                 // completes "the ... is 5% instead of 1%"
-	counts func(errorrate.Tally) errorrate.Counts // returns the requests, and as failures those with the symptom
+// A level compares the share of requests that have one result or a worse one. A version that turns failures
+// into slow responses is therefore no worse at any level.
+type level struct {
+	result errorrate.Result
+	name   string // completes "the ... is 5% instead of 1%"
 
-	// The increases over the old version's rate that hold the next step, and that are harm. They are 0 if
+	// The increases over the old version's share that hold the next step, and that are harm. They are 0 if
 	// max_error_increase applies.
 	doubtLimit, harmLimit float64
-	// warmUp is how long a good version can have the symptom after it has started. Harm must last longer, and
+	// warmUp is how long a good version can be worse after it has started. Harm must last longer, and
 	// only the recent requests count.
 	warmUp time.Duration
 }
 
-var symptoms = [...]symptom{
-	{name: "error rate", counts: func(t errorrate.Tally) errorrate.Counts {
-		return errorrate.Counts{Requests: t.Requests, Failures: t.Failures}
-	}},
-	{name: "share of requests that hang", doubtLimit: 0.02, harmLimit: 0.5, counts: func(t errorrate.Tally) errorrate.Counts {
-		return errorrate.Counts{Requests: t.Requests, Failures: t.Hung}
-	}},
-	{name: "share of 4xx responses", doubtLimit: 0.2, harmLimit: 0.5, counts: func(t errorrate.Tally) errorrate.Counts {
-		return errorrate.Counts{Requests: t.Requests, Failures: t.ClientErrors}
-	}},
-	{name: "share of requests that are slow or find no free slot", doubtLimit: 0.25, harmLimit: 0.5, warmUp: 2 * time.Minute,
-		counts: func(t errorrate.Tally) errorrate.Counts {
-			return errorrate.Counts{Requests: t.Requests + t.Diverted, Failures: t.Slow + t.Diverted}
-		}},
+var levels = [...]level{
+	{errorrate.Failed, "error rate", 0, 0, 0},
+	{errorrate.Hung, "share of requests that fail or hang", 0.02, 0.5, 0},
+	{errorrate.ClientError, "share of 4xx responses or worse", 0.2, 0.5, 0},
+	// At first, a version has only new visitors, whom many applications redirect to a login page.
+	{errorrate.Redirected, "share of redirects or worse", 0.25, 0.5, 30 * time.Second},
+	{errorrate.Slow, "share of slow responses or worse", 0.25, 0.5, 2 * time.Minute},
 }
 
-// isErrors reports whether s is the error rate.
-func (s *symptom) isErrors() bool { return s.harmLimit == 0 }
+// counts returns the requests, and as failures those at or below the level.
+func (l *level) counts(t errorrate.Tally) errorrate.Counts { return t.AtMost(l.result) }
 
-// limits returns the increases that are doubt and harm.
-func (s *symptom) limits(c *criteria) (doubt, harm float64) {
-	if s.isErrors() {
-		return c.maxErrorIncrease, c.maxErrorIncrease
-	}
-	return s.doubtLimit, s.harmLimit
+// isErrors reports whether l is the error rate.
+func (l *level) isErrors() bool { return l.result == errorrate.Failed }
+
+// limits returns the increases that are doubt and harm. Every level includes the errors, so none is
+// stricter than max_error_increase.
+func (l *level) limits(c *criteria) (doubt, harm float64) {
+	return max(l.doubtLimit, c.maxErrorIncrease), max(l.harmLimit, c.maxErrorIncrease)
 }
