@@ -96,3 +96,17 @@ func TestRequestHangsOnlyAfterTheWarmUp(t *testing.T) {
 		}
 	})
 }
+
+func TestEndedWarmUpExcusesNoRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		counters, worker := New(), new(int)
+		counters.NoteRequest(worker)
+		<-time.After(warmUpTime)
+		counters.NoteRequest(worker)
+		counters.StartTiming(&Attempt{Key: Key{Version: fsm.NewVersion}}, false)
+		<-time.After(MinHang)
+		if got := counters.Collect(); got.Waiting != 0 || got.New.All().Hung != 1 {
+			t.Errorf("%d wait, new %+v", got.Waiting, got.New.All())
+		}
+	})
+}
