@@ -372,3 +372,16 @@ func TestColdWorkerReceivesOnlyAFewNewSessions(t *testing.T) {
 		begin("w1")
 	})
 }
+
+func TestRollCountsARejectionForItsOwnApplication(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/shop", "/api")
+	r := fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{{Route: "w1", Port: 1, Stage: fsm.RollUpdated}}}
+	w.apply(t, r.StartCommand(0))
+	rejected := Decide(w.table, pathRequest("/api"))
+	rejected.RecordRejection()
+	got := w.stepOutcomes(t)
+	if got.New.All().Requests != 0 || len(got.Others) != 1 || got.Others[0].New.All().Failures != 1 {
+		t.Errorf("/shop has %+v, and the other applications have %+v", got.New.All(), got.Others)
+	}
+}
