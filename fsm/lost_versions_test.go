@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -347,4 +348,18 @@ func TestSkippingTheJudgementIsRecordedAndNeedsSchema7(t *testing.T) {
 			t.Errorf("after %q", got)
 		}
 	}
+}
+
+func TestLoserStaysDrainedWhenItsDomainIsEvicted(t *testing.T) {
+	s := release(t, deployment(t, derivedSchema, "blue1"), "green1")
+	blue := s.lostDomains[0]
+	for i := range maxLostDomains {
+		other := *blue
+		other.domain = "red" + strconv.Itoa(i)
+		s.addLostDomain(&other) // far faster than a command each
+	}
+	if _, exists := s.findLostDomain(blue); exists {
+		t.Fatal("the oldest domain was not evicted")
+	}
+	wantDrained(t, mustAccept(t, s, deployCommands("blue1")...), "blue1")
 }
