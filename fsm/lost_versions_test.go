@@ -363,3 +363,14 @@ func TestLoserStaysDrainedWhenItsDomainIsEvicted(t *testing.T) {
 	}
 	wantDrained(t, mustAccept(t, s, deployCommands("blue1")...), "blue1")
 }
+
+func TestRollbackKeepsALostDomainBesideAnOperatorsDrain(t *testing.T) {
+	inBothSchemas(t, func(t *testing.T, schema uint16) {
+		s := mustAccept(t, deployment(t, schema, "blue1", "blue2"), Command{Op: OpDrain, Origin: FromOperator, Route: "blue1", Context: "/shop", By: "ops"})
+		s = release(t, s, "green1")
+		start := startCommand("")
+		start.Rollout.NewWorkers = []JVMRoute{"red1"}
+		s = mustAccept(t, s, append([]Command{start}, deployCommands("red1")...)...)
+		wantDrained(t, act(t, s, RolloutRollBack, RolloutFinish), "blue1", "blue2", "red1")
+	})
+}

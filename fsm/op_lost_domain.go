@@ -134,6 +134,10 @@ func (s *State) rememberLosers(r *Rollout) {
 		}
 	}
 	for _, n := range s.Nodes() {
+		// An operator's drain hides that of a lost domain, so only a winner shows that its domain is in service.
+		if s.Schema() > versionsSchema && (how.isRollback || r.VersionOf(n) != NewVersion) {
+			continue
+		}
 		if c := r.ContextOn(n); c != nil && !c.Hold.IsByRollout() && !slices.Contains(workers, n.Route) {
 			s.forgetLostDomain(r.scope(), n.Config.Domain)
 		}
