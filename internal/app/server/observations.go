@@ -60,9 +60,10 @@ func (s *Server) observe(ctx context.Context) error {
 		}
 	}
 	var problems []admin.Event
-	for round := 0; ctx.Err() == nil; round++ {
-		if round%2 == 0 { // the status costs the most
-			problems = clusterstatus.Conditions(s.statusInput(), problems)
+	for age := 0; ctx.Err() == nil; age++ {
+		state := s.replica.State().State
+		if age == 0 || age >= roundsPerStatus(state.WorkerCount()+len(state.Outages())) {
+			problems, age = clusterstatus.Conditions(s.statusInput(), problems), 0
 		}
 		view := s.currentView(problems)
 		news := s.eventLog.Observe(view)
@@ -74,6 +75,13 @@ func (s *Server) observe(ctx context.Context) error {
 		syncutil.Sleep(ctx, time.Second)
 	}
 	return nil
+}
+
+// roundsPerStatus returns how many seconds the observed problems last in a cluster with the given number of
+// workers and outages. The status visits each of them, so this bounds its share of the CPU time.
+func roundsPerStatus(size int) int {
+	const visitsPerRound = 500
+	return max(2, size/visitsPerRound)
 }
 
 // recordShutdown ends the observations of this process. Call it after observe has returned.
