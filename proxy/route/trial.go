@@ -235,7 +235,7 @@ func (d *Decision) skipCold(e *selection, selected *candidate, f *Request, tr *t
 	}
 	before := *e
 	e.skipsCold = true
-	other, _ := e.scanCandidates(passEnabled + 1)
+	other, _ := e.scanCandidates(min(e.passOf(selected), passEnabled) + 1) // a session stays in its domain
 	if other == nil && e.version == fsm.NewVersion && e.rollout.IsAnalyzed() && !e.known && !d.assignment.trial.rollout.isTester(f) {
 		e.version = fsm.OldVersion
 		other, _ = e.scanCandidates(passEnabled + 1)

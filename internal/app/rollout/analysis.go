@@ -29,7 +29,8 @@ type criteria struct {
 
 // A period holds the outcomes of all replicas.
 type period struct {
-	seconds  float64
+	age      time.Duration
+	seconds  float64 // the age, weighted like the outcomes
 	old, new errorrate.Version
 	// These hold the outcomes that the new version's requests would have had at the old version's rates of
 	// the same second. The new version's traffic grows, so a late failure of both versions would otherwise
@@ -39,6 +40,7 @@ type period struct {
 
 // add adds the outcomes of about a second, after weighting the earlier ones with k.
 func (p *period) add(old, new *errorrate.Version, elapsed time.Duration, k float64) {
+	p.age += elapsed
 	p.seconds = p.seconds*k + elapsed.Seconds()
 	p.old.Blend(k, old)
 	p.new.Blend(k, new)
@@ -74,6 +76,12 @@ func (a *analysis) add(old, new *errorrate.Version, elapsed time.Duration) {
 type comparison struct{ new, reference errorrate.Counts }
 
 func (c comparison) increase() float64 { return c.new.Rate() - c.reference.Rate() }
+
+// losesTheRest reports whether the new version has lost most of the requests that were above the level. An
+// application that mostly redirects has too few of them for any increase to reach a limit.
+func (c comparison) losesTheRest() bool {
+	return c.increase() > 0.75*(1-c.reference.Rate()) && c.isSignificant()
+}
 
 // isSignificant reports whether chance does not explain the increase.
 func (c comparison) isSignificant() bool { return c.new.Exceeds(c.reference, 4) }
@@ -127,7 +135,7 @@ func (p *period) withoutWorstClient(l *level, c *criteria, rate float64) errorra
 		_, worst = worstOf(&p.new.BySession)
 	}
 	// A gateway can be the only caller, and its experience is then that of all users.
-	hasNoOtherAddress := p.seconds >= minLoneSeconds && elsewhere < maxLoneRate*p.seconds
+	hasNoOtherAddress := p.age.Seconds() >= minLoneSeconds && elsewhere < maxLoneRate*p.seconds
 	if c.isReplaced && hasNoOtherAddress && p.largestSession(l) >= minLoneShare*all.Requests {
 		return all
 	}
@@ -202,12 +210,14 @@ func (a *analysis) doubt(l *level, c *criteria) string {
 	hasWitnesses := groups[0].new.Requests+groups[1].new.Requests >= max(float64(c.minRequests), 1)
 	for _, p := range periods {
 		all, groups := p.overall(l, c), p.comparable(l, c)
-		isWorse := func(g comparison) bool { return g.increase() > limit }
+		isWorse := func(g comparison) bool { return g.increase() > limit || l.warmUp > 0 && g.losesTheRest() }
 		switch {
 		case !isWorse(all) && !(isWorse(groups[0]) && groups[0].new.Failures >= errorrate.MinFailures):
 		case hasWitnesses && !isWorse(groups[0]) && !isWorse(groups[1]):
 		case l.warmUp > 0:
 			return all.describe(l) + ", but that can be a warm-up"
+		case !l.isErrors() && all.increase() <= harmLimit:
+			return all.describe(l) + ", which is too high to go on, but too low to count as harm"
 		default:
 			return all.describe(l) + ", but chance or a single client could explain that"
 		}
@@ -230,9 +240,11 @@ func (a *analysis) compareOutage(c *criteria) (isRepair, isOldDown bool) {
 		return false, false
 	}
 	isClear := -failed.increase() >= minRepair && failed.reference.Exceeds(failed.new, 1)
-	isRepair = isClear && compare(errorrate.ClientError).increase() < 0 && compare(errorrate.Redirected).increase() < minRepair
-	errors := compare(errorrate.Failed)
-	return isRepair, errors.reference.Failures >= errorrate.MinFailures && errors.reference.Rate() > 0.5 && errors.increase() <= 0
+	errors, unserved := compare(errorrate.Failed), compare(errorrate.ClientError)
+	if errors.increase() > c.maxErrorIncrease || unserved.increase() > 0 || compare(errorrate.Redirected).increase() >= minRepair {
+		return false, false
+	}
+	return isClear && unserved.increase() < 0, errors.reference.Failures >= errorrate.MinFailures && errors.reference.Rate() > 0.5
 }
 
 // A small sample with a few errors can come from a version that fails far more often. Below smallSample requests,

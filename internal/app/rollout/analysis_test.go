@@ -195,26 +195,30 @@ func TestUsersAreWorseOffIfACumulativeShareGrows(t *testing.T) {
 		harm, doubt string
 		oldIsWorse  bool
 	}{
-		"just below each limit":    {old: usual, new: tally{Hung: 6, ClientErrors: 28, Slow: 21}},
-		"some hang":                {old: usual, new: usual.Plus(tally{Hung: 3, Slow: 3}), doubt: "fail or hang is 8% instead of 5%"},
-		"most hang":                {new: tally{Hung: 51, Slow: 51}, harm: "fail or hang is 51%"},
-		"some 4xx":                 {old: usual, new: usual.Plus(tally{ClientErrors: 21}), doubt: "4xx responses or worse is 36%"},
-		"nearly half 4xx":          {new: tally{ClientErrors: 49}, doubt: "4xx responses or worse is 49%"},
-		"mostly 4xx":               {new: tally{ClientErrors: 51}, harm: "4xx responses or worse is 51%"},
-		"some redirects":           {new: tally{Redirects: 26}, doubt: "redirects or worse is 26%"},
-		"a redirect loop":          {old: usual, new: tally{Redirects: 100}, harm: "redirects or worse is 100%"},
-		"always many redirects":    {old: tally{Redirects: 80}, new: tally{Redirects: 85}},
-		"some slow":                {new: tally{Slow: 26}, doubt: "slow responses or worse is 26%"},
-		"mostly slow":              {new: tally{Slow: 51}, harm: "slow responses or worse is 51%"},
-		"no free slot":             {new: tally{Diverted: 300}, harm: "slow responses or worse is 75%"},
-		"a little of everything":   {new: tally{ClientErrors: 18, Redirects: 18, Slow: 18}, harm: "slow responses or worse is 54%"},
-		"4xx becomes slow":         {old: tally{ClientErrors: 75}, new: tally{Slow: 75}},
-		"a slow repair":            {old: tally{Failures: 20}, new: tally{Slow: 100}, oldIsWorse: true},
-		"a slow repair of hangs":   {old: tally{Hung: 20, Slow: 20}, new: tally{Slow: 100}, oldIsWorse: true},
-		"too small a repair":       {old: tally{Failures: 5}, new: tally{Slow: 100}, harm: "slow responses"},
-		"a repair that loops":      {old: tally{Failures: 20}, new: tally{Redirects: 100}, harm: "redirects"},
-		"both fail":                {old: tally{Failures: 100}, new: tally{Failures: 100}, oldIsWorse: true},
-		"worse than a bad version": {old: tally{Failures: 60}, new: tally{Failures: 100}, harm: "error rate"},
+		"just below each limit":      {old: usual, new: tally{Hung: 6, ClientErrors: 28, Slow: 21}},
+		"some hang":                  {old: usual, new: usual.Plus(tally{Hung: 3, Slow: 3}), doubt: "fail or hang is 8% instead of 5%"},
+		"most hang":                  {new: tally{Hung: 51, Slow: 51}, harm: "fail or hang is 51%"},
+		"some 4xx":                   {old: usual, new: usual.Plus(tally{ClientErrors: 21}), doubt: "4xx responses or worse is 36%"},
+		"nearly half 4xx":            {new: tally{ClientErrors: 49}, doubt: "4xx responses or worse is 49%"},
+		"mostly 4xx":                 {new: tally{ClientErrors: 51}, harm: "4xx responses or worse is 51%"},
+		"some redirects":             {new: tally{Redirects: 26}, doubt: "redirects or worse is 26%"},
+		"a redirect loop":            {old: usual, new: tally{Redirects: 100}, harm: "redirects or worse is 100%"},
+		"always many redirects":      {old: tally{Redirects: 80}, new: tally{Redirects: 85}},
+		"some slow":                  {new: tally{Slow: 26}, doubt: "slow responses or worse is 26%"},
+		"mostly slow":                {new: tally{Slow: 51}, harm: "slow responses or worse is 51%"},
+		"no free slot":               {new: tally{Diverted: 300}, harm: "slow responses or worse is 75%"},
+		"a little of everything":     {new: tally{ClientErrors: 18, Redirects: 18, Slow: 18}, harm: "slow responses or worse is 54%"},
+		"4xx becomes slow":           {old: tally{ClientErrors: 75}, new: tally{Slow: 75}},
+		"a slow repair":              {old: tally{Failures: 20}, new: tally{Slow: 100}, oldIsWorse: true},
+		"a slow repair of hangs":     {old: tally{Hung: 20, Slow: 20}, new: tally{Slow: 100}, oldIsWorse: true},
+		"too small a repair":         {old: tally{Failures: 5}, new: tally{Slow: 100}, harm: "slow responses"},
+		"a repair that loops":        {old: tally{Failures: 20}, new: tally{Redirects: 100}, harm: "redirects"},
+		"a loop among redirects":     {old: tally{Redirects: 80}, new: tally{Redirects: 100}, doubt: "redirects or worse is 100%"},
+		"slow among redirects":       {old: tally{Redirects: 80}, new: tally{Redirects: 80, Slow: 20}, doubt: "slow responses or worse is 100%"},
+		"4xx instead of most errors": {old: tally{Failures: 60}, new: tally{ClientErrors: 100}, doubt: "too low to count as harm"},
+		"errors instead of polls":    {old: tally{Hung: 30, Slow: 30}, new: tally{Failures: 15}, harm: "error rate"},
+		"both fail":                  {old: tally{Failures: 100}, new: tally{Failures: 100}, oldIsWorse: true},
+		"worse than a bad version":   {old: tally{Failures: 60}, new: tally{Failures: 100}, harm: "error rate"},
 	} {
 		c.old.Requests, c.new.Requests = 100, 100
 		v := judgeFor(new(judge), 125, &criteria{minRequests: 200, maxErrorIncrease: 0.02}, c.old, c.new)
@@ -271,6 +275,17 @@ func TestUnknownBaselineMakesClientErrorsNoHarm(t *testing.T) {
 		v := j.decide(&criteria{isReplaced: true, baseline: counts(200, 0), hasOnlyErrors: hasOnlyErrors}, time.Unix(1, 0))
 		if (v.Harm != "") != wantHarm || (v.Doubt != "") == wantHarm {
 			t.Errorf("with only errors known: %t: %+v", hasOnlyErrors, v)
+		}
+	}
+}
+
+func TestDoubtOfTheOnlyClientHasNoGap(t *testing.T) {
+	var j judge
+	old, full := fromClients(counts(20, 0)), fromClients(errorrate.Tally{Requests: 10, Diverted: 20})
+	for second := range int64(3 * minLoneSeconds) {
+		j.add(&old, &full, time.Second)
+		if v := j.decide(&criteria{isReplaced: true, minRequests: 20}, time.Unix(second, 0)); v.Doubt == "" {
+			t.Errorf("no doubt in second %d", second)
 		}
 	}
 }
