@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 
@@ -41,7 +42,11 @@ func runPrintedCommands(t *testing.T, s *servertest.Server, path, purposes strin
 	testenv.Eventually(t, "the rollout of "+path+" has ended", func() bool {
 		status := runAgainst(s, "rollout status "+path)
 		if match := printed.FindStringSubmatch(status.stdout); match != nil {
-			runAgainst(s, match[1]).want(t, 0)
+			result := runAgainst(s, match[1])
+			// The controller can advance the rollout in between. A command that is still offered must work.
+			if result.code != 0 && strings.Contains(runAgainst(s, "rollout status "+path).stdout, match[0]) {
+				result.want(t, 0)
+			}
 		}
 		return status.code == 1
 	})

@@ -66,7 +66,9 @@ func offer(purpose string, commands ...textfmt.CommandLine) string {
 }
 
 func (d *Deployment) offerStartOver() string {
-	return offer("To go back or deploy a correction, give your script that version", d.rollCommand("--start-over"))
+	judged := Deployment{Options: d.Options, Invocation: d.Invocation}
+	judged.SkipJudgement = false // the operator has vouched only for this version
+	return offer("To go back or deploy a correction, give your script that version", judged.rollCommand("--start-over"))
 }
 
 func (d *Deployment) offerAbandon(hasRecord bool) string {
