@@ -58,17 +58,19 @@ func (e *exhaustion) replaceBorrower(old, next *clientConn) bool {
 // reclaimIdle closes the connections that have been idle longest, and reports whether there were any. It waits
 // for up to minIdle if they have only just become idle.
 func (p *Proxy) reclaimIdle() (found bool) {
-	found, wait := p.tryReclaim(true)
-	if wait > 0 {
+	found, wait := p.tryReclaim(time.Time{})
+	// Another goroutine can take the connection that this one has waited for. It then waits for the next.
+	for deadline := time.Now().Add(minIdle); wait > 0; {
 		time.Sleep(wait)
-		found, _ = p.tryReclaim(false)
+		found, wait = p.tryReclaim(deadline)
 	}
 	return found
 }
 
-// tryReclaim is one search of reclaimIdle. If wait is positive, another search may succeed after that time.
-func (p *Proxy) tryReclaim(isFirst bool) (found bool, wait time.Duration) {
-	e, now := &p.exhaustion, time.Now()
+// tryReclaim is one search of reclaimIdle. The first has no deadline. If wait is positive, another search may
+// succeed after that time.
+func (p *Proxy) tryReclaim(deadline time.Time) (found bool, wait time.Duration) {
+	e, now, isFirst := &p.exhaustion, time.Now(), deadline.IsZero()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if isFirst && now.Before(e.searchAfter) {
@@ -85,6 +87,8 @@ func (p *Proxy) tryReclaim(isFirst bool) (found bool, wait time.Duration) {
 	case len(oldest) > 0:
 		p.closeIdle(oldest)
 		return true, 0
+	case wait > 0 && now.Add(wait).Before(deadline):
+		return false, wait
 	case !isFirst:
 		e.waitAfter = now.Add(waitPause)
 	case wait > 0 && now.After(e.waitAfter):
