@@ -49,7 +49,7 @@ func TestHostNameIsRememberedUntilForgotten(t *testing.T) {
 		}
 	}
 	c.StartReplica(0)
-	awaitCLI(t, c, "status", 0, "1 remembered host name")
+	awaitCLI(t, c, "status", 3, "no worker registers the host name sso.example")
 	checkHostStatus(t, c, "sso.example", 404)
 	checkHostStatus(t, c, "unclaimed.example", 200)
 	awaitCLI(t, c, "hosts", 0, "sso.example", "no worker")

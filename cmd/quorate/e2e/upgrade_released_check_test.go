@@ -228,7 +228,7 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
 		checkSameState(c)
 	}
-	awaitCLI(t, c, "status", 0, "Healthy", "quorate upgrade finalize")
+	awaitCLI(t, c, "status", 3, "no worker registers the host name sso.example", "The cluster is sound", "quorate upgrade finalize")
 	wantOutput(c, "hosts forget sso.example", 1, "quorate upgrade finalize")
 	restartWith(c, 2, released)
 	checkSameState(c)
