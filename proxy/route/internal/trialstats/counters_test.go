@@ -110,3 +110,18 @@ func TestEndedWarmUpExcusesNoRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestOldVersionHasSlowRequestsBeforeTheFirstCollection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		counters := New()
+		for _, took := range append(make([]time.Duration, minUsual), time.Second) {
+			a := Attempt{Key: Key{Version: fsm.OldVersion, Drawn: true}}
+			counters.StartTiming(&a, false)
+			<-time.After(took)
+			counters.Record(&a, outcome.Served)
+		}
+		if got := counters.Collect().Old.Drawn; got.Slow != 1 {
+			t.Errorf("got %+v", got)
+		}
+	})
+}

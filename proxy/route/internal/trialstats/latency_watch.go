@@ -95,6 +95,9 @@ func (w *latencyWatch) stop(number uint16, succeeded bool) pace {
 	took := time.Since(w.epoch) - start
 	if key.Version == fsm.OldVersion && succeeded {
 		w.usual[min(bits.Len64(uint64(took.Milliseconds())), len(w.usual)-1)].Add(1)
+		if w.slowAbove.Load() == 0 { // a baseline can be complete before the next sweep
+			w.slowAbove.Store(int64(w.slowLimit()))
+		}
 	}
 	if slot&slotCrossesZones != 0 {
 		took -= zoneAllowance
