@@ -104,6 +104,9 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, o := range state.Outages() {
+		if len(u.byPath[o.Path]) == 0 {
+			continue
+		}
 		maps.DeleteFunc(u.byPath[o.Path], func(_ string, x *undeployment) bool { return slices.Equal(x.aliases, o.Aliases) })
 		delete(u.byPath[o.Path], appid.MainHost(state, o.Aliases, o.Worker, ""))
 	}
