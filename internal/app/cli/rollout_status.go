@@ -156,7 +156,7 @@ func describeRollout(r *admin.Rollout) string {
 	return strings.Join(append(lines, rolloutCommands(r)), "\n")
 }
 
-// rolloutCommands returns a line for each command that goes on or goes back.
+// rolloutCommands returns a line for each command that continues or reverts the rollout.
 func rolloutCommands(r *admin.Rollout) string {
 	var lines []string
 	for purpose, command := range r.Commands() {

@@ -94,7 +94,7 @@ func (d *Deployment) offerRemedy(failure error) string {
 	return offer("First cancel the rollout", d.command("rollout", "rollback").Operands(e.rollout.Name()), finish)
 }
 
-// advice describes the state of the workers after a failure, and how to go on and to go back.
+// advice describes the state of the workers after a failure, and how to continue or revert.
 func (d *Deployment) advice(failure error) (text string) {
 	if len(d.inStage(admin.RollPending)) == len(d.workers) {
 		text = "Nothing was changed.\n" + d.offerRemedy(failure) + offer("To try again", d.rollCommand())

@@ -136,7 +136,7 @@ func (v *Verdict) add(prefix, harm, doubt string) {
 	}
 }
 
-// compareLevels answers whether the application's users are worse off with the new version.
+// compareLevels judges whether the application's users are worse off with the new version.
 func (j *judge) compareLevels(c *criteria, now time.Time) Verdict {
 	isRepair, isOldDown := j.compareOutage(c)
 	v := Verdict{Old: j.whole.old.All(), New: j.whole.new.All(), OldIsWorse: isRepair || isOldDown}

@@ -75,7 +75,7 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 	return out
 }
 
-// overrulingCommand returns the command that goes on with a rollout that is in doubt or has been rolled back.
+// overrulingCommand returns the command that continues a rollout that is in doubt or has been rolled back.
 func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	command := func(action string) textfmt.CommandLine {
 		return textfmt.Command("quorate", "rollout", action).Operands(appid.OfRollout(s, r).String())
