@@ -115,15 +115,14 @@ func (b *builder) sightings() (list []Condition) {
 					Context: begin.Context, Alias: begin.Alias, Peer: begin.Peer, Detail: cmp.Or(begin.Brief, begin.Detail), Flapping: begin.Flapping, SeenBy: []string{span.Replica}, key: observation.KeyOf(&begin)})
 			}
 		}
-		for i := range b.events {
-			e := &b.events[i]
-			if e.Position >= 0 || e.Replica != span.Replica || !e.Time.After(cut.From) || e.Time.After(cut.To) {
-				continue
+		var observed []admin.Event
+		for _, e := range b.events {
+			if e.Position < 0 && e.Replica == span.Replica && e.Time.After(cut.From) && !e.Time.After(cut.To) {
+				observed = append(observed, e)
 			}
-			for _, begin := range open.EndedBy(e) {
-				end(begin, e.Time, e.Op == observation.Start)
-			}
-			open.Apply(e)
+		}
+		for _, e := range open.Apply(observed) {
+			end(e.Begin, e.End.Time, e.End.Op == observation.Start)
 		}
 		for _, begin := range open.Sorted() {
 			end(begin, cut.To, true)

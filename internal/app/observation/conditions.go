@@ -96,14 +96,6 @@ func KeyOf(e *admin.Event) Key {
 	return Key{cmp.Or(endOf[e.Op], e.Op), e.Route, e.Context, e.Alias, e.Peer, e.Code}
 }
 
-// endsWith reports whether a Gone event ends the condition.
-func (k Key) endsWith(gone *admin.Event) bool {
-	if gone.Route != "" {
-		return k.route == gone.Route
-	}
-	return k.kind == Back && k.route == "" && k.peer == gone.Peer
-}
-
 func (k Key) compare(other Key) int {
 	return cmp.Or(cmp.Compare(k.kind, other.kind), textfmt.Natural(k.route, other.route), cmp.Compare(k.context, other.context),
 		cmp.Compare(k.alias, other.alias), cmp.Compare(k.peer, other.peer), cmp.Compare(k.code, other.code))
@@ -112,38 +104,57 @@ func (k Key) compare(other Key) int {
 // Conditions holds the event that began each condition that lasts, as one replica sees them.
 type Conditions map[Key]admin.Event
 
-// Apply updates c with the next observation of its replica.
-func (c Conditions) Apply(e *admin.Event) {
-	switch {
-	case e.Op == Start:
-		clear(c)
-	case e.Op == Gone:
-		maps.DeleteFunc(c, func(k Key, _ admin.Event) bool { return k.endsWith(e) })
-	case endOf[e.Op] != "":
-		c[KeyOf(e)] = *e
-	default:
-		delete(c, KeyOf(e))
-	}
+// An Episode is a condition that an event has ended or replaced.
+type Episode struct {
+	Begin admin.Event
+	End   *admin.Event
 }
 
-// EndedBy returns the events that began the conditions that e ends or replaces.
-func (c Conditions) EndedBy(e *admin.Event) []admin.Event {
-	if e.Op == Start || e.Op == Gone {
-		return slices.DeleteFunc(c.Sorted(), func(begin admin.Event) bool { return e.Op == Gone && !KeyOf(&begin).endsWith(e) })
+// Apply updates c with the next observations of its replica, and returns the episodes that they complete.
+func (c Conditions) Apply(events []admin.Event) (episodes []Episode) {
+	for i := range events {
+		e := &events[i]
+		removed, isLastRemoval := removalsEndingAt(events, i)
+		switch {
+		case e.Op == Start:
+			episodes = append(episodes, c.endAll(func(Key) *admin.Event { return e })...)
+		case isLastRemoval:
+			episodes = append(episodes, c.endAll(removed.endOf)...)
+		case e.Op != Gone:
+			key := KeyOf(e)
+			if begin, isOpen := c[key]; isOpen {
+				episodes = append(episodes, Episode{begin, e})
+			}
+			delete(c, key)
+			if endOf[e.Op] != "" {
+				c[key] = *e
+			}
+		}
 	}
-	if begin := c.Find(*e); begin != nil {
-		return []admin.Event{*begin}
+	return episodes
+}
+
+// endAll ends the conditions for which the function returns an event, and returns them in a stable order.
+func (c Conditions) endAll(endOf func(Key) *admin.Event) (episodes []Episode) {
+	var keys []Key
+	for key := range c {
+		if endOf(key) != nil {
+			keys = append(keys, key)
+		}
 	}
-	return nil
+	slices.SortFunc(keys, Key.compare)
+	for _, key := range keys {
+		episodes = append(episodes, Episode{c[key], endOf(key)})
+		delete(c, key)
+	}
+	return episodes
 }
 
 // After returns new conditions, with the events applied.
 func (c Conditions) After(events []admin.Event) Conditions {
 	next := make(Conditions, len(c))
 	maps.Copy(next, c)
-	for i := range events {
-		next.Apply(&events[i])
-	}
+	next.Apply(events)
 	return next
 }
 

@@ -37,9 +37,9 @@ func (c *Coalescer) Filter(now time.Time, index uint64, observed []admin.Event) 
 	if c.recent == nil {
 		c.recent = map[Key]*changes{}
 	}
-	for _, e := range observed {
-		if e.Op == Gone {
-			maps.DeleteFunc(c.recent, func(k Key, _ *changes) bool { return k.endsWith(&e) })
+	for i, e := range observed {
+		if removed, ok := removalsEndingAt(observed, i); ok {
+			maps.DeleteFunc(c.recent, func(k Key, _ *changes) bool { return removed.endOf(k) != nil })
 		}
 		if !canFlap(&e) {
 			events = append(events, e)

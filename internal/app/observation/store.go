@@ -70,9 +70,7 @@ func (s *Store) Add(now time.Time, events []admin.Event) {
 	if len(events) > 0 || now.Sub(s.lastRecord).Abs() >= heartbeat-time.Second/2 || s.fileStart.IsZero() {
 		s.enqueue(record{Time: now.UnixMilli(), Events: storeEvents(events)})
 	}
-	for i := range events {
-		s.conditions.Apply(&events[i])
-	}
+	s.conditions.Apply(events)
 }
 
 // Stop records that the replica shuts down, unless it has not observed anything.
