@@ -142,4 +142,6 @@ const (
 	EventRecover = "RECOVER" // a worker ended an outage
 	EventPurge   = "FORGET"  // the record of a removed worker was deleted
 	EventClock   = "CLOCK"   // the leader time was set back
+
+	EventBalancer = "BALANCER" // the settings of a balancer changed with its workers
 )

@@ -348,6 +348,7 @@ func checkState(t testing.TB, s *State) {
 		"numbers":   {s.byNumber.size, again.byNumber.size},
 		"addresses": {s.byAddress.size, again.byAddress.size},
 		"members":   {s.members.size, again.members.size},
+		"tallies":   {s.tallies.size, again.tallies.size},
 		"origins":   {s.byOrigin.size, again.byOrigin.size},
 		"outages":   {s.outageBytes, again.outageBytes},
 		"removed":   {s.removed.size, again.removed.size},

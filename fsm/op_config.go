@@ -127,6 +127,10 @@ func (t applier) configureNode() {
 	if changed || rewritten {
 		t.addEvent(Event{Route: n.Route, Detail: what})
 	}
+	t.followMajority(cfg.Balancer)
+	if known && old.Config.Balancer != cfg.Balancer {
+		t.followMajority(old.Config.Balancer)
+	}
 	if t.Schema() < versionsSchema { // later versions wait for ENABLE-APP; see updateRolloutHolds
 		for _, r := range t.rollouts {
 			t.releaseRolloutHolds(r, n.Route)
@@ -204,25 +208,13 @@ func (t applier) evictNode(r JVMRoute) {
 	t.removeFailed(n, "was replaced by another worker")
 }
 
-// updateBalancer creates or updates the balancer of cfg and reports whether anything changed. The
-// most recent CONFIG of any member determines the settings, except that a static worker or one
-// with KeepsBalancer never changes an existing balancer. A restore can do so through the latter.
+// updateBalancer creates the balancer of cfg if it is missing, and reports whether anything changed.
+// Before majoritySchema it also overwrites the settings, except for a static worker or one with
+// KeepsBalancer. A restore can do so through the latter.
 func (t applier) updateBalancer(cfg NodeConfig) bool {
-	b := Balancer{
-		Name:        cfg.Balancer,
-		Sticky:      cfg.Sticky,
-		StickyForce: cfg.StickyForce,
-		StickyDrop:  cfg.StickyDrop,
-		Cookie:      cfg.Cookie,
-		PathParam:   cfg.PathParam,
-		WaitWorker:  cfg.WaitWorker,
-		MaxAttempts: cfg.MaxAttempts,
-	}
-	if cfg.Fixed {
-		b.Cookie = "JSESSIONID"
-	}
+	b := cfg.requestedBalancer()
 	if old := t.Balancer(b.Name); old != nil {
-		if cfg.Fixed || cfg.KeepsBalancer && t.c.Origin == FromWorker {
+		if t.Schema() >= majoritySchema || cfg.Fixed || cfg.KeepsBalancer && t.c.Origin == FromWorker {
 			return false
 		}
 		b.Number = old.Number

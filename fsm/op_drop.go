@@ -88,6 +88,7 @@ func (t applier) markRemoved(n *Node, linger bool) {
 		}
 	}
 	t.saveNode(&next)
+	t.followMajority(n.Config.Balancer)
 	if !n.Config.Fixed {
 		m := &domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed, Placement: t.placementToRemember(n)}
 		if t.Schema() >= 5 {

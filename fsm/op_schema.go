@@ -65,6 +65,9 @@ func (t applier) applySchema() {
 		t.adoptSettings(t.c.Settings)
 	}
 	t.addEvent(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
+	for _, b := range t.Balancers() {
+		t.followMajority(b.Name)
+	}
 }
 
 func checkSchemaSupported(e *Entry) error {

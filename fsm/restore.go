@@ -9,7 +9,8 @@ import (
 // planned has these effects:
 //
 //   - Running workers keep their registrations, and their balancers keep their session settings,
-//     because both are more recent than the backup.
+//     because both are more recent than the backup. The exception is a setting that only removed
+//     workers had imposed on the running ones.
 //   - The other workers and balancers, the shared settings, and the drains, holds, weights and
 //     outages equal those of the backup, except for what Skipped lists. Timestamps are not restored,
 //     and a self-registered worker that is in both states keeps its load factor.
@@ -49,6 +50,9 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 	}
 	r.restoreSettings()
 	r.dropWorkers()
+	if s.Schema() >= majoritySchema {
+		r.dropWorkers() // the removals can have changed the session settings of the remaining workers
+	}
 	// The holds of absent workers come first, because a placeholder needs room below the worker limit.
 	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) == nil })
 	r.registerWorkers()

@@ -105,12 +105,25 @@ func someHistory(t *testing.T, r *rapid.T, s *State, limited bool) *State {
 func registration(s *State, route JVMRoute) string {
 	n := s.Node(route).clone()
 	n.Hold, n.Modified, n.Linger = Hold{}, 0, nil // a restored hold ends lingering contexts
+	n.sessionHosts = nil                          // they follow from the aliases of other workers
 	for _, v := range n.VHosts {
 		for i := range v.Contexts {
 			v.Contexts[i].Hold = Hold{}
 		}
 	}
-	return fmt.Sprintf("%+v %+v", *n, *s.Balancer(n.Config.Balancer))
+	return fmt.Sprintf("%+v", *n)
+}
+
+// balancerAfterRestore returns what a balancer with running workers must be after a restore: unchanged,
+// unless the cookie of a running worker has gained the majority.
+func balancerAfterRestore(now, next *State, name string, running map[JVMRoute]bool) Balancer {
+	want := *now.Balancer(name)
+	for _, n := range now.Nodes() {
+		if now.Schema() >= majoritySchema && running[n.Route] && n.Config.Balancer == name && n.Config.Cookie == next.Balancer(name).Cookie {
+			want.Cookie = n.Config.Cookie
+		}
+	}
+	return want
 }
 
 // The invariant of Restore holds for any two states and any set of running workers.
@@ -157,14 +170,20 @@ func checkRestore(t *testing.T, r *rapid.T, now, backup *State, running map[JVMR
 	}
 
 	before, after, want := restoreItems(now), restoreItems(next), restoreItems(backup)
+	if now.Schema() >= majoritySchema && backup.Schema() == versionsSchema { // PlanRestore upgrades such a backup
+		want = restoreItems(backup.PreviewAll([]Command{{Op: OpSchema, Version: majoritySchema}}))
+	}
 	for _, route := range []JVMRoute{"w1", "w2", "w3", "w4"} {
 		if running[route] {
 			if was, is := registration(now, route), registration(next, route); was != is {
 				fail("the running worker was\n%s\nand is\n%s", was, is)
 			}
-			for _, item := range []restoreItem{{"worker", string(route)}, {"balancer", now.Node(route).Config.Balancer}} {
-				want[item] = before[item]
+			b := balancerAfterRestore(now, next, now.Node(route).Config.Balancer, running)
+			if is := *next.Balancer(b.Name); is != b {
+				fail("the balancer of a running worker is %+v, want %+v", is, b)
 			}
+			worker := restoreItem{"worker", string(route)}
+			want[worker], want[restoreItem{"balancer", b.Name}] = before[worker], "cookie "+b.Cookie
 		}
 		domain, remembered := now.Remembered(route)
 		if d, ok := next.Remembered(route); !limited && now.registeredNode(route) == nil && next.registeredNode(route) == nil && (d != domain || ok != remembered) {

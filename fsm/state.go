@@ -48,6 +48,7 @@ type State struct {
 	byAddress        tree[JVMRoute] // host:port → route, excluding removed nodes
 	byOrigin         tree[JVMRoute] // source address or host, followed by the route → route
 	members          tree[int]      // balancer → number of nodes, including removed ones
+	tallies          tree[tally]    // by balancer, field, rank and value
 	removed          timeIndex      // routes by time of removal
 	lingering        timeIndex      // routes by the earliest expiry of a lingering context
 	tombstonesByTime timeIndex      // routes by the creation time of their tombstone
@@ -131,6 +132,7 @@ func emptyState() *State {
 		byAddress:        newTree[JVMRoute](),
 		byOrigin:         newTree[JVMRoute](),
 		members:          newTree[int](),
+		tallies:          newTree[tally](),
 		removed:          timeIndex{newTree[string]()},
 		lingering:        timeIndex{newTree[string]()},
 		tombstonesByTime: timeIndex{newTree[string]()},
@@ -150,6 +152,7 @@ func (s *State) freeze() *State {
 	s.byAddress.freeze()
 	s.byOrigin.freeze()
 	s.members.freeze()
+	s.tallies.freeze()
 	s.removed.freeze()
 	s.lingering.freeze()
 	s.tombstonesByTime.freeze()

@@ -99,6 +99,8 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 		s.countMember(was, -1)
 		s.countMember(is, +1)
 	}
+	s.countSettings(was, -1)
+	s.countSettings(is, +1)
 	s.removed.move(string(r), was.removedAt(), is.removedAt())
 	s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
 }

@@ -21,8 +21,7 @@ type Node struct {
 
 	// Balancer is the name of the worker group that the node joins.
 	Balancer string
-	// The following settings apply to the whole group. The latest CONFIG from any of its nodes
-	// takes precedence.
+	// The following settings apply to the whole group. Its nodes should agree on them.
 	WithoutSticky bool   // true sends StickySession=No
 	StickyForce   bool   // false sends StickySessionForce=No, which allows failover instead of a 503
 	StickyRemove  bool   // true sends StickySessionRemove=Yes

@@ -15,6 +15,7 @@ import (
 var verbs = map[string]string{
 	fsm.EventEvict: "removed", fsm.EventPurge: "forgotten", fsm.EventMissing: "exceeded a limit",
 	fsm.EventRecover: "outage ended", fsm.EventClock: "clock adjusted", Gap: "history missing",
+	fsm.EventBalancer: "balancer changed",
 }
 
 // observationVerbs has the phrases for what a replica observes, which is not in the Raft log.
