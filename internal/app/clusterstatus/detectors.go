@@ -37,6 +37,7 @@ var detectors = []detector{
 	failingProblems, // after the problems that can name its cause
 	sinceFirstSeen(unregisteredHostProblems),
 	sinceFirstSeen(fallbackProblems),
+	sinceFirstSeen(disagreementProblems),
 	hostLimitProblems,
 	sinceFirstSeen(floatingIPProblems),
 	orderProblems,
@@ -47,7 +48,7 @@ var detectors = []detector{
 
 // pastDetectors are the detectors that need only the replicated state and the routing table, and
 // therefore also work for an earlier point in time.
-var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, fallbackProblems, hostLimitProblems, rolloutProblems}
+var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, fallbackProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
 
 // detect runs the detectors and returns their problems, which is never nil.
 func (a *analysis) detect(list []detector) []admin.Problem {

@@ -15,6 +15,7 @@ const (
 	AliasUnserved      = "alias_unserved"
 	HostUnregistered   = "host_unregistered"
 	BalancerFallback   = "balancer_fallback"
+	WorkersDisagree    = "workers_disagree"
 	HostsFull          = "hosts_full"
 	NoLeader           = "no_leader"
 	FewVoters          = "few_voters"
@@ -213,6 +214,10 @@ var kinds = []Kind{
 		"An application's own balancer has lost it, so its new sessions go to a balancer that rules name for other hosts, such as a staging environment.",
 		"Deploy or release the application in its own balancer.",
 		"To decide where these clients go, add a last rule that routes the path to one balancer with `quorate config apply`.", "routing.md#several-balancers"},
+	{WorkersDisagree, Warning, noEffect,
+		"Workers have registered other session or retry settings than their balancer uses. If the cookie differs, their sessions are not sticky. This is normal during a rolling restart that changes a setting.",
+		"Restart the workers with equal settings, or with a balancer of their own.",
+		"To override the workers, set `shared.affinity`, `shared.max_attempts`, `shared.wait_worker` or the application's `route_cookie` with `quorate config apply`.", "routing.md#balancer-settings"},
 	{HostsFull, Warning, noEffect,
 		"The cluster cannot remember more host names. The names that it has stay protected, but the requests for a new name can reach another site while no worker has that name.",
 		"List the names with `quorate hosts`, and delete obsolete ones with `quorate hosts forget HOST`.", "", "routing.md#remembered-host-names"},

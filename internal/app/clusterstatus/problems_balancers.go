@@ -1,0 +1,81 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// disagreementProblems reports, for each balancer, the workers whose session settings do not apply.
+func disagreementProblems(a *analysis) (list []admin.Problem) {
+	state := a.Table.State()
+	workers := map[string]map[string][]string{} // by balancer and setting
+	for d := range a.Table.Deployments() {
+		cfg := &d.Node.Record().Config
+		b := state.Balancer(cfg.Balancer)
+		if b == nil || cfg.Fixed || cfg.KeepsBalancer {
+			continue
+		}
+		for _, setting := range overruledSettings(cfg, b, state.Settings(), d.Context.Application()) {
+			if workers[b.Name] == nil {
+				workers[b.Name] = map[string][]string{}
+			}
+			workers[b.Name][setting] = append(workers[b.Name][setting], d.Node.Route)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(workers)) {
+		var parts []string
+		for setting, routes := range workers[name] {
+			slices.Sort(routes)
+			parts = append(parts, setting+", unlike "+textfmt.Some(slices.Compact(routes), 3))
+		}
+		slices.Sort(parts)
+		summary := "workers disagree with the settings of the balancer " + name
+		list = append(list, admin.Problem{Code: problem.WorkersDisagree, Summary: summary, Detail: summary + ": it uses " + strings.Join(parts, "; ")})
+	}
+	return list
+}
+
+// overruledSettings returns the settings of b, as NAME=VALUE, for which the worker's own value would treat
+// the requests of an application differently. The application is nil if it has no settings.
+func overruledSettings(own *fsm.NodeConfig, b *fsm.Balancer, shared *fsm.Settings, app *fsm.Application) (list []string) {
+	add := func(name string, value any) { list = append(list, fmt.Sprint(name, "=", value)) }
+	if max(own.WaitWorker, 0) != max(b.WaitWorker, 0) && shared.WaitWorker == nil {
+		add("WaitWorker", b.WaitWorker)
+	}
+	// The default number of retries depends on the server, so only their absence is a disagreement.
+	if (own.MaxAttempts > 0) != (b.MaxAttempts > 0) && shared.MaxAttempts == nil {
+		add("Maxattempts", b.MaxAttempts)
+	}
+	affinity := &shared.Affinity
+	if affinity.Mode == "none" {
+		return list
+	}
+	if own.Sticky != b.Sticky && affinity.Sticky == nil {
+		add("StickySession", b.Sticky)
+	}
+	if isSticky := *cmp.Or(affinity.Sticky, &b.Sticky); !isSticky {
+		return list
+	}
+	if own.Cookie != b.Cookie && affinity.Cookie == "" && (app == nil || app.RouteCookie == "") {
+		add("StickySessionCookie", b.Cookie)
+	}
+	// Tomcat names the path parameter after a custom cookie, so the cookie's remedy must cover both.
+	if own.PathParam != b.PathParam && own.Cookie == b.Cookie && affinity.PathParam == "" {
+		add("StickySessionPath", b.PathParam)
+	}
+	if own.StickyForce != b.StickyForce && affinity.Force == nil && (app == nil || app.Failover == nil) {
+		add("StickySessionForce", b.StickyForce)
+	}
+	if own.StickyDrop != b.StickyDrop && affinity.Drop == nil {
+		add("StickySessionRemove", b.StickyDrop)
+	}
+	return list
+}
