@@ -143,7 +143,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		if had {
 			b.replaceEntries(old, &worker{node: old.node})
 			b.nodes.remove(b.cow, string(r))
-			b.ordered = new(nodeList)
+			b.ordered = b.ordered.with(old.node, nil)
 			old.node.update(old.node.markRemoved)
 			b.updateAffinityCookie(old, &worker{})
 			if old.node.Weight() != fsm.DefaultWeight {
@@ -155,11 +155,13 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node, b.ordered = newNode(n, b.roundRobin, newRouteCounters(r, b.removed)), new(nodeList)
+		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.removed))
+		b.ordered = b.ordered.with(nil, next.node)
 		old = &worker{node: next.node}
 		b.removed.addMissed(n)
 	case old.node.Number != n.Number:
-		next.node, b.ordered = newNode(n, b.roundRobin, old.node.counters), new(nodeList)
+		next.node = newNode(n, b.roundRobin, old.node.counters)
+		b.ordered = b.ordered.with(old.node, next.node)
 		old.node.update(old.node.markRemoved)
 	default:
 		next.node = old.node

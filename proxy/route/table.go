@@ -1,10 +1,7 @@
 package route
 
 import (
-	"cmp"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -115,20 +112,8 @@ func (t *Table) Nodes() []*Node {
 // NodesThat is like Nodes, but returns only the nodes that satisfy the predicate.
 func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.appendNodes(nil, is) }
 
-// A nodeList holds the Nodes of Table.nodes in order of registration, and is built on first use. A
-// replica visits all nodes several times per second, and a list is much faster to walk than a trie.
-type nodeList struct {
-	build sync.Once
-	nodes []*Node
-}
-
 func (t *Table) appendNodes(list []*Node, is func(*Node) bool) []*Node {
-	all := t.ordered
-	all.build.Do(func() {
-		t.nodes.each(func(_ string, w *worker) { all.nodes = append(all.nodes, w.node) })
-		slices.SortFunc(all.nodes, func(a, b *Node) int { return cmp.Compare(a.Number, b.Number) })
-	})
-	for _, n := range all.nodes {
+	for _, n := range t.orderedNodes() {
 		if n.class()&classRemoved == 0 && is(n) {
 			list = append(list, n)
 		}
