@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 // When thousands of workers fail together, each removal searches all workers for a substitute and all
 // outages for a duplicate. Masks let these searches skip most candidates without reading their records.
@@ -51,14 +54,27 @@ type nodeMask struct {
 	node         *Node
 }
 
-// nodeMasks returns the masks of all nodes that have contexts. They are cached, across entries, until
-// a node with contexts is stored, so they can include nodes that have been removed since. s must not
+// A maskIndex holds the masks of all nodes that have contexts.
+type maskIndex struct {
+	all    []nodeMask
+	byHost [16][]nodeMask // by each bit in the first filter of their hosts
+}
+
+// nodeMasks returns at least the masks that intersect the given hosts. They are cached, across entries,
+// until a node with contexts is stored, so they can include nodes that have been removed since. s must not
 // be frozen.
-func (s *State) nodeMasks() []nodeMask {
-	if s.masks != nil {
-		return s.masks
+func (s *State) nodeMasks(hosts nameMask) []nodeMask {
+	if s.masks == nil {
+		s.masks = s.indexMasks()
 	}
-	s.masks = make([]nodeMask, 0, s.WorkerCount())
+	if first := uint16(hosts); bits.OnesCount16(first) == 1 {
+		return s.masks.byHost[bits.TrailingZeros16(first)]
+	}
+	return s.masks.all
+}
+
+func (s *State) indexMasks() *maskIndex {
+	index := new(maskIndex)
 	for r := range s.nodes.all() {
 		m := nodeMask{node: r.value}
 		for _, v := range r.value.VHosts {
@@ -67,9 +83,15 @@ func (s *State) nodeMasks() []nodeMask {
 				m.paths |= maskOf(string(v.Contexts[i].Path))
 			}
 		}
-		if m.paths != 0 {
-			s.masks = append(s.masks, m)
+		if m.paths == 0 {
+			continue
+		}
+		index.all = append(index.all, m)
+		for bit := range index.byHost {
+			if m.hosts&(1<<bit) != 0 {
+				index.byHost[bit] = append(index.byHost[bit], m)
+			}
 		}
 	}
-	return s.masks
+	return index
 }

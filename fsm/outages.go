@@ -101,7 +101,7 @@ func (s *State) isSubstitute(o *Outage, n *Node) bool {
 // hasSubstitute reports whether any node has the outage's application. s must not be frozen.
 func (s *State) hasSubstitute(o *Outage) bool {
 	path, hosts := maskOf(string(o.Path)), s.hostMask(o.Aliases)
-	for _, m := range s.nodeMasks() {
+	for _, m := range s.nodeMasks(hosts) {
 		if m.hosts.intersects(hosts) && m.paths.intersects(path) && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
 			return true
 		}

@@ -63,7 +63,7 @@ type State struct {
 	outageBytes int        // total size of the outages
 	outageHosts []nameMask // the mask of each outage's aliases, in the same order
 	ownsOutages bool       // see ownOutages; false in any state visible to readers
-	masks       []nodeMask // see nodeMasks; shared with other states, and never modified
+	masks       *maskIndex // see nodeMasks; shared with other states, and never modified
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.
