@@ -39,8 +39,7 @@ func (s *State) applyInPlace(e *Entry) []Result {
 }
 
 // Preview returns the state and result that c would produce at the time of s, bypassing the dedupe
-// window. A replica without a leader uses Preview to honour a worker's request to stop receiving
-// traffic.
+// window.
 func Preview(s *State, c Command) (*State, Result) {
 	next := *s
 	var r Result

@@ -93,3 +93,11 @@ func (n *Node) setLoad(load int) string {
 	n.New = n.New && load < 0
 	return "load " + strconv.Itoa(was) + " -> " + strconv.Itoa(load)
 }
+
+// RequestRegistration returns the command that makes the next STATUS of n fail, as after a restore, so that
+// the worker registers again. It has no effect before schema version 5.
+func RequestRegistration(n *Node) Command {
+	c := Command{Op: OpStatus, Origin: FromOperator, Route: n.Route, Load: n.Load}
+	c.markRestoring()
+	return c
+}

@@ -34,7 +34,7 @@ type conn struct {
 	waiting  bool // idle between requests; guarded by server.mu
 	first    bool // no request has been served yet
 
-	precedesConfig bool // the worker has sent INFO, and since then only REMOVE-APP
+	dialog
 
 	number      uint64    // the order in which the server accepted its connections
 	silentSince time.Time // when the connection was accepted or its last reply was sent
@@ -145,7 +145,6 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	req.first = c.first
 	if req.worker {
 		req.workerConn = c
-		c.trackReset(canonicalMethod(req.method))
 	}
 	rep := c.buildReply(ctx, req)
 	// The Java client interprets Content-Length as a number of characters rather than bytes. After

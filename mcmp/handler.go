@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -59,15 +61,7 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	xml := strings.Contains(req.accept, "text/xml")
 	switch m.Method {
 	case methodInfo:
-		if route := routeIn(req.body); route != "" {
-			return s.handleInfo(ctx, xml, fsm.JVMRoute(route), func(st *fsm.State) []*fsm.Node {
-				return slices.DeleteFunc([]*fsm.Node{liveNode(st, fsm.JVMRoute(route))}, func(n *fsm.Node) bool { return n == nil })
-			}), nil
-		}
-		if req.worker && req.first && !xml { // filter only a worker's first INFO; a later one is a management query for all nodes
-			return s.handleInfo(ctx, xml, "", func(st *fsm.State) []*fsm.Node { return s.infoFilter.nodesFor(m.Command.Source, st) }), nil
-		}
-		return s.handleInfo(ctx, xml, "", liveNodes), nil
+		return s.handleInfo(ctx, xml, m.Command.Source, req), nil
 	case methodDump:
 		return s.handleDump(ctx, xml), nil
 	case methodVersion:
@@ -75,28 +69,32 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	case methodPing:
 		return s.handlePing(ctx, m.Ping)
 	}
-	rep, err := s.handleUpdate(ctx, m, req)
-	if err == nil && req.workerConn != nil && liveNode(s.cfg.State(), m.Command.Route) != nil {
-		s.currentConns.record(m.Command.Route, req.workerConn)
+	rep, err := s.handleUpdate(ctx, m, s.senderOf(m.Command, req))
+	if e, ok := errors.AsType[*Error](err); ok && e.Holder != "" && !planted.TrustedRoute.On() {
+		s.registrations.update(m.Command.Route, func(x *registration) { x.contested = time.Now() })
 	}
 	return rep, err
 }
 
 // handleUpdate handles the messages that can change the state: STATUS, CONFIG and *-APP.
-func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (reply, error) {
-	if err := s.checkDisplaced(m.Command); err != nil {
-		return reply{}, err
-	}
+func (s *Server) handleUpdate(ctx context.Context, m Message, x *sender) (reply, error) {
 	if m.Method == methodStatus {
-		return s.handleStatus(ctx, m)
+		return s.handleStatus(ctx, x, m)
 	}
-	if err := s.checkLateness(m.Command.Route, req.workerConn); err != nil {
-		return reply{}, err
+	if x.hasGivenUp() {
+		return reply{}, newError(typeGeneral, "The worker no longer waits for this message")
 	}
-	if err := s.checkRemoval(m.Command, req.workerConn); err != nil {
-		return reply{}, err
+	if m.Method == methodConfig {
+		return s.handleConfig(ctx, x, m.Command)
 	}
-	rep, err := s.handleChange(ctx, m.Command, req)
+	isPostponed := s.postponeRemoval(x, m.Command)
+	if isPostponed {
+		return reply{}, nil
+	}
+	rep, err := s.handleApp(ctx, x, m.Command)
+	if err == nil && m.Command.Op == fsm.OpStop && !m.Command.Whole {
+		rep.body = s.stopAppReply(ctx, m.Command).body
+	}
 	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), s.cfg.Idle(ctx, m.Command.Route).Milliseconds())
 	}
@@ -129,46 +127,7 @@ func resolveWildcardHost(host string, source netip.Addr) string {
 	return source.String()
 }
 
-// handleChange commits a CONFIG or *-APP command.
-func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) (reply, error) {
-	if c.Op == fsm.OpConfig {
-		s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
-		s.lastSeen.recordClaim(c, time.Now())
-		if n := liveNode(s.cfg.State(), c.Route); n == nil {
-			s.lastSeen.forget(c.Route)
-		} else if req.worker && s.infoFilter.wasOmitted(c.Source, n) { // the mod_cluster client sends INFO before it registers
-			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
-		}
-		c.Gone = s.replaceableNodes(c)
-	}
-	var rep reply
-	err := s.commit(ctx, c)
-	s.updateProvisional(c)
-	if err == nil {
-		s.endOverride(c)
-	} else {
-		err = s.applyWithoutLeader(ctx, c, err)
-		// Other clients might take the reply as final, and never register again.
-		isProvisional := errors.Is(err, ErrNoLeader) && (req.worker || req.agent) && s.confirmProvisional(c)
-		if err != nil && !isProvisional {
-			return reply{}, s.annotateConflict(c, err)
-		}
-		_, rep = s.readState(ctx) // marks the reply as one that no quorum has confirmed
-		rep.stale = true
-	}
-	switch {
-	case c.Op == fsm.OpConfig:
-		s.recordRegistration(ctx, c)
-		if req.workerConn == nil || !s.currentConns.isReplaced(c.Route, req.workerConn) { // a late CONFIG starts no registration
-			s.resyncs.remove(c.Route)
-		}
-	case c.Op == fsm.OpStop && !c.Whole:
-		return s.stopAppReply(ctx, c), nil
-	}
-	return rep, nil
-}
-
-// commit proposes c and returns nil once it has been applied on this replica. It returns an *Error
+// commit proposes c and returns once it has been applied on this replica. It returns an *Error
 // if the state machine rejects the command.
 func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 	res, err := s.cfg.Propose(ctx, c)
@@ -180,10 +139,10 @@ func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 
 // replaceableNodes returns the conflicting nodes that c can replace because their workers have
 // moved or are gone. Static workers are never replaced.
-func (s *Server) replaceableNodes(c fsm.Command) []fsm.JVMRoute {
+func (s *Server) replaceableNodes(st *fsm.State, c fsm.Command) []fsm.JVMRoute {
 	var gone []fsm.JVMRoute
-	for _, n := range conflictingNodes(s.cfg.State(), c) {
-		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.isReplacedBy(n, c) || s.cfg.Gone(n.Route)) {
+	for _, n := range conflictingNodes(st, c) {
+		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.cfg.Gone(n.Route)) {
 			gone = append(gone, n.Route)
 		}
 	}
@@ -195,7 +154,7 @@ func (s *Server) replaceableNodes(c fsm.Command) []fsm.JVMRoute {
 func conflictingNodes(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
 	list = st.NodesAt(c.Config.Host, c.Config.Port)
 	list = slices.DeleteFunc(list, func(n *fsm.Node) bool { return n.Route == c.Route })
-	if n := liveNode(st, c.Route); n != nil && (addressOf(&n.Config) != addressOf(c.Config) || n.Config.Type != c.Config.Type) {
+	if n := localstate.Live(st, c.Route); n != nil && (addressOf(&n.Config) != addressOf(c.Config) || n.Config.Type != c.Config.Type) {
 		list = append(list, n)
 	}
 	return list
@@ -272,14 +231,6 @@ func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 		}
 	}
 	return n
-}
-
-// liveNode returns the node with route r, or nil if it is unknown or has been removed.
-func liveNode(st *fsm.State, r fsm.JVMRoute) *fsm.Node {
-	if n := st.Node(r); n != nil && n.Removed == 0 {
-		return n
-	}
-	return nil
 }
 
 // readState returns a state that includes every acknowledged change. Without a quorum it returns

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 	"github.com/quorate/quorate/internal/testutil/panictest"
 )
 
@@ -281,7 +282,7 @@ func TestConflictingConfigReplacesOnlyGoneWorker(t *testing.T) {
 		t.Error(a)
 	}
 	gone = "w1"
-	if a := r.roundTrip(t, "CONFIG", "/", taken); a.status != 200 || liveNode(r.State(), "w1") != nil || liveNode(r.State(), "w2") == nil {
+	if a := r.roundTrip(t, "CONFIG", "/", taken); a.status != 200 || localstate.Live(r.State(), "w1") != nil || localstate.Live(r.State(), "w2") == nil {
 		t.Error(a)
 	}
 }
@@ -302,13 +303,13 @@ func TestNoLeader(t *testing.T) {
 		{"STATUS", "/", "JVMRoute=w1", "200", ""},
 		{"STATUS", "/", "JVMRoute=nope&Load=7", "500 MEM: No leader", ""},
 		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http", "200", "CONFIG"},
-		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http&ping=3", "500 MEM: No leader", ""},
+		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http&ping=3", "200", "CONFIG"},
 		{"CONFIG", "/", "JVMRoute=w2", "500 MEM: No leader", "CONFIG"},
 		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "200", "ENABLE"},
-		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/new", "500 MEM: No leader", "ENABLE"},
-		{"DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", "DISABLE"},
-		{"STOP-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", "STOP"},
-		{"REMOVE-APP", "/*", "JVMRoute=w1", "500 MEM: No leader", "REMOVE"},
+		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/new", "200", "ENABLE"},
+		{"DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "200", "DISABLE"},
+		{"STOP-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "200", "STOP"},
+		{"REMOVE-APP", "/*", "JVMRoute=w1", "200", "REMOVE"},
 		{"REMOVE-APP", "/*", "JVMRoute=nope", "500 MEM: No leader", ""},
 		{"STOP-APP", "/*", "JVMRoute=nope", "500 MEM: No leader", ""},
 		{"STOP-APP", "/", "JVMRoute=w1", "500 SYNTAX: No Context and Alias in APP command", ""},

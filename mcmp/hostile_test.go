@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -115,7 +116,7 @@ func (r *testServer) checkInvariants(t *testing.T, line string) {
 		if aliases > hostileAliases || contexts > hostileContexts {
 			t.Errorf("%.80s: %q has %d aliases, %d contexts", line, n.Name, aliases, contexts)
 		}
-		if liveNode(st, fsm.JVMRoute(n.Name)) == nil {
+		if localstate.Live(st, fsm.JVMRoute(n.Name)) == nil {
 			t.Errorf("%.80s: INFO shows %q, which is not registered", line, n.Name)
 		}
 	}

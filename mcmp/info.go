@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 )
 
 // protocolVersion is the MCMP version that the server reports.
@@ -17,13 +18,33 @@ const protocolVersion = "0.2.1"
 
 const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 
-// handleInfo builds the INFO reply for the selected nodes from a single snapshot of the state. The
-// only argument is the route that the request names, or "".
-func (s *Server) handleInfo(ctx context.Context, asXML bool, only fsm.JVMRoute, selected func(*fsm.State) []*fsm.Node) reply {
-	st, rep := s.readState(ctx)
-	nodes := selected(st)
+// handleInfo builds the INFO reply from a single snapshot of the state, or of its local copy if there is no
+// quorum.
+func (s *Server) handleInfo(ctx context.Context, asXML bool, source string, req *request) reply {
+	stored, rep := s.readState(ctx)
+	st := stored
 	if rep.stale {
-		nodes = s.withProvisional(s.withOverrides(nodes), st, only)
+		st = s.cfg.Local()
+	}
+	startsRegistration := req.worker && req.first && !asXML // a later INFO is a management query
+	if startsRegistration && req.workerConn != nil {
+		req.workerConn.info, req.workerConn.infoStale = st, rep.stale
+	}
+	var nodes []*fsm.Node
+	switch only := fsm.JVMRoute(routeIn(req.body)); {
+	case only != "":
+		if n := localstate.Live(st, only); n != nil {
+			nodes = append(nodes, n)
+		}
+	case startsRegistration:
+		nodes = s.infoFilter.nodesFor(source, st)
+	default:
+		nodes = liveNodes(st)
+	}
+	if rep.stale && startsRegistration {
+		for i, n := range nodes {
+			nodes[i] = withoutLocallyDisabled(n, stored.Node(n.Route))
+		}
 	}
 	nodes = withoutPartialVHosts(nodes)
 	if rep.xml = asXML; asXML {
@@ -32,6 +53,28 @@ func (s *Server) handleInfo(ctx context.Context, asXML bool, only fsm.JVMRoute, 
 		rep.setBody(infoText(nodes, s.cfg.Counters))
 	}
 	return rep
+}
+
+// withoutLocallyDisabled returns n without the contexts that are disabled in n but enabled in the stored node,
+// which can be nil. If the commit of DISABLE-APP has timed out, the worker has dropped the STOP-APP that
+// followed. It sends that for a context that INFO omits, but not for a disabled one.
+func withoutLocallyDisabled(n, stored *fsm.Node) *fsm.Node {
+	if stored == nil || stored == n {
+		return n
+	}
+	shown := *n
+	shown.VHosts = slices.Clone(n.VHosts)
+	for i := range shown.VHosts {
+		v := &shown.VHosts[i]
+		v.Contexts = slices.DeleteFunc(slices.Clone(v.Contexts), func(c fsm.Context) bool {
+			if c.Status != fsm.Disabled || len(v.Aliases) == 0 {
+				return false
+			}
+			known := stored.Context(v.Aliases[0], c.Path)
+			return known != nil && known.Status == fsm.Enabled
+		})
+	}
+	return &shown
 }
 
 // liveNodes returns the nodes that have not been removed.

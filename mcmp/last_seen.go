@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 )
 
 // Heard records when a replica last received a STATUS or CONFIG from a worker. Replicas exchange
@@ -167,11 +168,11 @@ func (s *Server) Heard() map[fsm.JVMRoute]Heard {
 
 // pruneLastSeen forgets the workers that are no longer registered; see lastSeenTracker.prune.
 func (s *Server) pruneLastSeen() {
-	st := s.cfg.State()
-	pruned := s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
+	stored, local := s.cfg.State(), s.cfg.Local()
+	holderOf := func(r fsm.JVMRoute) *fsm.Node { return cmp.Or(localstate.Live(local, r), localstate.Live(stored, r)) }
+	pruned := s.lastSeen.prune(func(r fsm.JVMRoute) bool { return holderOf(r) != nil }, time.Now())
 	if pruned {
-		s.currentConns.prune(st)
-		s.resyncs.prune(st)
+		s.registrations.prune(holderOf, stored.Time())
 	}
 }
 

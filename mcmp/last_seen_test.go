@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 )
 
 func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
@@ -78,7 +79,7 @@ func TestExchangedAddresses(t *testing.T) {
 		}
 	}
 	for route, port := range map[fsm.JVMRoute]int{"w1": 8082, "w2": 8081} {
-		if n := liveNode(r.State(), route); n == nil || n.Config.Port != port {
+		if n := localstate.Live(r.State(), route); n == nil || n.Config.Port != port {
 			t.Errorf("%s: %+v", route, n)
 		}
 	}
@@ -105,7 +106,7 @@ func TestAddressIsKept(t *testing.T) {
 				}
 			}
 			for route, url := range map[fsm.JVMRoute]string{"w1": "http://127.0.0.1:8081", "far": "http://10.0.0.4:80"} {
-				if n := liveNode(r.State(), route); n == nil || n.Config.URL() != url {
+				if n := localstate.Live(r.State(), route); n == nil || n.Config.URL() != url {
 					t.Errorf("%s is %+v", route, n)
 				}
 			}

@@ -2,12 +2,9 @@ package mcmp
 
 import (
 	"errors"
-	"maps"
 	"os"
-	"sync"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
@@ -26,56 +23,16 @@ const (
 	longCloseWait = 250 * time.Millisecond
 )
 
-// currentConns records the connection on which each worker last sent a successful message.
-type currentConns struct {
-	mu      sync.Mutex
-	numbers map[fsm.JVMRoute]uint64 // conn.number by worker; guarded by mu
-}
-
-func newCurrentConns() *currentConns { return &currentConns{numbers: map[fsm.JVMRoute]uint64{}} }
-
-func (w *currentConns) record(r fsm.JVMRoute, c *conn) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.numbers[r] = c.number
-}
-
-// isReplaced reports whether the worker has used a connection that was accepted after c.
-func (w *currentConns) isReplaced(r fsm.JVMRoute, c *conn) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.numbers[r] > c.number
-}
-
-// prune forgets the workers that are not registered in st.
-func (w *currentConns) prune(st *fsm.State) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	maps.DeleteFunc(w.numbers, func(r fsm.JVMRoute, _ uint64) bool { return liveNode(st, r) == nil })
-}
-
-// checkLateness returns an error for a change of the worker r that the mod_cluster client has given
-// up on. The connection c is nil for other clients. A change on a connection that has been replaced
-// but is still open may be current. It is accepted, and the worker must send its contexts again.
-func (s *Server) checkLateness(r fsm.JVMRoute, c *conn) error {
-	if c == nil || planted.LateMessage.On() {
-		return nil
+// hasGivenUp reports whether the mod_cluster client no longer waits for the reply to a change. One that
+// arrives on a replaced connection that is still open may be current, so its sender is merely unidentified.
+func (x *sender) hasGivenUp() bool {
+	switch {
+	case x.from == nil || planted.LateMessage.On():
+		return false
+	case x.isLate:
+		return x.from.closesWithin(longCloseWait)
 	}
-	replaced := s.currentConns.isReplaced(r, c)
-	if !replaced && time.Since(c.silentSince) < minLateSilence {
-		return nil
-	}
-	wait := briefCloseWait
-	if replaced {
-		wait = longCloseWait
-	}
-	if c.closesWithin(wait) {
-		return newError(typeGeneral, "The worker no longer waits for this message")
-	}
-	if replaced {
-		s.resyncs.add(r)
-	}
-	return nil
+	return time.Since(x.from.silentSince) >= minLateSilence && x.from.closesWithin(briefCloseWait)
 }
 
 // closesWithin reports whether the client's stream ends after the current request within d. Any data

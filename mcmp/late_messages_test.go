@@ -61,11 +61,12 @@ func TestClosedConnectionIsCheckedOnlyAfterSilence(t *testing.T) {
 	client.Close()
 	c := newConn(r.server, Listener{}, server)
 	c.r.from = server
-	if err := r.server.checkLateness("w1", c); err != nil {
-		t.Errorf("a message that follows the connection immediately: %v", err)
+	x := &sender{from: c}
+	if x.hasGivenUp() {
+		t.Error("a message that follows the connection immediately was ignored")
 	}
 	c.silentSince = time.Now().Add(-minLateSilence)
-	if r.server.checkLateness("w1", c) == nil {
+	if !x.hasGivenUp() {
 		t.Error("a message after a silence was accepted")
 	}
 }
@@ -89,6 +90,7 @@ func TestLateConfigDoesNotCancelTheResync(t *testing.T) {
 	r := newTestServer(t, nil)
 	old := registerShop(t, r)
 	current := registerShop(t, r)
+	r.server.registrations.setRequested("w1", true)
 	old.roundTrip("CONFIG", "/", lateConfig)
 	if got := current.roundTrip("STATUS", "/", lateStatus); got.kind() != "MEM" {
 		t.Errorf("STATUS: %s, want MEM", got)

@@ -36,7 +36,7 @@ func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
 	if method == methodDump {
 		rep = s.handleDump(ctx, asXML)
 	} else {
-		rep = s.handleInfo(ctx, asXML, "", liveNodes)
+		rep = s.handleInfo(ctx, asXML, "", new(request))
 	}
 	return Shown{Type: rep.contentType(), Body: rep.body, Stale: rep.stale, Age: rep.age, Write: rep.stream}
 }

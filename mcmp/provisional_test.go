@@ -40,7 +40,7 @@ func TestStatusThatPrecedesTheExpiryKeepsTheWorkerServed(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.healWithExpiry()
 		for range 2 {
-			err := m.reconcile(m.t.Context(), fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100})
+			err := m.settle(m.t.Context(), "w1", m.cfg.Routed("w1"))
 			if err == nil {
 				m.t.Error("the worker was not asked to register again")
 			}
@@ -54,7 +54,7 @@ func TestExpiredWorkerCanWithdrawAndIsNotKeptIndefinitely(t *testing.T) {
 		m.healWithExpiry()
 		m.send("STOP-APP", "/", "&Alias=localhost&Context=/shop")
 		m.wantServed("/blog")
-		time.Sleep(provisionalPeriods*defaultPeriod + 2*time.Second)
+		time.Sleep(registrationPeriods*defaultPeriod + 2*time.Second)
 		m.wantServed("")
 	})
 }
@@ -162,15 +162,13 @@ func (m *minority) wantPort(step string, want int) {
 	}
 }
 
-func TestRouteOfALostWorkerOfThisSideIsTakenOverWithoutQuorum(t *testing.T) {
+func TestRouteOfALostWorkerIsTakenOverWithoutQuorum(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		messages := [][2]string{{"CONFIG", "&Host=127.0.0.1&Port=9090&Type=http"}, {"ENABLE-APP", "&Alias=localhost&Context=/shop"}, {"STATUS", "&Load=100"}}
-		m.cfg.Gone = func(r fsm.JVMRoute) bool { return m.cfg.Routed(r).Config.Port == 8080 }
 		if _, ok := m.send(messages[0][0], "/", messages[0][1]); ok {
-			m.t.Fatal("a worker that may be on the other side was replaced")
+			m.t.Fatal("a live worker was replaced")
 		}
-		time.Sleep(defaultPeriod)
-		m.status()
+		m.cfg.Gone = func(fsm.JVMRoute) bool { return true }
 		for _, x := range messages {
 			if _, ok := m.send(x[0], "/", x[1]); !ok {
 				m.t.Fatalf("%s failed without a quorum", x[0])
@@ -192,7 +190,7 @@ func TestRouteOfALostWorkerOfThisSideIsTakenOverWithoutQuorum(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		m.wantPort("stored", 9090)
-		if len(m.overrides.replaced) > 0 || m.currentTable().IsProvisional(m.currentTable().Node("w1")) {
+		if m.currentTable().IsProvisional(m.currentTable().Node("w1")) {
 			m.t.Error("the worker is still provisional")
 		}
 	})

@@ -167,12 +167,12 @@ func (p pair) annotateError(err error) error {
 
 // annotateConflict adds to the error of a rejected CONFIG which worker already has the route or the
 // address.
-func (s *Server) annotateConflict(c fsm.Command, err error) error {
+func annotateConflict(st *fsm.State, c fsm.Command, err error) error {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || e.Type != typeMem || c.Op != fsm.OpConfig {
 		return err
 	}
-	for _, n := range conflictingNodes(s.cfg.State(), c) {
+	for _, n := range conflictingNodes(st, c) {
 		if slices.Contains(c.Gone, n.Route) {
 			continue
 		}

@@ -45,7 +45,7 @@ func TestRefusedWorkers(t *testing.T) {
 
 	full := &Error{Type: typeGeneral, Mess: "GENERAL: The disk of this replica is full"}
 	taken := fsm.Command{Op: fsm.OpConfig, Route: "app-2", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 8080}}
-	if r.server.annotateConflict(taken, full); full.Holder != "" {
+	if annotateConflict(r.State(), taken, full); full.Holder != "" {
 		t.Errorf("%s is to blame for a full disk", full.Holder)
 	}
 

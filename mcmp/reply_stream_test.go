@@ -50,7 +50,7 @@ func TestLargeReplyMatchesContentLength(t *testing.T) {
 
 func TestLargeRepliesAreNotBuffered(t *testing.T) {
 	r := newLargeInfoServer(t)
-	rep := r.server.handleInfo(t.Context(), false, "", liveNodes)
+	rep := r.server.handleInfo(t.Context(), false, "", new(request))
 	if rep.body != nil || rep.length < 4*maxBufferedBody {
 		t.Fatalf("%d bytes of %d are kept", len(rep.body), rep.length)
 	}

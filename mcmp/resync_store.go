@@ -1,7 +1,6 @@
 package mcmp
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -10,15 +9,15 @@ import (
 	"github.com/quorate/quorate/internal/base/resyncfile"
 )
 
-// A restart loses the overrides, but the workers that were shown them still believe that they apply.
+// A restart loses the local records, but their workers still believe that they apply.
 // The data directory therefore lists those workers, and after a start they must all send their
 // contexts again. A goroutine of its own writes the list, so that no reply waits for the disk.
 
 // maxFinalSaveTime is how long a shutdown waits for the last write, because the disk can stall.
 const maxFinalSaveTime = time.Second
 
-// loadResyncs adds the workers that the data directory lists to s.resyncs, or all workers if the list
-// is unreadable.
+// loadResyncs requests the registration of the workers that the data directory lists, or of all workers if
+// the list is unreadable.
 func (s *Server) loadResyncs() {
 	if s.cfg.DataDir == "" || planted.ForgottenDeployment.On() {
 		return
@@ -29,18 +28,21 @@ func (s *Server) loadResyncs() {
 		workers = resyncfile.AllWorkers(s.cfg.State())
 	}
 	for _, r := range workers {
-		s.resyncs.add(r)
+		s.registrations.setRequested(r, true)
 	}
 	s.savedResyncs = s.unconfirmedWorkers()
 }
 
 // unconfirmedWorkers returns the sorted workers whose contexts might differ from the stored ones.
 func (s *Server) unconfirmedWorkers() []fsm.JVMRoute {
-	s.overrides.mu.Lock() // held throughout, because reconcile moves workers from one set to the other
-	defer s.overrides.mu.Unlock()
-	workers := slices.AppendSeq(s.resyncs.list(), maps.Keys(s.overrides.shown))
-	slices.Sort(workers)
-	return slices.Compact(workers)
+	return s.registrations.routesThat(func(x *registration) bool {
+		for _, b := range x.beliefs {
+			if b.unconfirmed {
+				return true
+			}
+		}
+		return x.isRequested
+	})
 }
 
 // startSavingResyncs keeps the list in the data directory up to date until the returned function is
@@ -56,7 +58,7 @@ func (s *Server) startSavingResyncs() (stop func()) {
 		defer tick.Stop()
 		for {
 			select {
-			case <-s.overrides.wasShown:
+			case <-s.registrations.mustSave:
 			case <-tick.C:
 			case <-stopping:
 				s.saveResyncs()

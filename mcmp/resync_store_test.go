@@ -19,6 +19,7 @@ func (m *minority) restart() {
 		m.t.Fatal(err)
 	}
 	cfg.Agreed("w1")
+	m.conn = nil
 	var err error
 	if m.Server, err = New(cfg); err != nil {
 		m.t.Fatal(err)

@@ -91,17 +91,20 @@ type Config struct {
 	// Gone reports whether a worker is silent on every replica (see Server.Silent) or unreachable.
 	// Another worker can then take over its route and address.
 	Gone func(r fsm.JVMRoute) bool
-	// Override applies a command on this replica only. It is called for a *-APP or STATUS that could
-	// not be committed, and for a new or repeated CONFIG while there is no leader. The override lasts
-	// until the next log entry for the node is applied or Agreed is called. Server.KeepExpired passes an
-	// fsm.OpExpire, which must suspend the removal of the node.
+	// Override applies a command that could not be committed to this replica's local copy of the state.
+	// Server.KeepExpired passes an fsm.OpExpire, which must suspend the removal of the node.
 	Override func(c fsm.Command)
-	// Agreed clears the overrides for a node. It is called when a message from the worker has been
-	// committed, even if that produced no log entry, and when the overrides expire.
+	// Agreed ends the overrides of a node. It is called when the log has what the worker believes, and
+	// when the overrides expire.
 	Agreed func(r fsm.JVMRoute)
-	// Routed returns a node with its overrides applied, or nil if it is unknown or removed. If Routed
-	// is nil, INFO does not show overrides.
+	// Local returns the state with all overrides applied. If it is nil, it is derived from Routed.
+	Local func() *fsm.State
+	// Routed returns a node with its overrides applied, or nil if it is unknown or removed. If Local
+	// and Routed are nil, INFO does not show overrides.
 	Routed func(r fsm.JVMRoute) *fsm.Node
+	// PeerDoubt returns the latest time that Server.Doubts has for a worker on any other replica, or 0.
+	// It can be nil.
+	PeerDoubt func(r fsm.JVMRoute) int64
 }
 
 // baseConnections is the default connection limit while no worker is registered. Each worker keeps
@@ -129,11 +132,9 @@ type Server struct {
 	addressMismatchLog *logThrottle // throttles "worker address is not its source", by route and address
 	lastSeen           *lastSeenTracker
 	infoFilter         *infoFilter
-	overrides          *overrides
-	resyncs            *resyncSet
+	registrations      *registrations
 	savedResyncs       []fsm.JVMRoute // the list in the data directory; after New, only saveResyncs uses it
-	currentConns       *currentConns
-	accepted           atomic.Uint64 // number of connections so far
+	accepted           atomic.Uint64  // number of connections so far
 	metrics            *metrics
 
 	refusals refusals
@@ -163,8 +164,11 @@ func New(c Config) (*Server, error) {
 	c.Rate = cmp.Or(c.Rate, 100)
 	c.Burst = cmp.Or(c.Burst, 400)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	if c.Routed == nil {
-		c.Routed = func(r fsm.JVMRoute) *fsm.Node { return liveNode(c.State(), r) }
+	if c.Local == nil {
+		c.deriveLocal()
+	}
+	if c.PeerDoubt == nil {
+		c.PeerDoubt = func(fsm.JVMRoute) int64 { return 0 }
 	}
 	s := &Server{
 		cfg:                c,
@@ -174,9 +178,7 @@ func New(c Config) (*Server, error) {
 		addressMismatchLog: newLogThrottle(0),
 		lastSeen:           newLastSeenTracker(c.StartTime),
 		infoFilter:         newInfoFilter(),
-		overrides:          newOverrides(),
-		resyncs:            newResyncSet(),
-		currentConns:       newCurrentConns(),
+		registrations:      newRegistrations(),
 		metrics:            newMetrics(),
 		largeMessages:      make(chan struct{}, maxLong),
 		lingering:          make(chan struct{}, max(1, cmp.Or(c.MaxConnections, baseConnections)/10)),
@@ -234,7 +236,7 @@ func (s *Server) Run(ctx context.Context) error {
 		return nil
 	})
 	g.Go(func() error {
-		s.expireOverrides(ctx)
+		s.expireLocalRecords(ctx)
 		return nil
 	})
 	err := g.Wait()

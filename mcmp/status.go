@@ -1,11 +1,13 @@
 package mcmp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 )
 
 // maxCheckTime limits a health check, even if the worker's ping setting is longer.
@@ -13,62 +15,110 @@ const maxCheckTime = 2 * time.Second
 
 // handleStatus commits the load factor and concurrently runs a health check. The load factor is
 // applied regardless of the result of the check.
-func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
+func (s *Server) handleStatus(ctx context.Context, x *sender, m Message) (reply, error) {
 	c := m.Command
-	n := liveNode(s.cfg.State(), c.Route)
+	n := cmp.Or(localstate.Live(s.cfg.Local(), c.Route), localstate.Live(s.cfg.State(), c.Route))
 	if n == nil && m.NoLoad { // the worker may have just registered through another replica
 		st, _ := s.readState(ctx)
-		if n = liveNode(st, c.Route); n == nil {
+		if n = localstate.Live(st, c.Route); n == nil {
 			return reply{}, unknownNode(string(c.Route))
 		}
 	}
-	if n == nil {
-		n = s.provisionalRecord(c.Route)
-	}
-	if n != nil {
+	if n != nil && s.checkSender(x, c.Op, s.cfg.Local()) == nil {
 		s.lastSeen.recordMessage(c.Route, true, time.Now())
 	}
 	wanted := m.NoLoad || c.Load >= 0
 	check := s.startCheck(ctx, n, wanted)
-	err := s.commitLoad(ctx, n, m)
-	if err == nil {
-		err = s.resyncs.check(c.Route)
+	if m.NoLoad {
+		c.Load = n.Load
 	}
+	err := s.applyStatus(ctx, x, c, !m.NoLoad || n.Resync)
 	ok := <-check
 	if err != nil {
 		return reply{}, err
 	}
 	if n == nil { // the node was unknown here, but the commit has brought this replica up to date
 		s.lastSeen.recordMessage(c.Route, true, time.Now())
-		ok = <-s.startCheck(ctx, liveNode(s.cfg.State(), c.Route), wanted)
+		ok = <-s.startCheck(ctx, localstate.Live(s.cfg.State(), c.Route), wanted)
 	}
 	return s.stateReply("STATUS-RSP", c.Route, ok), nil
 }
 
-// commitLoad commits the load factor of a STATUS. Without a leader, the load factor is applied on
-// this replica only. The node n is nil if this replica does not know it.
-func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
-	c := m.Command
-	if m.NoLoad {
-		if !n.Resync {
-			return nil
-		}
-		c.Load = n.Load // keep the current load factor, so that the command only clears Node.Resync
+// applyStatus commits a STATUS if it can change the state, and settles the sender's registration. It returns
+// an error if the worker must register again.
+func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canChange bool) error {
+	known := s.registrations.get(c.Route)
+	doubt := max(known.doubt, s.cfg.PeerDoubt(c.Route))
+	isUnsettled := known.isLocal() || x.unconfirmed || x.node != nil && doubt > x.checked
+	st, rep := s.cfg.State(), reply{}
+	if isUnsettled { // a STATUS that changes nothing would succeed without a quorum
+		st, rep = s.readState(ctx)
 	}
-	err := s.commit(ctx, c)
-	if !m.NoLoad {
-		s.updateProvisional(c)
+	if rep.stale {
+		st = s.cfg.Local()
 	}
+	holder := localstate.Live(st, c.Route)
+	var request error
 	switch {
-	case errors.Is(err, ErrNoLeader) && n != nil:
-		if !m.NoLoad {
-			s.override(c)
+	case isUnsettled && localstate.SameInstance(x.node, holder) && !x.agreesWith(holder) && (!rep.stale || doubt > x.checked):
+		s.registrations.update(c.Route, func(known *registration) { s.requestRegistration(c.Route, known) })
+		request = mustRegisterError(c.Route)
+		if x.unconfirmed {
+			request = memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)
 		}
-		return nil
-	case err == nil:
-		return s.reconcile(ctx, c)
+	case known.isRequested:
+		request = mustRegisterError(c.Route)
 	}
-	return err
+	if request != nil && known.isLocal() && holder != nil && holder.New {
+		return request // the first load factor would complete the registration, and so end the local record
+	}
+	var err error
+	if canChange {
+		err = s.storeLoad(ctx, x, c, !rep.stale)
+	} else {
+		err = s.checkSender(x, c.Op, st)
+	}
+	if err != nil || request != nil {
+		return cmp.Or(err, request)
+	}
+	if isUnsettled && !rep.stale {
+		if err := s.settle(ctx, c.Route, holder); err != nil {
+			return err
+		}
+		x.unconfirmed, x.checked = false, doubt
+	}
+	s.recordSuccess(x, c, st, !rep.stale)
+	return nil
+}
+
+// storeLoad commits a load factor, or applies it locally if there is no quorum.
+func (s *Server) storeLoad(ctx context.Context, x *sender, c fsm.Command, mayHaveQuorum bool) error {
+	var err error = ErrNoLeader
+	if mayHaveQuorum {
+		err = s.commitAsHolder(ctx, x, c)
+	}
+	if !errors.Is(err, ErrNoLeader) {
+		s.updateLocalRecord(x, c)
+		return err
+	}
+	if refusal := s.checkSender(x, c.Op, s.cfg.Local()); refusal != nil {
+		return refusal
+	}
+	return s.applyLocally(c)
+}
+
+// settle ends the local record of a route whose stored holder has confirmed its registration.
+func (s *Server) settle(ctx context.Context, r fsm.JVMRoute, holder *fsm.Node) error {
+	if holder == nil || localstate.Live(s.cfg.State(), r) == nil {
+		return unknownNode(string(r))
+	}
+	if s.registrations.get(r).isKept {
+		if err := s.endFalseOutages(ctx, holder); err != nil {
+			return err
+		}
+	}
+	s.registrations.update(r, func(x *registration) { s.endLocalRecord(r, x) })
+	return nil
 }
 
 // startCheck runs a health check of n in the background and returns a channel for the result. The
@@ -98,9 +148,12 @@ func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
 	if p == (Ping{}) {
 		return s.stateReply("PING-RSP", "", true), nil
 	}
-	st, _ := s.readState(ctx)
+	st, rep := s.readState(ctx)
+	if rep.stale {
+		st = s.cfg.Local()
+	}
 	if p.Route != "" {
-		n := liveNode(st, p.Route)
+		n := localstate.Live(st, p.Route)
 		if n == nil {
 			return reply{}, unknownNode(string(p.Route))
 		}

@@ -64,8 +64,7 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 
 // Override applies a command to this replica's routing table only. It is used when the cluster
 // could not commit the command, so that a worker can stop and start even without a
-// leader. The override lasts until a log entry for the same worker is applied or Proxy.Agreed is
-// called.
+// leader. See route.Updater.Override for how long it lasts.
 func (p *Proxy) Override(c fsm.Command) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

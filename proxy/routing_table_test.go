@@ -98,9 +98,9 @@ func TestWaitWorker(t *testing.T) {
 	testenv.Eventually(t, "the request is gone", func() bool { return r.Stats().InFlight == 0 })
 }
 
-// Without a leader, a worker's messages apply to this replica only. They accumulate until an entry
-// for that worker is committed.
-func TestOverrideAppliesUntilCommit(t *testing.T) {
+// Without a leader, a worker's messages apply to this replica only. They accumulate until the worker
+// agrees with the log.
+func TestOverrideAppliesUntilAgreed(t *testing.T) {
 	r := startProxy(t, nil)
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.register("w2", startWorker(t, respondWithName("w2")))
@@ -123,13 +123,15 @@ func TestOverrideAppliesUntilCommit(t *testing.T) {
 	}
 	r.setLoad("w2", 99) // an entry for another worker keeps the override
 	only("w2")
-	r.setLoad("w1", 60)
+	r.setLoad("w1", 60) // an entry does not undo the stop either
+	only("w2")
+	r.Agreed("w1")
 	got := map[string]bool{}
 	for range 4 {
 		got[r.get("/").text] = true
 	}
 	if !got["w1"] || !got["w2"] {
-		t.Errorf("after an entry for it: %v", got)
+		t.Errorf("after Agreed: %v", got)
 	}
 
 	say(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})

@@ -35,6 +35,9 @@ type Report struct {
 
 	Refused []Refused `json:"refused,omitempty"` // workers whose messages were recently rejected
 
+	Provisional []fsm.JVMRoute         `json:"provisional,omitempty"` // workers that it routes to although the log lacks them
+	Doubts      map[fsm.JVMRoute]int64 `json:"doubts,omitempty"`      // by worker, the leader time of a change from an unidentified sender
+
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
 	Queues []overload.Usage `json:"queues,omitempty"` // the applications with concurrency limits that are in use

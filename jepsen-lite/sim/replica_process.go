@@ -130,10 +130,13 @@ func (p *process) openComponents(r *Replica) (err error) {
 			return cluster.InFlight(ctx, worker, path, p.router.inFlight)
 		},
 		Counters: func(fsm.JVMRoute) mcmp.Counters { return mcmp.Counters{} },
-		Gone:     func(worker fsm.JVMRoute) bool { return cluster.Gone(worker, p.mcmp.Silent, p.router.isReachable) },
-		Override: p.router.override,
-		Routed:   func(worker fsm.JVMRoute) *fsm.Node { return p.router.table.Load().Record(worker) },
-		Agreed:   p.router.agreed,
+		Gone: func(worker fsm.JVMRoute) bool {
+			return cluster.Gone(p.router.table.Load(), worker, p.mcmp.Silent, p.router.isReachable)
+		},
+		Override:  p.router.override,
+		Local:     func() *fsm.State { return p.router.table.Load().LocalState() },
+		PeerDoubt: cluster.PeerDoubt,
+		Agreed:    p.router.agreed,
 	})
 	return err
 }
@@ -164,6 +167,7 @@ func (p *process) hints() []raftnode.Hint {
 func (p *process) report() raftnode.Report {
 	rep := p.router.report()
 	rep.Heard = wiring.Heard(p.mcmp.Heard())
+	rep.Provisional, rep.Doubts = wiring.ProvisionalWorkers(p.router.table.Load()), p.mcmp.Doubts()
 	return rep
 }
 

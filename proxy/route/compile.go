@@ -18,7 +18,7 @@ func Compile(s *fsm.State, o Options) *Table {
 	t := &Table{options: o, ordered: new(nodeList), byAlias: new(aliasIndex), roundRobin: new(roundRobinState), removed: new(removedContexts)}
 	t.zones.locality = zones.NewLocality()
 	b := builder{Table: t, cow: new(cowToken)}
-	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
+	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
 	b.trials.update(s)
 	b.updateHosts(nil)
@@ -39,7 +39,7 @@ func Compile(s *fsm.State, o Options) *Table {
 // and balancers of both the old and the new state.
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
 	b := t.newBuilder()
-	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
+	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
 	b.trials.update(s)
 	b.updateHosts(t.state)
@@ -56,8 +56,7 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 }
 
 // WithNode returns a table in which n, an uncommitted node from fsm.Preview, overrides the
-// committed node until an Update lists its route. A replica without a leader uses WithNode to
-// honour a worker's messages.
+// committed node until an Update lists its route.
 func (t *Table) WithNode(n *fsm.Node) *Table {
 	b := t.newBuilder()
 	b.setNode(n.Route, n)
@@ -102,7 +101,7 @@ func (b *builder) applySettings() {
 
 // updateBalancer updates one balancer from the state and returns it, or nil if it was deleted.
 func (b *builder) updateBalancer(name string) *Balancer {
-	x := b.balancerRecord(name)
+	x := b.state.Balancer(name)
 	i := slices.IndexFunc(b.balancers, func(old *Balancer) bool { return old.Name == name })
 	if i >= 0 {
 		if old := b.balancers[i]; x != nil && old.Number == x.Number {
@@ -126,7 +125,7 @@ func (b *builder) updateBalancer(name string) *Balancer {
 // balancerByName returns the named balancer, creating it if necessary. It does not update the
 // policy of an existing balancer.
 func (b *builder) balancerByName(name string) *Balancer {
-	if now := b.balancerRecord(name); now != nil {
+	if now := b.state.Balancer(name); now != nil {
 		byNumber := func(x *Balancer, number int64) int { return cmp.Compare(x.Number, number) }
 		if i, ok := slices.BinarySearchFunc(b.balancers, now.Number, byNumber); ok && b.balancers[i].Name == name {
 			return b.balancers[i]

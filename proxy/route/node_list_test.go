@@ -19,7 +19,7 @@ func TestNodesFollowTheStateHoweverRarelyTheyAreListed(t *testing.T) {
 			w.state, earlier = earlier, w.state
 			w.table, _ = new(Updater).Reset(w.table, w.state)
 		case 1, 2, 3, 4:
-			w.apply(t, leaveCommand(fmt.Sprint("w", worker)))
+			w.apply(t, leaveCommand(fsm.JVMRoute(fmt.Sprint("w", worker))))
 		default:
 			w.start(t, worker, "localhost", 100, "/")
 		}

@@ -51,7 +51,7 @@ func TestExpiredWorkerRegistersAgainWithoutGap(t *testing.T) {
 	}
 	u.commit(fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100})
 	u.wantWorkers("STATUS", true, false)
-	if len(u.provisional) > 0 || len(u.table.localBalancers) > 0 {
+	if u.table.LocalState() != u.state {
 		t.Error("the provisional registration remains")
 	}
 }

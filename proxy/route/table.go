@@ -19,7 +19,8 @@ type Options struct {
 // A Table is the state compiled for routing, so that a decision needs at most one lookup per path
 // segment. It is immutable and safe for concurrent use.
 type Table struct {
-	state    *fsm.State
+	state    *fsm.State // the compiled state
+	stored   *fsm.State // the committed state, of which state can be a local copy
 	settings *fsm.Settings
 	options  Options
 
@@ -35,15 +36,14 @@ type Table struct {
 	sets           counterMap          // number of vhosts per alias set key
 	recent         *aliasSet           // the most recently created alias set
 
-	balancers      []*Balancer              // in order of creation
-	localBalancers map[string]*fsm.Balancer // those of the provisional workers, by name
-	rules          rules.Set
-	useAlias       aliasMode
-	zones          zoneTable
-	roundRobin     *roundRobinState
-	removed        *removedContexts
-	weighted       bool // a worker has a weight override
-	maxWeight      int  // the highest weight override, in percent
+	balancers  []*Balancer // in order of creation
+	rules      rules.Set
+	useAlias   aliasMode
+	zones      zoneTable
+	roundRobin *roundRobinState
+	removed    *removedContexts
+	weighted   bool // a worker has a weight override
+	maxWeight  int  // the highest weight override, in percent
 
 	// hasApplications is false if shared.applications is empty. Selection then does not read the
 	// Contexts of the candidates, each of which would cost a cache miss.
@@ -83,9 +83,11 @@ type entry struct {
 	id      contextID
 }
 
-// State returns the state from which the table was last built. It does not include overrides from
-// WithNode.
-func (t *Table) State() *fsm.State { return t.state }
+// State returns the committed state from which the table was last built. It does not include overrides.
+func (t *Table) State() *fsm.State { return t.stored }
+
+// LocalState is like State, but includes the overrides of an Updater. It must not be stored or hashed.
+func (t *Table) LocalState() *fsm.State { return t.state }
 
 // Node returns the node with the given route, or nil if it is unknown or removed.
 func (t *Table) Node(route string) *Node {
@@ -96,7 +98,7 @@ func (t *Table) Node(route string) *Node {
 }
 
 // Record returns the record by which the table routes to a worker, or nil if the worker is unknown
-// or removed. Unlike the record in State, it includes overrides from WithNode.
+// or removed. Unlike the record in State, it includes overrides.
 func (t *Table) Record(r fsm.JVMRoute) *fsm.Node {
 	if n := t.Node(string(r)); n != nil {
 		return n.Record()

@@ -61,12 +61,13 @@ func TestOverridesAccumulateUntilTheWorkerIsAgreed(t *testing.T) {
 	u.want(u.take(u.Agreed(u.table, "w1")), "w1 w1")
 }
 
-func TestEntryEndsTheOverridesOfTheWorkersThatItChanges(t *testing.T) {
+func TestStopOutlastsEntriesUntilTheLogHasIt(t *testing.T) {
 	u := newUpdating(t)
 	u.take(u.Override(u.table, stopCommand("w1", "/a")))
-	u.want(u.commit(stopCommand("w2", "/b")), "w2 w1", "w2")
-	u.want(u.commit(statusCommand("w1", 50)), "w1 w1", "w1")
-	u.want(u.take(u.Agreed(u.table, "w1")), "w1 w1")
+	u.want(u.commit(statusCommand("w1", 50)), "w2 w1", "w1")
+	u.want(u.commit(stopCommand("w1", "/b")), "w2 w2", "w1")
+	u.want(u.commit(stopCommand("w1", "/a")), "w2 w2", "w1")
+	u.want(u.take(u.Agreed(u.table, "w1")), "w2 w2")
 }
 
 func TestEntryCanChangeTheSettingsWithAnyOfItsCommands(t *testing.T) {
@@ -82,7 +83,8 @@ func TestWorkerCanLeaveAndReturnWithoutALeader(t *testing.T) {
 	u.want(u.take(u.Override(u.table, config)), "w1 w1")
 	u.want(u.take(u.Override(u.table, leaveCommand("w1"))), "w2 w2", "w1")
 	u.want(u.take(u.Override(u.table, config)), "w2 w2", "w1")
-	u.want(u.take(u.Override(u.table, appCommand(fsm.OpEnable, "w1", "localhost", "/b"))), "w2 w1", "w1")
+	u.want(u.take(u.Override(u.table, appCommand(fsm.OpEnable, "w1", "localhost", "/b"))), "w2 w2", "w1")
+	u.want(u.take(u.Override(u.table, statusCommand("w1", 100))), "w2 w1", "w1")
 	u.want(u.take(u.Override(u.table, config)), "w2 w1")
 }
 
@@ -94,17 +96,14 @@ func TestResetAcceptsAnUnrelatedStateAndEndsAllOverrides(t *testing.T) {
 	u.want(u.take(u.Agreed(u.table, "w1")), "404 w3")
 }
 
-func TestUncommittedContextOutlastsSnapshotOnlyAfterRepeatedConfig(t *testing.T) {
-	for repeats, want := range map[bool]string{true: "w1", false: "404"} {
-		u := newUpdating(t)
-		if repeats {
-			config := u.state.Node("w1").Config
-			u.take(u.Override(u.table, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config}))
-		}
-		u.take(u.Override(u.table, appCommand(fsm.OpEnable, "w1", "localhost", "/new")))
-		u.take(u.Reset(u.table, u.state))
-		if got := u.outcome("/new"); got != want {
-			t.Errorf("repeated CONFIG=%t: /new gets %s, want %s", repeats, got, want)
-		}
+func TestUncommittedContextOutlastsSnapshotButIsNotInTheState(t *testing.T) {
+	u := newUpdating(t)
+	u.take(u.Override(u.table, appCommand(fsm.OpEnable, "w1", "localhost", "/new")))
+	u.take(u.Reset(u.table, u.state))
+	if got := u.outcome("/new"); got != "w1" {
+		t.Errorf("/new gets %s", got)
+	}
+	if s := u.table.State(); s != u.state || s.Node("w1").Context("", "/new") != nil || s.Hash() != s.HashFromNothing() {
+		t.Error("the override has changed the committed state")
 	}
 }

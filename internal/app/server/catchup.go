@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -22,6 +23,7 @@ const catchUpTimeout = 3 * time.Second
 type catchUpState struct {
 	done     chan struct{} // closed once the routing table follows the log
 	checking atomic.Bool   // the first application health checks after the catch-up are running
+	learning atomic.Bool   // another replica has provisional workers, which have yet to register again
 
 	mu     sync.Mutex // held while the table is updated
 	routed uint64     // index of the state from which the table was built
@@ -47,6 +49,7 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.catchUp.learning.Store(!s.cfg.Standalone())
 	s.catchUp.mu.Lock()
 	s.rebuildTable(s.replica.State())
 	s.hasState.Store(true)
@@ -54,6 +57,7 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	close(s.catchUp.done)
 	s.catchUp.mu.Unlock()
 	s.warnIgnoredSharedKeys()
+	s.awaitProvisionalWorkers(ctx)
 	s.awaitFirstChecks(ctx)
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if n := s.replica.Pauses(); n != int(s.handledPauses.Load()) {
@@ -67,6 +71,20 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitProvisionalWorkers keeps this replica from becoming ready while it would move the sessions of workers
+// that have registered elsewhere without a quorum. They register again within two status intervals.
+func (s *Server) awaitProvisionalWorkers(ctx context.Context) {
+	const askTimeout, timeout = 300 * time.Millisecond, time.Minute
+	defer s.catchUp.learning.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	ask, cancelAsk := context.WithTimeout(ctx, askTimeout)
+	defer cancelAsk()
+	s.replica.AskPresent(ask)
+	for wiring.LacksWorkersOf(s.replica.Peers()) && syncutil.Sleep(ctx, 100*time.Millisecond) == nil {
+	}
 }
 
 // firstChecksTimeout is how long a replica that has caught up waits for the first results of the

@@ -43,11 +43,12 @@ func (s *Server) openMCMP() error {
 			return mcmp.Counters{Elected: int64(c.Elected), Read: int64(c.Read), Transferred: int64(c.Transferred), Connected: int64(c.Connected)}
 		},
 		Gone: func(r fsm.JVMRoute) bool {
-			return s.cluster.Gone(r, s.mcmp.Silent, func(r fsm.JVMRoute) bool { ok, _ := s.proxy.Reachable(r); return ok })
+			return s.cluster.Gone(s.proxy.Table(), r, s.mcmp.Silent, func(r fsm.JVMRoute) bool { ok, _ := s.proxy.Reachable(r); return ok })
 		},
-		Override: s.override,
-		Agreed:   s.endOverride,
-		Routed:   func(r fsm.JVMRoute) *fsm.Node { return s.proxy.Table().Record(r) },
+		Override:  s.override,
+		Agreed:    s.endOverride,
+		Local:     func() *fsm.State { return s.proxy.Table().LocalState() },
+		PeerDoubt: s.cluster.PeerDoubt,
 	}
 	mc.Rate = cmp.Or(mc.Rate, -1) // in package mcmp, a negative rate means no limit
 	var err error

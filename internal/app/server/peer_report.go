@@ -58,6 +58,7 @@ func (s *Server) peerReport() raftnode.Report {
 		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
 	}
 	table := s.proxy.Table()
+	r.Provisional, r.Doubts = wiring.ProvisionalWorkers(table), s.mcmp.Doubts()
 	r.Obstacles = clusterstatus.ObstaclesToReport(table)
 	r.Draining = s.drainingReport(s.proxy.Draining())
 	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))
@@ -70,7 +71,12 @@ func (s *Server) workerReport(route fsm.JVMRoute, p fsm.Path) (r raftnode.Report
 	if h, ok := s.mcmp.HeardFrom(route); ok {
 		r.Heard = wiring.Heard(map[fsm.JVMRoute]mcmp.Heard{route: h})
 	}
-	if n := s.proxy.Table().Node(string(route)); n != nil && n.Suspect() {
+	table := s.proxy.Table()
+	n := table.Node(string(route))
+	if n != nil && table.IsProvisional(n) {
+		r.Provisional = []fsm.JVMRoute{route}
+	}
+	if n != nil && n.Suspect() {
 		r.Unreachable = []fsm.JVMRoute{route}
 	}
 	return r

@@ -26,6 +26,8 @@ func (s *Server) notReady() []string {
 		reasons = append(reasons, "catching up")
 	} else if s.proxy.Table().State().ClusterID() == "" { // the table follows the cluster's first entry with a delay
 		reasons = append(reasons, "workers not known yet")
+	} else if s.catchUp.learning.Load() {
+		reasons = append(reasons, "workers not known yet")
 	} else if s.catchUp.checking.Load() {
 		reasons = append(reasons, "checking applications")
 	} else if s.behind.Load() {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/mcmp"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -93,14 +95,21 @@ func peerInFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked t
 // Gone reports whether another worker may take over the name or address of worker r. That is the
 // case if no replica has received a STATUS from r for 1.5 status intervals, or if no replica can
 // reach r. Unresponsive replicas are ignored. The "silent" and "reached" callbacks provide this
-// replica's own view.
-func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) bool {
+// replica's own view, and t is its routing table.
+//
+// With a leader, the question is about the instance that the log has. A replica at which another instance
+// is provisional knows nothing about that one.
+func (c Cluster) Gone(t *route.Table, r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
 	peers := c.AskAbout(ctx, r, "")
 	isSilent, isReached := silent(r), reached(r)
+	hasLeader := c.Status().LeaderName != ""
+	if n := t.Node(string(r)); hasLeader && n != nil && t.IsProvisional(n) {
+		isSilent, isReached = true, false
+	}
 	for _, m := range peers {
-		if !m.Reachable {
+		if !m.Reachable || hasLeader && slices.Contains(m.Report.Provisional, r) {
 			continue
 		}
 		for _, h := range m.Report.Heard {
@@ -117,11 +126,19 @@ func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) b
 	return isSilent || !isReached
 }
 
+// PeerDoubt implements mcmp.Config.PeerDoubt.
+func (c Cluster) PeerDoubt(r fsm.JVMRoute) (latest int64) {
+	for _, m := range c.Peers() {
+		latest = max(latest, m.Report.Doubts[r])
+	}
+	return latest
+}
+
 // Heard converts the times at which workers last sent a message to the form used in peer reports.
 func Heard(all map[fsm.JVMRoute]mcmp.Heard) []raftnode.Heard {
 	var list []raftnode.Heard
-	for route, h := range all {
-		list = append(list, raftnode.Heard{Route: route, Age: h.Ago.Milliseconds(), Period: h.Period.Milliseconds()})
+	for r, h := range all {
+		list = append(list, raftnode.Heard{Route: r, Age: h.Ago.Milliseconds(), Period: h.Period.Milliseconds()})
 	}
 	return list
 }

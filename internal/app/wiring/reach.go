@@ -3,11 +3,13 @@ package wiring
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -45,4 +47,25 @@ func AllRespond(ctx context.Context, workers []fsm.JVMRoute, check func(context.
 		checks.Go(func() error { return check(ctx, r) })
 	}
 	return checks.Wait() == nil
+}
+
+// ProvisionalWorkers returns the workers that only the replica with the table t routes to.
+func ProvisionalWorkers(t *route.Table) (workers []fsm.JVMRoute) {
+	if t.LocalState() == t.State() {
+		return nil
+	}
+	for _, n := range t.NodesThat(t.IsProvisional) {
+		workers = append(workers, fsm.JVMRoute(n.Route))
+	}
+	return workers
+}
+
+// LacksWorkersOf reports whether another replica gives sessions to a provisional worker. A replica that
+// took over its traffic would move those sessions.
+func LacksWorkersOf(peers []raftnode.Member) bool {
+	return slices.ContainsFunc(peers, func(m raftnode.Member) bool {
+		r := &m.Report
+		isServing := m.Reachable && r.Ready && len(r.Addresses.Traffic) > 0
+		return isServing && slices.ContainsFunc(r.Provisional, func(worker fsm.JVMRoute) bool { return !r.IsUnreachable(worker) })
+	})
 }

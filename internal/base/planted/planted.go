@@ -30,6 +30,7 @@ const (
 	NilBalancer         Bug = "nil-balancer"
 	LastingOverride     Bug = "lasting-override"
 	LateMessage         Bug = "late-message"
+	TrustedRoute        Bug = "trusted-route"
 	ForgottenDeployment Bug = "forgotten-deployment"
 	OutageAtHeal        Bug = "outage-at-heal"
 	UnrecordedOutage    Bug = "unrecorded-outage"
@@ -56,8 +57,9 @@ var Texts = []struct {
 	{PlaceholderCommit, "after a snapshot install, a follower commits a placeholder and skips the real entry"},
 	{TwoHolders, "the holder of a floating IP address does not yield to another holder"},
 	{NilBalancer, "a removed worker loses its balancer while a request still needs it, and the request panics"},
-	{LastingOverride, "a worker's stop during quorum loss is not shown in INFO and never ends, so one replica keeps refusing its requests"},
+	{LastingOverride, "a worker's stop during quorum loss never ends, so one replica keeps refusing its requests"},
 	{LateMessage, "a message that timed out during a partition is applied when it arrives after the heal"},
+	{TrustedRoute, "a message is trusted for its route alone, so a replaced or duplicate worker changes the contexts of another"},
 	{ForgottenDeployment, "a replica that restarts forgets which workers changed their contexts without a quorum"},
 	{OutageAtHeal, "after a partition, a replica stops routing to the workers that the others have expired, although it reaches them"},
 	{UnrecordedOutage, "a replica does not record that an application is unavailable"},

@@ -1,12 +1,11 @@
 package mcmp
 
 import (
-	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
 )
 
 func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {
@@ -36,7 +35,7 @@ func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {
 				second.roundTrip(method, "/", app)
 			}
 			reply := second.roundTrip("REMOVE-APP", test.target, app)
-			n := liveNode(r.State(), "w1")
+			n := localstate.Live(r.State(), "w1")
 			removed := n == nil || n.Context("localhost", "/shop") == nil
 			if removed != test.wantRemoved || (reply.status == 200) != test.wantRemoved {
 				t.Errorf("removed=%t, want %t; the reply is %v", removed, test.wantRemoved, reply)
@@ -53,8 +52,9 @@ func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {
 func TestRemovalBeforeConfigSparesProvisionalWorker(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.registerProvisionally()
-		req := &request{path: "/*", body: []byte("JVMRoute=w1"), worker: true, workerConn: &conn{precedesConfig: true, silentSince: time.Now()}}
-		m.handleMessage(m.t.Context(), netip.MustParseAddr("127.0.0.2"), methodRemove, req)
+		duplicate := newSilentConn(m.Server)
+		deliver(m.Server, duplicate, "127.0.0.2", "INFO", "/", "")
+		deliver(m.Server, duplicate, "127.0.0.2", "REMOVE-APP", "/*", "JVMRoute=w1")
 		m.wantServed("/blog /shop")
 	})
 }

@@ -1,9 +1,7 @@
 package mcmp
 
 import (
-	"bytes"
 	"context"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +20,7 @@ type minority struct {
 	t *testing.T
 
 	started  time.Time // also when the quorum was first lost
+	conn     *conn     // nil while the worker is not connected
 	isScript bool      // the messages do not come from the mod_cluster client
 
 	mu      sync.Mutex
@@ -122,16 +121,14 @@ func (m *minority) commitElsewhere(c fsm.Command) (result fsm.Result) {
 
 // send returns the body of the reply to a message of w1, and whether the message succeeded.
 func (m *minority) send(method, target, fields string) (body string, ok bool) {
-	req := &request{path: target, body: []byte("JVMRoute=w1" + fields), worker: !m.isScript}
-	if method == "INFO" {
-		req.body = nil
+	if m.conn == nil || method == "INFO" {
+		m.conn = newSilentConn(m.Server)
 	}
-	rep := m.handleMessage(m.t.Context(), netip.MustParseAddr("127.0.0.1"), method, req)
-	out := bytes.NewBuffer(rep.body)
-	if rep.stream != nil {
-		rep.stream(out)
+	if m.isScript {
+		m.conn = nil
 	}
-	return out.String(), rep.err == nil
+	body, rep := deliver(m.Server, m.conn, "127.0.0.1", method, target, "JVMRoute=w1"+fields)
+	return body, rep.err == nil
 }
 
 // reset sends what the mod_cluster client sends after its start or an error, if the given contexts
@@ -175,8 +172,8 @@ func TestWorkerRestartsWithoutQuorum(t *testing.T) {
 		t.Run(method, func(t *testing.T) {
 			runMinority(t, func(m *minority) {
 				m.send("STATUS", "/", "&Load=-1")
-				if _, ok := m.send(method, "/*", ""); ok {
-					m.t.Error("an uncommitted change was acknowledged")
+				if _, ok := m.send(method, "/*", ""); !ok {
+					m.t.Error("the worker got an error, and so withholds its further messages")
 				}
 				time.Sleep(time.Hour)
 				m.wantServed("")
@@ -219,6 +216,7 @@ func TestAliasChangedWithoutQuorumIsCommittedLater(t *testing.T) {
 
 func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
 	runMinority(t, func(m *minority) {
+		m.isScript = true
 		m.send("STOP-APP", "/*", "")
 		time.Sleep(time.Hour)
 		m.setAlone(false)
@@ -229,11 +227,11 @@ func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
 	})
 }
 
-// The worker no longer repeats a STOP-APP once INFO has shown it, so it must be asked for it.
+// The worker does not repeat a STOP-APP that has succeeded, so it must be asked for it.
 func TestStopWithoutQuorumIsCommittedLater(t *testing.T) {
 	runMinority(t, func(m *minority) {
-		if m.reset("/blog") || !m.reset("/blog") {
-			m.t.Error("want an error for the STOP-APP, and none once INFO shows it")
+		if !m.reset("/blog") {
+			m.t.Error("the STOP-APP was rejected")
 		}
 		m.setAlone(false)
 		if m.status() {

@@ -1,0 +1,56 @@
+package fsm
+
+// firstLocalNumber is the lowest number of a worker or balancer that only a local copy has. The
+// cluster's numbers stay below it, and round-robin cursors have room for it.
+const firstLocalNumber = 1 << 30
+
+// LocalCopy returns a copy of s to which one replica can apply the messages that no quorum has confirmed.
+// The copy has no valid hash, and must not be stored.
+//
+// The nodes come from an earlier copy or state, and replace those with their routes or addresses. They keep
+// their numbers and slow starts, but get the holds of s. A node is omitted if a static worker or the limit on
+// workers excludes it. The result lists what differs from s.
+func (s *State) LocalCopy(nodes []*Node) (*State, Result) {
+	next := *s
+	next.unhashed = true
+	c := *s.cluster.value
+	c.NextNode, c.NextBalancer = firstLocalNumber, firstLocalNumber
+	for _, n := range nodes {
+		c.NextNode = max(c.NextNode, n.Number+1)
+	}
+	next.putCluster(c)
+	var r Result
+	for _, n := range nodes {
+		t := applier{&next, &Command{Op: OpConfig, Origin: FromWorker, Route: n.Route}, &r}
+		if n.Removed == 0 {
+			t.adoptNode(n.clone())
+		} else if stored := t.liveNode(); stored != nil {
+			t.markRemoved(stored, true)
+		}
+	}
+	return next.freeze(), r
+}
+
+// adoptNode stores n, which must be a copy.
+func (t applier) adoptNode(n *Node) {
+	owner, isTaken := t.byAddress.get(n.Config.address())
+	isAdditional := t.liveNode() == nil && !isTaken
+	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || isAdditional && t.exceedsMaxWorkers(t.byAddress.size+1) {
+		return
+	}
+	if isTaken && owner != n.Route {
+		t.evictNode(owner)
+	}
+	if stored := t.liveNode(); stored == nil || stored.Config != n.Config {
+		t.updateBalancer(n.Config)
+	}
+	t.imposeHolds(n)
+	t.putNode(n)
+	t.r.nodeChanged(n.Route)
+	if t.RemembersHosts() {
+		for i := range n.VHosts {
+			t.claimHosts(n, &n.VHosts[i])
+		}
+	}
+	t.endServedOutages(n)
+}

@@ -1,0 +1,70 @@
+package localstate
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Live returns the node with route r, or nil if it is unknown or has been removed.
+func Live(s *fsm.State, r fsm.JVMRoute) *fsm.Node {
+	if n := s.Node(r); n != nil && n.Removed == 0 {
+		return n
+	}
+	return nil
+}
+
+// SameInstance reports whether two registrations of a route have the same address. It is false if either is nil.
+func SameInstance(a, b *fsm.Node) bool {
+	return a != nil && b != nil && strings.EqualFold(a.Config.Host, b.Config.Host) && a.Config.Port == b.Config.Port && a.Config.Type == b.Config.Type
+}
+
+// IsProvisional reports whether a replica that has only the stored state cannot route to the worker n.
+func IsProvisional(stored *fsm.State, n *fsm.Node) bool {
+	known := Live(stored, n.Route)
+	return !SameInstance(known, n) || known.New && !n.New
+}
+
+// statusOps maps the status of a context to the message that sets it.
+var statusOps = map[fsm.Status]fsm.Op{fsm.Enabled: fsm.OpEnable, fsm.Disabled: fsm.OpDisable, fsm.Stopped: fsm.OpStop}
+
+// messagesBetween returns the messages with which a worker would change one registration into another.
+func messagesBetween(was, is *fsm.Node) (messages []fsm.Command) {
+	add := func(c fsm.Command) {
+		c.Origin, c.Route, c.Source = fsm.FromWorker, is.Route, is.Source
+		messages = append(messages, c)
+	}
+	if was.Config != is.Config {
+		add(fsm.Command{Op: fsm.OpConfig, Config: &is.Config})
+	}
+	for _, v := range was.VHosts {
+		for _, c := range v.Contexts {
+			if statusOf(is, v.Aliases, c.Path) == 0 {
+				add(fsm.Command{Op: fsm.OpRemove, Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
+			}
+		}
+	}
+	for _, v := range is.VHosts {
+		for _, c := range v.Contexts {
+			if statusOf(was, v.Aliases, c.Path) != c.Status {
+				add(fsm.Command{Op: statusOps[c.Status], Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
+			}
+		}
+	}
+	if was.Load != is.Load {
+		add(fsm.Command{Op: fsm.OpStatus, Load: is.Load})
+	}
+	return messages
+}
+
+// statusOf returns the status of a context on the virtual host with exactly the given aliases, or 0.
+func statusOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Status {
+	for _, v := range n.VHosts {
+		i, found := slices.BinarySearchFunc(v.Contexts, p, func(c fsm.Context, p fsm.Path) int { return strings.Compare(string(c.Path), string(p)) })
+		if found && slices.Equal(v.Aliases, aliases) {
+			return v.Contexts[i].Status
+		}
+	}
+	return 0
+}

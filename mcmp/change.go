@@ -1,0 +1,197 @@
+package mcmp
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/planted"
+)
+
+// handleConfig commits a CONFIG, or applies it locally if there is no leader.
+func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (rep reply, err error) {
+	s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
+	s.lastSeen.recordClaim(c, time.Now())
+	if localstate.Live(s.cfg.Local(), c.Route) == nil {
+		s.lastSeen.forget(c.Route)
+	}
+	judged := s.cfg.State()
+	if x.isRegistering() && x.from.infoStale {
+		judged = s.cfg.Local()
+	}
+	if n := localstate.Live(judged, c.Route); n != nil && x.from != nil && s.infoFilter.wasOmitted(c.Source, n) {
+		return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
+	}
+
+	if err := s.applyPostponed(ctx, x, c, judged); err != nil {
+		return reply{}, err
+	}
+	c.Gone = s.replaceableNodes(s.cfg.State(), c)
+	err = s.commit(ctx, c)
+	judged = s.cfg.State()
+	switch {
+	case errors.Is(err, ErrNoLeader):
+		judged = s.cfg.Local()
+		c.Gone = s.replaceableNodes(judged, c)
+		rep, err = s.applyWithoutQuorum(ctx, x, c, err)
+	case err == nil:
+		s.recordCommit(x, c)
+		s.followVerdict(c, true)
+	case isRejection(err):
+		s.followVerdict(c, false)
+	}
+	if err != nil {
+		if isRejection(err) && x.isRegistering() && x.conn != 0 && !x.sentConfig && !planted.TrustedRoute.On() {
+			s.registrations.setRequested(c.Route, true) // a duplicate has just removed contexts of the holder
+		}
+		return reply{}, annotateConflict(judged, c, err)
+	}
+	s.recordRegistration(ctx, c)
+	if !x.isLate { // a late CONFIG starts no registration
+		s.registrations.setRequested(c.Route, false)
+	}
+	return rep, nil
+}
+
+// postponeRemoval holds back a REMOVE-APP that precedes its sender's CONFIG while a second instance contests
+// the route. A duplicate at the holder's IP address would otherwise remove contexts in every status interval.
+func (s *Server) postponeRemoval(x *sender, c fsm.Command) bool {
+	if !x.precedesConfig(c.Op) || time.Since(s.registrations.get(c.Route).contested) > registrationPeriods*defaultPeriod {
+		return false
+	}
+	holder := localstate.Live(x.from.info, c.Route)
+	if holder == nil || !isAtSource(holder, c.Source) || len(x.from.postponed) > len(x.contexts) {
+		return false
+	}
+	x.from.postponed = append(x.from.postponed, c)
+	return true
+}
+
+// applyPostponed applies the removals that have waited for the CONFIG c, unless its sender is a duplicate in st.
+func (s *Server) applyPostponed(ctx context.Context, x *sender, c fsm.Command, st *fsm.State) error {
+	if x.from == nil || len(x.from.postponed) == 0 {
+		return nil
+	}
+	removals := x.from.postponed
+	x.from.postponed = nil
+	holder := localstate.Live(st, c.Route)
+	if holder != nil && addressOf(&holder.Config) != addressOf(c.Config) && !slices.Contains(s.replaceableNodes(st, c), c.Route) {
+		return duplicateRouteError(holder)
+	}
+	for _, removal := range removals {
+		if removal.Route != c.Route {
+			continue
+		}
+		if _, err := s.handleApp(ctx, x, removal); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// followVerdict ends a local record if a quorum has refused the CONFIG of its instance, or has accepted that
+// of another one.
+func (s *Server) followVerdict(c fsm.Command, isAccepted bool) {
+	s.registrations.update(c.Route, func(x *registration) {
+		isSender := localstate.SameInstance(localstate.Live(s.cfg.Local(), c.Route), &fsm.Node{Config: *c.Config})
+		if isSender != isAccepted {
+			s.endLocalRecord(c.Route, x)
+		}
+	})
+}
+
+// handleApp commits an *-APP message. The worker starts or stops its application whether or not the cluster
+// agrees, so a message that cannot be committed applies locally.
+func (s *Server) handleApp(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
+	if x.from != nil && time.Since(x.from.silentSince) >= minLateSilence {
+		s.readState(ctx) // a replica that returns from a partition has yet to learn who holds the route
+	}
+	err := s.commitAsHolder(ctx, x, c)
+	if err != nil && !isRejection(err) {
+		if refusal := s.checkSender(x, c.Op, s.cfg.Local()); refusal != nil {
+			return reply{}, refusal
+		}
+		return s.applyWithoutQuorum(ctx, x, c, err)
+	}
+	s.updateLocalRecord(x, c)
+	if err == nil {
+		s.recordCommit(x, c)
+	}
+	return reply{}, err
+}
+
+// commitAsHolder commits a STATUS or *-APP message, unless another instance holds the route in the log.
+func (s *Server) commitAsHolder(ctx context.Context, x *sender, c fsm.Command) error {
+	if s.checkSender(x, c.Op, s.cfg.State()) == nil {
+		return s.commit(ctx, c)
+	}
+	st, rep := s.readState(ctx)
+	if rep.stale {
+		return ErrNoLeader
+	}
+	refusal := s.checkSender(x, c.Op, st)
+	switch {
+	case refusal == nil:
+		return s.commit(ctx, c)
+	case x.sentConfig && localstate.SameInstance(x.node, localstate.Live(s.cfg.Local(), c.Route)):
+		return mustRegisterError(c.Route) // it is no duplicate unless its CONFIG is refused
+	}
+	return refusal
+}
+
+// recordCommit notes the success of a CONFIG or *-APP message.
+func (s *Server) recordCommit(x *sender, c fsm.Command) {
+	st := s.cfg.State()
+	s.recordSuccess(x, c, st, true)
+	s.doubtUnidentified(x, st)
+}
+
+// doubtUnidentified raises a doubt unless the sender of a change certainly holds the route in st. The change
+// of a script is deliberate, and quorate agent checks and repeats its registration by itself.
+func (s *Server) doubtUnidentified(x *sender, st *fsm.State) {
+	isPlanted := planted.TrustedRoute.On() || planted.LateMessage.On()
+	if x.from != nil && !x.isIdentifiedAs(localstate.Live(st, x.route)) && !isPlanted {
+		s.raiseDoubt(x.route)
+	}
+}
+
+// applyWithoutQuorum applies a CONFIG or *-APP message whose commit failed with the given cause.
+//
+// If there is no leader, a worker gets the reply of the local copy, marked as unconfirmed. After an error, it
+// would withhold its other messages for a status interval, including STOP-APP. A script might take a success
+// as final, so it gets one only for what the log already has.
+func (s *Server) applyWithoutQuorum(ctx context.Context, x *sender, c fsm.Command, cause error) (reply, error) {
+	err := s.applyLocally(c)
+	if isRejection(err) {
+		return reply{}, err
+	}
+	if err == nil && c.Op != fsm.OpConfig {
+		s.doubtUnidentified(x, s.cfg.Local())
+	}
+	if err != nil || !errors.Is(cause, ErrNoLeader) || !x.isWorker && !repeatsStart(s.cfg.State(), c) {
+		return reply{}, cause
+	}
+	s.recordSuccess(x, c, s.cfg.Local(), false)
+	_, rep := s.readState(ctx)
+	rep.stale = true
+	return rep, nil
+}
+
+// repeatsStart reports whether c is a CONFIG or ENABLE-APP that leaves its worker as it is in st.
+func repeatsStart(st *fsm.State, c fsm.Command) bool {
+	n := localstate.Live(st, c.Route)
+	if n == nil || c.Op != fsm.OpConfig && c.Op != fsm.OpEnable {
+		return false
+	}
+	next, res := fsm.Preview(st, c)
+	return res.Code == fsm.OK && believe(n).agreesWith(next.Node(c.Route))
+}
+
+// isRejection reports whether err is a verdict on a message, as opposed to a failure to commit it.
+func isRejection(err error) bool {
+	_, isProtocolError := errors.AsType[*Error](err)
+	return isProtocolError && !errors.Is(err, ErrNoLeader)
+}

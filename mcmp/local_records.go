@@ -1,0 +1,152 @@
+package mcmp
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+// registrationPeriods is the number of status intervals for which a local record is kept while its worker
+// must register again. A worker needs two, after waiting for up to four for a replica that had gone silent.
+const registrationPeriods = 6
+
+// KeepExpired makes this replica keep routing to a worker that the cluster has expired without
+// asking this replica, until the worker has registered again. Call it just before the routing table
+// follows the state that lacks the worker.
+func (s *Server) KeepExpired(r fsm.JVMRoute) {
+	s.registrations.update(r, func(x *registration) {
+		s.cfg.Override(fsm.Command{Op: fsm.OpExpire, Route: r})
+		x.isKept = true
+		s.extendLocalRecord(r, x)
+	})
+	s.log.Info("keeping an expired worker until it registers again", "worker", string(r))
+}
+
+// applyLocally applies c to the local copy of the state, and returns the state machine's rejection, if any.
+// It returns ErrNoLeader if the copy has no such worker.
+func (s *Server) applyLocally(c fsm.Command) (err error) {
+	if c.Op != fsm.OpConfig && localstate.Live(s.cfg.Local(), c.Route) == nil {
+		return ErrNoLeader
+	}
+	if planted.LastingOverride.On() { // only a stop applies, and nothing ends it
+		if c.Op != fsm.OpConfig && c.Op != fsm.OpEnable {
+			s.cfg.Override(c)
+		}
+		return nil
+	}
+	s.registrations.update(c.Route, func(x *registration) {
+		_, res := fsm.Preview(s.cfg.Local(), c)
+		if res.Code != fsm.OK {
+			err = memError("%s", res.Mess)
+		}
+		if err == nil || res.Changed {
+			s.cfg.Override(c)
+			s.extendLocalRecord(c.Route, x)
+		}
+	})
+	if err == nil && c.Op == fsm.OpConfig && localstate.Live(s.cfg.Local(), c.Route) == nil {
+		return ErrNoLeader
+	}
+	return err
+}
+
+// updateLocalRecord applies a message that a quorum has handled to its sender's local record, if there is
+// one. The log may have rejected the message, or have needed no entry for it.
+func (s *Server) updateLocalRecord(x *sender, c fsm.Command) {
+	known := s.registrations.get(c.Route)
+	if !known.isLocal() || s.checkSender(x, c.Op, s.cfg.Local()) != nil {
+		return
+	}
+	s.registrations.update(c.Route, func(known *registration) {
+		if _, isIdle := fsm.Idle(s.cfg.Local(), c); known.isLocal() && !isIdle {
+			s.cfg.Override(c)
+		}
+	})
+}
+
+// extendLocalRecord gives a worker the time to repeat a message, or to register again.
+func (s *Server) extendLocalRecord(r fsm.JVMRoute, x *registration) {
+	now := time.Now()
+	period := max(s.lastSeen.forRoute(r, now).Period, defaultPeriod)
+	n := localstate.Live(s.cfg.Local(), r)
+	x.localUntil = now.Add(period * 3 / 2)
+	if x.isKept || x.isRequested || n != nil && localstate.IsProvisional(s.cfg.State(), n) {
+		x.localUntil = now.Add(registrationPeriods * period)
+	}
+}
+
+// endLocalRecord makes this replica route to a worker according to the log. The lock of x must be held.
+func (s *Server) endLocalRecord(r fsm.JVMRoute, x *registration) {
+	if x.isLocal() {
+		s.cfg.Agreed(r)
+		x.localUntil, x.isKept = time.Time{}, false
+	}
+}
+
+// requestRegistration makes the worker's STATUS fail until it has sent CONFIG. The lock of x must be held.
+func (s *Server) requestRegistration(r fsm.JVMRoute, x *registration) {
+	wasRequested := x.isRequested
+	x.isRequested = true
+	if x.isLocal() && !wasRequested {
+		s.extendLocalRecord(r, x)
+	}
+}
+
+// expireLocalRecords ends the local records of workers that send this replica no further message. It runs
+// until ctx is done.
+func (s *Server) expireLocalRecords(ctx context.Context) {
+	for syncutil.Sleep(ctx, time.Second) == nil {
+		routes := s.registrations.routesThat((*registration).isLocal)
+		if len(routes) == 0 {
+			continue
+		}
+		st, rep := s.readState(ctx)
+		for _, r := range routes {
+			var isMisinformed bool
+			s.registrations.update(r, func(x *registration) {
+				switch {
+				case !x.isLocal():
+				case rep.stale:
+					s.extendLocalRecord(r, x)
+				case time.Now().Before(x.localUntil):
+				case !x.isRequested && x.hasMisinformed(localstate.Live(st, r)):
+					isMisinformed = true
+					s.requestRegistration(r, x)
+				default:
+					s.endLocalRecord(r, x)
+				}
+			})
+			if isMisinformed {
+				s.requestThroughLog(ctx, st.Node(r))
+			}
+		}
+	}
+}
+
+// hasMisinformed reports whether this replica has acknowledged something to the worker n that n lacks. The
+// node can be nil.
+func (x *registration) hasMisinformed(n *fsm.Node) bool {
+	for _, b := range x.beliefs {
+		if b.unconfirmed && localstate.SameInstance(b.node, n) && !b.agreesWith(n) {
+			return true
+		}
+	}
+	return false
+}
+
+// requestThroughLog makes whichever replica receives the next STATUS of n reject it. A load balancer or a
+// floating IP address can take a worker away from the replica that knows what it believes.
+func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node) {
+	c := fsm.RequestRegistration(n)
+	c.Replica, c.Reason = s.cfg.Name, "changed without a quorum"
+	rand.Read(c.ID[:])
+	err := s.commit(ctx, c)
+	if err != nil {
+		s.registrations.setRequested(n.Route, false) // so that the next expiry tries again
+	}
+}

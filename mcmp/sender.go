@@ -1,0 +1,174 @@
+package mcmp
+
+import (
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/planted"
+)
+
+// Only the instance at a route's registered address, its holder, may change the route. No message but CONFIG
+// names that address. A change whose sender might be another instance is therefore accepted, so that no
+// STOP-APP is lost, and raises a doubt: every replica then compares the log with what the holder believes.
+
+// A dialog is what a connection of the mod_cluster client has revealed about its sender.
+type dialog struct {
+	info      *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
+	infoStale bool          // no quorum has confirmed that reply
+	postponed []fsm.Command // see Server.postponeRemoval
+
+	engines map[fsm.JVMRoute]engine
+}
+
+// An engine is one route of a connection. A server registers each of its engines separately.
+type engine struct {
+	belief
+	sentConfig bool
+}
+
+// maxEngines limits the routes that a connection remembers.
+const maxEngines = 100
+
+// A sender is the origin of one message.
+type sender struct {
+	engine // its node is nil if nothing is known about the sender
+
+	route  fsm.JVMRoute
+	source string
+	from   *conn // nil unless the sender is the mod_cluster client
+
+	isWorker bool // it registers again after an error, unlike a script
+	isLate   bool // the worker has since used a newer connection
+}
+
+// senderOf returns what the connection, or else the last message from the same IP address, says about the
+// sender of c.
+func (s *Server) senderOf(c fsm.Command, req *request) *sender {
+	x := &sender{route: c.Route, source: c.Source, from: req.workerConn, isWorker: req.worker || req.agent}
+	if !x.isWorker {
+		return x
+	}
+	last := s.registrations.lastBelief(c.Route, c.Source)
+	if x.from != nil {
+		x.engine = x.from.engines[c.Route]
+		x.isLate = last.conn > x.from.number && c.Op != fsm.OpStatus && !planted.LateMessage.On()
+	}
+	holder := localstate.Live(s.cfg.Local(), c.Route)
+	switch {
+	case x.node != nil:
+	case x.isRegistering():
+		if shown := localstate.Live(x.from.info, c.Route); shown != nil {
+			x.belief = believe(shown)
+		}
+		x.unconfirmed = x.from.infoStale
+	case last.node != nil && (last.isCurrent(c.Source) || !localstate.SameInstance(last.node, holder)):
+		x.belief = last
+	case holder != nil:
+		x.belief = believe(holder)
+	}
+	return x
+}
+
+// isCurrent reports whether a belief continues on a new connection from the given source. Behind a load
+// balancer or after a pause, the worker may have sent changes to other replicas in between.
+func (b belief) isCurrent(source string) bool {
+	return b.unconfirmed || hasHost(b.node, source) && !(Heard{time.Since(b.heard), defaultPeriod}).Silent()
+}
+
+// isRegistering reports whether the sender is between the INFO and the STATUS of a registration.
+func (x *sender) isRegistering() bool { return x.from != nil && x.from.info != nil }
+
+// precedesConfig reports whether a message is one of the removals with which the client starts to register. It
+// removes the contexts that it does not have before it sends the CONFIG that would expose a duplicate.
+func (x *sender) precedesConfig(op fsm.Op) bool {
+	return op == fsm.OpRemove && x.isRegistering() && !x.sentConfig
+}
+
+// isIdentifiedAs reports whether the sender is certainly the holder, which can be nil.
+func (x *sender) isIdentifiedAs(holder *fsm.Node) bool {
+	return x.sentConfig && !x.isLate && (holder == nil || localstate.SameInstance(x.node, holder))
+}
+
+// checkSender returns an error if a STATUS or *-APP message must not change the registration in st.
+func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
+	holder := localstate.Live(st, x.route)
+	if holder == nil || planted.TrustedRoute.On() {
+		return nil
+	}
+	if x.precedesConfig(op) {
+		if isAtSource(holder, x.source) || !holder.Config.Fixed && s.cfg.Gone(x.route) {
+			return nil
+		}
+		return duplicateRouteError(holder)
+	}
+	switch {
+	case x.node == nil || localstate.SameInstance(x.node, holder):
+		return nil
+	case x.sentConfig || hasHost(x.node, x.source) && !isAtSource(holder, x.source):
+		return duplicateRouteError(holder)
+	case op == fsm.OpStatus: // its CONFIG will tell whether the worker has moved or has been replaced
+		return mustRegisterError(x.route)
+	}
+	return nil
+}
+
+// recordSuccess updates what the sender believes after c has succeeded, and has resulted in the state st.
+func (s *Server) recordSuccess(x *sender, c fsm.Command, st *fsm.State, isConfirmed bool) {
+	n := localstate.Live(st, c.Route)
+	isOwnConfig := c.Op == fsm.OpConfig && n != nil && addressOf(&n.Config) == addressOf(c.Config)
+	if isOwnConfig && !x.isRegistering() {
+		x.belief = believe(n)
+	}
+	if c.Op != fsm.OpStatus {
+		x.belief = x.after(c, n)
+		x.unconfirmed = x.unconfirmed || !isConfirmed
+	}
+	if c.Op == fsm.OpConfig && !isOwnConfig { // another instance has just taken the route
+		x.node = &fsm.Node{Route: c.Route, Config: *c.Config}
+	}
+	if !x.isWorker || x.node == nil {
+		return
+	}
+	x.heard, x.sentConfig = time.Now(), x.sentConfig || c.Op == fsm.OpConfig
+	if x.from != nil {
+		x.conn = x.from.number
+		x.from.remember(c, x.engine)
+	}
+	if !x.isLate {
+		s.registrations.setBelief(c.Route, c.Source, x.belief)
+	}
+}
+
+func (d *dialog) remember(c fsm.Command, e engine) {
+	if d.engines == nil || len(d.engines) > maxEngines {
+		d.engines = map[fsm.JVMRoute]engine{}
+	}
+	d.engines[c.Route] = e
+	if c.Op == fsm.OpStatus || c.Op != fsm.OpRemove && !e.sentConfig {
+		d.info = nil
+	}
+}
+
+// hasHost reports whether the worker n has registered the given IP address.
+func hasHost(n *fsm.Node, ip string) bool { return strings.Trim(n.Config.Host, "[]") == ip }
+
+// isAtSource reports whether the worker n has registered the IP address source, or registered from it.
+func isAtSource(n *fsm.Node, source string) bool { return n.Source == source || hasHost(n, source) }
+
+// duplicateRouteError returns the error for a message of a worker whose route the holder has.
+func duplicateRouteError(holder *fsm.Node) *Error {
+	e := memError(`Node with "%s" JVMRoute already exists`, holder.Route)
+	e.Field, e.Value, e.Holder = "JVMRoute", toPrintable(string(holder.Route)), describeHolder(holder)
+	return e
+}
+
+// describeHolder returns the value of Error.Holder for the worker n.
+func describeHolder(n *fsm.Node) string {
+	return toPrintable(string(n.Route)) + " is at " + toPrintable(n.Config.URL())
+}
+
+func mustRegisterError(r fsm.JVMRoute) *Error {
+	return memError(`Node with "%s" JVMRoute must send its contexts again`, r)
+}
