@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -140,4 +141,13 @@ func TestUnknownTokenIsFinalOnlyOnAReadyReplica(t *testing.T) {
 	wantEqual(t, "on a joining replica", codeFor("replicated"), endpoint.TokenUnverified)
 	wantEqual(t, "with a role that is too low", codeFor("view"), endpoint.Unauthorized)
 	wantEqual(t, "without a token", codeFor(""), endpoint.Unauthorized)
+}
+
+func TestWaitForProvisionalWorkersDoesNotStopARollingRestart(t *testing.T) {
+	for want, reasons := range map[int][]string{http.StatusOK: {endpoint.AwaitingWorkers}, http.StatusServiceUnavailable: {"stopping", endpoint.AwaitingWorkers}} {
+		s := &Server{cfg: Config{NotReady: func() []string { return reasons }}}
+		response := httptest.NewRecorder()
+		s.checkJoined(&call{response: response}, nil)
+		wantEqual(t, "status", response.Code, want)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"slices"
 
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
@@ -27,6 +28,9 @@ func (s *Server) checkReady(c *call, _ *endpoint.None) (endpoint.None, error) {
 
 func (s *Server) checkJoined(c *call, _ *endpoint.None) (endpoint.None, error) {
 	reasons := s.cfg.NotReady()
+	if slices.Equal(reasons, []string{endpoint.AwaitingWorkers}) {
+		reasons = nil
+	}
 	if len(reasons) == 0 && s.cfg.NotJoined != nil {
 		reasons = s.cfg.NotJoined(c.request.Context())
 	}

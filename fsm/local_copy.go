@@ -28,6 +28,9 @@ func (s *State) LocalCopy(nodes []*Node) (*State, Result) {
 			t.markRemoved(stored, true)
 		}
 	}
+	for _, n := range nodes {
+		applier{&next, new(Command), &r}.followMajority(n.Config.Balancer)
+	}
 	return next.freeze(), r
 }
 

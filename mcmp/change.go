@@ -44,8 +44,8 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		s.followVerdict(c, false)
 	}
 	if err != nil {
-		if isRejection(err) && x.isRegistering() && x.conn != 0 && !x.sentConfig && !planted.TrustedRoute.On() {
-			s.registrations.setRequested(c.Route, true) // a duplicate has just removed contexts of the holder
+		if isRejection(err) && x.from != nil && x.from.hasRemoved {
+			s.requestRepair(ctx, c.Route)
 		}
 		return reply{}, annotateConflict(judged, c, err)
 	}
@@ -54,6 +54,17 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		s.registrations.setRequested(c.Route, false)
 	}
 	return rep, nil
+}
+
+// requestRepair makes a holder register again after a duplicate has removed some of its contexts.
+func (s *Server) requestRepair(ctx context.Context, r fsm.JVMRoute) {
+	if planted.TrustedRoute.On() {
+		return
+	}
+	s.registrations.setRequested(r, true)
+	if holder := localstate.Live(s.cfg.State(), r); holder != nil {
+		_ = s.requestThroughLog(ctx, holder, "a duplicate has removed contexts") // without a quorum, the removal was local too
+	}
 }
 
 // postponeRemoval holds back a REMOVE-APP that precedes its sender's CONFIG while a second instance contests
@@ -155,6 +166,9 @@ func (s *Server) doubtUnidentified(x *sender, st *fsm.State) {
 	isPlanted := planted.TrustedRoute.On() || planted.LateMessage.On()
 	if x.from != nil && !x.isIdentifiedAs(localstate.Live(st, x.route)) && !isPlanted {
 		s.raiseDoubt(x.route)
+	}
+	if x.isLate {
+		s.registrations.setRequested(x.route, true)
 	}
 }
 

@@ -90,7 +90,6 @@ func TestLateConfigDoesNotCancelTheResync(t *testing.T) {
 	r := newTestServer(t, nil)
 	old := registerShop(t, r)
 	current := registerShop(t, r)
-	r.server.registrations.setRequested("w1", true)
 	old.roundTrip("CONFIG", "/", lateConfig)
 	if got := current.roundTrip("STATUS", "/", lateStatus); got.kind() != "MEM" {
 		t.Errorf("STATUS: %s, want MEM", got)

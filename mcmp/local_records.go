@@ -107,12 +107,15 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 		}
 		st, rep := s.readState(ctx)
 		for _, r := range routes {
+			isOutranked := !rep.stale && s.isOutranked(st, r)
 			var isMisinformed bool
 			s.registrations.update(r, func(x *registration) {
 				switch {
 				case !x.isLocal():
 				case rep.stale:
 					s.extendLocalRecord(r, x)
+				case isOutranked:
+					s.endLocalRecord(r, x)
 				case time.Now().Before(x.localUntil):
 				case !x.isRequested && x.hasMisinformed(localstate.Live(st, r)):
 					isMisinformed = true
@@ -122,10 +125,19 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 				}
 			})
 			if isMisinformed {
-				s.requestThroughLog(ctx, st.Node(r))
+				err := s.requestThroughLog(ctx, st.Node(r), "changed without a quorum")
+				s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
 			}
 		}
 	}
+}
+
+// isOutranked reports whether a local record has replaced an instance that was only on the other side of a
+// partition.
+func (s *Server) isOutranked(st *fsm.State, r fsm.JVMRoute) bool {
+	stored := localstate.Live(st, r)
+	local := s.cfg.Local().Node(r)
+	return stored != nil && local != nil && !localstate.SameInstance(stored, local) && !s.cfg.Gone(r)
 }
 
 // hasMisinformed reports whether this replica has acknowledged something to the worker n that n lacks. The
@@ -141,12 +153,9 @@ func (x *registration) hasMisinformed(n *fsm.Node) bool {
 
 // requestThroughLog makes whichever replica receives the next STATUS of n reject it. A load balancer or a
 // floating IP address can take a worker away from the replica that knows what it believes.
-func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node) {
+func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node, reason string) error {
 	c := fsm.RequestRegistration(n)
-	c.Replica, c.Reason = s.cfg.Name, "changed without a quorum"
+	c.Replica, c.Reason = s.cfg.Name, reason
 	rand.Read(c.ID[:])
-	err := s.commit(ctx, c)
-	if err != nil {
-		s.registrations.setRequested(n.Route, false) // so that the next expiry tries again
-	}
+	return s.commit(ctx, c)
 }

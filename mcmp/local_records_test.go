@@ -279,3 +279,68 @@ func TestDeploymentWithoutQuorumIsServedUntilItIsCommitted(t *testing.T) {
 		m.wantServed("/blog")
 	})
 }
+
+func TestStopIsStoredAlthoughTheWorkerTurnsToAnotherReplica(t *testing.T) {
+	runPair(t, func(w *world, a, b *replica) {
+		x := w.addInstance("w1", "10.0.0.1", b)
+		x.start()
+		w.setCut(b, true)
+		x.stop("/a")
+		x.reconnect()
+		x.links[0].to = a
+		w.setCut(b, false)
+		for range 3 {
+			w.passInterval()
+			if w.contextsAt(b, "w1")["/a"] != fsm.Stopped {
+				w.t.Error("the replica that has acknowledged the stop routes to the context")
+			}
+		}
+		w.wantHoldersContexts()
+	})
+}
+
+func TestLiveWorkerOnTheOtherSideRegainsItsRouteAtTheHeal(t *testing.T) {
+	runPair(t, func(w *world, a, b *replica) {
+		holder, restored := w.addInstance("w1", "10.0.0.1", a), w.addInstance("w1", "10.0.0.2", b)
+		holder.site = a
+		holder.start()
+		w.setCut(b, true)
+		restored.start()
+		if w.runningAs(w.tableOf(b).Record("w1")) != restored {
+			w.t.Error("the restored worker is not served")
+		}
+		w.setCut(b, false)
+		restored.undeploy("/a")
+		w.passInterval()
+		w.wantHoldersContexts()
+	})
+}
+
+func TestSettingsThatChangedWithoutQuorumAreStored(t *testing.T) {
+	runPair(t, func(w *world, a, b *replica) {
+		x := w.addInstance("w1", "10.0.0.1", b)
+		x.start()
+		w.setCut(b, true)
+		x.shutDown()
+		x.settings = "&Timeout=5"
+		x.start()
+		w.setCut(b, false)
+		w.passInterval()
+		w.passInterval()
+		if got := a.cfg.State().Node("w1").Config.Timeout; got != 5000 || x.errors != 1 || b.cfg.Local() != b.cfg.State() {
+			w.t.Errorf("the timeout is %d ms after %d errors, or the local copy remains", got, x.errors)
+		}
+	})
+}
+
+func TestScriptGetsSuccessWithoutQuorumOnlyForWhatIsStored(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.isScript = true
+		_, isStopAccepted := m.send("STOP-APP", "/*", "")
+		_, isStartAccepted := m.send("ENABLE-APP", "/", appFields("/shop"))
+		if isStopAccepted || !isStartAccepted {
+			m.t.Errorf("STOP-APP accepted: %t; ENABLE-APP accepted: %t", isStopAccepted, isStartAccepted)
+		}
+		m.wantServed("/shop")
+	})
+}

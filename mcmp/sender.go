@@ -15,9 +15,10 @@ import (
 
 // A dialog is what a connection of the mod_cluster client has revealed about its sender.
 type dialog struct {
-	info      *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
-	infoStale bool          // no quorum has confirmed that reply
-	postponed []fsm.Command // see Server.postponeRemoval
+	info       *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
+	infoStale  bool          // no quorum has confirmed that reply
+	hasRemoved bool          // the last message was a REMOVE-APP that preceded its CONFIG
+	postponed  []fsm.Command // see Server.postponeRemoval
 
 	engines map[fsm.JVMRoute]engine
 }
@@ -133,7 +134,7 @@ func (s *Server) recordSuccess(x *sender, c fsm.Command, st *fsm.State, isConfir
 	}
 	x.heard, x.sentConfig = time.Now(), x.sentConfig || c.Op == fsm.OpConfig
 	if x.from != nil {
-		x.conn = x.from.number
+		x.conn, x.from.hasRemoved = x.from.number, x.precedesConfig(c.Op)
 		x.from.remember(c, x.engine)
 	}
 	if !x.isLate {

@@ -1,8 +1,10 @@
 package mcmp
 
 import (
+	"cmp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
@@ -57,4 +59,105 @@ func TestRemovalBeforeConfigSparesProvisionalWorker(t *testing.T) {
 		deliver(m.Server, duplicate, "127.0.0.2", "REMOVE-APP", "/*", "JVMRoute=w1")
 		m.wantServed("/blog /shop")
 	})
+}
+
+// runPair runs a test with two replicas of one cluster.
+func runPair(t *testing.T, test func(w *world, a, b *replica)) {
+	runWorld(t, func(w *world) {
+		log := w.newLog()
+		test(w, w.addReplica(log), w.addReplica(log))
+	})
+}
+
+// replaceDuringPartition returns a worker of b, and the worker of a that has taken its route in a partition
+// that has just ended. Both send from the given IP address, unless it is empty.
+func replaceDuringPartition(w *world, a, b *replica, source string) (old, replacement *instance) {
+	old, replacement = w.addInstance("w1", "10.0.0.1", b), w.addInstance("w1", "10.0.0.2", a)
+	old.site = b
+	old.source, replacement.source = cmp.Or(source, old.host), cmp.Or(source, replacement.host)
+	old.start()
+	w.setCut(b, true)
+	replacement.start()
+	w.passInterval()
+	time.Sleep(minLateSilence)
+	w.setCut(b, false)
+	return old, replacement
+}
+
+func TestReplacedInstanceChangesNothingAndIsReported(t *testing.T) {
+	for _, reconnects := range []bool{false, true} {
+		runPair(t, func(w *world, a, b *replica) {
+			old, replacement := replaceDuringPartition(w, a, b, "")
+			if reconnects {
+				old.reconnect()
+				w.locked(b.catchUp)
+			}
+			old.undeploy("/a")
+			w.wantHoldersContexts()
+			w.passInterval()
+			if len(b.Refused()) != 1 || replacement.errors > 0 {
+				w.t.Errorf("%v are refused, and the holder has had %d errors", b.Refused(), replacement.errors)
+			}
+		})
+	}
+}
+
+func TestHolderRepairsWhatAnUnidentifiedSenderChangedThroughAnotherReplica(t *testing.T) {
+	runPair(t, func(w *world, a, b *replica) {
+		old, replacement := replaceDuringPartition(w, a, b, "192.0.2.1")
+		old.reconnect()
+		old.stop("/a")
+		if w.contextsAt(a, "w1")["/a"] != fsm.Stopped {
+			w.t.Error("a STOP-APP that might be the holder's was lost")
+		}
+		replacement.deploy("/c")
+		w.passInterval()
+		w.passInterval()
+		w.wantHoldersContexts()
+	})
+}
+
+func TestDuplicateAtTheHoldersAddressRemovesContextsOnlyOnce(t *testing.T) {
+	runPair(t, func(w *world, a, b *replica) {
+		holder, duplicate := w.addInstance("w1", "10.0.0.1", a), w.addInstance("w1", "10.0.0.2", b)
+		holder.source, duplicate.source = "192.0.2.1", "192.0.2.1"
+		delete(duplicate.contexts, "/a")
+		holder.start()
+		duplicate.start()
+		holder.reconnect()
+		w.passInterval()
+		for range 10 {
+			w.passInterval()
+			w.wantHoldersContexts()
+		}
+		holder.crash()
+		w.passInterval() // the removal now applies, and the duplicate takes over
+		w.wantHoldersContexts()
+	})
+}
+
+func TestSoleInstanceIsNotAskedToRegisterAgain(t *testing.T) {
+	for _, isBehindBalancer := range []bool{false, true} {
+		runPair(t, func(w *world, a, b *replica) {
+			x := w.addInstance("w1", "10.0.0.1", a, b)
+			if isBehindBalancer {
+				x.source, x.links = "192.0.2.1", x.links[:1]
+			}
+			x.start()
+			for i, change := range []func(fsm.Path){x.stop, x.deploy, x.undeploy, x.deploy} {
+				x.reconnect()
+				if isBehindBalancer {
+					x.links[0].to = w.replicas[i%2]
+				}
+				change(propertyPaths[i%3])
+				w.passInterval()
+				w.wantHoldersContexts()
+			}
+			deliver(a.Server, nil, "10.9.9.9", "DISABLE-APP", "/*", "JVMRoute=w1")
+			w.passInterval()
+			if got := w.contextsAt(b, "w1")["/a"]; x.errors > 0 || got != fsm.Disabled {
+				w.t.Errorf("the worker has had %d errors, and a script has left /a %s", x.errors, got)
+			}
+		})
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -163,6 +164,7 @@ func (w *world) setCut(r *replica, isCut bool) {
 func (w *world) passInterval() {
 	w.trace = append(w.trace, "interval")
 	time.Sleep(defaultPeriod)
+	synctest.Wait()
 	for _, x := range w.instances {
 		x.report()
 	}
@@ -261,6 +263,7 @@ func (x *instance) send(l *link, method, target, fields string) (text string) {
 		l.conn = newSilentConn(l.to.Server)
 	}
 	time.Sleep(time.Millisecond)
+	synctest.Wait()
 	text, rep := deliver(l.to.Server, l.conn, x.source, method, target, "JVMRoute="+string(x.route)+fields)
 	x.w.trace = append(x.w.trace, fmt.Sprintf("%s at %s to %s #%d: %s %s %s: %v", x.route, x.host, l.to.cfg.Name, l.conn.number, method, target, fields, rep.err))
 	l.isOK = rep.err == nil

@@ -49,7 +49,8 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.catchUp.learning.Store(!s.cfg.Standalone())
+	s.catchUp.learning.Store(!s.cfg.Standalone() && s.lacksProvisionalWorkers(ctx))
+	caughtUp := time.Now()
 	s.catchUp.mu.Lock()
 	s.rebuildTable(s.replica.State())
 	s.hasState.Store(true)
@@ -57,9 +58,11 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	close(s.catchUp.done)
 	s.catchUp.mu.Unlock()
 	s.warnIgnoredSharedKeys()
-	s.awaitProvisionalWorkers(ctx)
 	s.awaitFirstChecks(ctx)
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
+		if s.catchUp.learning.Load() {
+			s.catchUp.learning.Store(time.Since(caughtUp) < learningTimeout && wiring.LacksWorkersOf(s.replica.Peers()))
+		}
 		if n := s.replica.Pauses(); n != int(s.handledPauses.Load()) {
 			if err := s.awaitCatchUp(ctx, func() bool {
 				s.replica.Ask(ctx) // peer reports from before the pause are stale
@@ -73,18 +76,16 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	return nil
 }
 
-// awaitProvisionalWorkers keeps this replica from becoming ready while it would move the sessions of workers
-// that have registered elsewhere without a quorum. They register again within two status intervals.
-func (s *Server) awaitProvisionalWorkers(ctx context.Context) {
-	const askTimeout, timeout = 300 * time.Millisecond, time.Minute
-	defer s.catchUp.learning.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// learningTimeout is how long a restarted replica waits for the provisional workers of the others. They
+// register again within two status intervals, unless a silent replica delays them.
+const learningTimeout = time.Minute
+
+// lacksProvisionalWorkers asks the other replicas whether they serve workers whose sessions this one would move.
+func (s *Server) lacksProvisionalWorkers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
-	ask, cancelAsk := context.WithTimeout(ctx, askTimeout)
-	defer cancelAsk()
-	s.replica.AskPresent(ask)
-	for wiring.LacksWorkersOf(s.replica.Peers()) && syncutil.Sleep(ctx, 100*time.Millisecond) == nil {
-	}
+	s.replica.AskPresent(ctx)
+	return wiring.LacksWorkersOf(s.replica.Peers())
 }
 
 // firstChecksTimeout is how long a replica that has caught up waits for the first results of the

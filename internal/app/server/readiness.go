@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -26,12 +27,13 @@ func (s *Server) notReady() []string {
 		reasons = append(reasons, "catching up")
 	} else if s.proxy.Table().State().ClusterID() == "" { // the table follows the cluster's first entry with a delay
 		reasons = append(reasons, "workers not known yet")
-	} else if s.catchUp.learning.Load() {
-		reasons = append(reasons, "workers not known yet")
 	} else if s.catchUp.checking.Load() {
 		reasons = append(reasons, "checking applications")
 	} else if s.behind.Load() {
 		reasons = append(reasons, "behind the other replicas")
+	}
+	if s.catchUp.learning.Load() {
+		reasons = append(reasons, endpoint.AwaitingWorkers)
 	}
 	if s.cutOff.Load() {
 		reasons = append(reasons, "reaches no worker, other replicas do")

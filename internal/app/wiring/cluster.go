@@ -104,7 +104,7 @@ func (c Cluster) Gone(t *route.Table, r fsm.JVMRoute, silent, reached func(fsm.J
 	defer cancel()
 	peers := c.AskAbout(ctx, r, "")
 	isSilent, isReached := silent(r), reached(r)
-	hasLeader := c.Status().LeaderName != ""
+	hasLeader := c.HasLeader()
 	if n := t.Node(string(r)); hasLeader && n != nil && t.IsProvisional(n) {
 		isSilent, isReached = true, false
 	}

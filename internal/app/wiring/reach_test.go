@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 func TestOnlyABrokenPathToAStoredWorkerIsWorthAMove(t *testing.T) {
@@ -48,4 +49,22 @@ func TestSilentWorkerDoesNotRespond(t *testing.T) {
 			t.Error("want true without the silent worker, and false with it")
 		}
 	})
+}
+
+func TestReplicaWaitsOnlyForProvisionalWorkersThatHaveSessions(t *testing.T) {
+	for name, change := range map[string]func(*raftnode.Member){
+		"serving":             func(*raftnode.Member) {},
+		"unreachable replica": func(m *raftnode.Member) { m.Reachable = false },
+		"stopping replica":    func(m *raftnode.Member) { m.Report.Ready = false },
+		"witness":             func(m *raftnode.Member) { m.Report.Addresses.Traffic = nil },
+		"dead worker":         func(m *raftnode.Member) { m.Report.Unreachable = m.Report.Provisional },
+		"stored worker":       func(m *raftnode.Member) { m.Report.Provisional = nil },
+	} {
+		peer := raftnode.Member{Reachable: true, Report: raftnode.Report{Ready: true, Provisional: []fsm.JVMRoute{"w1"}}}
+		peer.Report.Addresses.Traffic = []string{":80"}
+		change(&peer)
+		if got := LacksWorkersOf([]raftnode.Member{peer}); got != (name == "serving") {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
 }

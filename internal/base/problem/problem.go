@@ -116,7 +116,7 @@ var kinds = []Kind{
 		"In the last minute, at least 10 requests to an application and at least 5% of all its requests [failed](monitoring.md#outcomes), or its workers have failed the last 10. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
 		"Run `quorate requests --context PATH --outcome failed` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
 	{NoLeader, Error, onCluster,
-		"The cluster has no leader. Traffic continues, but registrations are rejected.",
+		"The cluster has no leader. Traffic continues, but no change is stored.",
 		"A leader election takes about two seconds. If the problem persists, start the unreachable replicas and resolve any disk problems. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
 	{Removed, Error, onCluster,
 		"This replica was removed from the cluster. It is not ready and rejects registrations.",
