@@ -113,6 +113,9 @@ type wildfly struct {
 	shop  string // path of the shop deployment; marker files add a suffix to it
 }
 
+// proxyProperties lets system properties override some defaults of the mod_cluster subsystem.
+const proxyProperties = `status-interval="${statusInterval:10}" ping="${ping:10}" max-attempts="${maxAttempts:1}"`
+
 // startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
 // shop application is deployed. listener selects the connector to register. If ports is nil, new
 // ports are allocated. The remaining arguments are passed to the server.
@@ -140,7 +143,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	names, bindings := outboundBindings("lb", mcmp)
 	changed := replaceOnce(t, string(text), [][2]string{
 		{`<proxy name="default" advertise-socket="modcluster" listener="ajp">`,
-			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, names)},
+			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q %s>`, listener, names, proxyProperties)},
 		bindings,
 		// AJP transmits the client address itself. The HTTP listeners must be told to read it from
 		// the X-Forwarded headers.

@@ -38,6 +38,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
+ * The properties ping and maxAttempts set the mod_cluster settings of the same names.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
@@ -82,6 +83,8 @@ public final class Worker {
 
         ModClusterConfig config = new ModClusterConfig();
         config.setLoadBalancingGroup(System.getProperty("domain"));
+        config.setPing(Integer.getInteger("ping", config.getPing()));
+        config.setMaxAttempts(Integer.getInteger("maxAttempts", config.getMaxAttempts()));
         int at = args[2].lastIndexOf('@');
         config.setAdvertise(at >= 0);
         if (at >= 0) {

@@ -1,0 +1,205 @@
+//go:build check
+
+package interop
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Two workers restart in turn with a changed node setting and a changed balancer setting. The run with
+// a quorum is the control: it shows which failures the server itself causes.
+func TestCheckRestartWithChangedSettings(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []serverKind{
+		{name: "Tomcat", install: installRestartableTomcat},
+		{name: "WildFly", install: installRestartableWildFly, faults: serverFaults{refusesSessions: true}},
+	} {
+		t.Run(kind.name+"/control", func(t *testing.T) {
+			k := startSettingsScenario(t, kind)
+			defer k.finish()
+			k.restartWorkers()
+			k.awaitStored()
+		})
+		t.Run(kind.name+"/no-quorum", func(t *testing.T) {
+			k := startSettingsScenario(t, kind)
+			defer k.finish()
+			k.loseQuorum()
+			k.restartWorkers()
+			k.restoreQuorum()
+			k.awaitStored()
+		})
+	}
+}
+
+// serverKind describes an application server whose workers serve restartedContexts.
+type serverKind struct {
+	name    string
+	install func(t *testing.T, route string, mcmp []string) startServer
+	faults  serverFaults
+}
+
+// startServer starts a worker with the given system properties, always at the same address.
+type startServer func(properties ...string) (stop func() error)
+
+var restartedContexts = []string{"/shop", "/api"}
+
+func installRestartableTomcat(t *testing.T, route string, mcmp []string) startServer {
+	classes := buildTomcat(t)
+	_, port, _ := net.SplitHostPort(e2ekit.FreeAddress(t))
+	return func(properties ...string) func() error {
+		return startTomcat(t, classes, route, mcmp, append(properties, "-Dport="+port)...).Stop
+	}
+}
+
+func installRestartableWildFly(t *testing.T, route string, mcmp []string) startServer {
+	home := unpackWildFly(t)
+	for _, path := range restartedContexts {
+		buildWar(t, home, path[1:], t.TempDir(), "testdata/wildfly/Shop.java")
+	}
+	var ports wildflyPorts
+	return func(properties ...string) func() error {
+		w := startWildFly(t, home, route, "ajp", mcmp, ports, append(properties, "-DstatusInterval=1")...)
+		ports = w.ports
+		return w.stop
+	}
+}
+
+type restartableWorker struct {
+	route string
+	start startServer
+	stop  func() error
+}
+
+// settingsScenario sends uninterrupted traffic through the first replica, and counts it by phase.
+type settingsScenario struct {
+	e2ekit.Report
+	c       *e2ekit.Cluster
+	faults  serverFaults
+	workers []restartableWorker
+	phase   string
+	crowds  []*e2ekit.Crowd // one for each of restartedContexts
+}
+
+func startSettingsScenario(t *testing.T, kind serverKind) *settingsScenario {
+	k := &settingsScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), faults: kind.faults}
+	_, mcmp := k.c.Addresses()
+	for _, route := range []string{"w1", "w2"} {
+		start := kind.install(t, route, mcmp)
+		k.workers = append(k.workers, restartableWorker{route: route, start: start, stop: start()})
+		waitUsable(k.c, route, restartedContexts...)
+	}
+	return k
+}
+
+// longSessionVisits counts few requests towards the end of a session, so sessions outlast a shutdown.
+func longSessionVisits(path string) []e2ekit.Visit {
+	return []e2ekit.Visit{
+		{Method: http.MethodGet, Path: path + "/session", Session: true},
+		{Method: http.MethodGet, Path: path + "/"},
+		{Method: http.MethodGet, Path: path + "/", NoCookie: true},
+		{Method: http.MethodGet, Path: path + "/slow?ms=60"},
+		{Method: http.MethodGet, Path: path + "/slow?ms=60", NoCookie: true},
+		{Method: http.MethodPost, Path: path + "/echo", Body: "one article"},
+		{Method: http.MethodPost, Path: path + "/echo", Body: "one article", NoCookie: true},
+	}
+}
+
+// beginPhase starts new clients before it ends the previous phase.
+func (k *settingsScenario) beginPhase(name string) {
+	var crowds []*e2ekit.Crowd
+	for _, path := range restartedContexts {
+		crowds = append(crowds, e2ekit.StartCrowd(k.T, []string{k.c.Replicas[0].Traffic}, 14, 100, longSessionVisits(path)))
+	}
+	k.endPhase()
+	k.phase, k.crowds = name, crowds
+}
+
+func (k *settingsScenario) endPhase() {
+	for i, users := range k.crowds {
+		k.AddStats(k.phase+", "+restartedContexts[i], users.Stop(), false)
+	}
+}
+
+// finish must run before the test's cleanup kills the workers.
+func (k *settingsScenario) finish() {
+	k.endPhase()
+	k.Print()
+}
+
+func (k *settingsScenario) loseQuorum() {
+	k.beginPhase("loss of the quorum")
+	k.c.KillReplica(1)
+	k.c.KillReplica(2)
+	e2ekit.WaitFor(k.T, e2ekit.Timeout, "the loss of the quorum", func() error {
+		if k.c.Status(0).Cluster.Leader != "" {
+			return errors.New("there is a leader")
+		}
+		return nil
+	})
+}
+
+func (k *settingsScenario) restartWorkers() {
+	for _, w := range k.workers {
+		k.shutDown(w)
+		k.beginPhase("start of " + w.route)
+		w.start("-Dping=7", "-DmaxAttempts=3")
+		for _, users := range k.crowds {
+			users.WaitUsed(k.T, w.route, false)
+		}
+	}
+}
+
+func (k *settingsScenario) shutDown(w restartableWorker) {
+	k.beginPhase("shutdown of " + w.route)
+	for _, users := range k.crowds {
+		users.WaitUsed(k.T, w.route, true)
+		users.WaitRequests(k.T, 100) // every client has a session
+		if k.faults.refusesSessions {
+			users.Allow503(w.route)
+		}
+	}
+	before := countMessages(k.c, 0, `command="STOP-APP"`)
+	if err := w.stop(); err != nil {
+		k.T.Errorf("%s: %v after stop", w.route, err)
+	}
+	k.crowds[0].WaitRequests(k.T, 50)
+	k.Add(k.phase, "%d STOP-APP received", countMessages(k.c, 0, `command="STOP-APP"`)-before)
+}
+
+func (k *settingsScenario) restoreQuorum() {
+	k.beginPhase("heal")
+	k.c.StartReplica(1)
+	k.c.StartReplica(2)
+	k.c.AwaitHealthy(0, 1, 2)
+}
+
+// awaitStored waits until every replica has the new settings, and then for three more status intervals.
+func (k *settingsScenario) awaitStored() {
+	for i, r := range k.c.Replicas {
+		e2ekit.WaitFor(k.T, e2ekit.Timeout, r.Name+" to store the new settings", func() error { return k.checkStored(i) })
+	}
+	for _, w := range k.workers {
+		waitUsable(k.c, w.route, restartedContexts...)
+	}
+	k.crowds[0].WaitRequests(k.T, 300)
+}
+
+func (k *settingsScenario) checkStored(replica int) error {
+	for _, w := range k.c.Workers(replica) {
+		if w.Provisional {
+			return fmt.Errorf("%s is provisional", w.Route)
+		}
+	}
+	dump := e2ekit.MustSendMCMP(k.T, k.c.Replicas[replica].MCMP, "DUMP", "/", "").Body
+	if strings.Count(dump, "ping: 7,") != len(k.workers) || !strings.Contains(dump, "maxAttempts: 3\n") {
+		return errors.New(dump)
+	}
+	return nil
+}
