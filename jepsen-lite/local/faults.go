@@ -28,7 +28,7 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, siteFaults, diskFaults, memberFaults, zoneFaults, workerFaults, outageFaults, lifecycleFaults, agentFaults, healthFaults, pageFaults, sharedFaults, operatorFaults, userFaults, deploymentFaults)
+var Faults = slices.Concat(processFaults, networkFaults, siteFaults, diskFaults, memberFaults, zoneFaults, workerFaults, routeFaults, outageFaults, lifecycleFaults, agentFaults, healthFaults, pageFaults, sharedFaults, operatorFaults, userFaults, deploymentFaults)
 
 func faultNamed(name string) (Fault, bool) {
 	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })
@@ -42,7 +42,7 @@ func faultNamed(name string) (Fault, bool) {
 // rejoin the cluster.
 var slowFaults = []string{"rolling-restart", "change-alias", "cut-gossip", "disk-full", "disk-fails", "disk-hangs", "disk-dies", "power-cut", "flipped-bits", "empty-disk", "old-disk", "clock-jumps",
 	"join", "remove-leader", "more-voters", "crowd-zone", "other-version", "all-checks-fail", "worker-errors", "bad-canary", "bad-roll", "bad-rollout", "outage-and-fault", "broken-pages",
-	"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "new-worker-in-cut-site",
+	"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "new-worker-in-cut-site", "replace-worker", "duplicate-worker", "reconfigure-leaderless",
 	dnsFault, "database-fails", "threads-hang", "storage-stalls", "cut-workers"}
 
 // Short returns the names of the faults that are fast enough to occur repeatedly in a run of a few

@@ -54,7 +54,9 @@ func (l *localRunner) randomStart(w *worker) workerStart {
 	return start
 }
 
-func sameStart(w *worker) workerStart { return workerStart{listen: w.Address.String()} }
+func sameStart(w *worker) workerStart {
+	return workerStart{listen: w.Address.String(), hasOtherSettings: w.hasOtherSettings}
+}
 
 // awaitReturn waits until every replica routes to the workers, and records them as down from the
 // given time until then. It gives up silently, because the following inspection reports that.
@@ -98,6 +100,11 @@ func (l *localRunner) restartShop(ctx context.Context) (string, error) {
 // there is no quorum. The latter returns unchanged, so the surviving replicas must serve it again
 // even before the quorum returns.
 func (l *localRunner) restartWithoutQuorum(ctx context.Context) (string, error) {
+	return l.restartLeaderless(ctx, func(*worker, *workerStart) {})
+}
+
+// restartLeaderless implements restartWithoutQuorum. The callback can change how each worker starts.
+func (l *localRunner) restartLeaderless(ctx context.Context, change func(*worker, *workerStart)) (string, error) {
 	defer l.pauseOperator(ctx)()
 	var replicas []*localcluster.Replica
 	for _, i := range l.rng.Perm(len(l.replicas)) {
@@ -116,6 +123,7 @@ func (l *localRunner) restartWithoutQuorum(ctx context.Context) (string, error) 
 		syncutil.Sleep(ctx, 3*time.Second)
 		stopped = shutDown(ctx, workers...)
 		for i, w := range workers {
+			change(w, &starts[i])
 			if w, err = l.replaceWorker(w, starts[i]); err != nil {
 				return err
 			}

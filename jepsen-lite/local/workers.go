@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/internal/ajpserver"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/workload"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -46,7 +47,8 @@ type worker struct {
 	spec  feature.Worker
 	named bool // the worker also registers the name of its machine as an alias
 
-	isKnownByName bool // its address has workersHostName in place of an IP address
+	isKnownByName    bool // its address has workersHostName in place of an IP address
+	hasOtherSettings bool // see sites.ChangeSettings
 
 	unready atomic.Bool  // the health page fails
 	version atomic.Value // the version of all other pages; good if unset
@@ -63,6 +65,8 @@ type worker struct {
 type workerStart struct {
 	listen       string // the listen address; default a free port
 	otherAliases bool   // add or drop the name of the machine
+
+	hasOtherSettings bool // see sites.ChangeSettings
 
 	// beforeStatus, if set, is called before each STATUS message and can delay it.
 	beforeStatus func()
@@ -136,7 +140,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		}
 	}
 	name := spec.Name
-	w = &worker{spec: spec, named: named, isKnownByName: l.isKnownByName(spec), release: start.release, onlyReplica: start.onlyReplica}
+	w = &worker{spec: spec, named: named, isKnownByName: l.isKnownByName(spec), release: start.release, onlyReplica: start.onlyReplica, hasOtherSettings: start.hasOtherSettings}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
@@ -153,6 +157,9 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
 			if w.isKnownByName {
 				c.Node.Host = workersHostName
+			}
+			if w.hasOtherSettings {
+				sites.ChangeSettings(&c.Node)
 			}
 			c.Hosts[0].Aliases = w.aliases()
 			if start.release != "" {

@@ -27,7 +27,7 @@ var siteFaults = []Fault{
 // optInFaults lists the faults that run only if --faults names them.
 var optInFaults = []string{"cut-site-for-minutes"}
 
-// siteFaultTimeout replaces stepTimeout for the site faults.
+// siteFaultTimeout replaces stepTimeout for the site faults and the route faults.
 const siteFaultTimeout = 10 * time.Minute
 
 // newWorkerWithin is how long a replica can take to serve a worker that starts together with a
@@ -134,6 +134,11 @@ func (sr *simRunner) prepareSites(ctx context.Context) error {
 	if err := sr.startSiteWorkers(); err != nil {
 		return err
 	}
+	return sr.awaitSteadyWorkers(ctx)
+}
+
+// awaitSteadyWorkers waits until all running workers are in service on all replicas.
+func (sr *simRunner) awaitSteadyWorkers(ctx context.Context) error {
 	if err := sr.poll(ctx, stepTimeout, sr.caughtUp()); err != nil {
 		return err
 	}

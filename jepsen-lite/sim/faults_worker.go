@@ -60,7 +60,7 @@ func (sr *simRunner) restartWorkers(ctx context.Context) (string, error) {
 // replica stops routing to them on its own, and must route to them again once they are back.
 func (sr *simRunner) restartWithoutQuorum(ctx context.Context) (string, error) {
 	survivor := sr.randomReplica(sr.rng)
-	others := slices.DeleteFunc(slices.Clone(sr.replicas), func(r *Replica) bool { return r == survivor })
+	others := sr.replicasExcept(survivor)
 	who, next := sr.planRestart()
 	began := time.Now()
 	err := sr.restartAround(killReplica, func() error {

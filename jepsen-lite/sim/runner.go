@@ -65,6 +65,7 @@ type simRunner struct {
 	siteBusyness    atomic.Int32        // how far the site workers' load factor is below 100
 	newWorkers      int                 // the number of workers that were started in a partitioned site
 	goneWorkers     []history.Operation // the downtime of those workers, which lasts until the end of the run
+	newHosts        int                 // the number of addresses that unusedHost has returned
 	deployerServers []*workerServer     // the deployers' web servers
 	staticServers   []*workerServer
 	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/workload"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -22,6 +24,7 @@ type workerConfig struct {
 	contexts         []client.Context
 	onlyReplica      *Replica   // the replica with which the worker registers; nil for all
 	load             func() int // nil for a constant load factor, which adds nothing to the Raft log
+	hasOtherSettings bool       // see sites.ChangeSettings
 }
 
 // workerConfigs returns the workers of this run, the production workers first.
@@ -58,6 +61,8 @@ type worker struct {
 	client *client.Client
 	stop   context.CancelFunc
 	ended  chan struct{}
+
+	resumed atomic.Pointer[chan struct{}] // closed at the end of the last suspension
 }
 
 func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
@@ -69,7 +74,7 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 	c := client.Config{
 		Node:         client.Node{Route: cfg.name, Host: s.address().IP.String(), Port: s.address().Port, Type: "http", Balancer: cfg.balancer, Domain: cfg.domain},
 		Hosts:        []client.Host{{Name: "localhost", Aliases: cfg.aliases, Contexts: cfg.contexts}},
-		Load:         cfg.load,
+		Load:         w.nextLoad,
 		StatusPeriod: statusPeriod, SocketTimeout: 2 * time.Second,
 		StopTimeout: 200 * time.Millisecond, // short, so that slow requests outlast the registration
 		Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
@@ -79,6 +84,9 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 			}
 			return workload.Tap(conn, sr.replicaNameAt(to), sr.record), nil
 		},
+	}
+	if cfg.hasOtherSettings {
+		sites.ChangeSettings(&c.Node)
 	}
 	for _, r := range sr.replicas {
 		if cfg.onlyReplica == nil || cfg.onlyReplica == r {
@@ -96,6 +104,24 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 		w.client.Run(ctx)
 	}()
 	return w, nil
+}
+
+// nextLoad returns the load factor for a STATUS message. It blocks while the worker is suspended.
+func (w *worker) nextLoad() int {
+	if resumed := w.resumed.Load(); resumed != nil {
+		<-*resumed
+	}
+	if w.load == nil {
+		return 100
+	}
+	return w.load()
+}
+
+// suspend stops the worker's periodic messages, and leaves its connections open.
+func (w *worker) suspend() (resume func()) {
+	resumed := make(chan struct{})
+	w.resumed.Store(&resumed)
+	return func() { close(resumed) }
 }
 
 func (w *worker) host() string { return w.server.address().IP.String() }

@@ -56,6 +56,10 @@ func RecordBeliefs(ctx context.Context, record *history.Writer, statusPeriod tim
 		}
 		beliefs = compare()
 	}
+	recordComparison(record, began, beliefs)
+}
+
+func recordComparison(record *history.Writer, began time.Time, beliefs []Belief) {
 	for _, b := range beliefs {
 		record.Add(history.Operation{Kind: history.Belief, Who: b.Worker, Via: b.Replica, Want: b.Believed, Saw: b.Stored,
 			Began: began, Ended: time.Now(), Outcome: history.OK})
