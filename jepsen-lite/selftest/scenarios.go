@@ -54,8 +54,8 @@ var scenarios = []scenario{
 	{planted.NilBalancer, "panics", simArgs("30s", "restart-workers,transfer")},
 	{planted.LastingOverride, "convergence", simArgs("30s", "restart-without-quorum,transfer")},
 	{planted.LateMessage, "beliefs", simArgs("20s", "cut-site,transfer")},
+	{planted.TrustedRoute, "beliefs", simArgs("20s", "replace-worker,duplicate-worker,transfer")},
 	{planted.ForgottenDeployment, "beliefs", simArgs("20s", "restart-in-cut-site,transfer")},
 	{planted.OutageAtHeal, "local-sessions", simArgs("20s", "cut-site-until-expiry,transfer")},
-	{planted.TrustedRoute, "beliefs", simArgs("20s", "replace-worker,duplicate-worker,transfer")},
 	{planted.UnrecordedOutage, "outages", append(localArgs("2s", "outage"), "--features", "none")},
 }
