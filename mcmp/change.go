@@ -3,7 +3,6 @@ package mcmp
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -18,20 +17,16 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 	if localstate.Live(s.cfg.Local(), c.Route) == nil {
 		s.lastSeen.forget(c.Route)
 	}
-	judged := s.cfg.State()
-	if x.isRegistering() && x.from.infoStale {
-		judged = s.cfg.Local()
-	}
-	if n := localstate.Live(judged, c.Route); n != nil && x.from != nil && s.infoFilter.wasOmitted(c.Source, n) {
-		return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
+	if x.from != nil {
+		n := localstate.Live(s.stateShownTo(x.from), c.Route)
+		if n != nil && s.infoFilter.wasOmitted(c.Source, n) {
+			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
+		}
 	}
 
-	if err := s.applyPostponed(ctx, x, c, judged); err != nil {
-		return reply{}, err
-	}
 	c.Gone = s.replaceableNodes(s.cfg.State(), c)
 	err = s.commit(ctx, c)
-	judged = s.cfg.State()
+	judged := s.cfg.State()
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		judged = s.cfg.Local()
@@ -44,9 +39,6 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		s.followVerdict(c, false)
 	}
 	if err != nil {
-		if isRejection(err) && x.from != nil && x.from.hasRemoved {
-			s.requestRepair(ctx, c.Route)
-		}
 		return reply{}, annotateConflict(judged, c, err)
 	}
 	s.recordRegistration(ctx, c)
@@ -54,53 +46,6 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		s.registrations.setRequested(c.Route, false)
 	}
 	return rep, nil
-}
-
-// requestRepair makes a holder register again after a duplicate has removed some of its contexts.
-func (s *Server) requestRepair(ctx context.Context, r fsm.JVMRoute) {
-	if planted.TrustedRoute.On() {
-		return
-	}
-	s.registrations.setRequested(r, true)
-	if holder := localstate.Live(s.cfg.State(), r); holder != nil {
-		_ = s.requestThroughLog(ctx, holder, "a duplicate has removed contexts") // without a quorum, the removal was local too
-	}
-}
-
-// postponeRemoval holds back a REMOVE-APP that precedes its sender's CONFIG while a second instance contests
-// the route. A duplicate at the holder's IP address would otherwise remove contexts in every status interval.
-func (s *Server) postponeRemoval(x *sender, c fsm.Command) bool {
-	if !x.precedesConfig(c.Op) || time.Since(s.registrations.get(c.Route).contested) > registrationPeriods*defaultPeriod {
-		return false
-	}
-	holder := localstate.Live(x.from.info, c.Route)
-	if holder == nil || !isAtSource(holder, c.Source) || len(x.from.postponed) > len(x.contexts) {
-		return false
-	}
-	x.from.postponed = append(x.from.postponed, c)
-	return true
-}
-
-// applyPostponed applies the removals that have waited for the CONFIG c, unless its sender is a duplicate in st.
-func (s *Server) applyPostponed(ctx context.Context, x *sender, c fsm.Command, st *fsm.State) error {
-	if x.from == nil || len(x.from.postponed) == 0 {
-		return nil
-	}
-	removals := x.from.postponed
-	x.from.postponed = nil
-	holder := localstate.Live(st, c.Route)
-	if holder != nil && addressOf(&holder.Config) != addressOf(c.Config) && !slices.Contains(s.replaceableNodes(st, c), c.Route) {
-		return duplicateRouteError(holder)
-	}
-	for _, removal := range removals {
-		if removal.Route != c.Route {
-			continue
-		}
-		if _, err := s.handleApp(ctx, x, removal); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // followVerdict ends a local record if a quorum has refused the CONFIG of its instance, or has accepted that

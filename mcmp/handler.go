@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -69,27 +67,31 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	case methodPing:
 		return s.handlePing(ctx, m.Ping)
 	}
-	rep, err := s.handleUpdate(ctx, m, s.senderOf(m.Command, req))
-	if e, ok := errors.AsType[*Error](err); ok && e.Holder != "" && !planted.TrustedRoute.On() {
-		s.registrations.update(m.Command.Route, func(x *registration) { x.contested = time.Now() })
-	}
-	return rep, err
+	return s.handleUpdate(ctx, m, req)
 }
 
 // handleUpdate handles the messages that can change the state: STATUS, CONFIG and *-APP.
-func (s *Server) handleUpdate(ctx context.Context, m Message, x *sender) (reply, error) {
-	if m.Method == methodStatus {
-		return s.handleStatus(ctx, x, m)
-	}
-	if x.hasGivenUp() {
+func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (reply, error) {
+	x := s.senderOf(m.Command, req)
+	if m.Method != methodStatus && x.hasGivenUp() {
+		x.from.postponed = nil
 		return reply{}, newError(typeGeneral, "The worker no longer waits for this message")
 	}
-	if m.Method == methodConfig {
-		return s.handleConfig(ctx, x, m.Command)
+	if x.mustPostpone(m.Command) {
+		x.from.postponed = append(x.from.postponed, m.Command)
+		return reply{stale: x.from.infoStale}, nil
 	}
-	isPostponed := s.postponeRemoval(x, m.Command)
-	if isPostponed {
-		return reply{}, nil
+	if x.from != nil && len(x.from.postponed) > 0 {
+		if err := s.applyPostponed(ctx, x.from, m.Command); err != nil {
+			return reply{}, err
+		}
+		x = s.senderOf(m.Command, req)
+	}
+	switch m.Method {
+	case methodStatus:
+		return s.handleStatus(ctx, x, m)
+	case methodConfig:
+		return s.handleConfig(ctx, x, m.Command)
 	}
 	rep, err := s.handleApp(ctx, x, m.Command)
 	if err == nil && m.Command.Op == fsm.OpStop && !m.Command.Whole {

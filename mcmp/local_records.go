@@ -125,7 +125,7 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 				}
 			})
 			if isMisinformed {
-				err := s.requestThroughLog(ctx, st.Node(r), "changed without a quorum")
+				err := s.requestThroughLog(ctx, st.Node(r))
 				s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
 			}
 		}
@@ -153,9 +153,9 @@ func (x *registration) hasMisinformed(n *fsm.Node) bool {
 
 // requestThroughLog makes whichever replica receives the next STATUS of n reject it. A load balancer or a
 // floating IP address can take a worker away from the replica that knows what it believes.
-func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node, reason string) error {
+func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node) error {
 	c := fsm.RequestRegistration(n)
-	c.Replica, c.Reason = s.cfg.Name, reason
+	c.Replica, c.Reason = s.cfg.Name, "changed without a quorum"
 	rand.Read(c.ID[:])
 	return s.commit(ctx, c)
 }

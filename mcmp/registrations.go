@@ -20,8 +20,7 @@ type registration struct {
 	// reply can be lost.
 	isRequested bool
 
-	doubt     int64     // leader time of the last change whose sender was not identified, or 0
-	contested time.Time // when an instance was last refused as a duplicate
+	doubt int64 // leader time of the last change whose sender was not identified, or 0
 
 	beliefs map[string]belief // the latest one from each IP address
 }

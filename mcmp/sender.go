@@ -15,10 +15,9 @@ import (
 
 // A dialog is what a connection of the mod_cluster client has revealed about its sender.
 type dialog struct {
-	info       *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
-	infoStale  bool          // no quorum has confirmed that reply
-	hasRemoved bool          // the last message was a REMOVE-APP that preceded its CONFIG
-	postponed  []fsm.Command // see Server.postponeRemoval
+	info      *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
+	infoStale bool          // no quorum has confirmed that reply
+	postponed []fsm.Command // see early_removals.go
 
 	engines map[fsm.JVMRoute]engine
 }
@@ -81,12 +80,6 @@ func (b belief) isCurrent(source string) bool {
 // isRegistering reports whether the sender is between the INFO and the STATUS of a registration.
 func (x *sender) isRegistering() bool { return x.from != nil && x.from.info != nil }
 
-// precedesConfig reports whether a message is one of the removals with which the client starts to register. It
-// removes the contexts that it does not have before it sends the CONFIG that would expose a duplicate.
-func (x *sender) precedesConfig(op fsm.Op) bool {
-	return op == fsm.OpRemove && x.isRegistering() && !x.sentConfig
-}
-
 // isIdentifiedAs reports whether the sender is certainly the holder, which can be nil.
 func (x *sender) isIdentifiedAs(holder *fsm.Node) bool {
 	return x.sentConfig && !x.isLate && (holder == nil || localstate.SameInstance(x.node, holder))
@@ -98,7 +91,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 	if holder == nil || planted.TrustedRoute.On() {
 		return nil
 	}
-	if x.precedesConfig(op) {
+	if x.isEarlyRemoval(op) {
 		if isAtSource(holder, x.source) || !holder.Config.Fixed && s.cfg.Gone(x.route) {
 			return nil
 		}
@@ -134,7 +127,7 @@ func (s *Server) recordSuccess(x *sender, c fsm.Command, st *fsm.State, isConfir
 	}
 	x.heard, x.sentConfig = time.Now(), x.sentConfig || c.Op == fsm.OpConfig
 	if x.from != nil {
-		x.conn, x.from.hasRemoved = x.from.number, x.precedesConfig(c.Op)
+		x.conn = x.from.number
 		x.from.remember(c, x.engine)
 	}
 	if !x.isLate {

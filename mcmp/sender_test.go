@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {
@@ -37,8 +38,15 @@ func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {
 				second.roundTrip(method, "/", app)
 			}
 			reply := second.roundTrip("REMOVE-APP", test.target, app)
-			n := localstate.Live(r.State(), "w1")
-			removed := n == nil || n.Context("localhost", "/shop") == nil
+			isRemoved := func() bool {
+				n := localstate.Live(r.State(), "w1")
+				return n == nil || n.Context("localhost", "/shop") == nil
+			}
+			if test.source == holder {
+				second.Close()
+				testenv.Eventually(t, "the removal applies without a CONFIG", isRemoved)
+			}
+			removed := isRemoved()
 			if removed != test.wantRemoved || (reply.status == 200) != test.wantRemoved {
 				t.Errorf("removed=%t, want %t; the reply is %v", removed, test.wantRemoved, reply)
 			}
@@ -117,18 +125,21 @@ func TestHolderRepairsWhatAnUnidentifiedSenderChangedThroughAnotherReplica(t *te
 	})
 }
 
-func TestDuplicateAtTheHoldersAddressRemovesContextsOnlyOnce(t *testing.T) {
+func TestDuplicateAtTheHoldersAddressRemovesNothing(t *testing.T) {
 	runPair(t, func(w *world, a, b *replica) {
 		holder, duplicate := w.addInstance("w1", "10.0.0.1", a), w.addInstance("w1", "10.0.0.2", b)
 		holder.source, duplicate.source = "192.0.2.1", "192.0.2.1"
 		delete(duplicate.contexts, "/a")
 		holder.start()
 		duplicate.start()
-		holder.reconnect()
+		l := duplicate.links[0]
+		duplicate.send(l, "INFO", "/", "")
+		duplicate.send(l, "REMOVE-APP", "/*", "")
+		duplicate.send(l, "CONFIG", "/", "&Host=10.0.0.2&Port=8080&Type=http")
+		w.wantHoldersContexts()
 		w.passInterval()
-		for range 10 {
-			w.passInterval()
-			w.wantHoldersContexts()
+		if holder.errors > 0 {
+			w.t.Error("the holder was disturbed")
 		}
 		holder.crash()
 		w.passInterval() // the removal now applies, and the duplicate takes over

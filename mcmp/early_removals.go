@@ -1,0 +1,61 @@
+package mcmp
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/planted"
+)
+
+// After INFO, the mod_cluster client removes the contexts that are listed under its route but that it does
+// not have, or the whole worker, and only then sends CONFIG. A duplicate at the holder's IP address would so
+// take over the route. These removals therefore wait for the next message, which follows at once.
+
+// isEarlyRemoval reports whether a message is a REMOVE-APP between its sender's INFO and CONFIG.
+func (x *sender) isEarlyRemoval(op fsm.Op) bool {
+	return op == fsm.OpRemove && x.isRegistering() && !x.sentConfig
+}
+
+// mustPostpone reports whether c is an early removal whose IP address does not show who has sent it.
+func (x *sender) mustPostpone(c fsm.Command) bool {
+	if !x.isEarlyRemoval(c.Op) || planted.TrustedRoute.On() {
+		return false
+	}
+	holder := localstate.Live(x.from.info, c.Route)
+	return holder != nil && isAtSource(holder, c.Source) && len(x.from.postponed) <= len(x.contexts)
+}
+
+// applyPostponed applies the removals of a connection, unless the next message is the CONFIG
+// of a duplicate. That message is the zero value at the end of the connection.
+func (s *Server) applyPostponed(ctx context.Context, from *conn, next fsm.Command) error {
+	removals := from.postponed
+	from.postponed = nil
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget)
+	defer cancel()
+	if next.Op == fsm.OpConfig {
+		st := s.stateShownTo(from)
+		holder := localstate.Live(st, next.Route)
+		isOther := holder != nil && !localstate.SameInstance(holder, &fsm.Node{Config: *next.Config})
+		if isOther && !slices.Contains(s.replaceableNodes(st, next), next.Route) {
+			return duplicateRouteError(holder)
+		}
+	}
+	for _, c := range removals {
+		_, err := s.handleApp(ctx, s.senderOf(c, &request{worker: true, workerConn: from}), c)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stateShownTo returns the local copy if the INFO of a registration in progress came from it, and otherwise the
+// stored state.
+func (s *Server) stateShownTo(from *conn) *fsm.State {
+	if from.info != nil && from.infoStale {
+		return s.cfg.Local()
+	}
+	return s.cfg.State()
+}
