@@ -39,7 +39,11 @@ func (t applier) applyStatus() {
 		// The worker may be running with another address or other applications than in the backup.
 		// Its next STATUS is rejected, so that it registers again.
 		next.Resync = true
-		if detail := next.setLoad(t.c.Load); !n.Resync || t.c.Load != n.Load {
+		detail := next.setLoad(t.c.Load)
+		if t.c.Load == n.Load && t.Schema() >= derivedSchema {
+			detail = "will be told to register again"
+		}
+		if !n.Resync || t.c.Load != n.Load {
 			t.saveNode(&next)
 			t.addEvent(Event{Route: n.Route, Detail: detail})
 		}

@@ -1,7 +1,9 @@
 package mcmp
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -38,6 +40,9 @@ func contextsOf(n *fsm.Node) (list []believedContext) {
 		return nil
 	}
 	for _, v := range n.VHosts {
+		if len(v.Aliases) == 0 {
+			continue // they have all moved to another virtual host
+		}
 		for _, c := range v.Contexts {
 			list = append(list, believedContext{v.Aliases, c.Path, c.Status})
 		}
@@ -51,7 +56,12 @@ func (b belief) after(c fsm.Command, n *fsm.Node) belief {
 	if c.Op == fsm.OpConfig && n != nil {
 		b.node = believe(n).node
 	}
-	isNamed := func(x believedContext) bool { return c.Whole || slices.Contains(c.Contexts, x.path) }
+	if c.Whole {
+		return b.afterWildcard(c.Op)
+	}
+	isNamed := func(x believedContext) bool {
+		return slices.Contains(c.Contexts, x.path) && slices.ContainsFunc(c.Aliases, x.hasAlias)
+	}
 	b.contexts = slices.DeleteFunc(slices.Clone(b.contexts), isNamed)
 	for _, x := range contextsOf(n) {
 		if isNamed(x) {
@@ -61,24 +71,43 @@ func (b belief) after(c fsm.Command, n *fsm.Node) belief {
 	return b
 }
 
-// agreesWith reports whether n has the configuration, aliases and contexts of the belief.
-func (b belief) agreesWith(n *fsm.Node) bool {
-	return b.node.Config == n.Config && slices.Equal(describeContexts(b.contexts), describeContexts(contextsOf(n)))
+func (x believedContext) hasAlias(name string) bool {
+	return slices.ContainsFunc(x.aliases, func(alias string) bool { return strings.EqualFold(alias, name) })
 }
 
-// describeContexts lists the aliases and contexts regardless of their order.
-func describeContexts(contexts []believedContext) []string {
-	var aliases, paths []string
+// afterWildcard returns the belief that follows a message about all contexts.
+func (b belief) afterWildcard(op fsm.Op) belief {
+	if op == fsm.OpRemove {
+		b.contexts = nil
+	}
+	status := map[fsm.Op]fsm.Status{fsm.OpEnable: fsm.Enabled, fsm.OpDisable: fsm.Disabled, fsm.OpStop: fsm.Stopped}[op]
+	b.contexts = slices.Clone(b.contexts)
+	for i := range b.contexts {
+		b.contexts[i].status = status
+	}
+	return b
+}
+
+// agreesWith reports whether n has the configuration, aliases and contexts of the belief.
+func (b belief) agreesWith(n *fsm.Node) bool {
+	stored := contextsOf(n)
+	differs := func(x believedContext) bool {
+		c := n.Context(x.aliases[0], x.path)
+		return c == nil || c.Status != x.status
+	}
+	return b.node.Config == n.Config && len(b.contexts) == len(stored) && !slices.ContainsFunc(b.contexts, differs) &&
+		maps.Equal(aliasesOf(b.contexts), aliasesOf(stored))
+}
+
+func aliasesOf(contexts []believedContext) map[string]bool {
+	aliases := map[string]bool{}
 	for i, c := range contexts {
-		paths = append(paths, string(c.path)+" "+c.status.String())
 		if i > 0 && slices.Equal(c.aliases, contexts[i-1].aliases) {
 			continue
 		}
 		for _, alias := range c.aliases {
-			aliases = append(aliases, fsm.Lower(alias))
+			aliases[fsm.Lower(alias)] = true
 		}
 	}
-	slices.Sort(aliases)
-	slices.Sort(paths)
-	return append(slices.Compact(aliases), paths...)
+	return aliases
 }

@@ -33,7 +33,7 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		c.Gone = s.replaceableNodes(judged, c)
 		rep, err = s.applyWithoutQuorum(ctx, x, c, err)
 	case err == nil:
-		s.recordCommit(x, c)
+		s.recordCommit(ctx, x, c)
 		s.followVerdict(c, true)
 	case isRejection(err):
 		s.followVerdict(c, false)
@@ -66,6 +66,10 @@ func (s *Server) handleApp(ctx context.Context, x *sender, c fsm.Command) (reply
 		s.readState(ctx) // a replica that returns from a partition has yet to learn who holds the route
 	}
 	err := s.commitAsHolder(ctx, x, c)
+	local := localstate.Live(s.cfg.Local(), c.Route)
+	if isRejection(err) && x.isWorker && !x.isRegistering() && local != nil && localstate.IsProvisional(s.cfg.State(), local) {
+		err = ErrNoLeader // the log has yet to learn of the worker, which its STATUS will bring about
+	}
 	if err != nil && !isRejection(err) {
 		if refusal := s.checkSender(x, c.Op, s.cfg.Local()); refusal != nil {
 			return reply{}, refusal
@@ -74,7 +78,7 @@ func (s *Server) handleApp(ctx context.Context, x *sender, c fsm.Command) (reply
 	}
 	s.updateLocalRecord(x, c)
 	if err == nil {
-		s.recordCommit(x, c)
+		s.recordCommit(ctx, x, c)
 	}
 	return reply{}, err
 }
@@ -99,10 +103,15 @@ func (s *Server) commitAsHolder(ctx context.Context, x *sender, c fsm.Command) e
 }
 
 // recordCommit notes the success of a CONFIG or *-APP message.
-func (s *Server) recordCommit(x *sender, c fsm.Command) {
+func (s *Server) recordCommit(ctx context.Context, x *sender, c fsm.Command) {
 	st := s.cfg.State()
 	s.recordSuccess(x, c, st, true)
 	s.doubtUnidentified(x, st)
+	// This replica can learn only with the commit that the route has changed hands.
+	holder := localstate.Live(st, c.Route)
+	if holder != nil && x.node != nil && !localstate.SameInstance(x.node, holder) && !holder.Config.Fixed && !planted.TrustedRoute.On() {
+		_ = s.requestThroughLog(ctx, holder) // the doubt remains if this fails
+	}
 }
 
 // doubtUnidentified raises a doubt unless the sender of a change certainly holds the route in st. The change

@@ -345,6 +345,7 @@ func TestOverrideEnds(t *testing.T) {
 	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=7")
 	r.roundTrip(t, "STOP-APP", "/*", "JVMRoute=w1")
 	r.propose = nil
+	r.roundTrip(t, "ENABLE-APP", "/*", "JVMRoute=w1")
 	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=50") // matches the state, so no log entry
 	r.roundTrip(t, "STATUS", "/", "JVMRoute=w1&Load=50")
 	r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http")

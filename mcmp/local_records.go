@@ -59,7 +59,7 @@ func (s *Server) applyLocally(c fsm.Command) (err error) {
 // one. The log may have rejected the message, or have needed no entry for it.
 func (s *Server) updateLocalRecord(x *sender, c fsm.Command) {
 	known := s.registrations.get(c.Route)
-	if !known.isLocal() || s.checkSender(x, c.Op, s.cfg.Local()) != nil {
+	if !known.isLocal() || c.Whole && x.isEarlyRemoval(c.Op) || s.checkSender(x, c.Op, s.cfg.Local()) != nil {
 		return
 	}
 	s.registrations.update(c.Route, func(known *registration) {
@@ -107,28 +107,38 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 		}
 		st, rep := s.readState(ctx)
 		for _, r := range routes {
-			isOutranked := !rep.stale && s.isOutranked(st, r)
-			var isMisinformed bool
-			s.registrations.update(r, func(x *registration) {
-				switch {
-				case !x.isLocal():
-				case rep.stale:
-					s.extendLocalRecord(r, x)
-				case isOutranked:
-					s.endLocalRecord(r, x)
-				case time.Now().Before(x.localUntil):
-				case !x.isRequested && x.hasMisinformed(localstate.Live(st, r)):
-					isMisinformed = true
-					s.requestRegistration(r, x)
-				default:
-					s.endLocalRecord(r, x)
-				}
-			})
-			if isMisinformed {
-				err := s.requestThroughLog(ctx, st.Node(r))
-				s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
+			if rep.stale {
+				s.registrations.update(r, func(x *registration) {
+					if x.isLocal() {
+						s.extendLocalRecord(r, x)
+					}
+				})
+			} else {
+				s.reviewLocalRecord(ctx, st, r)
 			}
 		}
+	}
+}
+
+// reviewLocalRecord ends a local record that has lost its route or has expired, according to a state that a
+// quorum has confirmed. A worker that relies on the record is first asked to register again.
+func (s *Server) reviewLocalRecord(ctx context.Context, st *fsm.State, r fsm.JVMRoute) {
+	stored, isOutranked, mustRequest := localstate.Live(st, r), s.isOutranked(st, r), false
+	s.registrations.update(r, func(x *registration) {
+		if !x.isLocal() || !isOutranked && time.Now().Before(x.localUntil) {
+			return
+		}
+		isMisinformed := x.confirmBeliefs(stored)
+		mustRequest = isMisinformed && !isOutranked && !x.isRequested && localstate.Live(s.cfg.Local(), r) != nil
+		if mustRequest {
+			s.requestRegistration(r, x)
+		} else {
+			s.endLocalRecord(r, x)
+		}
+	})
+	if mustRequest {
+		err := s.requestThroughLog(ctx, stored)
+		s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
 	}
 }
 
@@ -140,13 +150,18 @@ func (s *Server) isOutranked(st *fsm.State, r fsm.JVMRoute) bool {
 	return stored != nil && local != nil && !localstate.SameInstance(stored, local) && !s.cfg.Gone(r)
 }
 
-// hasMisinformed reports whether this replica has acknowledged something to the worker n that n lacks. The
-// node can be nil.
-func (x *registration) hasMisinformed(n *fsm.Node) bool {
-	for _, b := range x.beliefs {
-		if b.unconfirmed && localstate.SameInstance(b.node, n) && !b.agreesWith(n) {
+// confirmBeliefs compares what this replica has acknowledged without a quorum with the stored worker n, which
+// can be nil. If they agree, the worker has registered through another replica.
+func (x *registration) confirmBeliefs(n *fsm.Node) (isMisinformed bool) {
+	for source, b := range x.beliefs {
+		if !b.unconfirmed || !localstate.SameInstance(b.node, n) {
+			continue
+		}
+		if !b.agreesWith(n) {
 			return true
 		}
+		b.unconfirmed, x.isRequested = false, false
+		x.beliefs[source] = b
 	}
 	return false
 }
@@ -155,7 +170,7 @@ func (x *registration) hasMisinformed(n *fsm.Node) bool {
 // floating IP address can take a worker away from the replica that knows what it believes.
 func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node) error {
 	c := fsm.RequestRegistration(n)
-	c.Replica, c.Reason = s.cfg.Name, "changed without a quorum"
+	c.Replica = s.cfg.Name
 	rand.Read(c.ID[:])
 	return s.commit(ctx, c)
 }

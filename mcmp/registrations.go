@@ -16,9 +16,8 @@ type registration struct {
 	localUntil time.Time // when its local record ends if there is a quorum; zero if it has none
 	isKept     bool      // the local record is that of a worker that the cluster has expired
 
-	// isRequested makes every STATUS fail until a CONFIG arrives. One error would not be enough, because the
-	// reply can be lost.
-	isRequested bool
+	isRequested bool // every STATUS fails until a CONFIG arrives
+	requests    int  // the number of STATUS messages that have failed since the last CONFIG
 
 	doubt int64 // leader time of the last change whose sender was not identified, or 0
 
@@ -74,7 +73,22 @@ func (w *registrations) routesThat(is func(*registration) bool) (routes []fsm.JV
 }
 
 func (w *registrations) setRequested(r fsm.JVMRoute, isRequested bool) {
-	w.update(r, func(x *registration) { x.isRequested = isRequested })
+	w.update(r, func(x *registration) { x.isRequested, x.requests = isRequested, 0 })
+}
+
+// maxRequests is how often a replica asks a worker to register again. Once is not enough, because the client
+// silently repeats a message whose reply is lost. A load balancer can pass every CONFIG to another replica.
+const maxRequests = 4
+
+// countRequest records that a STATUS from the given source has failed.
+func (w *registrations) countRequest(r fsm.JVMRoute, source string) {
+	w.update(r, func(x *registration) {
+		x.requests++
+		if x.requests == maxRequests {
+			x.isRequested, x.requests = false, 0
+			delete(x.beliefs, source)
+		}
+	})
 }
 
 func (w *registrations) lastBelief(r fsm.JVMRoute, source string) belief {

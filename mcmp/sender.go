@@ -58,12 +58,12 @@ func (s *Server) senderOf(c fsm.Command, req *request) *sender {
 	holder := localstate.Live(s.cfg.Local(), c.Route)
 	switch {
 	case x.node != nil:
-	case x.isRegistering():
+	case x.isRegistering() && (c.Op == fsm.OpConfig || c.Op == fsm.OpRemove):
 		if shown := localstate.Live(x.from.info, c.Route); shown != nil {
 			x.belief = believe(shown)
 		}
 		x.unconfirmed = x.from.infoStale
-	case last.node != nil && (last.isCurrent(c.Source) || !localstate.SameInstance(last.node, holder)):
+	case last.node != nil && last.outlastsConnection(c.Source, holder):
 		x.belief = last
 	case holder != nil:
 		x.belief = believe(holder)
@@ -71,10 +71,15 @@ func (s *Server) senderOf(c fsm.Command, req *request) *sender {
 	return x
 }
 
-// isCurrent reports whether a belief continues on a new connection from the given source. Behind a load
-// balancer or after a pause, the worker may have sent changes to other replicas in between.
-func (b belief) isCurrent(source string) bool {
-	return b.unconfirmed || hasHost(b.node, source) && !(Heard{time.Since(b.heard), defaultPeriod}).Silent()
+// outlastsConnection reports whether a belief continues on a new connection from the same source. Usually it
+// does not, because a load balancer may have passed the worker's messages to other replicas in between. It
+// does if only this replica knows it, or if it is that of an instance other than the holder.
+func (b belief) outlastsConnection(source string, holder *fsm.Node) bool {
+	if b.unconfirmed || holder == nil {
+		return b.unconfirmed
+	}
+	isElsewhere := hasHost(b.node, source) && !isAtSource(holder, source)
+	return !localstate.SameInstance(b.node, holder) && (isElsewhere || b.heard.UnixMilli() > holder.Since)
 }
 
 // isRegistering reports whether the sender is between the INFO and the STATUS of a registration.

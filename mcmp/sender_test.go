@@ -152,7 +152,7 @@ func TestSoleInstanceIsNotAskedToRegisterAgain(t *testing.T) {
 		runPair(t, func(w *world, a, b *replica) {
 			x := w.addInstance("w1", "10.0.0.1", a, b)
 			if isBehindBalancer {
-				x.source, x.links = "192.0.2.1", x.links[:1]
+				x.links = x.links[:1]
 			}
 			x.start()
 			for i, change := range []func(fsm.Path){x.stop, x.deploy, x.undeploy, x.deploy} {

@@ -33,6 +33,9 @@ func (s *Server) handleStatus(ctx context.Context, x *sender, m Message) (reply,
 		c.Load = n.Load
 	}
 	err := s.applyStatus(ctx, x, c, !m.NoLoad || n.Resync)
+	if n != nil && isRejection(err) && toProtocolError(err).Holder == "" {
+		s.registrations.countRequest(c.Route, c.Source)
+	}
 	ok := <-check
 	if err != nil {
 		return reply{}, err
@@ -58,9 +61,10 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 		st = s.cfg.Local()
 	}
 	holder := localstate.Live(st, c.Route)
+	mayDiffer := doubt > x.checked || x.unconfirmed && !rep.stale
 	var request error
 	switch {
-	case isUnsettled && localstate.SameInstance(x.node, holder) && !x.agreesWith(holder) && (!rep.stale || doubt > x.checked):
+	case mayDiffer && localstate.SameInstance(x.node, holder) && !x.agreesWith(holder):
 		s.registrations.update(c.Route, func(known *registration) { s.requestRegistration(c.Route, known) })
 		request = mustRegisterError(c.Route)
 		if x.unconfirmed {
@@ -74,7 +78,7 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 	}
 	var err error
 	if canChange {
-		err = s.storeLoad(ctx, x, c, !rep.stale)
+		rep.stale, err = s.storeLoad(ctx, x, c, !rep.stale)
 	} else {
 		err = s.checkSender(x, c.Op, st)
 	}
@@ -92,19 +96,19 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 }
 
 // storeLoad commits a load factor, or applies it locally if there is no quorum.
-func (s *Server) storeLoad(ctx context.Context, x *sender, c fsm.Command, mayHaveQuorum bool) error {
-	var err error = ErrNoLeader
+func (s *Server) storeLoad(ctx context.Context, x *sender, c fsm.Command, mayHaveQuorum bool) (isLocal bool, err error) {
+	err = ErrNoLeader
 	if mayHaveQuorum {
 		err = s.commitAsHolder(ctx, x, c)
 	}
 	if !errors.Is(err, ErrNoLeader) {
 		s.updateLocalRecord(x, c)
-		return err
+		return false, err
 	}
 	if refusal := s.checkSender(x, c.Op, s.cfg.Local()); refusal != nil {
-		return refusal
+		return true, refusal
 	}
-	return s.applyLocally(c)
+	return true, s.applyLocally(c)
 }
 
 // settle ends the local record of a route whose stored holder has confirmed its registration.

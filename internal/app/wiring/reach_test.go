@@ -68,3 +68,14 @@ func TestReplicaWaitsOnlyForProvisionalWorkersThatHaveSessions(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredWorkersAreNotReportedAsProvisional(t *testing.T) {
+	register := func(name fsm.JVMRoute) fsm.Command {
+		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: name, Config: &fsm.NodeConfig{Host: string(name), Port: 8080, Type: "http"}}
+	}
+	state := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}, register("stored")})
+	table, _ := new(route.Updater).Override(route.Compile(state, route.Options{}), register("new"))
+	if got := ProvisionalWorkers(table); !slices.Equal(got, []fsm.JVMRoute{"new"}) {
+		t.Errorf("got %v", got)
+	}
+}

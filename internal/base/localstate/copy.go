@@ -13,7 +13,7 @@ import (
 // A Copy is the stored state with the local records of some workers. Without such records, it is the stored
 // state itself. The zero value is ready to use, but not by several goroutines at once.
 type Copy struct {
-	state   *fsm.State // nil if there are no records
+	state   *fsm.State // nil while nothing differs from the stored state
 	records map[fsm.JVMRoute]record
 
 	// A message can also change other workers and balancers. They all differ from the stored state.
@@ -55,7 +55,10 @@ func (l *Copy) Apply(stored *fsm.State, c fsm.Command, now time.Time) (u Update)
 		return u
 	}
 	l.state = after
-	if results[1].Changed {
+	// A routine load factor need not outlast the copy. Every worker would otherwise have a record.
+	was := Live(before, c.Route)
+	isRoutine := c.Op == fsm.OpStatus && c.Load > 0 && was != nil && was.Load > 0
+	if results[1].Changed && !isRoutine {
 		l.setRecord(c.Route, l.records[c.Route])
 	}
 	u.add(results...)
@@ -72,7 +75,7 @@ func (l *Copy) KeepExpired(stored *fsm.State, r fsm.JVMRoute) {
 
 // End deletes the local record of a worker.
 func (l *Copy) End(stored *fsm.State, r fsm.JVMRoute) Update {
-	if _, isLocal := l.records[r]; !isLocal {
+	if _, isLocal := l.records[r]; l.state == nil || !isLocal && len(l.records) > 0 {
 		return Update{}
 	}
 	delete(l.records, r)
@@ -131,7 +134,7 @@ func (l *Copy) followWorker(r fsm.JVMRoute, was, is *fsm.Node) {
 	var ends bool
 	switch {
 	case is == nil:
-		ends = local == nil || SameInstance(local, was) && !own.awaitsExpiry
+		ends = local == nil || SameInstance(local, was) && !own.awaitsExpiry && !mustStartOver(local, was)
 	case hasArrived && !SameInstance(local, is):
 		ends = true
 	case local == nil: // the worker has left, unless the log has news of it
@@ -193,7 +196,7 @@ func insertAll[S ~string](set, names []S) []S {
 	return set
 }
 
-// current returns the state of the copy, or a new copy if there are no records.
+// current returns the state of the copy, or a new copy if there is none.
 func (l *Copy) current(stored *fsm.State) *fsm.State {
 	if l.state != nil {
 		return l.state

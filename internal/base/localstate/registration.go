@@ -68,3 +68,11 @@ func statusOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Status {
 	}
 	return 0
 }
+
+// mustStartOver reports whether the mod_cluster client would remove its whole stored registration before it
+// sends the local one. It does so if it has other aliases, or none of the contexts.
+func mustStartOver(local, stored *fsm.Node) bool {
+	return len(local.VHosts) > 0 && slices.ContainsFunc(stored.VHosts, func(v fsm.VHost) bool {
+		return !slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return statusOf(local, v.Aliases, c.Path) != 0 })
+	})
+}
