@@ -110,7 +110,7 @@ func (s *Server) recordCommit(ctx context.Context, x *sender, c fsm.Command) {
 	// This replica can learn only with the commit that the route has changed hands.
 	holder := localstate.Live(st, c.Route)
 	if holder != nil && x.node != nil && !localstate.SameInstance(x.node, holder) && !holder.Config.Fixed && !planted.TrustedRoute.On() {
-		_ = s.requestThroughLog(ctx, holder) // the doubt remains if this fails
+		_ = s.commitOwn(ctx, fsm.RequestRegistration(holder)) // the doubt remains if this fails
 	}
 }
 

@@ -2,7 +2,6 @@ package mcmp
 
 import (
 	"context"
-	"crypto/rand"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -19,10 +18,9 @@ func (s *Server) endFalseOutages(ctx context.Context, n *fsm.Node) error {
 		if o.Worker != n.Route || n.Context(alias, o.Path) != nil {
 			continue
 		}
-		forget := fsm.Command{Op: fsm.OpForget, Origin: fsm.FromSystem, Replica: s.cfg.Name, Context: o.Path, Alias: alias,
+		forget := fsm.Command{Op: fsm.OpForget, Origin: fsm.FromSystem, Context: o.Path, Alias: alias,
 			Reason: "undeployed during a partition"}
-		rand.Read(forget.ID[:])
-		if err := s.commit(ctx, forget); err != nil {
+		if err := s.commitOwn(ctx, forget); err != nil {
 			return err
 		}
 	}

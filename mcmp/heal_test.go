@@ -133,19 +133,25 @@ func TestRequestEndsAfterRegistrationElsewhere(t *testing.T) {
 	})
 }
 
-func TestShutdownWithoutQuorumIsNoOperatorAction(t *testing.T) {
-	runSole(t, func(w *world, a, _ *replica, x *instance) {
-		w.setCut(a, true)
-		x.shutDown()
-		w.setCut(a, false)
-		before := len(a.log.results)
-		for range 10 {
+func TestShutdownWithoutQuorumIsStoredUnlessTheWorkerHasReturned(t *testing.T) {
+	for _, returns := range []bool{false, true} {
+		runSole(t, func(w *world, a, b *replica, x *instance) {
+			w.setCut(a, true)
+			x.shutDown()
+			w.setCut(a, false)
+			if returns {
+				x.links[0].to = b
+				x.start()
+			}
 			w.passInterval()
-		}
-		for _, r := range a.log.results[before:] {
-			w.t.Errorf("events: %+v", r[0].Events)
-		}
-	})
+			w.passInterval()
+			for _, r := range w.replicas {
+				if got := w.contextsAt(r, "w1"); (len(got) > 0) != returns {
+					w.t.Errorf("returns=%t: %s routes to %v", returns, r.cfg.Name, got)
+				}
+			}
+		})
+	}
 }
 
 func TestRequestEndsAlthoughEveryConfigReachesAnotherReplica(t *testing.T) {

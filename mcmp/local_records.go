@@ -121,25 +121,34 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 }
 
 // reviewLocalRecord ends a local record that has lost its route or has expired, according to a state that a
-// quorum has confirmed. A worker that relies on the record is first asked to register again.
+// quorum has confirmed. What this replica has acknowledged to the worker must first reach the log.
 func (s *Server) reviewLocalRecord(ctx context.Context, st *fsm.State, r fsm.JVMRoute) {
-	stored, isOutranked, mustRequest := localstate.Live(st, r), s.isOutranked(st, r), false
+	stored, isOutranked, isMisinformed := localstate.Live(st, r), s.isOutranked(st, r), false
 	s.registrations.update(r, func(x *registration) {
 		if !x.isLocal() || !isOutranked && time.Now().Before(x.localUntil) {
 			return
 		}
-		isMisinformed := x.confirmBeliefs(stored)
-		mustRequest = isMisinformed && !isOutranked && !x.isRequested && localstate.Live(s.cfg.Local(), r) != nil
-		if mustRequest {
+		differs := x.confirmBeliefs(stored)
+		isMisinformed = differs && !isOutranked && !x.isRequested
+		if isMisinformed {
 			s.requestRegistration(r, x)
 		} else {
 			s.endLocalRecord(r, x)
 		}
 	})
-	if mustRequest {
-		err := s.requestThroughLog(ctx, stored)
-		s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
+	if !isMisinformed {
+		return
 	}
+	c := fsm.RequestRegistration(stored)          // a load balancer may have taken the worker to another replica
+	if localstate.Live(s.cfg.Local(), r) == nil { // a worker that has shut down repeats nothing
+		if !s.cfg.Gone(r) {
+			s.registrations.update(r, func(x *registration) { s.endLocalRecord(r, x) })
+			return // it has started again, through another replica
+		}
+		c = fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Source: stored.Source, Route: r, Whole: true}
+	}
+	err := s.commitOwn(ctx, c)
+	s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again
 }
 
 // isOutranked reports whether a local record has replaced an instance that was only on the other side of a
@@ -166,10 +175,8 @@ func (x *registration) confirmBeliefs(n *fsm.Node) (isMisinformed bool) {
 	return false
 }
 
-// requestThroughLog makes whichever replica receives the next STATUS of n reject it. A load balancer or a
-// floating IP address can take a worker away from the replica that knows what it believes.
-func (s *Server) requestThroughLog(ctx context.Context, n *fsm.Node) error {
-	c := fsm.RequestRegistration(n)
+// commitOwn commits a command that does not stem from the message being handled.
+func (s *Server) commitOwn(ctx context.Context, c fsm.Command) error {
 	c.Replica = s.cfg.Name
 	rand.Read(c.ID[:])
 	return s.commit(ctx, c)

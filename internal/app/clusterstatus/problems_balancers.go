@@ -15,7 +15,7 @@ import (
 
 // disagreementProblems reports, for each balancer, the workers whose session settings do not apply.
 func disagreementProblems(a *analysis) (list []admin.Problem) {
-	state := a.Table.State()
+	state := a.Table.LocalState()
 	workers := map[string]map[string][]string{} // by balancer and setting
 	for d := range a.Table.Deployments() {
 		cfg := &d.Node.Record().Config

@@ -27,3 +27,19 @@ func TestProvisionalWorkerIsListedAsReachedByThisReplicaOnly(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 }
+
+func TestStatusFollowsTheLocalCopyOfTheState(t *testing.T) {
+	in := inputOf(shop.state(t))
+	leaves, stays := in.State.Nodes()[0], in.State.Nodes()[1]
+	config := stays.Config
+	config.WaitWorker++
+	var u route.Updater
+	in.Table, _ = u.Override(in.Table, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: leaves.Route, Whole: true})
+	in.Table, _ = u.Override(in.Table, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: stays.Route, Config: &config})
+	if list, _ := in.Workers(raftnode.Applied{State: in.State}, nil); len(list.Workers) != 1 {
+		t.Errorf("the workers are %+v", list.Workers)
+	}
+	if problems := disagreementProblems(analyze(in)); len(problems) > 0 {
+		t.Errorf("the only worker disagrees with its balancer: %+v", problems)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/localstate"
 	"github.com/quorate/quorate/internal/base/zones"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -69,7 +70,8 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 // listedWorkers returns the workers that are registered in s, followed by the provisional ones.
 func (w View) listedWorkers(s *fsm.State) (list []*fsm.Node) {
 	for _, n := range s.Nodes() {
-		if n.Removed != 0 {
+		hasLeftLocally := localstate.Live(w.Table.State(), n.Route) != nil && localstate.Live(w.Table.LocalState(), n.Route) == nil
+		if n.Removed != 0 || hasLeftLocally {
 			continue
 		}
 		if routed := w.Table.Node(string(n.Route)); routed != nil {
