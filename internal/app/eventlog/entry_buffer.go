@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
 const (
-	// maxBufferedCommands is the approximate capacity of an entryBuffer, in commands as weighted by
-	// recordWeight.
-	maxBufferedCommands = 10_000
+	// maxBufferedBytes is the capacity of an entryBuffer, as estimated by recordSize.
+	maxBufferedBytes = 2 << 20
 
 	// heartbeat is the longest idle period on an event stream. It keeps intermediate proxies from
 	// closing the connection.
@@ -36,7 +36,7 @@ type entryBuffer struct {
 	mu           sync.Mutex
 	base         uint64           // the records slice holds every entry after this log index
 	records      []archive.Record // never modified in place, because readers keep subslices
-	commands     int              // sum of recordWeight over all records
+	size         int              // sum of recordSize over all records
 	more         chan struct{}    // closed on the next change; nil until the first change
 	observations observationLog
 }
@@ -46,29 +46,50 @@ func (e *entryBuffer) add(rec archive.Record) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rec.Previous = e.lastIndex()
+	rec.Entry.Commands = withoutSettings(rec.Entry.Commands)
 	e.records = append(e.records, rec)
-	for e.commands += recordWeight(&rec); e.commands > maxBufferedCommands && len(e.records) > 1; e.records = e.records[1:] {
+	e.size += recordSize(&rec)
+	for e.size > maxBufferedBytes && len(e.records) > 1 {
 		e.base = e.records[0].Index
-		e.commands -= recordWeight(&e.records[0])
+		e.size -= recordSize(&e.records[0])
+		e.records = e.records[1:]
 	}
 	e.notifyReaders()
 }
 
-// recordWeight estimates the size of a record as its number of commands, plus one for every ten
-// aliases or contexts.
-func recordWeight(r *archive.Record) (n int) {
+// withoutSettings returns the commands without their settings, which are large. The events describe what changed.
+func withoutSettings(commands []fsm.Command) []fsm.Command {
+	if !slices.ContainsFunc(commands, hasSettings) {
+		return commands
+	}
+	commands = slices.Clone(commands)
+	for i := range commands {
+		commands[i].Settings = nil
+	}
+	return commands
+}
+
+// recordSize estimates the memory that a record without settings occupies, in bytes.
+func recordSize(r *archive.Record) int {
+	const perRecord, perCommand, perName, perEvent = 100, 500, 40, 80
+	size := perRecord
 	for i := range r.Entry.Commands {
 		c := &r.Entry.Commands[i]
-		n += 1 + (len(c.Aliases)+len(c.Contexts))/10
+		size += perCommand + perName*(len(c.Aliases)+len(c.Contexts)) + len(c.Page) + len(c.Reason)
 	}
-	return n
+	for i := range r.Results {
+		for _, event := range r.Results[i].Events {
+			size += perEvent + len(event.Detail)
+		}
+	}
+	return size
 }
 
 // reset empties the buffer after the state was replaced by a snapshot at index.
 func (e *entryBuffer) reset(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.base, e.records, e.commands = index, nil, 0
+	e.base, e.records, e.size = index, nil, 0
 	e.notifyReaders()
 }
 

@@ -92,12 +92,24 @@ func TestEventsFollow(t *testing.T) {
 	}
 }
 
+func TestEntryBufferKeepsNoSettings(t *testing.T) {
+	var e entryBuffer
+	commands := []fsm.Command{{Settings: new(fsm.Settings), Reason: "release"}}
+	e.add(archive.Record{Index: 1, Entry: fsm.Entry{Commands: commands}})
+	if kept := e.records[0].Entry.Commands[0]; kept.Settings != nil || kept.Reason != "release" {
+		t.Errorf("kept %+v, want only the reason", kept)
+	}
+	if commands[0].Settings == nil {
+		t.Error("the caller's command, which the archive shares, was modified")
+	}
+}
+
 // The buffer evicts old entries but always keeps the newest one.
 func TestEntryBufferEvictsOldEntries(t *testing.T) {
 	var e entryBuffer
 	e.reset(1)
 	for index := uint64(2); index <= 5; index++ {
-		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: make([]fsm.Command, maxBufferedCommands/2)}})
+		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Page: strings.Repeat("x", maxBufferedBytes/3)}}}})
 	}
 	if records, base, _ := e.recordsAfter(3); len(records) != 2 || base != 3 || records[0].Previous != 3 {
 		t.Errorf("after 3: %d entries, base %d; want 4 and 5", len(records), base)
@@ -105,12 +117,12 @@ func TestEntryBufferEvictsOldEntries(t *testing.T) {
 	if records, base, _ := e.recordsAfter(2); records != nil || base != 3 {
 		t.Errorf("after 2: %d entries, base %d; want none, because 3 is no longer there", len(records), base)
 	}
-	e.add(archive.Record{Index: 6, Entry: fsm.Entry{Commands: make([]fsm.Command, 2*maxBufferedCommands)}})
-	if records, _, _ := e.recordsAfter(5); len(records) != 1 {
+	e.add(archive.Record{Index: 6, Results: []fsm.Result{{Events: []fsm.Event{{Detail: strings.Repeat("x", maxBufferedBytes)}}}}})
+	if records, _, _ := e.recordsAfter(5); len(records) != 1 || e.base != 5 {
 		t.Errorf("the newest entry is not there: %d entries", len(records))
 	}
 	for index := uint64(7); index <= 20; index++ { // add large entries, each with thousands of aliases
-		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Aliases: make([]string, 5*maxBufferedCommands)}}}})
+		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Aliases: make([]string, 50_000)}}}})
 	}
 	if len(e.records) > 2 {
 		t.Errorf("%d large entries are kept", len(e.records))
