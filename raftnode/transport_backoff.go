@@ -39,7 +39,20 @@ const (
 // heartbeatPollInterval is how often awaitHeartbeat polls.
 const heartbeatPollInterval = 50 * time.Millisecond
 
+// AppendEntries sends a large request in parts, each with its own timeout and retries. Raft sees
+// success only if the follower has accepted all of them.
 func (t *backoffTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
+	for _, part := range splitAppend(q) {
+		*a = raft.AppendEntriesResponse{}
+		err := t.appendWithRetries(id, to, part, a)
+		if err != nil || !a.Success {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *backoffTransport) appendWithRetries(id raft.ServerID, to raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
 	heartbeat := isHeartbeat(q)
 	q, err := guardOutgoing(q)
 	if err != nil {
