@@ -129,6 +129,9 @@ func (w *peerMonitor) checkPeerStates(now time.Time) {
 			r.log.Warn("replica put back", "name", c.name, "had", c.had, "has", c.has, "advice", "never restore a data directory: acknowledged changes can be lost")
 		}
 		r.peers.update(c.id, func(c *peerState) {
+			if c.report.AppliedIndex != c.progress.index || !c.isReachable(now) {
+				c.progress = progress{c.report.AppliedIndex, now}
+			}
 			if c.report.AppliedIndex >= target {
 				c.behind = time.Time{}
 			} else if c.behind.IsZero() {

@@ -31,9 +31,10 @@ type peerState struct {
 
 	skew      time.Duration // how far the peer's clock is off, at least; positive if it is ahead
 	behind    time.Time     // when the peer started to lag behind the highest applied index
-	compared  uint64        // index of the last hash compared
-	differs   time.Time     // when its hash first differed; zero if it matches
-	differsAt uint64        // first index at which the hash differed
+	progress  progress
+	compared  uint64    // index of the last hash compared
+	differs   time.Time // when its hash first differed; zero if it matches
+	differsAt uint64    // first index at which the hash differed
 
 	putBack  time.Time // when it restarted from a stale data directory; zero if never
 	had, has uint64    // its applied index before and after that restart

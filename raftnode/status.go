@@ -240,6 +240,25 @@ const maxClockSkew = time.Second
 // it is reported as lagging.
 const lagThreshold = 5 * time.Second
 
+// stallThreshold is how long a lagging replica must stay at one index before it is reported as stalled.
+const stallThreshold = 30 * time.Second
+
+// progress is a replica's applied index, and since when it is known to have been there.
+type progress struct {
+	index uint64
+	since time.Time
+}
+
+// stallProblems reports a lagging replica that has applied nothing for stallThreshold, although there was a leader.
+func (s *Status) stallProblems(name string, p progress, behind, now time.Time) []Problem {
+	since := slices.MaxFunc([]time.Time{p.since, behind, s.LeaderSince}, time.Time.Compare)
+	if s.Leader == "" || now.Sub(since) < stallThreshold {
+		return nil
+	}
+	return []Problem{{Code: problem.ReplicationStalled, Replica: name, Since: since,
+		Detail: fmt.Sprintf("no progress beyond index %d; the leader is %s", p.index, s.LeaderName)}}
+}
+
 // gapThreshold is how long a gap in the archive must persist before it is reported. Most gaps are
 // backfilled immediately.
 const gapThreshold = 10 * time.Second
@@ -267,6 +286,7 @@ func (r *Replica) Problems() []Problem {
 	}
 	if t := r.behind.Load(); t != nil && now.Sub(*t) >= lagThreshold {
 		list = append(list, Problem{Code: problem.Lagging, Replica: r.cfg.Name, Since: *t, Detail: fmt.Sprintf("at index %d", s.AppliedIndex)})
+		list = append(list, s.stallProblems(r.cfg.Name, progress{s.AppliedIndex, r.State().At}, *t, now)...)
 	}
 	if o := r.diverged.Load(); o != nil {
 		list = append(list, Problem{Code: problem.StateDiffers, Replica: r.cfg.Name, Since: o.Since,
@@ -302,6 +322,7 @@ func (r *Replica) Problems() []Problem {
 		if !p.behind.IsZero() && now.Sub(p.behind) >= lagThreshold {
 			list = append(list, Problem{Code: problem.Lagging, Replica: name, Since: p.behind,
 				Detail: fmt.Sprintf("at index %d, %d behind", p.report.AppliedIndex, int64(s.AppliedIndex)-int64(p.report.AppliedIndex))})
+			list = append(list, s.stallProblems(name, p.progress, p.behind, now)...)
 		}
 		if p.skew.Abs() >= maxClockSkew {
 			list = append(list, Problem{Code: problem.ClockSkew, Replica: name, Detail: describeSkew(p.skew, r.cfg.Name)})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -86,5 +88,50 @@ func TestProblemsAndMetrics(t *testing.T) {
 				t.Errorf("%s: %v", name, v)
 			}
 		}
+	})
+}
+
+func TestReplicaWithoutProgressIsStalled(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var target atomic.Value
+		permits := make(chan struct{})
+		c := newTestCluster(t, func(c *Config) {
+			c.RaftRPCs = func(kind RPCKind, to string, send func() error) error {
+				if kind == RPCAppend && to == target.Load() {
+					<-permits
+				}
+				return send()
+			}
+		})
+		trio := c.startTrio()
+		leader, others := c.awaitLeader(trio)
+		slow := others[0]
+		expectAfter := func(d time.Duration, want bool) {
+			t.Helper()
+			time.Sleep(d)
+			for _, r := range trio {
+				got := slices.ContainsFunc(r.Problems(), func(p Problem) bool { return p.Code == problem.ReplicationStalled && p.Replica == slow.name })
+				if got != want {
+					t.Errorf("%s: stalled is %t, want %t: %v", r.name, got, want, r.Problems())
+				}
+			}
+		}
+		expectAfter(stallThreshold, false)
+		target.Store(slow.ID())
+		register(t, leader, "w1")
+		expectAfter(stallThreshold/2, false)
+		expectAfter(stallThreshold, true)
+		for load, stuck := 1, slow.State().Index; slow.State().Index == stuck; load++ {
+			mustPropose(t, leader, statusCommand("w1", load))
+			time.Sleep(lagThreshold) // until every replica knows of the new index
+			permits <- struct{}{}
+			time.Sleep(time.Second)
+		}
+		expectAfter(lagThreshold, false)
+		if !slow.Lags() {
+			t.Errorf("the replica is at index %d of %d, want it to lag", slow.State().Index, leader.State().Index)
+		}
+		close(permits)
 	})
 }

@@ -152,7 +152,7 @@ func problemCases(t *testing.T) []problemCase {
 	// Package raftnode finds these problems, and the status passes them on.
 	for _, code := range []string{problem.NoLeader, problem.FewVoters, problem.ReplicaUnreachable, problem.Lagging, problem.StateDiffers,
 		problem.ClockSkew, problem.DiskFull, problem.DiskSlow, problem.DiskFails, problem.VersionsDiffer, problem.ArchiveGap,
-		problem.ChangesUndone, problem.PutBack, problem.LinkBroken} {
+		problem.ChangesUndone, problem.PutBack, problem.LinkBroken, problem.ReplicationStalled} {
 		cases = append(cases, problemCase{code, nil, func(in *Input) { in.RaftProblems = []raftnode.Problem{{Code: code, Replica: "lb2"}} }})
 	}
 	// Each replica finds these problems itself, and lists them in its report.

@@ -26,12 +26,13 @@ func WhyNotFormed(f *admin.Forming) (lines []string) {
 // causes holds the messages for replica problems that explain a degraded cluster whose voters are
 // all reachable.
 var causes = map[string]string{
-	problem.StateDiffers:  "the state of %s differs from the other replicas",
-	problem.DiskFull:      "the disk of %s is full",
-	problem.DiskFails:     "the disk of %s is failing",
-	problem.DiskSlow:      "the disk of %s is slow",
-	problem.Lagging:       "%s is lagging behind the leader",
-	problem.ConfigDiffers: "shared settings differ in %s's file",
+	problem.StateDiffers:       "the state of %s differs from the other replicas",
+	problem.DiskFull:           "the disk of %s is full",
+	problem.DiskFails:          "the disk of %s is failing",
+	problem.DiskSlow:           "the disk of %s is slow",
+	problem.ReplicationStalled: "%s is not catching up",
+	problem.Lagging:            "%s is lagging behind the leader",
+	problem.ConfigDiffers:      "shared settings differ in %s's file",
 }
 
 // HasClusterProblem reports whether a problem makes the cluster unsound.

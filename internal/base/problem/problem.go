@@ -24,6 +24,7 @@ const (
 	ReplicaUnreachable = "replica_unreachable"
 	LinkBroken         = "link_broken"
 	Lagging            = "lagging"
+	ReplicationStalled = "replication_stalled"
 	StateDiffers       = "state_differs"
 	ClockSkew          = "clock_skew"
 	DiskFull           = "disk_full"
@@ -168,6 +169,10 @@ var kinds = []Kind{
 		"A replica's `replica.zone` is not in `shared.zones`. The setting is ignored, and the replica's advertised address determines its zone.",
 		"Correct `replica.zone` and restart the replica.",
 		"Or add the zone to `shared.zones` with `quorate config apply`.", "cluster.md#zones"},
+	{ReplicationStalled, Warning, onCluster,
+		"A lagging replica has applied nothing for 30 seconds, although it is reachable and the cluster has a leader.",
+		"Check the replica's disk, and the bandwidth, packet loss and MTU between the leader and the replica.",
+		"On a slow link, raise `cluster.raft_multiplier` on every replica to give each transfer more time.", "troubleshooting.md#disk-full-slow-or-failing"},
 	{Lagging, Warning, onCluster,
 		"A replica has lagged behind the Raft log for 5 seconds and routes with outdated state. It is not ready while a ready replica has newer state.",
 		"Wait if the replica has just started. Otherwise check its free disk space, disk latency, CPU and network.", "", "troubleshooting.md#disk-full-slow-or-failing"},
