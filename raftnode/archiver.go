@@ -84,7 +84,7 @@ func (r *Replica) onEntriesReplaced(from uint64) {
 }
 
 // maxBackfillBytes limits the size of one backfill batch.
-const maxBackfillBytes = 4 << 20
+const maxBackfillBytes = 1 << 20
 
 // fetchMissing returns entries in the range (after, to] that the archive lacks. It reads them from
 // the local Raft log or, if they have been compacted or superseded, from another replica's archive.

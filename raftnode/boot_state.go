@@ -90,7 +90,7 @@ func loadBootState(s *logstore.Store) (bootState, error) {
 // replayLog applies the entries up to and including the given index. Decoding an entry takes about
 // as long as applying it, so the two steps run concurrently.
 func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
-	const chunk = 256
+	const chunkBytes = 16 << 10 // of encoded entries; decoded rules are many times larger
 	type command struct {
 		index, term uint64
 		entry       fsm.Entry
@@ -99,9 +99,9 @@ func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
 	g, ctx := errgroup.WithContext(context.Background())
 	g.Go(func() error {
 		defer close(read)
-		for from := b.Last + 1; from <= last; from += chunk {
+		for i := b.Last + 1; i <= last; {
 			var commands []command
-			for i := from; i <= min(last, from+chunk-1); i++ {
+			for size := 0; i <= last && size < chunkBytes; i++ {
 				var l raft.Log
 				if err := s.GetLog(i, &l); err != nil {
 					return fmt.Errorf("read Raft log entry %d: %w", i, err)
@@ -114,6 +114,7 @@ func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
 					return err
 				}
 				commands = append(commands, command{l.Index, l.Term, e})
+				size += len(l.Data)
 			}
 			select {
 			case read <- commands:

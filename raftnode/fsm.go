@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
 // Applied is a state together with the position of the log entry that produced it.
@@ -69,6 +70,7 @@ type raftFSM struct {
 	committed atomic.Pointer[Applied] // the state built from committed entries
 	restores  atomic.Uint64
 	saved     atomic.Uint64 // index of the last command in the newest snapshot
+	excess    atomic.Int64  // logstore.Excess of the entries applied since limitLogSize last compacted the log
 
 	applyMu       sync.Mutex // serializes state changes, including their callbacks
 	servingBoot   bool       // whether the boot state is still published
@@ -187,6 +189,7 @@ func (m *raftFSM) Apply(l *raft.Log) any {
 		return err
 	}
 	m.commit(&now)
+	m.excess.Add(logstore.Excess(l))
 	if m.cfg.OnCommit != nil {
 		m.cfg.OnCommit(was, now, e, results)
 	}

@@ -36,9 +36,7 @@ func (r *Replica) raftConfig() *raft.Config {
 	c.MaxAppendEntries = 256
 	c.ShutdownOnRemove = false
 	c.SnapshotThreshold = r.cfg.SnapshotThreshold
-	// SnapshotInterval is how often Raft checks SnapshotThreshold. At 30 s, a replica in a crash
-	// loop never took a snapshot, and each restart had more entries to replay.
-	c.SnapshotInterval = 2 * time.Second
+	c.SnapshotInterval = snapshotInterval
 	c.TrailingLogs = r.cfg.TrailingLogs
 	c.NoLegacyTelemetry = true
 	c.Logger = newRaftLogger(r.log)

@@ -270,7 +270,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		archive.Wait()
 	}()
 
-	var port, duties sync.WaitGroup
+	var port, duties, compaction sync.WaitGroup
 	duties.Go(func() { r.pauses.run(r.done) })
 	duties.Go(func() { r.watchDisk(r.done) })
 
@@ -299,6 +299,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 	} {
 		duties.Go(func() { duty(r.done) })
 	}
+	compaction.Go(func() { r.limitLogSize(r.done) })
 	if err := r.checkStandalone(); err != nil {
 		r.fail(err)
 	}
@@ -329,6 +330,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 	err = stopped.Error()
 	shut()
 	port.Wait()
+	compaction.Wait()
 	if cause := context.Cause(r.done); !errors.Is(cause, ErrStopped) {
 		err = errors.Join(cause, err)
 	}

@@ -221,6 +221,23 @@ func (w *Writer) Run(ctx context.Context) error {
 	}
 }
 
+// Sync makes the queued records durable. It returns the index up to which the archive needs no more
+// entries from Config.Missing. Run must be running.
+func (w *Writer) Sync(ctx context.Context) (complete uint64, err error) {
+	w.callInRun(ctx, func() {
+		w.drainQueue(nil)
+		if w.live != nil {
+			err = w.live.f.Sync()
+			complete = w.last
+		}
+	})
+	gaps, _ := w.Gaps()
+	for _, g := range gaps {
+		complete = min(complete, g.From-1)
+	}
+	return complete, errors.Join(err, ctx.Err())
+}
+
 func (w *Writer) close() error {
 	if w.live == nil {
 		return nil

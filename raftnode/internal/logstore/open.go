@@ -23,7 +23,7 @@ import (
 type Config struct {
 	Dir    string       // the data directory, locked by the caller; the files are in its subdirectory raft
 	Retain int          // number of snapshots to retain; default 2
-	Cache  int          // number of recent entries to cache; default 512
+	Cache  int          // number of recent entries to cache; default 16, because entries can be large
 	Spare  uint64       // disk space that file compaction must leave free, in bytes
 	Log    *slog.Logger // default: discard
 	Raft   hclog.Logger // logger for Raft's snapshot store; default: discard
@@ -68,7 +68,7 @@ type Disk interface {
 // crash between installing the snapshot and deleting the log.
 func Open(c Config) (*Store, error) {
 	c.Retain = cmp.Or(c.Retain, 2)
-	c.Cache = cmp.Or(c.Cache, 512)
+	c.Cache = cmp.Or(c.Cache, 16)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Raft == nil {
 		c.Raft = hclog.NewNullLogger()
