@@ -219,3 +219,24 @@ func TestLastUseIsKeptUntilTheTokenIsRevoked(t *testing.T) {
 		wantEqual(t, "the uses", a.TokenUses(), map[string]time.Time{"bob": used, "view": used, "admin": time.Now()})
 	})
 }
+
+func TestOnlyAnExpiredTokenMakesRoomAtTheLimit(t *testing.T) {
+	st, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 6})
+	add := func(name string, expires int64) {
+		st, _ = fsm.Preview(st, fsm.AddToken(fsm.Token{Name: name, Role: "view", Expires: expires}))
+	}
+	want := func(name, obstacle string) {
+		t.Helper()
+		if got := tokenInTheWay(st, fsm.Token{Name: name, Role: "view"}); got != obstacle {
+			t.Errorf("%q is in the way of %s, want %q", got, name, obstacle)
+		}
+	}
+	add("expired", 1)
+	add("current", time.Now().Add(time.Hour).UnixMilli())
+	want("next", "")
+	for i := range 1000 {
+		add(fmt.Sprint(i), 0)
+	}
+	want("next", "expired")
+	want("current", "")
+}

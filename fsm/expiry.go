@@ -27,11 +27,13 @@ func (s *State) Due() int64 {
 	soonest(at, 0)
 	_, at = s.tombstonesByTime.first()
 	soonest(at, tombstoneMillis)
+	_, at = s.firstExpiringToken()
+	soonest(at, expiredTokenMillis)
 	return due
 }
 
-// expire deletes the records that are due. It visits no others, so its cost does not grow with the
-// size of the state.
+// expire deletes the records that are due. Apart from the tokens, it visits no others, so its cost
+// does not grow with the size of the state.
 func (s *State) expire(r *Result) {
 	now := s.Time()
 	for name, at := s.removed.first(); at != 0 && at+s.removeDelay() <= now; name, at = s.removed.first() {
@@ -44,6 +46,7 @@ func (s *State) expire(r *Result) {
 		s.dropTombstone(JVMRoute(name))
 		r.nodeChanged(JVMRoute(name))
 	}
+	s.dropExpiredTokens(now - expiredTokenMillis)
 	for o := s.dedupe.oldest(); o != nil && o.Time+dedupeMillis <= now; o = s.dedupe.oldest() {
 		s.dropOldestOutcome()
 	}

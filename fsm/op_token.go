@@ -42,6 +42,9 @@ func (*State) validateToken(c *Command) string {
 func (t applier) applyToken() {
 	token := *t.c.Token
 	_, exists := t.findToken(token.Name)
+	if token.Role != "" && !exists && len(t.tokens) == maxTokens {
+		t.dropExpiredTokens(t.Time())
+	}
 	detail := token.Name + " revoked"
 	switch {
 	case token.Role == "" && !exists:

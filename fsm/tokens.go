@@ -31,6 +31,34 @@ func (s *State) putToken(t *Token) {
 	s.tokens = replaceRecord(s, s.tokens, at, had, kindToken, t.Name, (*Token).write, t, t.Role != "")
 }
 
+// From tokenExpirySchema on, a token is deleted expiredTokenMillis after it has expired. Until then, its
+// user can find out why it is refused, and a clock that is some hours ahead destroys nothing.
+const (
+	tokenExpirySchema  = 7
+	expiredTokenMillis = 24 * 3600_000
+)
+
+// firstExpiringToken returns the token that is next to be deleted and the time of its expiry, or nil and 0.
+func (s *State) firstExpiringToken() (first *Token, at int64) {
+	if s.Schema() < tokenExpirySchema {
+		return nil, 0
+	}
+	for _, t := range s.tokens {
+		expiry := max(t.Expires, t.Since) // Expires comes from the clock of any replica, which can be behind
+		if t.Expires != 0 && (first == nil || expiry < at) {
+			first, at = t, expiry
+		}
+	}
+	return first, at
+}
+
+// dropExpiredTokens deletes the tokens that had expired at the given time.
+func (s *State) dropExpiredTokens(by int64) {
+	for t, at := s.firstExpiringToken(); t != nil && at <= by; t, at = s.firstExpiringToken() {
+		s.putToken(&Token{Name: t.Name})
+	}
+}
+
 // skipTokens reports the tokens that only the backup has. They may have been revoked, even in a
 // cluster that has since been lost.
 func (r *restorePlanner) skipTokens() {

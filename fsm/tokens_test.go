@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -35,6 +36,39 @@ func TestSchema5FeaturesSayWhatToRun(t *testing.T) {
 		for _, c := range []Command{{Op: OpToken}, {Op: OpSettings, Settings: &settings}, startCommand("green"), {Op: OpDrain, Load: 1}} {
 			if why := raisedState(t, version).NotYet(&c); strings.HasSuffix(why, "`quorate upgrade finalize`") == (version == 5) {
 				t.Errorf("%s in schema %d: %q", c.Op, version, why)
+			}
+		}
+	}
+}
+
+func TestExpiredTokensAreDeletedAfterADayOrAtTheLimit(t *testing.T) {
+	for _, schema := range []uint16{tokenExpirySchema - 1, tokenExpirySchema} {
+		s := mustAccept(t, raisedState(t, schema), AddToken(Token{Name: "permanent", Role: "view"}))
+		expiry := s.Time() + 3600_000
+		for i := range maxTokens - 1 {
+			s, _ = Preview(s, AddToken(Token{Name: strconv.Itoa(i), Role: "view", Expires: expiry + int64(i)}))
+		}
+		if isDue := s.Due() == expiry+expiredTokenMillis; isDue != (schema == tokenExpirySchema) {
+			t.Errorf("schema %d: due at %d", schema, s.Due())
+		}
+		add, tick := AddToken(Token{Name: "next", Role: "view"}), Command{Op: OpTick}
+		for _, c := range []struct {
+			after   int64
+			command Command
+			want    int
+		}{
+			{-1, add, maxTokens},
+			{9, add, maxTokens - 9},
+			{expiredTokenMillis - 1, tick, maxTokens},
+			{expiredTokenMillis, tick, maxTokens - 1},
+			{2 * expiredTokenMillis, tick, 1},
+		} {
+			if schema < tokenExpirySchema {
+				c.want = maxTokens
+			}
+			next, _, _ := Apply(s, Entry{Schema: 1, Time: expiry + c.after, Commands: []Command{c.command}})
+			if got := len(next.Tokens()); got != c.want || next.Hash() != next.HashFromNothing() {
+				t.Errorf("schema %d, %s after %d ms: %d tokens, want %d", schema, c.command.Op, c.after, got, c.want)
 			}
 		}
 	}
