@@ -1,8 +1,10 @@
 package mcmp
 
 import (
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -20,7 +22,7 @@ const workerAgent = "ClusterListener/"
 type infoFilter struct {
 	mu      sync.Mutex
 	learned map[string][]fsm.JVMRoute // routes of rejected CONFIGs, by source address; guarded by mu
-	partial map[string]bool           // addresses whose last INFO reply was filtered; guarded by mu
+	partial map[string]time.Time      // when each address got its last INFO reply, if that was filtered; guarded by mu
 }
 
 // maxUnfilteredWorkers is the largest number of workers that an unknown address receives in full.
@@ -28,7 +30,7 @@ type infoFilter struct {
 const maxUnfilteredWorkers = 1000
 
 func newInfoFilter() *infoFilter {
-	return &infoFilter{learned: map[string][]fsm.JVMRoute{}, partial: map[string]bool{}}
+	return &infoFilter{learned: map[string][]fsm.JVMRoute{}, partial: map[string]time.Time{}}
 }
 
 // nodesFor returns the nodes associated with source. If there are none and the cluster is small, it
@@ -43,7 +45,7 @@ func (h *infoFilter) nodesFor(source string, st *fsm.State) []*fsm.Node {
 	if len(nodes) == st.WorkerCount() {
 		delete(h.partial, source)
 	} else {
-		h.partial[source] = true
+		h.partial[source] = time.Now()
 	}
 	return nodes
 }
@@ -53,9 +55,25 @@ func (h *infoFilter) nodesFor(source string, st *fsm.State) []*fsm.Node {
 func (h *infoFilter) wasOmitted(source string, n *fsm.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.partial[source] || isAtSource(n, source) || slices.Contains(h.learned[source], n.Route) {
+	if h.partial[source].IsZero() || isAtSource(n, source) || slices.Contains(h.learned[source], n.Route) {
 		return false
 	}
 	h.learned[source] = append(h.learned[source], n.Route)
 	return true
+}
+
+// maxConfigDelay is far longer than a worker takes from INFO to CONFIG.
+const maxConfigDelay = 5 * time.Minute
+
+// prune forgets old replies, and the workers that are no longer registered.
+func (h *infoFilter) prune(holderOf func(fsm.JVMRoute) *fsm.Node) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.partial, func(_ string, at time.Time) bool { return time.Since(at) > maxConfigDelay })
+	for source, routes := range h.learned {
+		h.learned[source] = slices.DeleteFunc(routes, func(r fsm.JVMRoute) bool { return holderOf(r) == nil })
+		if len(h.learned[source]) == 0 {
+			delete(h.learned, source)
+		}
+	}
 }

@@ -173,6 +173,7 @@ func (s *Server) pruneLastSeen() {
 	pruned := s.lastSeen.prune(func(r fsm.JVMRoute) bool { return holderOf(r) != nil }, time.Now())
 	if pruned {
 		s.registrations.prune(holderOf, stored.Time())
+		s.infoFilter.prune(holderOf)
 	}
 }
 

@@ -21,6 +21,7 @@ type sourceLimiter struct {
 
 	mu      sync.Mutex
 	sources map[netip.Addr]*rate.Limiter // guarded by mu
+	swept   time.Time                    // when full buckets, which are equivalent to new ones, were last deleted; guarded by mu
 	others  *rate.Limiter
 }
 
@@ -44,12 +45,9 @@ func (l *sourceLimiter) forSource(source netip.Addr) *rate.Limiter {
 	if r := l.sources[source]; r != nil {
 		return r
 	}
-	if len(l.sources) >= maxSources {
-		for a, r := range l.sources { // evict sources with a full token bucket, which is equivalent to a new one
-			if r.Tokens() >= float64(l.burst) {
-				delete(l.sources, a)
-			}
-		}
+	if len(l.sources) >= maxSources || time.Since(l.swept) >= time.Minute {
+		l.swept = time.Now()
+		maps.DeleteFunc(l.sources, func(_ netip.Addr, r *rate.Limiter) bool { return r.Tokens() >= float64(l.burst) })
 	}
 	if len(l.sources) >= maxSources {
 		return l.others
@@ -59,7 +57,7 @@ func (l *sourceLimiter) forSource(source netip.Addr) *rate.Limiter {
 	return r
 }
 
-// A logThrottle allows one log message per key and period, or only one ever if the period is 0.
+// A logThrottle allows one log message per key and period.
 // When it is full, it suppresses the messages for new keys.
 type logThrottle struct {
 	period time.Duration
@@ -77,11 +75,11 @@ func (o *logThrottle) shouldLog(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
-	old := func(t time.Time) bool { return o.period > 0 && now.Sub(t) >= o.period }
+	old := func(t time.Time) bool { return now.Sub(t) >= o.period }
 	if t, ok := o.seen[key]; ok && !old(t) {
 		return false
 	}
-	if len(o.seen) >= maxSources && now.Sub(o.swept) >= time.Second { // a sweep visits every key, so limit its frequency
+	if now.Sub(o.swept) >= time.Second { // a sweep visits every key, so limit its frequency
 		o.swept = now
 		maps.DeleteFunc(o.seen, func(_ string, t time.Time) bool { return old(t) })
 	}

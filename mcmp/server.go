@@ -175,7 +175,7 @@ func New(c Config) (*Server, error) {
 		log:                c.Log,
 		rate:               newSourceLimiter(c.Rate, c.Burst),
 		refusalLog:         newLogThrottle(time.Minute),
-		addressMismatchLog: newLogThrottle(0),
+		addressMismatchLog: newLogThrottle(time.Hour),
 		lastSeen:           newLastSeenTracker(c.StartTime),
 		infoFilter:         newInfoFilter(),
 		registrations:      newRegistrations(),
