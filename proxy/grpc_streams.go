@@ -33,7 +33,11 @@ func (t *http2Transport) detectStream(silent bool) {
 	c := &t.call
 	c.clientStreams = c.clientStreams || silent && c.awaitsMessage.Load()
 	c.serverStreams = c.serverStreams || t.isServerStream(silent)
-	if t.streaming || !c.clientStreams && !c.serverStreams {
+	if t.streaming {
+		t.dropRouting()
+		return
+	}
+	if !c.clientStreams && !c.serverStreams {
 		return
 	}
 	t.beginStream()
@@ -41,6 +45,7 @@ func (t *http2Transport) detectStream(silent bool) {
 	if c.clientStreams || c.deadline == 0 && t.x.matched.ResponseTimeout(0) == 0 {
 		t.useStreamTimeout()
 	}
+	t.dropRouting()
 }
 
 // isServerStream reports whether the response has carried a message and continues, or is that of a subscription

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/tunnel"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // Tunnels, gRPC streams and server-sent event streams stay open indefinitely. They therefore do not count towards
@@ -71,6 +72,18 @@ func (w *roundTrip) addStreams(n int32) {
 	w.u.node.AddStreams(int64(n))
 	if x := w.x; !x.grpc { // a silent call may be hung
 		x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddStreams(n)
+	}
+}
+
+// dropRouting keeps a stream from retaining an old routing table and its rules. It does nothing until the
+// client has the response headers, because a retry or an error page needs the rules.
+func (w *roundTrip) dropRouting() {
+	x := w.x
+	hasSentHeaders := x.result.status != 0 && len(x.out) == 0 && !x.response.compression.Active()
+	if hasSentHeaders || w.tunnel != nil {
+		x.attempt.decision.DropTable()
+		x.matched.Count()
+		x.matched = route.Matched{}
 	}
 }
 

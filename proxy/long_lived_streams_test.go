@@ -7,10 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
+	"weak"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
@@ -243,3 +246,20 @@ func TestDrainInjectsNothingIntoOtherProtocols(t *testing.T) {
 
 // goingAwayFrame is an unmasked Close frame with status 1001.
 var goingAwayFrame = []byte{0x88, 2, 0x03, 0xe9}
+
+func TestStreamKeepsNoOldTable(t *testing.T) {
+	for kind := range streamKinds {
+		t.Run(kind, func(t *testing.T) {
+			r := startStreams(t, kind, nil)
+			r.setRules(fsm.Rule{BodyBytes: new(int64(1000))})
+			table := weak.Make(r.Table())
+			openStream(t, r, kind)
+			testenv.Eventually(t, "the rule has counted the stream", func() bool { return r.Table().RuleCounters()[0].Requests == 1 })
+			r.setRules()
+			testenv.Eventually(t, "the old table is freed", func() bool {
+				runtime.GC()
+				return table.Value() == nil
+			})
+		})
+	}
+}

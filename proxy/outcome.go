@@ -108,6 +108,7 @@ func (w *roundTrip) establishStream() {
 		x.attempt.decision.RecordOutcome(x.result.outcome)
 	}
 	w.endSpans()
+	w.dropRouting()
 }
 
 // overdueAfter returns how long the worker must be silent before the status hears of a request that is still

@@ -91,6 +91,10 @@ func (d *Decision) End() {
 	}
 }
 
+// DropTable ends the reference to the table that made the decision. Call it only after the response
+// headers have been processed.
+func (d *Decision) DropTable() { d.table = nil }
+
 // SessionCookie returns the name of the session cookie at the time of the decision, even if the
 // worker has been removed since. d.Node must be set.
 func (d *Decision) SessionCookie() string {
