@@ -39,7 +39,7 @@ func (p *Proxy) collectWorkerMetrics(ch chan<- prometheus.Metric) {
 	}
 	for i := range samples {
 		s := &samples[i]
-		ch <- prometheus.MustNewConstSummary(descWorkerTimes, s.responses, s.duration.Seconds(), nil, s.label)
+		ch <- prometheus.MustNewConstSummary(descWorkerTimes, s.responses, s.seconds, nil, s.label)
 	}
 }
 
@@ -55,7 +55,7 @@ type workerSample struct {
 	counters  [len(workerCounters)]uint64
 	byClass   [len(codes)]float64 // responses by status class
 	responses uint64
-	duration  time.Duration
+	seconds   float64
 }
 
 func (p *Proxy) sampleWorker(n *route.Node) workerSample {
@@ -72,7 +72,7 @@ func (p *Proxy) sampleWorker(n *route.Node) workerSample {
 		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), saturated, float64(t.slots.Len())},
 		counters:  [...]uint64{t.health.ConnectFailures(), t.saturation.timeouts.Load(), n.Elected()},
 		responses: t.responses.Load(),
-		duration:  time.Duration(t.duration.Load()),
+		seconds:   t.durationSum.Seconds(t.duration.Load),
 	}
 	for class := 1; class < len(codes); class++ {
 		s.byClass[class] = float64(t.hour.Answers(class))

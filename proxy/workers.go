@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/hour"
@@ -217,6 +218,7 @@ type target struct {
 	retries        atomic.Uint64 // requests that were retried after they failed on the worker
 	responses      atomic.Uint64 // the number of responses included in the duration field
 	duration       atomic.Int64  // total response time in nanoseconds
+	durationSum    counters.DurationSum
 }
 
 // eachPool calls the given function for each connection pool of t.

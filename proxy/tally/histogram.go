@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/counters"
 )
 
 // A Histogram is a sharded histogram of durations. Each shard holds the sum in nanoseconds, one
@@ -14,6 +15,7 @@ type Histogram struct {
 	cells  cells
 	bounds []time.Duration
 	upper  []float64 // the bounds in seconds, as passed to NewHistogram
+	sum    counters.DurationSum
 }
 
 // NewHistogram returns a histogram with the given number of shards, rounded up to a power of two.
@@ -50,6 +52,7 @@ func (h *Histogram) Observe(shard int, d time.Duration) {
 }
 
 // Value returns the number of observations, their sum, and the cumulative count for each bound.
+// Unlike that of Metric, the sum wraps around at 292 years.
 func (h *Histogram) Value() (count uint64, sum time.Duration, upTo []uint64) {
 	upTo = make([]uint64, len(h.bounds))
 	for i := range upTo {
@@ -63,10 +66,11 @@ func (h *Histogram) Value() (count uint64, sum time.Duration, upTo []uint64) {
 // Metric returns the histogram as a Prometheus metric, in seconds. It panics if labels do not match
 // d.
 func (h *Histogram) Metric(d *prometheus.Desc, labels ...string) prometheus.Metric {
-	count, sum, upTo := h.Value()
+	count, _, upTo := h.Value()
+	seconds := h.sum.Seconds(func() int64 { return h.cells.sum(0) })
 	buckets := make(map[float64]uint64, len(upTo))
 	for i, n := range upTo {
 		buckets[h.upper[i]] = n
 	}
-	return prometheus.MustNewConstHistogram(d, count, sum.Seconds(), buckets, labels...)
+	return prometheus.MustNewConstHistogram(d, count, seconds, buckets, labels...)
 }
