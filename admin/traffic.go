@@ -31,7 +31,7 @@ type Hour struct {
 // applications and workers without requests.
 type RecentTraffic struct {
 	All          Rate                  `json:"all"`               // the whole cluster
-	Applications map[string]RecentRate `json:"applications"`      // each context path with requests; those beyond the first 1,000 are combined as `other`
+	Applications map[string]RecentRate `json:"applications"`      // each context path with requests
 	Sites        map[string]RecentRate `json:"sites,omitempty"`   // the same requests by [application](sites.md#naming-an-application), such as `shop.example/`
 	Workers      map[string]RecentRate `json:"workers"`           // each worker with requests
 	Missing      []string              `json:"missing,omitempty"` // the replicas that are not included

@@ -70,8 +70,8 @@ type stats struct {
 
 	balancers cowMap[string, balancerStats]
 	contexts  cowMap[appid.ID, contextStats]
-	paths     cowMap[string, hour.Meter] // the totals of all applications at a path
-	unmatched contextStats               // the requests that belong to no application
+	unmatched contextStats // the requests that belong to no application
+	series    applicationSeries
 }
 
 // A cowMap is a copy-on-write map from names to values. Reads take no lock.
@@ -104,13 +104,27 @@ func (b *cowMap[K, T]) getOrCreate(name K, create func() *T) *T {
 	return list[name]
 }
 
-// deleteFunc deletes the values whose names are selected.
-func (b *cowMap[K, T]) deleteFunc(selects func(K) bool) {
+// prune deletes the values that isObsolete selects. If there are any, it calls cleanUp, which can be nil,
+// with their names before another value can be created.
+func (b *cowMap[K, T]) prune(isObsolete func(K, *T) bool, cleanUp func([]K)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	list := maps.Clone(b.snapshot())
-	maps.DeleteFunc(list, func(name K, _ *T) bool { return selects(name) })
-	b.list.Store(&list)
+	var deleted []K
+	kept := map[K]*T{} // a clone would never shrink
+	for name, v := range b.snapshot() {
+		if isObsolete(name, v) {
+			deleted = append(deleted, name)
+		} else {
+			kept[name] = v
+		}
+	}
+	if len(deleted) == 0 {
+		return
+	}
+	b.list.Store(&kept)
+	if cleanUp != nil {
+		cleanUp(deleted)
+	}
 }
 
 // noBalancer is the metric label for requests that were not assigned to a balancer.
@@ -121,6 +135,7 @@ type balancerStats struct {
 	requests *tally.Group // request counts, indexed by status class
 	duration [6]*tally.Histogram
 	budget   budget.Budget
+	use      lastUse
 }
 
 func newStats() *stats {
@@ -250,9 +265,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	}
-	for id, c := range s.contexts.snapshot() {
-		c.collect(ch, tally.Label(string(id.Path)), tally.Label(id.Host))
-	}
+	s.series.collect(ch, s.contexts.snapshot())
 	ch <- s.counts.Metric(countRetries, descRetries, prometheus.CounterValue)
 	ch <- s.counts.Metric(countMoved, descMoved, prometheus.CounterValue)
 	table := p.Table()

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -129,18 +130,30 @@ func TestMetricsOfManyApplications(t *testing.T) {
 	for i := range maxContexts + 50 {
 		s.forApplication(appid.Parse("/app"+strconv.Itoa(i))).observe(2, time.Second)
 	}
+	s.series.update(s.contexts.snapshot())
 	for i := range maxApplications {
 		s.forApplication(appid.Parse("site"+strconv.Itoa(i)+"/app7")).observe(2, time.Second)
 	}
-	all := s.contexts.snapshot()
-	if len(all) != maxApplications+1 {
-		t.Errorf("%d applications", len(all))
+	all := maps.Clone(s.contexts.snapshot())
+	if len(all) != maxContexts+50+maxApplications {
+		t.Errorf("only %d applications are monitored", len(all))
 	}
-	for id, want := range map[string]uint64{"/app7": 1, "site7/app7": 1, "other": 50, "other/app7": maxContexts + 1} {
-		if got := all[appid.Parse(id)].responses[2].Load(); got != want {
-			t.Errorf("%s has %d responses, want %d", id, got, want)
+	wantResponses := func(byLabel map[string]float64) {
+		t.Helper()
+		s.series.update(all)
+		if len(s.series.byLabel) != maxApplications+2 {
+			t.Errorf("%d labels", len(s.series.byLabel))
+		}
+		for label, want := range byLabel {
+			if got := s.series.byLabel[appid.Parse(label)].responses[2]; got != want {
+				t.Errorf("%s has %v responses, want %v", label, got, want)
+			}
 		}
 	}
+	wantResponses(map[string]float64{"/app7": 1, "site0/app7": 1, "other": 50, "other/app7": maxContexts})
+	delete(all, appid.Parse("/app999")) // one of the others
+	delete(all, appid.Parse("site0/app7"))
+	wantResponses(map[string]float64{"/app7": 1, "other": 50, "other/app7": maxContexts})
 }
 
 // The hourly report counts all requests, and attributes each error to the responsible worker.

@@ -197,7 +197,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		p.undeployed.sweep(now, p.Table().State())
 		if now.Sub(pruned) >= pruneInterval {
 			pruned = now
-			p.stats.pruneApplications(p.Table().State())
+			p.pruneCounters(now)
 		}
 	}
 }

@@ -132,6 +132,14 @@ func (u *undeployments) has(id appid.ID) bool {
 	return u.byPath[id.Path][id.Host] != nil
 }
 
+// isInDemand reports whether clients have asked for an undeployed application in the current demandPeriod.
+func (u *undeployments) isInDemand(id appid.ID) bool {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	x := u.byPath[id.Path][id.Host]
+	return x != nil && x.demand.Load() > 0
+}
+
 // find returns the undeployed application that would have received a request, and counts the demand.
 // matched is the path of the
 // context that it went to instead, or "".

@@ -85,23 +85,44 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 	want("localhost", "/", "404 / vanished")
 }
 
-func TestDepartedApplicationsMakeRoomForNewOnes(t *testing.T) {
-	r := startProxy(t, nil)
-	r.register("w1", startWorker(t, respondWithName("w1")))
+func TestCountersLastWhileTheirApplicationMatters(t *testing.T) {
+	p, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now()
+	r := &rig{t: t, Proxy: p, state: fsm.New(), clock: now.UnixMilli()}
+	r.raiseSchema()
 	fail := func(path string) { r.stats.forApplication(appid.Parse(path)).meter.Add(outcome.WorkerError, 0, nil) }
-	fail("/")
-	for i := range maxContexts {
-		fail(fmt.Sprint("/preview-", i))
+	change := func(op fsm.Op, route fsm.JVMRoute, paths ...fsm.Path) {
+		r.apply(fsm.Command{Op: op, Route: route, Aliases: []string{"localhost"}, Contexts: paths})
 	}
-	r.stats.pruneApplications(r.state)
-	fail("/preview-7")
-	r.stats.pruneApplications(r.state)
-	fail("/new")
-	var got []string
-	for _, a := range r.ApplicationErrors() {
-		got = append(got, a.Context)
+	wantAfter := func(d time.Duration, want string) {
+		t.Helper()
+		r.pruneCounters(now.Add(d))
+		var got []string
+		for _, a := range r.ApplicationErrors() {
+			got = append(got, a.Context)
+		}
+		slices.Sort(got)
+		if strings.Join(got, " ") != want {
+			t.Errorf("after %v, the status knows %v, want %s", d, got, want)
+		}
 	}
-	if slices.Sort(got); !slices.Equal(got, []string{"/", "/new", "/preview-7"}) {
-		t.Errorf("the status knows %.200s", fmt.Sprint(got))
+	const all = "/ /busy /demanded /lost /retired /stopped"
+	for path := range strings.FieldsSeq(all) {
+		fail(path)
 	}
+	r.register("w1", &worker{addr: "127.0.0.1:1"})
+	r.register("w2", &worker{addr: "127.0.0.1:2"})
+	change(fsm.OpStop, "w1", "/stopped", "/demanded", "/retired")
+	change(fsm.OpRemove, "w1", "/demanded", "/retired")
+	change(fsm.OpEnable, "w2", "/lost")
+	change(fsm.OpExpire, "w2")
+	r.undeployed.byPath["/demanded"][""].demand.Add(1)
+	wantAfter(0, all)
+	wantAfter(time.Minute, all)
+	fail("/busy")
+	wantAfter(counterRetention, "/ /busy /demanded /lost /stopped")
+	wantAfter(2*outageRetention, "/ /demanded /stopped")
 }

@@ -127,8 +127,7 @@ type Minute struct {
 	Workers      map[string]Recent `json:"workers"`
 }
 
-// Application returns the meter of a context path. Only Forget removes a meter, so the caller must
-// bound the number of paths.
+// Application returns the meter of a context path. Only Forget removes a meter.
 func (t *Traffic) Application(path string) *Meter {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,6 +6,7 @@
 package hour
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -126,16 +127,36 @@ func (t *Traffic) tickLocked(now time.Time, up time.Duration) {
 func (t *Traffic) appendStep(s Step, end time.Duration) {
 	t.steps[t.count%Steps] = s
 	if t.count++; t.count%(Steps/(periods-1)) == 0 {
-		for route, w := range t.workers {
-			if w.rotate(); w.gone && w.lastHour().Requests == 0 {
-				delete(t.workers, route)
-			}
+		for _, w := range t.workers {
+			w.rotate()
 		}
 	}
+	t.pruneWorkers()
 	t.advanceWindows(end)
 }
 
-// Worker returns the counters of a worker. They are kept for an hour after a call to Leave, because
+// minDepartedWorkers is the number of removed workers whose counters even a small cluster keeps.
+const minDepartedWorkers = 50
+
+// pruneWorkers deletes the removed workers without requests in the last hour. Of the others, it keeps the
+// latest, up to the number of registered workers: if there are more, their names are not being reused.
+func (t *Traffic) pruneWorkers() {
+	var departed []*Worker
+	for route, w := range t.workers {
+		if w.gone && w.lastHour().Requests == 0 {
+			delete(t.workers, route)
+		} else if w.gone {
+			departed = append(departed, w)
+		}
+	}
+	slices.SortFunc(departed, func(a, b *Worker) int { return b.leftAt - a.leftAt })
+	limit := max(minDepartedWorkers, len(t.workers)-len(departed))
+	for _, w := range departed[min(limit, len(departed)):] {
+		delete(t.workers, w.route)
+	}
+}
+
+// Worker returns the counters of a worker. They are kept for up to an hour after a call to Leave, because
 // most workers return after a redeployment.
 func (t *Traffic) Worker(route string) *Worker {
 	t.mu.Lock()
@@ -154,7 +175,7 @@ func (t *Traffic) Leave(route string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if w := t.workers[route]; w != nil {
-		w.gone = true
+		w.gone, w.leftAt = true, t.count
 	}
 }
 

@@ -24,6 +24,7 @@ type Worker struct {
 	sessions      [periods]sketch
 	totalsAtStart [periods][2]uint64 // total requests and errors at the start of each period; guarded by Traffic.mu
 	gone          bool               // not currently registered; guarded by Traffic.mu
+	leftAt        int                // the step in which it was removed; guarded by Traffic.mu
 }
 
 // Answered counts a response. The class argument is the first digit of its status code. The session
