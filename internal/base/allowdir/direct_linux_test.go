@@ -74,3 +74,18 @@ func TestADeletedFileProvesNothingAboutCases(t *testing.T) {
 		t.Error("its directory is proven")
 	}
 }
+
+func TestWithoutOpenat2AFileIsStillOpenedWithoutLinks(t *testing.T) {
+	openat2 = func(int, string, *unix.OpenHow) (int, error) { return -1, unix.ENOSYS }
+	defer func() { openat2 = unix.Openat2 }()
+	x := newTree(t, "www/css/a")
+	x.link(os.Symlink, "css", "www/directory")
+	x.link(os.Symlink, "css/a", "www/file")
+	for name, want := range map[string]error{"css/a": nil, "css/b": unix.ENOENT, "directory/a": unix.ENOTDIR, "file": unix.ELOOP} {
+		f, err := openWithoutLinks(realPath(x.path("www")) + "/" + name)
+		f.Close()
+		if err != want {
+			t.Errorf("%s: got %v, want %v", name, err, want)
+		}
+	}
+}

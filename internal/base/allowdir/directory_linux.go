@@ -3,6 +3,7 @@ package allowdir
 import (
 	"io/fs"
 	"os"
+	"path"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -38,20 +39,27 @@ func (d *directory) openFile(name string) (*os.File, error) {
 
 // openBelow opens a path without ".." one segment at a time, and fails at a symbolic link.
 func openBelow(dir int, name string, flags int) (*os.File, error) {
-	segment, rest, more := strings.Cut(name, "/")
-	if !more {
-		fd, err := openAt(dir, segment, flags|unix.O_NOFOLLOW)
-		if err != nil {
-			return nil, err
-		}
-		return os.NewFile(uintptr(fd), segment), nil
-	}
-	next, err := openAt(dir, segment, searchFlags|unix.O_NOFOLLOW)
+	fd, err := openSegments(dir, name, flags)
 	if err != nil {
 		return nil, err
 	}
+	return os.NewFile(uintptr(fd), path.Base(name)), nil
+}
+
+func openSegments(dir int, name string, flags int) (int, error) {
+	segment, rest, more := strings.Cut(name, "/")
+	if !more {
+		return openAt(dir, segment, flags|unix.O_NOFOLLOW)
+	}
+	if segment == "" && dir == unix.AT_FDCWD { // the start of an absolute path
+		segment = "/"
+	}
+	next, err := openAt(dir, segment, searchFlags|unix.O_NOFOLLOW)
+	if err != nil {
+		return -1, err
+	}
 	defer unix.Close(next)
-	return openBelow(next, rest, flags)
+	return openSegments(next, rest, flags)
 }
 
 func openAt(dir int, name string, flags int) (int, error) {
@@ -64,10 +72,14 @@ func openAt(dir int, name string, flags int) (int, error) {
 
 const canOpenWithoutLinks = true
 
-// openWithoutLinks opens an absolute path for reading. It fails if any segment is a symbolic link, and
-// before Linux 5.6.
+var openat2 = unix.Openat2 // tests replace it
+
+// openWithoutLinks opens an absolute path for reading. It fails if any segment is a symbolic link.
 func openWithoutLinks(name string) (*os.File, error) {
-	fd, err := unix.Openat2(unix.AT_FDCWD, name, &unix.OpenHow{Flags: openFlags | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
+	fd, err := openat2(unix.AT_FDCWD, name, &unix.OpenHow{Flags: openFlags | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS})
+	if err == unix.ENOSYS { // before Linux 5.6, and with systemd's RestrictSUIDSGID
+		fd, err = openSegments(unix.AT_FDCWD, path.Clean(name), openFlags)
+	}
 	if err != nil {
 		return nil, err
 	}
