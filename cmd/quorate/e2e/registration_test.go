@@ -205,7 +205,7 @@ func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 		{"CONFIG", e2ekit.ConfigBody("w1", port), "worker registered"},
 		{"ENABLE-APP", e2ekit.AppBody("w1", "/shop"), "context enabled"},
 		{"STATUS", e2ekit.StatusBody("w1", 80), "worker changed"},
-		{"STATUS", e2ekit.StatusBody("w1", 40), "worker changed"},
+		{"STATUS", e2ekit.StatusBody("w1", 0), "worker changed"},
 		{"DISABLE-APP", e2ekit.AppBody("w1", "/shop"), "context disabled"},
 		{"STOP-APP", e2ekit.AppBody("w1", "/shop"), "context stopped"},
 	} {

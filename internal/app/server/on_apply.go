@@ -21,6 +21,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 	if s.proxy == nil { // the proxy is not open yet; openTraffic builds the first routing table
 		return
 	}
+	before := s.proxy.Table().State()
 	s.updateTable(a, results)
 	s.recentSettings.Note(a, false)
 	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Op == fsm.OpToken }) {
@@ -33,7 +34,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 			s.mcmp.Registered(c.Source, c.Route)
 		}
 		for _, v := range results[i].Events {
-			logEvent(s.applyLog.Logger, a, &e.Commands[i], v)
+			logEvent(s.applyLog.Logger, before, a, &e.Commands[i], v)
 		}
 	}
 	s.recordLastChange(a.Index, e, results)
@@ -73,7 +74,7 @@ var contextMessages = map[string]string{
 }
 
 // logEvent writes an event to the process log. docs/logging.md lists the messages and their keys.
-func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event) {
+func logEvent(log *slog.Logger, before *fsm.State, a raftnode.Applied, c *fsm.Command, v fsm.Event) {
 	worker := func(more ...any) []any {
 		return append([]any{"worker", string(v.Route), "source", c.Source, "via", c.Replica, "index", a.Index}, more...)
 	}
@@ -87,6 +88,10 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		}
 	case fsm.EventStatus:
 		message, args = "worker changed", worker("what", v.Detail)
+		if n := before.Node(v.Route); n != nil && !n.Resync && n.Load > 0 && c.Load > 0 && c.Origin == fsm.FromWorker {
+			log.Debug(message, args...) // every worker can report a new load factor in every status interval
+			return
+		}
 	case fsm.EventEnable, fsm.EventDisable, fsm.EventStop, fsm.EventRemove:
 		if v.Op == fsm.EventRemove && v.Context == "" {
 			message, args = "worker removed", worker()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestSettingsAreLogged(t *testing.T) {
 	}
 	var b strings.Builder
 	for _, v := range results[2].Events {
-		logEvent(slog.New(slog.NewTextHandler(&b, nil)), raftnode.Applied{Index: 7, State: state}, &commands[2], v)
+		logEvent(slog.New(slog.NewTextHandler(&b, nil)), state, raftnode.Applied{Index: 7, State: state}, &commands[2], v)
 	}
 	if want := `msg="shared keys changed" what="rules 2 -> 2 (rules[1]: status)" by=ops via=lb1 index=7`; !strings.Contains(b.String(), want) {
 		t.Errorf("the log has %q, want %s", b.String(), want)
@@ -61,5 +62,24 @@ func TestRefusalEndsWhenTheRegistrationIsApplied(t *testing.T) {
 	}
 	if got := s.mcmp.Refused(); len(got) > 0 {
 		t.Errorf("after the registration: %+v", got)
+	}
+}
+
+func TestOnlyLoadFactorsThatChangeTheServiceAreLoggedAtInfo(t *testing.T) {
+	config := fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Host: "a", Port: 80, Type: "http"}}
+	state, _ := fsm.Preview(fsm.New(), config)
+	var logged []int
+	for _, load := range []int{80, 40, 0, 30, 20, -1} {
+		c := fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: load}
+		next, result := fsm.Preview(state, c)
+		var b bytes.Buffer
+		logEvent(slog.New(slog.NewTextHandler(&b, nil)), state, raftnode.Applied{State: next}, &c, result.Events[0])
+		if b.Len() > 0 {
+			logged = append(logged, load)
+		}
+		state = next
+	}
+	if !slices.Equal(logged, []int{80, 0, 30, -1}) {
+		t.Errorf("logged %v", logged)
 	}
 }
