@@ -15,6 +15,18 @@ type field struct {
 	tag   reflect.StructTag
 	index []int
 	typ   reflect.Type
+
+	// Thousands of rules have dozens of fields each, and reading a tag means scanning it.
+	isShort bool
+	preset  bool // the default is not the zero value
+}
+
+func newField(name string, from reflect.StructField) field {
+	f := field{name: name, tag: from.Tag, index: from.Index, typ: from.Type, isShort: from.Tag.Get("short") != ""}
+	v := reflect.New(f.typ).Elem()
+	setDefault(v, f.tag)
+	f.preset = !v.IsZero()
+	return f
 }
 
 // fieldLists caches the results of fieldsOf by type.
@@ -28,7 +40,7 @@ func fieldsOf(t reflect.Type) []field {
 	var fields []field
 	for _, f := range reflect.VisibleFields(t) {
 		if name := f.Tag.Get("key"); name != "" {
-			fields = append(fields, field{name, f.Tag, f.Index, f.Type})
+			fields = append(fields, newField(name, f))
 		}
 	}
 	fieldLists.Store(t, fields)
@@ -61,14 +73,14 @@ func isObjects(t reflect.Type) bool { return isList(t) && isSection(t.Elem()) }
 
 // isAuto reports whether t is an Auto[T].
 func isAuto(t reflect.Type) bool {
-	return t.Implements(reflect.TypeFor[interface{ automatic() }]())
+	return t.Kind() == reflect.Struct && t.Implements(reflect.TypeFor[interface{ automatic() }]())
 }
 
 // shortField returns the key of section type t that has the "short" tag. Its value can be written
 // in place of the whole section, such as a listener's address in place of the listener.
 func shortField(t reflect.Type) (field, bool) {
 	for _, f := range fieldsOf(t) {
-		if f.tag.Get("short") != "" {
+		if f.isShort {
 			return f, true
 		}
 	}
@@ -78,7 +90,11 @@ func shortField(t reflect.Type) (field, bool) {
 // setDefaults gives every key below the section v its default.
 func setDefaults(v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {
-		setDefault(v.FieldByIndex(f.index), f.tag)
+		fv := v.FieldByIndex(f.index)
+		fv.SetZero()
+		if f.preset {
+			setDefault(fv, f.tag)
+		}
 	}
 }
 

@@ -65,7 +65,7 @@ func LoadSent(name string, text []byte) (*Config, error) {
 // isolation, and does not read referenced files.
 func WrongBeside(name string, text []byte) []Error {
 	l := newLoader(name)
-	l.sent = true
+	l.sent, l.omitsShared = true, true
 	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
 	l.decodeText(root, text)
@@ -113,9 +113,10 @@ type loader struct {
 	misspelled []string // valid keys that the user probably meant when writing an unknown key
 	skipped    []skippedKey
 
-	onlyShared bool // see LoadShared
-	sent       bool // the text came from another host, so files must not be read
-	noFiles    bool // see Source.NoFiles
+	onlyShared  bool // see LoadShared
+	omitsShared bool // see WrongBeside
+	sent        bool // the text came from another host, so files must not be read
+	noFiles     bool // see Source.NoFiles
 }
 
 // fail adds an error for the value at path, unless that value already has an error from the same

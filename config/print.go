@@ -232,7 +232,7 @@ func formatFlow(v reflect.Value) string {
 	case isSection(v.Type()):
 		keys := []string{}
 		for _, f := range fieldsOf(v.Type()) {
-			if fv := v.FieldByIndex(f.index); !isDefault(fv, f.tag) {
+			if fv := v.FieldByIndex(f.index); (f.preset || !fv.IsZero()) && !isDefault(fv, f.tag) {
 				keys = append(keys, f.name+": "+formatFlow(fv))
 			}
 		}

@@ -36,12 +36,36 @@ func (l *loader) validate(root reflect.Value) {
 
 // checkValues validates each value against the tags of its key.
 func (l *loader) checkValues(root reflect.Value) {
+	// Most keys of a rule are unset, so the zero value is checked only once for each key.
+	type key struct {
+		tag reflect.StructTag
+		typ reflect.Type
+	}
+	acceptsZero := map[key]bool{}
 	walkLeaves(root, "", func(x leaf) {
-		if names := x.tag.Get("names"); names != "" {
-			l.checkNames(x, names)
+		if !x.value.IsZero() {
+			l.checkLeaf(x)
+			return
 		}
-		x.eachScalar(func(path string, v reflect.Value) { l.checkTags(path, v, x.tag) })
+		k := key{x.tag, x.value.Type()}
+		isValid, isKnown := acceptsZero[k]
+		if !isKnown {
+			trial := newLoader("")
+			trial.checkLeaf(x)
+			isValid = len(trial.errs.List) == 0
+			acceptsZero[k] = isValid
+		}
+		if !isValid {
+			l.checkLeaf(x)
+		}
 	})
+}
+
+func (l *loader) checkLeaf(x leaf) {
+	if names := x.tag.Get("names"); names != "" {
+		l.checkNames(x, names)
+	}
+	x.eachScalar(func(path string, v reflect.Value) { l.checkTags(path, v, x.tag) })
 }
 
 // addError adds an error for the key at path, at the position where the key was set. It does

@@ -69,6 +69,9 @@ func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node) {
 	if !l.withinLimits(top) {
 		return
 	}
+	if l.omitsShared && top.Kind == yaml.MappingNode {
+		_, top = splitShared(top)
+	}
 	if l.onlyShared && top.Kind == yaml.MappingNode {
 		shared, others := splitShared(top)
 		l.checkOtherSections(others)

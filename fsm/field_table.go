@@ -82,21 +82,17 @@ func newField[R, T any](key string, at func(*R) *T, k fieldCodec[T], first T, wr
 
 // fields yields the fields of t, including those in nested groups.
 func (t fieldTable[R]) fields() iter.Seq[*fieldSpec[R]] {
-	return func(yield func(*fieldSpec[R]) bool) {
-		for i := range t {
-			if t[i].group == nil {
-				if !yield(&t[i]) {
-					return
-				}
-				continue
-			}
-			for l := range t[i].group.fields() {
-				if !yield(l) {
-					return
-				}
-			}
+	return func(yield func(*fieldSpec[R]) bool) { t.yieldFields(yield) }
+}
+
+// yieldFields reports whether the iteration continues. Nested iterators would allocate for every record.
+func (t fieldTable[R]) yieldFields(yield func(*fieldSpec[R]) bool) bool {
+	for i := range t {
+		if t[i].group == nil && !yield(&t[i]) || !t[i].group.yieldFields(yield) {
+			return false
 		}
 	}
+	return true
 }
 
 func (t fieldTable[R]) write(w *writer, r *R) {
