@@ -235,7 +235,7 @@ type TrafficLimits struct {
 // HTTP2 configures HTTP/2 connections from clients.
 type HTTP2 struct {
 	MaxConcurrentStreams int  `key:"max_concurrent_streams" default:"100" max:"2147483647" doc:"Maximum number of concurrent requests per connection. 0: no limit"`
-	WindowBudget         Size `key:"window_budget" default:"256MiB" doc:"Memory for the larger flow-control windows that distant clients need for fast uploads, for all connections together. 0: at most 256KiB for each"`
+	WindowBudget         Size `key:"window_budget" default:"256MiB" doc:"Memory for the larger flow-control windows that distant clients need for fast uploads, for all connections together. Unless set, at most an eighth of the memory limit. 0: at most 256KiB for each"`
 }
 
 // PathRules configures the handling of paths that servers interpret differently.

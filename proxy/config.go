@@ -43,6 +43,7 @@ type Config struct {
 	Tuning                  // the initial values; Proxy.Tune replaces them
 	MaxStreams        int   // the maximum number of concurrent streams per HTTP/2 connection
 	WindowBudget      int64 // the bytes by which the receive windows of all HTTP/2 clients can grow
+	StrictWindows     bool  // WindowBudget also covers the first 192 KiB of each connection
 	Underscores       bool  // forward headers whose names contain "_"
 	Path              route.PathOptions
 	DisallowedMethods []string // methods that are refused with 405; CONNECT is always refused

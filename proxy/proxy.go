@@ -87,7 +87,7 @@ func New(c Config) (*Proxy, error) {
 		log:     c.Log,
 		started: time.Now(),
 		clients: clientSet{linger: lingerTimeout, parkAfter: parkAfter, slowResponseTime: slowResponseTime,
-			handshakes: newHandshakePacer(), windows: windowbudget.New(c.WindowBudget)},
+			handshakes: newHandshakePacer(), windows: windowbudget.New(c.WindowBudget, c.StrictWindows)},
 		shutdown:   shutdownState{idleGrace: idleGrace},
 		files:      fileServer{Store: files.NewStore(c.Files)},
 		compressor: compress.New(c.Compression),

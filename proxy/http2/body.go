@@ -20,6 +20,9 @@ type bodyBuffer struct {
 
 	credited time.Time // when the last WINDOW_UPDATE was queued
 	ranEmpty bool      // the reader has caught up since the window last grew
+
+	probeSent   time.Time // when the WINDOW_UPDATE that measures a round trip was queued, or zero
+	beforeProbe int       // the bytes that the client can still send without that update
 }
 
 // smallBody is the size of the smaller pooled buffer, which fits most request bodies.

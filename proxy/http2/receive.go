@@ -192,6 +192,7 @@ func (c *Conn) handleData(f *frame) *connError {
 		return c.handleClosedStreamFrame(f.stream, s, len(data) > 0)
 	}
 	s.body.available -= size
+	c.refineRoundTrip(s, size)
 	switch {
 	case s.body.available < 0:
 		return c.failStream(f.stream, s, FlowControlError)

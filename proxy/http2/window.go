@@ -16,9 +16,6 @@ const (
 // Limits on the total growth of the windows of one connection's streams.
 const (
 	maxWindowGrowth = 16<<20 - StreamWindow
-	// freeWindowGrowth needs no share of Config.Windows, so that stalled uploads, which can use that
-	// up, do not slow all others to the initial window.
-	freeWindowGrowth = 3 * StreamWindow
 	// maxUnbudgetedGrowth applies to a connection without Config.Windows.
 	maxUnbudgetedGrowth = 1 << 20
 )
@@ -28,9 +25,6 @@ const maxWithheldCredit = 256 << 10
 
 // The round-trip time is clamped to this range, because the peer controls its measurement.
 const minRoundTrip, maxRoundTrip = time.Millisecond, 500 * time.Millisecond
-
-// borrowedFor returns the part of a connection's window growth that comes from the budget.
-func borrowedFor(growth int) int { return max(0, growth-freeWindowGrowth) }
 
 // ReceiveWindow returns the full size of the connection's receive window.
 func (c *Conn) ReceiveWindow() int {
@@ -42,7 +36,21 @@ func (c *Conn) ReceiveWindow() int {
 // measureRoundTrip is called when the peer acknowledges the SETTINGS of the preface. c.mu must be held.
 func (c *Conn) measureRoundTrip() {
 	if !c.prefaceSent.IsZero() {
-		c.roundTrip, c.prefaceSent = min(max(time.Since(c.prefaceSent), minRoundTrip), maxRoundTrip), time.Time{}
+		c.roundTrip, c.prefaceSent = min(max(time.Since(c.prefaceSent), minRoundTrip), c.roundTrip), time.Time{}
+	}
+}
+
+// refineRoundTrip is called when n bytes of a body arrive. Data that needed a WINDOW_UPDATE arrives at least
+// one round trip after it. The preface alone is misleading, because a burst of new connections delays it, and
+// the windows of nearby clients would then grow as if they were distant. c.mu must be held.
+func (c *Conn) refineRoundTrip(s *Stream, n int) {
+	b := &s.body
+	if b.probeSent.IsZero() {
+		return
+	}
+	b.beforeProbe -= n
+	if b.beforeProbe < 0 {
+		c.roundTrip, b.probeSent = min(c.roundTrip, max(time.Since(b.probeSent), minRoundTrip)), time.Time{}
 	}
 }
 
@@ -84,6 +92,9 @@ func (c *Conn) creditStream(s *Stream, n int) {
 	}
 	o := c.outputBuffer()
 	o.b = appendWindowUpdate(o.b, s.id, more)
+	if b.probeSent.IsZero() {
+		b.probeSent, b.beforeProbe = now, b.available
+	}
 	b.available += more
 	b.pendingWindowUpdate, b.credited = 0, now
 }
@@ -95,7 +106,7 @@ func (c *Conn) growWindow(s *Stream) int {
 	switch budget := c.cfg.Windows; {
 	case budget == nil && growth > maxUnbudgetedGrowth, growth > maxWindowGrowth:
 		return 0
-	case budget != nil && !budget.Borrow(borrowedFor(growth)-borrowedFor(c.windowGrowth)):
+	case budget != nil && !budget.Borrow(budget.CostOf(growth)-budget.CostOf(c.windowGrowth)):
 		return 0
 	}
 	c.windowGrowth = growth
@@ -116,7 +127,7 @@ func (c *Conn) shrinkWindow(s *Stream) {
 	}
 	growth := c.windowGrowth - (s.body.window - StreamWindow)
 	if budget := c.cfg.Windows; budget != nil {
-		budget.Return(borrowedFor(c.windowGrowth) - borrowedFor(growth))
+		budget.Return(budget.CostOf(c.windowGrowth) - budget.CostOf(growth))
 	}
 	c.windowGrowth, s.body.window = growth, StreamWindow
 }

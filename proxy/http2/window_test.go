@@ -79,7 +79,7 @@ func TestWindowGrowsUntilTheLinkIsFull(t *testing.T) {
 		{50 * time.Millisecond, 1000, 0.9, 256 << 10}, // the worker is the limit
 	} {
 		runInBubble(t, func(t *testing.T) {
-			budget := windowbudget.New(256 << 20)
+			budget := windowbudget.New(256<<20, false)
 			u := startUpload(t, budget, x.roundTrip)
 			u.run(300*time.Millisecond, x.workerRate)
 			if rate := u.run(500*time.Millisecond, x.workerRate); rate < x.wantRate || u.stream.body.window > x.maxWindow {
@@ -101,7 +101,7 @@ func TestWindowGrowsUntilTheLinkIsFull(t *testing.T) {
 func TestWindowDoesNotGrowForAWorkerThatReadsInBursts(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		const burst = 1 << 20
-		u := startUpload(t, windowbudget.New(256<<20), 50*time.Millisecond)
+		u := startUpload(t, windowbudget.New(256<<20, false), 50*time.Millisecond)
 		piece := make([]byte, 32<<10)
 		for range 10 {
 			u.run(200*time.Millisecond, 0)
@@ -121,7 +121,7 @@ func TestWindowDoesNotGrowForAWorkerThatReadsInBursts(t *testing.T) {
 
 func TestWindowsOfOneConnectionHaveALimit(t *testing.T) {
 	for budget, want := range map[*windowbudget.Budget]int{
-		windowbudget.New(1 << 30): 16 << 20, windowbudget.New(0): 256 << 10, nil: 1 << 20,
+		windowbudget.New(1<<30, false): 16 << 20, windowbudget.New(0, false): 256 << 10, nil: 1 << 20,
 	} {
 		c := newConn(Config{Windows: budget})
 		first, second := c.newStream(1), c.newStream(3)
@@ -140,7 +140,7 @@ func TestWindowsOfOneConnectionHaveALimit(t *testing.T) {
 func TestStalledUploadsStayWithinTheBudget(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		const limit, count = 8 << 20, 40
-		budget, buffered := windowbudget.New(limit), 0
+		budget, buffered := windowbudget.New(limit, false), 0
 		var stalled []*uploader
 		for range count {
 			u := startUpload(t, budget, 50*time.Millisecond)
@@ -149,7 +149,7 @@ func TestStalledUploadsStayWithinTheBudget(t *testing.T) {
 			n, _ := u.stream.Buffered()
 			stalled, buffered = append(stalled, u), buffered+n
 		}
-		if buffered < limit || buffered > limit+count*(StreamWindow+freeWindowGrowth) {
+		if buffered < limit || buffered > limit+count*(StreamWindow+windowbudget.FreeGrowth) {
 			t.Errorf("%d bytes are buffered", buffered)
 		}
 		other := startUpload(t, budget, 50*time.Millisecond)
@@ -187,5 +187,28 @@ func TestBodyBufferReturnsWhatWasWritten(t *testing.T) {
 			}
 		}
 		b.free()
+	})
+}
+
+func TestDelayedPrefaceDoesNotMakeANearbyClientDistant(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
+		u := startUpload(t, windowbudget.New(256<<20, false), 200*time.Millisecond)
+		u.roundTrip = time.Millisecond
+		if rate := u.run(100*time.Millisecond, 100_000); rate < 45 || u.stream.body.window > 256<<10 {
+			t.Errorf("%.1f MB/s with a window of %d bytes", rate, u.stream.body.window)
+		}
+		reply(u.stream, 0)
+	})
+}
+
+func TestStrictBudgetCoversAllGrowth(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
+		budget := windowbudget.New(1<<20, true)
+		u := startUpload(t, budget, 50*time.Millisecond)
+		u.run(300*time.Millisecond, 100_000)
+		if growth := u.stream.body.window - StreamWindow; growth == 0 || int64(growth) != budget.Used() {
+			t.Errorf("the window has grown by %d bytes, of which %d are borrowed", growth, budget.Used())
+		}
+		reply(u.stream, 0)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/server"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -69,6 +70,7 @@ func prepareProcess(log *slog.Logger) {
 	// A crash must end with SIGABRT. Go's default exit code for a panic, 2, means an invalid
 	// configuration here, and a service manager would not restart the replica.
 	debug.SetTraceback("crash")
+	hostenv.LimitMemory(log)
 }
 
 // serverOptions opens the logs and returns the server options for serve and recover.

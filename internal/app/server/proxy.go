@@ -27,6 +27,7 @@ func (s *Server) openAccessLog() error {
 // openTraffic opens the traffic listeners and builds the first routing table.
 func (s *Server) openTraffic() error {
 	t, u := s.cfg.Traffic, s.cfg.Upstream
+	windowBudget, strictWindows := localconfig.WindowBudget(s.cfg, hostenv.MemoryLimit())
 	pc := proxy.Config{
 		Name:              s.cfg.Replica.Name,
 		Cluster:           s.replica.ClusterID,
@@ -37,7 +38,8 @@ func (s *Server) openTraffic() error {
 		LastReplica:       s.isLastReplica,
 		Learning:          func() bool { return !s.hasState.Load() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
-		WindowBudget:      int64(t.HTTP2.WindowBudget),
+		WindowBudget:      windowBudget,
+		StrictWindows:     strictWindows,
 		MaxStreams:        t.HTTP2.MaxConcurrentStreams,
 		Path:              localconfig.PathOptions(s.cfg),
 		DisallowedMethods: t.DisallowedMethods,

@@ -7,11 +7,24 @@ import "sync/atomic"
 // A Budget is a number of bytes that connections borrow from. It is safe for concurrent use.
 type Budget struct {
 	limit int64
+	free  int
 	used  atomic.Int64
 }
 
-// New returns a budget of the given number of bytes.
-func New(limit int64) *Budget { return &Budget{limit: limit} }
+// FreeGrowth is the growth of each connection that needs no share of the budget, so that stalled uploads,
+// which can use that up, do not slow all others to the initial window.
+const FreeGrowth = 192 << 10
+
+// New returns a budget of the given number of bytes. A strict one grants no FreeGrowth.
+func New(limit int64, isStrict bool) *Budget {
+	if isStrict {
+		return &Budget{limit: limit}
+	}
+	return &Budget{limit: limit, free: FreeGrowth}
+}
+
+// CostOf returns the part of a connection's window growth that it must borrow.
+func (b *Budget) CostOf(growth int) int { return max(0, growth-b.free) }
 
 // Used returns the number of bytes that connections have borrowed.
 func (b *Budget) Used() int64 { return b.used.Load() }

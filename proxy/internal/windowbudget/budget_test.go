@@ -3,7 +3,7 @@ package windowbudget
 import "testing"
 
 func TestBorrowTakesAtMostAnEighthOfWhatIsLeft(t *testing.T) {
-	b := New(800)
+	b := New(800, false)
 	check := func(n int, want bool, wantUsed int64) {
 		t.Helper()
 		if got := b.Borrow(n); got != want || b.Used() != wantUsed {
@@ -19,7 +19,7 @@ func TestBorrowTakesAtMostAnEighthOfWhatIsLeft(t *testing.T) {
 }
 
 func TestEmptyBudgetLendsOnlyZeroBytes(t *testing.T) {
-	if b := New(0); !b.Borrow(0) || b.Borrow(1) {
+	if b := New(0, false); !b.Borrow(0) || b.Borrow(1) {
 		t.Error("want 0 bytes to be lent, and 1 to be refused")
 	}
 }
