@@ -18,7 +18,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/http1"
@@ -51,7 +50,7 @@ func newConn(s *Server, l Listener, nc net.Conn) *conn {
 
 // serve handles the connection's requests sequentially.
 func (c *conn) serve(ctx context.Context) {
-	defer c.server.applyPostponed(ctx, c, fsm.Command{}) // the client has sent its CONFIG on a new connection
+	defer c.server.finishPostponed(ctx, c)
 	deny := c.checkSourceAddress()
 	if c.listener.TLS != nil {
 		t := tls.Server(c.Conn, c.listener.TLS)

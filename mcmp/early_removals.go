@@ -27,13 +27,29 @@ func (x *sender) mustPostpone(c fsm.Command) bool {
 	return holder != nil && isAtSource(holder, c.Source) && len(x.from.postponed) <= len(x.contexts)
 }
 
+// finishPostponed is called at the end of a connection. Its removals apply, because the client sends its CONFIG on
+// a new one, unless a duplicate at the same IP address has recently been refused.
+func (s *Server) finishPostponed(ctx context.Context, from *conn) {
+	if len(from.postponed) == 0 {
+		return
+	}
+	c := from.postponed[0]
+	isDuplicate := func(r Refused) bool {
+		return r.ofConfig && r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
+	}
+	if slices.ContainsFunc(s.Refused(), isDuplicate) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget)
+	defer cancel()
+	_ = s.applyPostponed(ctx, from, fsm.Command{}) // nobody waits for a reply
+}
+
 // applyPostponed applies the removals of a connection, unless the next message is the CONFIG
 // of a duplicate. That message is the zero value at the end of the connection.
 func (s *Server) applyPostponed(ctx context.Context, from *conn, next fsm.Command) error {
 	removals := from.postponed
 	from.postponed = nil
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget)
-	defer cancel()
 	if next.Op == fsm.OpConfig {
 		st := s.stateShownTo(from)
 		holder := localstate.Live(st, next.Route)

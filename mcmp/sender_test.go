@@ -136,6 +136,10 @@ func TestDuplicateAtTheHoldersAddressRemovesNothing(t *testing.T) {
 		duplicate.send(l, "INFO", "/", "")
 		duplicate.send(l, "REMOVE-APP", "/*", "")
 		duplicate.send(l, "CONFIG", "/", "&Host=10.0.0.2&Port=8080&Type=http")
+		duplicate.send(l, "INFO", "/", "")
+		duplicate.send(l, "REMOVE-APP", "/", appFields("/a"))
+		b.finishPostponed(w.t.Context(), l.conn)
+		l.isOK, l.conn = false, nil
 		w.wantHoldersContexts()
 		w.passInterval()
 		if holder.errors > 0 {
