@@ -144,7 +144,7 @@ func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 func (s *Server) replaceableNodes(st *fsm.State, c fsm.Command) []fsm.JVMRoute {
 	var gone []fsm.JVMRoute
 	for _, n := range conflictingNodes(st, c) {
-		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.cfg.Gone(n.Route)) {
+		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.isGoneFor(c.Source, n)) {
 			gone = append(gone, n.Route)
 		}
 	}

@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"context"
 	"strings"
 	"time"
 
@@ -97,7 +98,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 		return nil
 	}
 	if x.isEarlyRemoval(op) {
-		if isAtSource(holder, x.source) || !holder.Config.Fixed && s.cfg.Gone(x.route) {
+		if isAtSource(holder, x.source) || !holder.Config.Fixed && s.isGoneFor(x.source, holder) {
 			return nil
 		}
 		return duplicateRouteError(holder)
@@ -111,6 +112,23 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 		return mustRegisterError(x.route)
 	}
 	return nil
+}
+
+// isGoneFor reports whether the worker at the given source may replace a holder.
+//
+// An instance that was itself replaced during a partition needs more than a short silence, because its
+// replacement may still be waiting for a replica that was cut off.
+func (s *Server) isGoneFor(source string, holder *fsm.Node) bool {
+	if !s.cfg.Gone(holder.Route) {
+		return false
+	}
+	former := s.registrations.lastBelief(holder.Route, source).node
+	wasReplaced := former != nil && !isAtSource(holder, source) && !localstate.SameInstance(former, holder)
+	if !wasReplaced || !localstate.SameInstance(holder, localstate.Live(s.cfg.Local(), holder.Route)) {
+		return true
+	}
+	heard := s.lastSeen.forRoute(holder.Route, time.Now())
+	return heard.Ago > registrationPeriods*max(heard.Period, defaultPeriod) || !s.checkWorker(context.Background(), holder)
 }
 
 // recordSuccess updates what the sender believes after c has succeeded, and has resulted in the state st.

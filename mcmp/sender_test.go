@@ -176,3 +176,28 @@ func TestSoleInstanceIsNotAskedToRegisterAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestReplacedInstanceRegainsItsRouteOnlyFromADeadOrLongSilentHolder(t *testing.T) {
+	for _, crashes := range []bool{false, true} {
+		runPair(t, func(w *world, a, b *replica) {
+			old, replacement := replaceDuringPartition(w, a, b, "")
+			b.cfg.Gone = func(fsm.JVMRoute) bool { return true } // the replacement is silent
+			holder := func() *instance {
+				old.crash()
+				old.start()
+				return w.runningAs(w.tableOf(a).Record("w1"))
+			}
+			if holder() != replacement {
+				w.t.Error("a reachable holder was replaced")
+			}
+			if crashes {
+				replacement.crash()
+			} else {
+				time.Sleep(2 * registrationPeriods * defaultPeriod)
+			}
+			if holder() != old {
+				w.t.Errorf("crashes=%t: the holder was not replaced", crashes)
+			}
+		})
+	}
+}

@@ -67,7 +67,12 @@ func (w *world) addReplica(log *sharedLog) *replica {
 			r.catchUp()
 			return r.table.State(), 0, nil
 		},
-		Check:        func(context.Context, fsm.JVMRoute) error { return nil },
+		Check: func(_ context.Context, worker fsm.JVMRoute) error {
+			if x := w.runningAs(w.tableOf(r).Record(worker)); x == nil || !x.reaches(r) {
+				return os.ErrDeadlineExceeded
+			}
+			return nil
+		},
 		CheckAddress: func(context.Context, string, string, int) error { return nil },
 		InFlight:     func(context.Context, fsm.JVMRoute, fsm.Path) int { return 0 },
 		Counters:     func(fsm.JVMRoute) Counters { return Counters{} },
