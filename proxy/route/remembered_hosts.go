@@ -10,7 +10,7 @@ import (
 
 // A remembered host name counts as a known alias even if no worker has it, so that its requests do
 // not reach another site. The table mirrors the names of the state. While the state cannot record
-// names, because an upgrade is not finalized or there is no leader, the table adds those that it sees.
+// names, because an upgrade is not finalized, the table adds those that it sees.
 
 // rememberedHosts holds the remembered host names.
 type rememberedHosts struct {
@@ -68,15 +68,6 @@ func (b *builder) updateHosts(old *fsm.State) {
 	for _, name := range added {
 		b.rememberHost(name)
 	}
-}
-
-// withHosts returns a table that also remembers the hosts, until the next update.
-func (t *Table) withHosts(hosts []RememberedHost) *Table {
-	b := t.newBuilder()
-	for _, h := range hosts {
-		b.rememberLocally([]string{h.Name})
-	}
-	return b.Table
 }
 
 // rememberLocally adds names that the state cannot record, up to the same limit.
