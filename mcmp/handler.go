@@ -98,7 +98,11 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 		rep.body = s.stopAppReply(ctx, m.Command).body
 	}
 	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
-		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), s.cfg.Idle(ctx, m.Command.Route).Milliseconds())
+		var idle time.Duration
+		if !rep.stale { // without a quorum, other replicas can still start sessions
+			idle = s.cfg.Idle(ctx, m.Command.Route)
+		}
+		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), idle.Milliseconds())
 	}
 	return rep, err
 }
