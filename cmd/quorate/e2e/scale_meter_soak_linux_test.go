@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"io"
 	"net/http"
@@ -245,6 +246,14 @@ func (p *scalePair) compareRestart() {
 		for i := range c.Replicas {
 			e2ekit.WaitFor(p.t, e2ekit.Timeout, "the replica to be ready", func() error { return c.CheckReady(i) })
 		}
+	})
+	p.each(func(c *scaleCluster) { // a replica can be ready before the election has ended
+		e2ekit.WaitFor(p.t, e2ekit.Timeout, "a leader", func() error {
+			if c.Status(0).Cluster.Leader == "" {
+				return errors.New("there is none")
+			}
+			return nil
+		})
 	})
 }
 
