@@ -115,7 +115,7 @@ func (s *Server) recordCommit(ctx context.Context, x *sender, c fsm.Command) {
 }
 
 // doubtUnidentified raises a doubt unless the sender of a change certainly holds the route in st. The change
-// of a script is deliberate, and quorate agent checks and repeats its registration by itself.
+// of a script is deliberate, and quorate agent checks and repeats its registration automatically.
 func (s *Server) doubtUnidentified(x *sender, st *fsm.State) {
 	isPlanted := planted.TrustedRoute.On() || planted.LateMessage.On()
 	if x.from != nil && !x.isIdentifiedAs(localstate.Live(st, x.route)) && !isPlanted {

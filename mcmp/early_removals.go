@@ -10,7 +10,7 @@ import (
 )
 
 // After INFO, the mod_cluster client removes the contexts that are listed under its route but that it does
-// not have, or the whole worker, and only then sends CONFIG. A duplicate at the holder's IP address would so
+// not have, or the whole worker, and only then sends CONFIG. A duplicate at the holder's IP address could thus
 // take over the route. These removals therefore wait for the next message, which follows at once.
 
 // isEarlyRemoval reports whether a message is a REMOVE-APP between its sender's INFO and CONFIG.
@@ -42,7 +42,7 @@ func (s *Server) finishPostponed(ctx context.Context, from *conn) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget)
 	defer cancel()
-	_ = s.applyPostponed(ctx, from, fsm.Command{}) // nobody waits for a reply
+	_ = s.applyPostponed(ctx, from, fsm.Command{}) // the connection is closed, so there is no response
 }
 
 // applyPostponed applies the removals of a connection, unless the next message is the CONFIG

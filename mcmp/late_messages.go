@@ -24,7 +24,8 @@ const (
 )
 
 // hasGivenUp reports whether the mod_cluster client no longer waits for the reply to a change. One that
-// arrives on a replaced connection that is still open may be current, so its sender is merely unidentified.
+// arrives on a replaced connection that is still open may be current, so it applies, and the worker
+// must register again.
 func (x *sender) hasGivenUp() bool {
 	switch {
 	case x.from == nil || planted.LateMessage.On():

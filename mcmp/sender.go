@@ -108,7 +108,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 		return nil
 	case x.sentConfig || hasHost(x.node, x.source) && !isAtSource(holder, x.source):
 		return duplicateRouteError(holder)
-	case op == fsm.OpStatus: // its CONFIG will tell whether the worker has moved or has been replaced
+	case op == fsm.OpStatus: // its CONFIG will show whether the worker has moved or has been replaced
 		return mustRegisterError(x.route)
 	}
 	return nil

@@ -20,7 +20,8 @@ func (s *Server) handleStatus(ctx context.Context, x *sender, m Message) (reply,
 	n := cmp.Or(localstate.Live(s.cfg.Local(), c.Route), localstate.Live(s.cfg.State(), c.Route))
 	if n == nil && m.NoLoad { // the worker may have just registered through another replica
 		st, _ := s.readState(ctx)
-		if n = localstate.Live(st, c.Route); n == nil {
+		n = localstate.Live(st, c.Route)
+		if n == nil {
 			return reply{}, unknownNode(string(c.Route))
 		}
 	}
