@@ -75,6 +75,7 @@ var (
 	errNotLeader = errors.New("not the leader")
 	errTransfer  = errors.New("leadership transfer in progress")
 	errBusy      = errors.New("queue full")
+	errLate      = errors.New("the proposal reached the leader too late")
 )
 
 // An outcome classifies the effect of a failed attempt.
@@ -90,7 +91,7 @@ const (
 // the leader, or from the leader's response.
 func outcomeOf(err error) outcome {
 	switch {
-	case errors.Is(err, errNotLeader), errors.Is(err, errTransfer), errors.Is(err, errBusy),
+	case errors.Is(err, errNotLeader), errors.Is(err, errTransfer), errors.Is(err, errBusy), errors.Is(err, errLate),
 		errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout):
 		return outcomeNotAccepted
@@ -111,6 +112,7 @@ const (
 	reasonNotLeader = "not leader"
 	reasonTransfer  = "transfer"
 	reasonBusy      = "busy"
+	reasonLate      = "late"
 	reasonExpired   = "expired"
 	reasonRefused   = "refused: "
 )
@@ -126,6 +128,8 @@ func encodeReason(err error) string {
 		return reasonTransfer
 	case errors.Is(err, errBusy), errors.Is(err, raft.ErrEnqueueTimeout):
 		return reasonBusy
+	case errors.Is(err, errLate):
+		return reasonLate
 	case errors.Is(err, ErrExpired), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return reasonExpired
 	case errors.Is(err, errRefused):
@@ -145,6 +149,8 @@ func decodeReason(reason string) error {
 		return errTransfer
 	case reasonBusy:
 		return errBusy
+	case reasonLate:
+		return errLate
 	case reasonExpired:
 		return ErrExpired
 	}

@@ -18,6 +18,7 @@ func TestErrorsAreClassified(t *testing.T) {
 		{raft.ErrLeadershipTransferInProgress, outcomeNotAccepted},
 		{raft.ErrEnqueueTimeout, outcomeNotAccepted},
 		{errBusy, outcomeNotAccepted},
+		{errLate, outcomeNotAccepted},
 		{raft.ErrLeadershipLost, outcomeUnknown},
 		{raft.ErrRaftShutdown, outcomeUnknown},
 		{context.DeadlineExceeded, outcomeUnknown},

@@ -33,15 +33,11 @@ type forwardedProposal struct {
 	done     chan struct{}
 }
 
-// forwardCommands has the leader propose cmds in one entry, encoded in the given schema version.
+// submit sends a proposal to the leader with the next batch.
 // The result and the index come from the leader's response, because this replica may receive a
 // snapshot instead of the entry and never compute the result itself.
-func (o *forwarder) forwardCommands(ctx context.Context, schema uint16, cmds []fsm.Command, again bool) (fsm.Result, uint64, error) {
-	entry, err := fsm.EncodeEntry(fsm.Entry{Schema: schema, Commands: cmds})
-	if err != nil {
-		return fsm.Result{}, 0, fmt.Errorf("%w: %w", errRefused, err)
-	}
-	f := &forwardedProposal{ctx: ctx, request: proposeRequest{Again: again, Entry: entry}, done: make(chan struct{})}
+func (o *forwarder) submit(ctx context.Context, q proposeRequest) (fsm.Result, uint64, error) {
+	f := &forwardedProposal{ctx: ctx, request: q, done: make(chan struct{})}
 	select {
 	case o.queue <- f:
 	default:

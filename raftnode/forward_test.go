@@ -1,9 +1,13 @@
 package raftnode
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -68,5 +72,87 @@ func TestForwardedCommandsAreBatched(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A worker that gets an error continues on another replica. Its failed message must not take effect
+// after that, however the replica gave up.
+func TestDelayedProposalDoesNotUndoANewerOne(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]error{"deadline": ErrExpired, "partition": ErrNoLeader} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				inTransit := make(chan func(), 1)
+				c := newSiteCluster(t, func(c *Config) { c.Multiplier, c.wrapHandler = 1, holdProposals(inTransit) })
+				leader, others := c.awaitLeader(c.startTrio())
+				register(t, leader, "app")
+				time.Sleep(2 * maxLeaderWait) // a replica that has just started does not give up early
+
+				if want == ErrNoLeader {
+					time.AfterFunc(100*time.Millisecond, func() { c.cut(others[0], leader, others[1]) })
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				defer cancel()
+				if _, _, err := others[0].Propose(ctx, statusCommand("app", 10)); !errors.Is(err, want) || !errors.Is(err, ErrUnknown) {
+					t.Fatalf("got %v, want an unknown outcome and %v", err, want)
+				}
+				mustPropose(t, leader, statusCommand("app", 90))
+				deliver := <-inTransit
+				deliver()
+				if load := loadOf(leader, "app"); load != 90 {
+					t.Errorf("the load is %d, want 90", load)
+				}
+			})
+		})
+	}
+}
+
+// holdProposals leaves forwarded proposals without a response. The channel receives functions that deliver them.
+func holdProposals(inTransit chan<- func()) func(http.Handler) http.Handler {
+	return func(serve http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+			if req.URL.Path != "/v1/proposals" {
+				serve.ServeHTTP(w, req)
+				return
+			}
+			body, _ := io.ReadAll(req.Body)
+			delayed := httptest.NewRequest(req.Method, req.URL.Path, bytes.NewReader(body))
+			select {
+			case inTransit <- func() { serve.ServeHTTP(httptest.NewRecorder(), delayed) }:
+			default:
+			}
+			<-req.Context().Done()
+		})
+	}
+}
+
+// A follower that misjudges the leader's clock, for example because it was just set, still commits its proposals.
+func TestProposalSurvivesAChangeOfTheLeadersClock(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSiteCluster(t, nil)
+		leader, others := c.awaitLeader(c.startTrio())
+		for name, reading := range map[string]int64{
+			"behind":  time.Now().Add(-time.Hour).UnixMilli(),
+			"ahead":   time.Now().Add(time.Hour).UnixMilli(),
+			"unknown": 0,
+		} {
+			others[0].peers.update(leader.ID(), func(c *peerState) { c.report.Clock = reading })
+			if res, _, err := others[0].Propose(t.Context(), configCommand(name)); err != nil || res.Code != fsm.OK {
+				t.Errorf("%s: %v, %v", name, res, err)
+			}
+		}
+	})
+}
+
+func TestClockOfAPeer(t *testing.T) {
+	var peers peerTable
+	now := time.Now()
+	peers.recordReport(Report{ID: "2", Clock: 5000}, now.Add(-time.Second), now)
+	peers.recordReport(Report{ID: "3"}, now, now)
+	for id, want := range map[string]int64{"2": 7000, "3": 0, "4": 0} {
+		if got := peers.clockAt(id, now.Add(2*time.Second)); got != want {
+			t.Errorf("replica %s: got %d, want %d", id, got, want)
+		}
 	}
 }

@@ -89,6 +89,16 @@ func (rs *peerTable) mayRespond(id string, now time.Time) bool {
 	return c.err == "" || now.Sub(c.restarted) < unreachableAfter
 }
 
+// clockAt converts a local time to a reading of the peer's clock, in Unix ms. The result is too early
+// by the time that the peer's last report took to arrive. It is 0 if the peer has not reported its clock.
+func (rs *peerTable) clockAt(id string, local time.Time) int64 {
+	c, _ := rs.snapshotOf(id)
+	if c.report.Clock == 0 {
+		return 0
+	}
+	return c.report.Clock + local.Sub(c.reported).Milliseconds()
+}
+
 // nameOf returns the name of a replica, or a prefix of its ID if the name is unknown.
 func (rs *peerTable) nameOf(id string) string {
 	is := rs.dataDir.identity()

@@ -90,15 +90,36 @@ func (r *Replica) propose(ctx context.Context, cmds []fsm.Command) (res fsm.Resu
 	routes := routesOf(cmds...)
 	r.pending.add(routes)
 	defer r.pending.remove(routes)
-	err = r.retryOnLeader(ctx, func(ctx context.Context, again bool) error {
-		var err error
-		res, index, err = r.proposeOnce(ctx, cmds, again)
+	var inTransitUntil time.Time // until when the leader may accept an attempt that got no response
+	err = r.retryOnLeader(ctx, func(ctx context.Context, again bool) (err error) {
+		if l := r.leading.Load(); l != nil {
+			a := l.awaitResult(l.enqueueProposal(ctx, cmds, again))
+			res, index = a.res, a.index
+			return a.err
+		}
+		arriveBy := arrivalDeadline(ctx)
+		res, index, err = r.forward(ctx, cmds, again, arriveBy)
+		if err != nil && outcomeOf(err) == outcomeUnknown {
+			inTransitUntil = arriveBy
+		}
 		return err
 	})
-	if err == nil {
-		err = r.waitApplied(ctx, index)
+	if err != nil {
+		// The caller may continue on another replica, and its next command must not overtake this one.
+		select {
+		case <-time.After(time.Until(inTransitUntil)):
+		case <-ctx.Done():
+		case <-r.done.Done():
+		}
+		return res, index, err
 	}
-	return res, index, err
+	return res, index, r.waitApplied(ctx, index)
+}
+
+// arrivalDeadline returns the time by which a proposal that is forwarded now must reach the leader.
+// It leaves half of the remaining time for the commit and the response, or for another attempt.
+func arrivalDeadline(ctx context.Context) time.Time {
+	return time.Now().Add(time.Duration(remainingMillis(ctx)) * time.Millisecond / 2)
 }
 
 // Read performs a linearizable read: the returned state contains every write that any replica
@@ -189,17 +210,18 @@ func wrapUnknown(again bool, err error) error {
 	return err
 }
 
-// proposeOnce makes one attempt on the current leader, which may be this replica.
-func (r *Replica) proposeOnce(ctx context.Context, cmds []fsm.Command, again bool) (fsm.Result, uint64, error) {
-	if l := r.leading.Load(); l != nil {
-		a := l.awaitResult(l.enqueueProposal(ctx, cmds, again))
-		return a.res, a.index, a.err
-	}
-	if _, err := r.remoteLeader(); err != nil {
+// forward makes one attempt to have a remote leader commit cmds in one entry.
+func (r *Replica) forward(ctx context.Context, cmds []fsm.Command, again bool, arriveBy time.Time) (fsm.Result, uint64, error) {
+	leader, err := r.remoteLeader()
+	if err != nil {
 		return fsm.Result{}, 0, err
 	}
 	// Encode in the cluster's schema version, because the leader may run an older binary.
-	return r.forwarder.forwardCommands(ctx, r.State().State.Schema(), cmds, again)
+	entry, err := fsm.EncodeEntry(fsm.Entry{Schema: r.State().State.Schema(), Commands: cmds})
+	if err != nil {
+		return fsm.Result{}, 0, fmt.Errorf("%w: %w", errRefused, err)
+	}
+	return r.forwarder.submit(ctx, proposeRequest{Again: again, Entry: entry, ArriveBy: r.peers.clockAt(leader.id, arriveBy)})
 }
 
 // readOnce makes one attempt to obtain a read index from the current leader.

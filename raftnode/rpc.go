@@ -43,6 +43,10 @@ type proposeRequest struct {
 	Entry  []byte // the encoded commands
 	Member string // member ID, for remove and transfer
 	By     string // the requesting operator, for remove
+
+	// ArriveBy is the time from which the leader refuses Entry, in Unix ms by the leader's clock, or 0
+	// for no limit. Budget does not count time in transit, so a delayed command could undo a newer one.
+	ArriveBy int64
 }
 
 // A proposeResponse is the leader's response. An empty Reason means success.
@@ -59,7 +63,7 @@ func (r *Replica) rpcHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/proposals", r.handleProposals)
 	mux.HandleFunc("POST /v1/propose", r.leaderHandler(func(ctx context.Context, l *leadership, q proposeRequest) (proposeResponse, error) {
-		cmds, err := q.decodeCommands()
+		cmds, err := q.acceptCommands()
 		if err != nil {
 			return proposeResponse{}, err
 		}
@@ -132,7 +136,7 @@ func (r *Replica) handleProposals(w http.ResponseWriter, req *http.Request) {
 			answers[i].Reason = encodeReason(errNotLeader)
 			continue
 		}
-		cmds, err := q.decodeCommands()
+		cmds, err := q.acceptCommands()
 		if err != nil {
 			answers[i].Reason = encodeReason(err)
 			continue
@@ -150,8 +154,12 @@ func (r *Replica) handleProposals(w http.ResponseWriter, req *http.Request) {
 	writeResponse(w, msgpack.Marshal, answers)
 }
 
-// decodeCommands decodes q.Entry, which has the same encoding and checksum as a log entry.
-func (q *proposeRequest) decodeCommands() ([]fsm.Command, error) {
+// acceptCommands decodes q.Entry, which has the same encoding and checksum as a log entry.
+// It returns errLate if the request took too long to arrive.
+func (q *proposeRequest) acceptCommands() ([]fsm.Command, error) {
+	if q.ArriveBy != 0 && time.Now().UnixMilli() >= q.ArriveBy {
+		return nil, errLate
+	}
 	e, err := fsm.DecodeEntry(q.Entry)
 	if err == nil && len(e.Commands) == 0 {
 		err = errors.New("no command")
