@@ -98,6 +98,9 @@ func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
 	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
 		return o.name + " cannot reach it: " + health.Cause(err)
 	}
+	if ctx.Err() != nil {
+		return o.name + " cannot reach it: it accepted a connection, but did not respond in time"
+	}
 	return ""
 }
 

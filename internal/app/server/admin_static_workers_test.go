@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -81,6 +82,14 @@ func TestAddingStaticWorkers(t *testing.T) {
 	got, err = add("untrusted", strings.Replace(secure, "http:", "https:", 1), "", false)
 	if err != nil || !strings.HasPrefix(got.Trouble, "lb1 cannot reach it: ") {
 		t.Errorf("with an untrusted certificate: %+v, %v", got, err)
+	}
+
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer frozen.Close()
+	got, err = add("frozen", "ajp://"+frozen.Addr().String(), "", false)
+	if err != nil || !strings.HasPrefix(got.Trouble, "lb1 cannot reach it: ") {
+		t.Errorf("with a frozen worker: %+v, %v", got, err)
 	}
 
 	o.read = func(context.Context) (*fsm.State, time.Duration, error) { return nil, 0, errors.New("no state") }
