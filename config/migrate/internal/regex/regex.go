@@ -77,18 +77,26 @@ func InLastSegment(text string) string {
 // Remainders returns the patterns for the text that must follow the prefix to complete a match that
 // starts within the prefix. They include "" if the prefix contains a complete match.
 func Remainders(text, prefix string) (all []string) {
-	prefix, seen := strings.ToValidUTF8(prefix, "?"), map[[3]any]bool{}
+	type state struct {
+		at   int
+		todo string
+	}
+	prefix = strings.ToValidUTF8(prefix, "?")
+	seen, printed := map[state]bool{}, textCache{}
 	var walk func(at int, todo []*syntax.Regexp)
 	walk = func(at int, todo []*syntax.Regexp) {
-		rest := (&syntax.Regexp{Op: syntax.OpConcat, Sub: todo}).String()
-		state := [3]any{at, len(todo), rest}
-		if seen[state] {
+		s := state{at: at}
+		for _, re := range todo {
+			s.todo += "(" + printed.of(re) + ")"
+		}
+		if seen[s] {
 			return
 		}
-		seen[state] = true
+		seen[s] = true
 		try := func(first ...*syntax.Regexp) { walk(at, slices.Concat(first, todo[1:])) }
 		if len(todo) == 0 || at == len(prefix) {
-			all = append(all, defaultFlags.Replace(rest))
+			rest := &syntax.Regexp{Op: syntax.OpConcat, Sub: todo}
+			all = append(all, defaultFlags.Replace(rest.String()))
 			return
 		}
 		switch re := todo[0]; {
@@ -109,17 +117,28 @@ func Remainders(text, prefix string) (all []string) {
 			try()
 			try(re.Sub[0])
 		default: // one character or an assertion
-			if m := regexp.MustCompile("^" + regexp.QuoteMeta(prefix[:at]) + re.String()).FindStringIndex(prefix); m != nil {
+			if m := regexp.MustCompile("^" + regexp.QuoteMeta(prefix[:at]) + printed.of(re)).FindStringIndex(prefix); m != nil {
 				walk(m[1], todo[1:])
 			}
 		}
 	}
 	if re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL); err == nil {
+		re = re.Simplify()
 		for at := range prefix {
-			walk(at, []*syntax.Regexp{re.Simplify()})
+			walk(at, []*syntax.Regexp{re})
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// A textCache holds the text of expressions, because printing a class such as [^/] takes milliseconds.
+type textCache map[*syntax.Regexp]string
+
+func (c textCache) of(re *syntax.Regexp) string {
+	if _, ok := c[re]; !ok {
+		c[re] = re.String()
+	}
+	return c[re]
 }
 
 // defaultFlags removes the flags with which rules compile every pattern anyway.
