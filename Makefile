@@ -49,6 +49,8 @@ TOOLS   = ./jepsen-lite/... ./cmd/bench/... ./internal/testutil/gotest ./interna
 OTHERS  = $$(go list ./... | grep -vxF "$$(go list $(TOOLS))")
 JOBS    = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
+# The simulations produce much garbage on small heaps. With the race detector, a larger heap costs too much memory.
+test: export GOGC ?= $(if $(RACE),100,400)
 test:           ## Run the package tests and the main end-to-end tests; PACKAGES selects some, and RACE=1 adds the race detector (needs a C compiler)
 	$(TEST) $(UNCACHED) $(if $(RACE),-parallel 4,-parallel 8 -p $(JOBS)) $(or $(PACKAGES),$(WAITING) $(OTHERS))
 
