@@ -32,7 +32,8 @@ const maxLeaderWait = 4 * time.Second
 // Propose waits for a running election and retries with the same ID until ctx is done, or for 5
 // seconds if ctx has no deadline. It returns ErrNoLeader or ErrUnwritable if waiting is pointless,
 // and otherwise ErrExpired, ErrStopped or the leader's reason for refusing the command. If the
-// command may still commit, the error also wraps ErrUnknown.
+// command may still commit, the error also wraps ErrUnknown. If it may still be in transit to the
+// leader, Propose first waits until the leader would refuse it, for at most half of the remaining time.
 func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	// A STATUS that matches the local state needs no leader; see
 	// docs/decisions/0006-status-without-entry.md.

@@ -34,7 +34,8 @@ import (
 //	/v1/tickets    any replica   caller's keys      callee's session ticket keys
 //	/v1/floating   any replica   caller's status    callee's status of the floating IP addresses
 //
-// Deadlines are sent as remaining durations, because the replicas' clocks may differ.
+// Deadlines are sent as remaining durations or as readings of the callee's clock, because the
+// replicas' clocks may differ.
 
 // A proposeRequest is the request of every RPC that the leader serves.
 type proposeRequest struct {
