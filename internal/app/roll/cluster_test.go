@@ -65,7 +65,11 @@ func (c *fakeCluster) after(d time.Duration, change func()) {
 // afterUpdate changes the cluster some time after the command for a worker has run.
 func (c *fakeCluster) afterUpdate(name string, d time.Duration, change func()) {
 	c.onUpdate = func(worker string) error {
-		if worker == name {
+		switch {
+		case worker != name:
+		case d == 0:
+			change() // a timer would race with the deployment's next step
+		default:
 			c.after(d, change)
 		}
 		return nil
