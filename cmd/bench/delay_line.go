@@ -12,7 +12,7 @@ import (
 // link describes the network between a distant client and the proxy.
 type link struct {
 	RoundTrip     time.Duration
-	BitsPerSecond int
+	BitsPerSecond int64
 }
 
 // linkQueue is how much data can wait for the link, as the time that it takes to send. Beyond that,
