@@ -197,7 +197,7 @@ func (s contextStatus) String() string {
 	case stopped:
 		return "stopped"
 	}
-	return "lingering"
+	return "no longer registered"
 }
 
 // addSession records the choice of the balancer, and the session ID that its settings find.

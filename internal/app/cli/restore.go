@@ -45,7 +45,7 @@ lost on all replicas. Run "quorate backup" first.`,
 			}
 			preview := restoreLines(would)
 			if len(preview) > 0 {
-				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(preview, "\n"))
+				fmt.Fprintf(g.stderr, "%s: %s, last changed %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(preview, "\n"))
 			}
 			if len(would.Changes) > 0 {
 				if !yes {
