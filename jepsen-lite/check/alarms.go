@@ -30,11 +30,14 @@ const (
 )
 
 // gotError reports whether a client received a broken response, or an error that is not its own fault.
-// Clients request only pages that should exist, and the operator can replace 404 with 410.
+// Clients request only pages that should exist.
 func gotError(o *history.Operation) bool {
-	isOwnFault := o.Status/100 == 4 && o.Status != 404 && o.Status != 410
+	isOwnFault := o.Status/100 == 4 && !wasNotFound(o)
 	return o.Outcome == history.Unknown || o.Outcome == history.Refused && !isOwnFault
 }
+
+// wasNotFound reports whether a client received 404, which the operator can replace with 410.
+func wasNotFound(o *history.Operation) bool { return o.Status == 404 || o.Status == 410 }
 
 func wasNotServed(o *history.Operation) bool {
 	return gotError(o) || o.Outcome == history.GaveUp && spanOf(o).length() >= minPatience
@@ -124,6 +127,9 @@ func checkAlarms(f *analysis) Verdict {
 				continue
 			}
 			harms++
+			if status.Lagging && own.showHarm(status.Began, maxUnreportedErrors, wasNotFound) {
+				continue // it reports the cause, and cannot name an application whose deployment it has missed
+			}
 			if !slices.Contains(status.Failing, app) && !slices.Contains(status.Unavailable, app) {
 				addOncePerPeriod(status, app, "has no problem for "+app+", although most of its requests kept failing")
 			}

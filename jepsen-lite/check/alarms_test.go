@@ -53,6 +53,7 @@ func TestAlarmsMustMatchWhatClientsReceived(t *testing.T) {
 		}
 	}
 	failing := history.Operation{Via: "lb1", Failing: []string{"/shop"}}
+	lagging := reports(history.Operation{Via: "lb1", Lagging: true}, 0, 80)
 	silent := reports(failing, 0, 0)
 	down := history.Operation{Kind: history.Down, Who: "lb1", Began: at(onset), Ended: at(onset + 80)}
 	const missing, invented = "has no problem for /shop", "reports /shop as failing"
@@ -66,6 +67,8 @@ func TestAlarmsMustMatchWhatClientsReceived(t *testing.T) {
 		{"unreported cut-off responses", missing, clients(cutOff, 30), silent},
 		{"unreported undeployment", missing, clients(notFound, 30), silent},
 		{"undeployment with another status", missing, clients(result{history.Refused, 410, 0}, 30), silent},
+		{"deployment that a lagging replica has missed", "", clients(notFound, 80), lagging},
+		{"unreported errors of a lagging replica", missing, clients(serverError, 80), lagging},
 		{"late report of errors", missing, clients(serverError, 80), reports(failing, 25, 140)},
 		{"late report of a hang", missing, clients(hung, 80), reports(failing, 62, 80)},
 		{"early end", missing, clients(serverError, 80), reports(failing, 15, 60)},

@@ -210,6 +210,7 @@ type Operation struct {
 
 	Failing     []string `json:"failing,omitempty"`     // context paths with the problem application_failing
 	Unavailable []string `json:"unavailable,omitempty"` // context paths with the problem no_usable_worker
+	Lagging     bool     `json:"lagging,omitempty"`     // the replica has the problem lagging for itself
 
 	Values map[string]float64 `json:"values,omitempty"` // resource use; set only in Measure operations
 }

@@ -53,6 +53,7 @@ func (l *localRunner) recordAlarms(asked time.Time, replica string, problems []a
 		return slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == code })
 	}
 	o := history.Operation{Kind: history.Alarms, Via: replica, Began: asked, Ended: time.Now(), Outcome: history.OK}
+	o.Lagging = slices.ContainsFunc(problems, func(p admin.Problem) bool { return p.Code == problem.Lagging && p.Replica == replica })
 	if hasProblem(problem.ApplicationFailing) {
 		for _, f := range sums.Failing {
 			o.Failing = append(o.Failing, f.Context)
