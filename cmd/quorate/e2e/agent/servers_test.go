@@ -52,10 +52,8 @@ func TestCheckRollingRestarts(t *testing.T) {
 		},
 		"Express": express,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			testRollingRestarts(t, newServer(t), 10)
-		})
+		// In parallel, the clients of one server would starve the starting JVM of another.
+		t.Run(name, func(t *testing.T) { testRollingRestarts(t, newServer(t), 10) })
 	}
 }
 
