@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +32,7 @@ var (
 //
 //	go test ./proxy/route -run TestRandomDecisions -clusters 5000 -decisions /tmp/before
 func TestRandomDecisions(t *testing.T) {
-	file, err := os.Create(cmp.Or(*decisionsFile, os.DevNull))
+	file, err := os.Create(cmp.Or(*decisionsFile, filepath.Join(t.TempDir(), "decisions")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -185,6 +185,7 @@ func TestWriteReadEnds(t *testing.T) {
 		}
 	})
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
+		testenv.SkipWithoutReset(t)
 		go func() { peerDiscard(p, 4); tcp.SetLinger(0); tcp.Close() }()
 		wrote, n, err := c.WriteRead([]byte("ping"), make([]byte, 9))
 		if wrote != 4 || n != 0 || !oserr.Is(err, syscall.ECONNRESET) {

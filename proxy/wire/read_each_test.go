@@ -113,6 +113,7 @@ func TestReadEachReadsOncePerMessage(t *testing.T) {
 }
 
 func TestReadReportsAResetAsPackageNetDoes(t *testing.T) {
+	testenv.SkipWithoutReset(t)
 	forEachTransport(t, func(t *testing.T, c *Conn, _ stream, peer *net.TCPConn) {
 		peer.SetLinger(0)
 		peer.Close()

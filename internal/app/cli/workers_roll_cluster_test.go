@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,14 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/roll"
 )
+
+// anyProgram returns the name of an installed program, for a roll that stops before it runs its script.
+func anyProgram() string {
+	if runtime.GOOS == "windows" {
+		return "cmd"
+	}
+	return "true"
+}
 
 // releasedMarker returns the reason with which release 0.4.0 drains a worker in a roll.
 func releasedMarker(path, next string) string {
@@ -41,7 +50,7 @@ func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 		}
 	}))
 	defer stale.Close()
-	runOffline("workers roll --context /shop --resume --dry-run --addr "+stale.Listener.Addr().String()+" -- true").want(t, 1, "no leader")
+	runOffline("workers roll --context /shop --resume --dry-run --addr "+stale.Listener.Addr().String()+" -- "+anyProgram()).want(t, 1, "no leader")
 }
 
 func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
@@ -61,7 +70,7 @@ func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
 			}
 		}))
 		defer replica.Close()
-		runOffline("workers roll --context /shop --addr "+replica.Listener.Addr().String()+" -- true").want(t, 1, "no leader; retrying", advice)
+		runOffline("workers roll --context /shop --addr "+replica.Listener.Addr().String()+" -- "+anyProgram()).want(t, 1, "no leader; retrying", advice)
 	}
 }
 

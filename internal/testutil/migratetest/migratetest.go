@@ -47,7 +47,7 @@ func ConvertTestdata(t *testing.T, dir string) *migrate.Result {
 		o.Defines = strings.Fields(string(defines))
 	}
 	o.Secrets = "/etc/quorate"
-	r, err := migrate.Convert(DirFiles(dir), []string{filepath.Base(mains[0])}, o)
+	r, err := migrate.Convert(DirFiles(filepath.FromSlash(dir)), []string{filepath.Base(mains[0])}, o)
 	if err != nil {
 		t.Fatal(err)
 	}

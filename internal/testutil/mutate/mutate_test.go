@@ -129,6 +129,7 @@ func TestDiffGivesTheNewLines(t *testing.T) {
 }
 
 func TestWrongOptionsAreNamed(t *testing.T) {
+	testenv.SkipIfShort(t) // it runs go and git
 	for _, c := range []struct{ seed, count, files, kinds, since, want string }{
 		{"-1", "20", "", "", "", `SEED is "-1"`},
 		{"1", "ten", "", "", "", `COUNT is "ten"`},
