@@ -79,7 +79,7 @@ func TestForwardedCommandsAreBatched(t *testing.T) {
 // after that, however the replica gave up.
 func TestDelayedProposalDoesNotUndoANewerOne(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]error{"deadline": ErrExpired, "partition": ErrNoLeader} {
+	for name, want := range map[string]error{"deadline": ErrExpired, "partition": ErrNoLeader, "stop": ErrStopped} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				inTransit := make(chan func(), 1)
@@ -88,8 +88,11 @@ func TestDelayedProposalDoesNotUndoANewerOne(t *testing.T) {
 				register(t, leader, "app")
 				time.Sleep(2 * maxLeaderWait) // a replica that has just started does not give up early
 
-				if want == ErrNoLeader {
+				switch want {
+				case ErrNoLeader:
 					time.AfterFunc(100*time.Millisecond, func() { c.cut(others[0], leader, others[1]) })
+				case ErrStopped:
+					time.AfterFunc(100*time.Millisecond, func() { c.stop(others[0]) })
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()

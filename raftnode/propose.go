@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // defaultTimeout limits a command whose context has no deadline. It equals the time allowed for an
@@ -34,6 +35,7 @@ const maxLeaderWait = 4 * time.Second
 // and otherwise ErrExpired, ErrStopped or the leader's reason for refusing the command. If the
 // command may still commit, the error also wraps ErrUnknown. If it may still be in transit to the
 // leader, Propose first waits until the leader would refuse it, for at most half of the remaining time.
+// A caller that relies on this order must not cancel ctx.
 func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uint64, error) {
 	// A STATUS that matches the local state needs no leader; see
 	// docs/decisions/0006-status-without-entry.md.
@@ -107,11 +109,7 @@ func (r *Replica) propose(ctx context.Context, cmds []fsm.Command) (res fsm.Resu
 	})
 	if err != nil {
 		// The caller may continue on another replica, and its next command must not overtake this one.
-		select {
-		case <-time.After(time.Until(inTransitUntil)):
-		case <-ctx.Done():
-		case <-r.done.Done():
-		}
+		syncutil.Sleep(ctx, time.Until(inTransitUntil))
 		return res, index, err
 	}
 	return res, index, r.waitApplied(ctx, index)
