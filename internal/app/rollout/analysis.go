@@ -97,7 +97,7 @@ const minSample = 20
 // reference returns the counts that the new version is compared with, given a group of the old version's
 // requests.
 func (p *period) reference(l *level, c *criteria, old errorrate.Tally) errorrate.Counts {
-	n, rate := p.old.All().Requests, max(l.counts(old).Rate(), l.counts(p.expectedOthers).Rate())
+	n, rate := p.old.Requests(), max(l.counts(old).Rate(), l.counts(p.expectedOthers).Rate())
 	if c.isReplaced {
 		n, rate = n+c.baseline.Requests, max(rate, l.counts(c.baseline).Rate())
 		if n < minSample { // nothing is known about the old version, so assume that it served every request quickly
@@ -110,11 +110,14 @@ func (p *period) reference(l *level, c *criteria, old errorrate.Tally) errorrate
 // isGuess reports whether the reference of a level is an assumption. That is safe for errors, but many
 // applications have 4xx responses or long requests.
 func (p *period) isGuess(l *level, c *criteria) bool {
-	known := p.old.All().Requests
+	if !c.isReplaced || l.isErrors() {
+		return false
+	}
+	known := p.old.Requests()
 	if !c.hasOnlyErrors {
 		known += c.baseline.Requests
 	}
-	return c.isReplaced && !l.isErrors() && known < minSample
+	return known < minSample
 }
 
 // withoutWorstClient returns the counts of the new version's other requests, except those of the client that
@@ -205,15 +208,12 @@ func (a *analysis) doubt(l *level, c *criteria) string {
 	if l.warmUp > 0 {
 		periods = periods[1:]
 	}
-	// One client is to blame only if enough other requests show that the version works.
-	groups := a.whole.comparable(l, c)
-	hasWitnesses := groups[0].new.Requests+groups[1].new.Requests >= max(float64(c.minRequests), 1)
 	for _, p := range periods {
 		all, groups := p.overall(l, c), p.comparable(l, c)
 		isWorse := func(g comparison) bool { return g.increase() > limit || l.warmUp > 0 && g.losesTheRest() }
 		switch {
 		case !isWorse(all) && !(isWorse(groups[0]) && groups[0].new.Failures >= errorrate.MinFailures):
-		case hasWitnesses && !isWorse(groups[0]) && !isWorse(groups[1]):
+		case a.whole.hasWitnesses(l, c) && !isWorse(groups[0]) && !isWorse(groups[1]):
 		case l.warmUp > 0:
 			return all.describe(l) + ", but that can be a warm-up"
 		case !l.isErrors() && all.increase() <= harmLimit:
@@ -226,6 +226,13 @@ func (a *analysis) doubt(l *level, c *criteria) string {
 		return all.describe(l) + ", and there are too few requests to rule out a higher one"
 	}
 	return ""
+}
+
+// hasWitnesses reports whether there are enough comparable requests to show that the version works. Only
+// then can one client be to blame.
+func (p *period) hasWitnesses(l *level, c *criteria) bool {
+	groups := p.comparable(l, c)
+	return groups[0].new.Requests+groups[1].new.Requests >= max(float64(c.minRequests), 1)
 }
 
 // minRepair is the decrease of the share of failed and hung requests from which a version is a repair.

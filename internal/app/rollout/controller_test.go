@@ -38,8 +38,12 @@ type request struct {
 func newSimulation(t *testing.T, seed uint64) *simulation {
 	s := &simulation{t: t, Rand: rand.New(rand.NewPCG(seed, 0)), state: fsm.New(), rate: 100, errorRate: always(0, 0), hostile: func() []request { return nil }}
 	s.State = func() *fsm.State { return s.state }
+	// The controller keeps the previous report, so two take turns.
+	report, previous := map[string][]errorrate.Step{"lb1": {{}}}, map[string][]errorrate.Step{"lb1": {{}}}
 	s.Observe = func() Observation {
-		return Observation{Outcomes: map[string][]errorrate.Step{"lb1": {s.outcomes}}, HasLeader: true,
+		report, previous = previous, report
+		report["lb1"][0] = s.outcomes
+		return Observation{Outcomes: report, HasLeader: true,
 			Failed:    func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.failed },
 			Unproven:  func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.unproven },
 			IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
@@ -86,10 +90,13 @@ func (s *simulation) draw() fsm.Version {
 }
 
 func (s *simulation) count(q request, failed bool) {
-	c, v := errorrate.Tally{Requests: 1}, &s.outcomes.Old
-	if failed {
-		c.Failures = 1
+	addTo := func(t *errorrate.Tally) {
+		t.Requests++
+		if failed {
+			t.Failures++
+		}
 	}
+	v := &s.outcomes.Old
 	if q.version == fsm.NewVersion {
 		v = &s.outcomes.New
 	}
@@ -97,9 +104,10 @@ func (s *simulation) count(q request, failed bool) {
 		q.address = 0
 	}
 	if q.drawn {
-		v.Drawn = v.Drawn.Plus(c)
+		addTo(&v.Drawn)
 	} else {
-		v.ByAddress[q.address], v.BySession[q.session] = v.ByAddress[q.address].Plus(c), v.BySession[q.session].Plus(c)
+		addTo(&v.ByAddress[q.address])
+		addTo(&v.BySession[q.session])
 	}
 }
 
@@ -128,10 +136,11 @@ func (s *simulation) run(limit time.Duration) *fsm.Rollout {
 	return s.rollout()
 }
 
-func repeat(n int, one func() request) func() (all []request) {
-	return func() (all []request) {
-		for range n {
-			all = append(all, one())
+func repeat(n int, one func() request) func() []request {
+	all := make([]request, n)
+	return func() []request {
+		for i := range all {
+			all[i] = one()
 		}
 		return all
 	}

@@ -93,7 +93,7 @@ func (j *judge) addReports(step int, totals map[string]*errorrate.Step, now time
 	for replica, x := range totals {
 		last := cmp.Or(j.reported[replica], &errorrate.Step{})
 		// Lower counts mean that the replica has restarted.
-		if x.Old.All().Requests >= last.Old.All().Requests && x.New.All().Requests >= last.New.All().Requests {
+		if x.Old.Requests() >= last.Old.Requests() && x.New.Requests() >= last.New.Requests() {
 			old.Add(&x.Old, 1)
 			old.Add(&last.Old, -1)
 			new.Add(&x.New, 1)

@@ -38,6 +38,15 @@ func (v *Version) Others() (sum Tally) {
 // All returns the outcomes of all requests.
 func (v *Version) All() Tally { return v.Drawn.Plus(v.Others()) }
 
+// Requests returns All().Requests, at a lower cost.
+func (v *Version) Requests() float64 {
+	var others float64
+	for i := range v.ByAddress {
+		others += v.ByAddress[i].Requests
+	}
+	return v.Drawn.Requests + others
+}
+
 // A Step holds one replica's outcomes since a step of a rollout, or a rolling deployment, started.
 type Step struct {
 	Context string  `json:"context"`

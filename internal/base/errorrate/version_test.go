@@ -13,7 +13,7 @@ func TestVersionWeightsEveryCountOfEveryGroup(t *testing.T) {
 	sum.Add(&v, 3)
 	sum.Blend(0.5, &v)
 	want := Tally{3, 6, 9, 12, 15, 18, 21}
-	if sum.Drawn != want || sum.Others() != want || sum.BySession[0] != want || sum.All() != want.Times(2) {
+	if sum.Drawn != want || sum.Others() != want || sum.BySession[0] != want || sum.All() != want.Times(2) || sum.Requests() != 6 {
 		t.Errorf("got %+v and %+v", sum.Drawn, sum.Others())
 	}
 }
