@@ -42,8 +42,8 @@ demo: build     ## Run three replicas, four workers and light traffic on this ho
 TEST = $(GOTEST) -vet=off $(if $(RACE),-race -timeout 20m)
 # Go's test cache does not notice the variables of the property tests.
 UNCACHED = $(if $(filter-out 1,$(RAPID_SEED))$(RAPID_CHECKS),-count=1)
-# The tests of these packages mostly wait, so they start first, in addition to one package for each CPU.
-WAITING = ./proxy ./proxy/wire
+# The tests of these packages often wait for timers or the disk, so they start first, and JOBS exceeds the number of CPUs.
+WAITING = ./proxy ./proxy/wire ./raftnode/...
 # The tests of the development tools simulate clusters or run other programs, so they belong to test-e2e.
 TOOLS   = ./jepsen-lite/... ./cmd/bench/... ./internal/testutil/gotest ./internal/testutil/mutate
 OTHERS  = $$(go list ./... | grep -vxF "$$(go list $(TOOLS))")

@@ -128,7 +128,7 @@ func (w *world) withLeader(f func() error) error {
 	}
 }
 
-func pause(d time.Duration) { <-time.After(d) }
+func pause(d time.Duration) { time.Sleep(d) }
 
 // await polls a condition, with the lock, every second.
 func (w *world) await(ctx context.Context, isDone func() bool) error {
@@ -227,10 +227,7 @@ func (w *world) every(d time.Duration, f func()) {
 
 // run runs the events until ctx is done. One that another goroutine adds can be late by overload.Round.
 func (w *world) run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for ctx.Err() == nil {
-		<-timer.C
 		w.mu.Lock()
 		now := time.Now().UnixNano()
 		for w.events.list[0].at <= now {
@@ -238,7 +235,8 @@ func (w *world) run(ctx context.Context) {
 			heap.Pop(&w.events)
 			f()
 		}
-		timer.Reset(max(tick, time.Duration(w.events.list[0].at-now)))
+		wait := max(tick, time.Duration(w.events.list[0].at-now))
 		w.mu.Unlock()
+		pause(wait)
 	}
 }
