@@ -36,6 +36,7 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 		running[route] = startWildFly(t, running[route].home, route, "ajp", k.mcmp, running[route].ports)
 	}
 	k.startAll("blue1", "blue2")
+	waitHealthChecks(c, "blue1", "blue2") // a roll starts with a worker that has not passed its check
 
 	idle := make([]*e2ekit.SessionClient, 20)
 	for i := range idle {
@@ -66,6 +67,27 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 		t.Errorf("%d busy sessions were lost", total.Moved)
 	}
 	visit(2)
+}
+
+// waitHealthChecks waits until every replica knows that all applications of the workers work.
+func waitHealthChecks(c *e2ekit.Cluster, routes ...string) {
+	c.T.Helper()
+	for i, r := range c.Replicas {
+		e2ekit.WaitFor(c.T, e2ekit.Timeout, "the health checks of "+r.Name, func() error {
+			for _, route := range routes {
+				w := c.WorkerAt(i, route)
+				if w == nil {
+					return fmt.Errorf("%s is not registered", route)
+				}
+				for _, x := range w.Contexts {
+					if !w.ObstaclesOf(&x).Works() || x.Health != nil {
+						return fmt.Errorf("%s: %+v", route, x)
+					}
+				}
+			}
+			return nil
+		})
+	}
 }
 
 // installClusteredWildFly returns the home of a server with a distributable /shop. JGroups listens at
