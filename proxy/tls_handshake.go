@@ -24,7 +24,7 @@ import (
 // argument holds any bytes that were read past the end of a PROXY header.
 func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	l := c.l
-	paced := l.p.clients.handshakes.pace(l.p.shutdown.lifetime, c.conn.NetConnBehind(rest), deadline)
+	paced := l.p.clients.handshakes.pace(l.p.shutdown.lifetime, c.conn.NetConnBehind(rest), c.conn.Gone, deadline)
 	defer paced.endHandshake()
 	t := tls.Server(paced, l.tls)
 	c.conn.Secure(t) // must precede the handshake, which also uses TLS records

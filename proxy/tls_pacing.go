@@ -2,12 +2,20 @@ package proxy
 
 import (
 	"context"
+	"io"
 	"net"
 	"os"
 	"runtime"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/pace"
+)
+
+const (
+	// maxHandshakeDelay is how long past its original deadline a handshake may wait for a slot.
+	maxHandshakeDelay = time.Minute
+	// longHandshakeWait is the wait for a slot after which a client may have given up.
+	longHandshakeWait = time.Second
 )
 
 // A handshakePacer limits how many TLS handshakes compute at a time, so that a burst of new clients
@@ -28,12 +36,15 @@ func newHandshakePacer() handshakePacer {
 func handshakeSlots() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
 // A pacedConn is the connection below TLS. During the handshake, it takes a slot when data has arrived,
-// and frees it before the next read or write. A client that stalls therefore holds none.
+// and frees it before the next read or write. A client that stalls therefore holds none. The wait for a
+// slot is not the client's fault, so it postpones the deadline.
 type pacedConn struct {
 	net.Conn
 	pacer *handshakePacer // nil after the handshake
 
-	ctx       context.Context // ends with the time limit of the handshake
+	isGone    func() bool     // reports whether the client has disconnected
+	deadline  time.Time       // for reads and writes; zero means none
+	ctx       context.Context // ends the wait for a slot
 	cancel    context.CancelFunc
 	responded bool // the server has written something
 	holdsSlot bool
@@ -41,10 +52,10 @@ type pacedConn struct {
 
 // pace wraps a connection whose handshake must complete before the deadline, which can be zero. The caller
 // must call endHandshake.
-func (p *handshakePacer) pace(ctx context.Context, c net.Conn, deadline time.Time) *pacedConn {
-	paced := &pacedConn{Conn: c, pacer: p, ctx: ctx, cancel: func() {}}
+func (p *handshakePacer) pace(ctx context.Context, c net.Conn, isGone func() bool, deadline time.Time) *pacedConn {
+	paced := &pacedConn{Conn: c, pacer: p, isGone: isGone, deadline: deadline, ctx: ctx, cancel: func() {}}
 	if !deadline.IsZero() {
-		paced.ctx, paced.cancel = context.WithDeadline(ctx, deadline)
+		paced.ctx, paced.cancel = context.WithDeadline(ctx, deadline.Add(maxHandshakeDelay))
 	}
 	return paced
 }
@@ -58,10 +69,21 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
+	queued := time.Now()
 	if c.acquireSlot() != nil {
 		return 0, os.ErrDeadlineExceeded
 	}
-	return n, nil
+	waited := time.Since(queued)
+	// A signature for a client that has left only delays the others. After the server's response,
+	// however, a FIN can follow a complete request.
+	if waited >= longHandshakeWait && !c.responded && c.isGone() {
+		return 0, io.EOF
+	}
+	if c.deadline.IsZero() {
+		return n, nil
+	}
+	c.deadline = c.deadline.Add(waited)
+	return n, c.SetDeadline(c.deadline)
 }
 
 func (c *pacedConn) Write(b []byte) (int, error) {

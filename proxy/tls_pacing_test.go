@@ -83,6 +83,88 @@ type talkativeConn struct{ net.Conn }
 
 func (talkativeConn) Read(b []byte) (int, error)  { return len(b), nil }
 func (talkativeConn) Write(b []byte) (int, error) { return len(b), nil }
+func (talkativeConn) SetDeadline(time.Time) error { return nil }
+
+func neverGone() bool { return false }
+
+// occupySlots keeps all slots of a pacer busy for a while.
+func occupySlots(t *testing.T, pacer handshakePacer, duration time.Duration) {
+	for range handshakeSlots() {
+		pacer.computing.Acquire(t.Context())
+		time.AfterFunc(duration, pacer.computing.Release)
+	}
+}
+
+func TestOnlyTheClientsDelayCountsTowardTheHandshakeTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout, clientDelay, wait = 20 * time.Second, 5 * time.Second, 25 * time.Second
+		server, client := net.Pipe()
+		began, pacer := time.Now(), newHandshakePacer()
+		server.SetDeadline(began.Add(timeout))
+		c := pacer.pace(t.Context(), server, neverGone, began.Add(timeout))
+		defer c.endHandshake()
+		go io.Copy(io.Discard, client)
+		defer client.Close()
+		for range 2 {
+			occupySlots(t, pacer, clientDelay+wait)
+			time.AfterFunc(clientDelay, func() { client.Write([]byte{1}) })
+			if _, err := c.Read(make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.Write([]byte{1}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := c.Read(make([]byte, 1))
+		if want := timeout + 2*wait; !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != want {
+			t.Errorf("%v after %v, want a timeout after %v", err, time.Since(began), want)
+		}
+	})
+}
+
+func TestHandshakeWithoutATimeoutWaitsIndefinitely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, client := net.Pipe()
+		defer client.Close()
+		pacer := newHandshakePacer()
+		c := pacer.pace(t.Context(), server, neverGone, time.Time{})
+		defer c.endHandshake()
+		occupySlots(t, pacer, time.Hour)
+		go client.Write([]byte{1, 2})
+		for range 2 {
+			if _, err := c.Read(make([]byte, 1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestHandshakeOfADepartedClientIsSkipped(t *testing.T) {
+	for _, test := range []struct {
+		name            string
+		wait            time.Duration
+		gone, responded bool
+		want            error
+	}{
+		{name: "gave up", wait: time.Second, gone: true, want: io.EOF},
+		{name: "still waiting", wait: time.Second},
+		{name: "probe that half-closes at once", wait: time.Millisecond, gone: true},
+		{name: "half-closed after its request", wait: time.Second, gone: true, responded: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			pacer := newHandshakePacer()
+			c := pacer.pace(t.Context(), talkativeConn{}, func() bool { return test.gone }, time.Time{})
+			defer c.endHandshake()
+			if test.responded {
+				c.Write([]byte("ServerHello"))
+			}
+			occupySlots(t, pacer, test.wait)
+			if _, err := c.Read(make([]byte, 1)); err != test.want {
+				t.Errorf("%s: got %v, want %v", test.name, err, test.want)
+			}
+		})
+	}
+}
 
 func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -97,10 +179,10 @@ func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
 		}
 		deadline := time.Now().Add(time.Minute)
 		for range 10 * cpus {
-			go read(pacer.pace(t.Context(), talkativeConn{}, deadline))
+			go read(pacer.pace(t.Context(), talkativeConn{}, neverGone, deadline))
 		}
 		synctest.Wait()
-		begun := pacer.pace(t.Context(), talkativeConn{}, deadline)
+		begun := pacer.pace(t.Context(), talkativeConn{}, neverGone, deadline)
 		begun.Write([]byte("ServerHello"))
 		go read(begun)
 		synctest.Wait()
@@ -115,16 +197,17 @@ func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
 	})
 }
 
-func TestWaitForASlotEndsAtTheDeadline(t *testing.T) {
+func TestWaitForASlotEndsAMinuteAfterTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pacer := newHandshakePacer()
 		for range handshakeSlots() {
-			pacer.pace(t.Context(), talkativeConn{}, time.Time{}).Read(make([]byte, 1))
+			pacer.pace(t.Context(), talkativeConn{}, neverGone, time.Time{}).Read(make([]byte, 1))
 		}
 		deadline := time.Now().Add(time.Minute)
-		late := pacer.pace(t.Context(), talkativeConn{}, deadline)
-		if _, err := late.Read(make([]byte, 1)); err != os.ErrDeadlineExceeded || !time.Now().Equal(deadline) {
-			t.Errorf("%v at %v, want a timeout at %v", err, time.Now(), deadline)
+		late := pacer.pace(t.Context(), talkativeConn{}, neverGone, deadline)
+		want := deadline.Add(time.Minute)
+		if _, err := late.Read(make([]byte, 1)); err != os.ErrDeadlineExceeded || !time.Now().Equal(want) {
+			t.Errorf("%v at %v, want a timeout at %v", err, time.Now(), want)
 		}
 		late.endHandshake()
 		if _, err := late.Read(make([]byte, 1)); err != nil {
@@ -139,7 +222,7 @@ func TestHandshakeThatCannotStartTakesNoSlot(t *testing.T) {
 		for range handshakeSlots() {
 			pacer.starting.Acquire(t.Context())
 		}
-		c := pacer.pace(t.Context(), nil, time.Now().Add(time.Second))
+		c := pacer.pace(t.Context(), nil, neverGone, time.Now().Add(time.Second))
 		defer c.endHandshake()
 		if err := c.acquireSlot(); err == nil || c.holdsSlot {
 			t.Errorf("got %v, holds a slot: %t", err, c.holdsSlot)
@@ -149,7 +232,7 @@ func TestHandshakeThatCannotStartTakesNoSlot(t *testing.T) {
 
 func TestFailedReadTakesNoSlot(t *testing.T) {
 	pacer := newHandshakePacer()
-	c := pacer.pace(t.Context(), stallingConn{}, time.Time{})
+	c := pacer.pace(t.Context(), stallingConn{}, neverGone, time.Time{})
 	if _, err := c.Read(make([]byte, 1)); err != io.EOF || c.holdsSlot {
 		t.Errorf("got %v, holds a slot: %t", err, c.holdsSlot)
 	}
@@ -157,7 +240,7 @@ func TestFailedReadTakesNoSlot(t *testing.T) {
 
 func TestHandshakeFreesItsSlotToWriteAndItsTimerAtTheEnd(t *testing.T) {
 	pacer := newHandshakePacer()
-	c := pacer.pace(t.Context(), talkativeConn{}, time.Now().Add(time.Hour))
+	c := pacer.pace(t.Context(), talkativeConn{}, neverGone, time.Now().Add(time.Hour))
 	c.Read(make([]byte, 1))
 	if c.Write([]byte("ServerHello")); c.holdsSlot {
 		t.Error("the write holds a slot")
