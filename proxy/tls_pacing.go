@@ -43,15 +43,16 @@ type pacedConn struct {
 	pacer *handshakePacer // nil after the handshake
 
 	isGone    func() bool     // reports whether the client has disconnected
-	deadline  time.Time       // for reads and writes; zero means none
+	deadline  time.Time       // not yet postponed; zero means none
+	waited    time.Duration   // for slots, in total
 	ctx       context.Context // ends the wait for a slot
 	cancel    context.CancelFunc
 	responded bool // the server has written something
 	holdsSlot bool
 }
 
-// pace wraps a connection whose handshake must complete before the deadline, which can be zero. The caller
-// must call endHandshake.
+// pace wraps a connection for its handshake. The caller must set the initial deadline, which can be zero,
+// and call endHandshake.
 func (p *handshakePacer) pace(ctx context.Context, c net.Conn, isGone func() bool, deadline time.Time) *pacedConn {
 	paced := &pacedConn{Conn: c, pacer: p, isGone: isGone, deadline: deadline, ctx: ctx, cancel: func() {}}
 	if !deadline.IsZero() {
@@ -73,17 +74,16 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 	if c.acquireSlot() != nil {
 		return 0, os.ErrDeadlineExceeded
 	}
-	waited := time.Since(queued)
+	c.waited += time.Since(queued)
 	// A signature for a client that has left only delays the others. After the server's response,
 	// however, a FIN can follow a complete request.
-	if waited >= longHandshakeWait && !c.responded && c.isGone() {
+	if c.waited >= longHandshakeWait && !c.responded && c.isGone() {
 		return 0, io.EOF
 	}
 	if c.deadline.IsZero() {
 		return n, nil
 	}
-	c.deadline = c.deadline.Add(waited)
-	return n, c.SetDeadline(c.deadline)
+	return n, c.SetDeadline(c.deadline.Add(c.waited))
 }
 
 func (c *pacedConn) Write(b []byte) (int, error) {

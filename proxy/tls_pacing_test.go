@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -163,6 +164,38 @@ func TestHandshakeOfADepartedClientIsSkipped(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", test.name, err, test.want)
 			}
 		})
+	}
+}
+
+func TestListenerDoesNotRespondToAClientThatLeftTheQueue(t *testing.T) {
+	t.Parallel()
+	r, addr, _ := runTLS(t, func(c *Config) { c.Timeouts.Header = time.Hour })
+	pacer := r.clients.handshakes
+	var clients []net.Conn
+	for range handshakeSlots() {
+		pacer.computing.Acquire(t.Context())
+		clients = append(clients, dial(t, addr).Conn)
+	}
+	for _, conn := range clients {
+		tls.Client(stallingConn{conn, 1 << 20}, &tls.Config{ServerName: "127.0.0.1"}).Handshake()
+		conn.(*net.TCPConn).CloseWrite()
+	}
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	testenv.Eventually(t, "all clients are in the queue", func() bool {
+		if pacer.starting.Acquire(canceled) != nil {
+			return true
+		}
+		pacer.starting.Release()
+		return false
+	})
+	for range handshakeSlots() {
+		time.AfterFunc(longHandshakeWait, pacer.computing.Release)
+	}
+	for _, conn := range clients {
+		if n, err := conn.Read(make([]byte, 1)); n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("read %d bytes and %v, want a closed connection", n, err)
+		}
 	}
 }
 
