@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // TestCheckAJPKilled kills one of two Tomcats under load and expects no client errors. The
@@ -29,19 +29,28 @@ func TestCheckAJPKilled(t *testing.T) {
 	r.get("/work").want(t, 200, "done")
 	var users sync.WaitGroup
 	var asked atomic.Int64
-	end := time.Now().Add(4 * time.Second)
+	var stopped atomic.Bool
+	stopUsers := func() {
+		stopped.Store(true)
+		users.Wait()
+	}
+	defer stopUsers()
 	for range 20 {
 		users.Go(func() {
-			for time.Now().Before(end) { // without a pause, so that the worker has requests when it is killed
+			for !stopped.Load() { // without a pause, so that the worker has requests when it is killed
 				r.get("/work").want(t, 200, "done")
 				asked.Add(1)
 			}
 		})
 	}
-	time.Sleep(time.Second)
+	// While the JVM of w2 is cold, all users can be waiting for it.
+	testenv.Eventually(t, "both workers are warm, and w1 is busy", func() bool {
+		return asked.Load() >= 400 && r.Table().Node("w1").InFlight() >= 10
+	})
 	before := asked.Load()
 	first.Kill()
-	users.Wait()
+	testenv.Eventually(t, "w2 takes over", func() bool { return asked.Load() >= before+1200 })
+	stopUsers()
 	retries := r.stats.counts.Value(countRetries)
 	t.Logf("figure: %d requests, one of two Tomcats was killed after %d, %d were sent again", asked.Load(), before, retries)
 	if retries == 0 {
