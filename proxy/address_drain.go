@@ -71,7 +71,7 @@ func (p *Proxy) DrainAddress(ip netip.Addr, streamsBefore time.Time) {
 				return false
 			}
 			if h := c.h2.Load(); h != nil {
-				h.Leave()
+				h.sendGoAway()
 			}
 			return graceOver && c.established.Load() < int64(cutoff) && claimIfIdle(c)
 		})

@@ -49,6 +49,45 @@ func TestDrainAddress(t *testing.T) {
 	}
 }
 
+func TestGoAwayWaitsOnlyForTheFirstRequest(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	for name, drain := range map[string]func(*rig){
+		"listener": func(r *rig) { r.clients.listeners[0].sendGoAway() },
+		"address": func(r *rig) {
+			ip := netip.MustParseAddrPort(r.addr).Addr()
+			r.DrainAddress(ip, time.Now())
+			r.EndAddressDrain(ip, false) // a further request must not cause the GOAWAY
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := runH2(t, nil)
+			r.register("w1", startWorker(t, respondWithName("w1")))
+			unused, used := dialH2(t, r.addr, nil), dialH2(t, r.addr, nil)
+			used.Mu.Lock()
+			used.IgnorePings = true // keeps the connection open for another request
+			used.Mu.Unlock()
+			used.Request(1, true, "GET", "/")
+			used.WaitResponse(1)
+			testenv.Eventually(t, "both connections use HTTP/2", func() bool { return r.clients.h2.Load() == 2 })
+
+			began := time.Now()
+			drain(r)
+			used.Request(3, true, "GET", "/")
+			used.WaitResponse(3)
+			used.Mu.Lock()
+			if used.GoAway == nil {
+				t.Error("the used connection got its next response before GOAWAY")
+			}
+			used.Mu.Unlock()
+			unused.WaitGoAway()
+			if took := time.Since(began); took < firstRequestGrace {
+				t.Errorf("the unused connection got GOAWAY after only %v", took)
+			}
+		})
+	}
+}
+
 func TestDrainAddressIgnoresTheAddressInAProxyHeader(t *testing.T) {
 	t.Parallel()
 	r, _ := runProxied(t, "127.0.0.0/8", nil)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -20,6 +21,9 @@ type h2Conn struct {
 	n      int                 // the number of valid bytes in the buffer
 	since  time.Time           // when the first bytes of the incomplete frame in the buffer arrived
 	noData bool                // the last read found no data in the socket or in the TLS buffer
+
+	used            atomic.Bool // a request has arrived
+	goAwayScheduled atomic.Bool
 }
 
 const h2BufferSize = 2 * http2.MaxFrame
@@ -66,8 +70,8 @@ func (c *clientConn) startH2(first []byte) bool {
 		WebSockets:  route.AllowsUpgrade(p.currentUpstream().Upgrade.Protocols, "websocket") || p.Table().RulesAllowWebSockets(),
 	})
 	c.requests = 0 // serveRequest counted the HTTP/2 preface as a request
-	p.clients.h2.Add(1)
 	c.h2.Store(h)
+	p.clients.h2.Add(1)
 	return true
 }
 
@@ -84,8 +88,21 @@ func (l *listener) sendGoAway() {
 	defer l.mu.Unlock()
 	for c := range l.clients {
 		if h := c.h2.Load(); h != nil {
-			h.Leave()
+			h.sendGoAway()
 		}
+	}
+}
+
+// firstRequestGrace is how long GOAWAY waits for the first request of a connection.
+const firstRequestGrace = 500 * time.Millisecond
+
+// sendGoAway starts a graceful shutdown during a drain. On an unused connection, it leaves that to
+// the first request or a timer, because grpcio's calls can hang if GOAWAY directly follows SETTINGS.
+func (h *h2Conn) sendGoAway() {
+	if h.used.Load() {
+		h.Leave()
+	} else if !h.goAwayScheduled.Swap(true) {
+		time.AfterFunc(firstRequestGrace, h.Leave)
 	}
 }
 
@@ -240,6 +257,9 @@ func (h *h2Conn) startRequest(s *http2.Stream) {
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
 	c.requests++
+	if c.requests == 1 {
+		h.used.Store(true)
+	}
 	if limit := c.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
 		h.Leave()
 	}
