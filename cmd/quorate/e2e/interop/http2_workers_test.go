@@ -38,8 +38,7 @@ func TestCheckH2WorkerWildFly(t *testing.T) {
 	}
 }
 
-// checkHTTP2Worker sends requests to the worker w1, which start starts. The time limit shows that no
-// request waits for another, which would take two seconds.
+// checkHTTP2Worker sends requests to the worker w1, which start starts.
 func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 	c, secure, authority := e2ekit.StartStandalone(t, append([]string{"upstream.tls.verify=none"}, shopOverHTTP2...)...)
 	start([]string{c.Replicas[0].MCMP})
@@ -50,39 +49,35 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 	t.Cleanup(overHTTP1.CloseIdleConnections)
 	t.Cleanup(overHTTP2.CloseIdleConnections)
 
-	// A POST cannot be retried, so no failure is hidden.
-	post := func(ctx context.Context, via *http.Transport, base string, ms int) error {
-		req, _ := http.NewRequestWithContext(ctx, "POST", fmt.Sprint(base, "/shop/slow?ms=", ms), strings.NewReader("order"))
+	// A POST cannot be retried, so no failure is hidden. Each page responds with its name.
+	post := func(ctx context.Context, via *http.Transport, base, page string) error {
+		name, _, _ := strings.Cut(page, "?")
+		req, _ := http.NewRequestWithContext(ctx, "POST", base+"/shop/"+page, strings.NewReader("order"))
 		resp, err := via.RoundTrip(req)
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
-		if body, err := io.ReadAll(resp.Body); err != nil || strings.TrimSpace(string(body)) != "slow" {
+		if body, err := io.ReadAll(resp.Body); err != nil || strings.TrimSpace(string(body)) != name {
 			return fmt.Errorf("%s: %q, %v", resp.Status, body, err)
 		}
 		return nil
 	}
 	var failed atomic.Int64
-	mustPost := func(ms int) {
-		if err := post(t.Context(), overHTTP1, plain, ms); err != nil && failed.Add(1) <= 5 {
+	mustPost := func(page string) {
+		if err := post(t.Context(), overHTTP1, plain, page); err != nil && failed.Add(1) <= 5 {
 			t.Error(err)
 		}
 	}
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the first response", func() error { return post(t.Context(), overHTTP1, plain, 0) })
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the first response", func() error { return post(t.Context(), overHTTP1, plain, "slow?ms=0") })
 	concurrently(10, func() { // warm up the JVM
 		for range 50 {
-			mustPost(0)
+			mustPost("slow?ms=0")
 		}
 	})
 
-	began := time.Now()
-	concurrently(100, func() { mustPost(1000) })
-	took := time.Since(began)
-	t.Logf("figure: 100 concurrent one-second requests took %s", took.Round(time.Millisecond))
-	if took >= 2*time.Second {
-		t.Error("want under two seconds")
-	}
+	// The worker responds only when it has all 100 requests, so none can have waited for another's response.
+	concurrently(100, func() { mustPost("together") })
 
 	for name, via := range map[string]*http.Transport{"http://" + c.Replicas[0].Traffic: overHTTP1, "https://" + secure: overHTTP2} {
 		var others sync.WaitGroup
@@ -92,7 +87,7 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 		for range 20 {
 			others.Go(func() {
 				for ; !done.Load(); served.Add(1) {
-					mustPost(100)
+					mustPost("slow?ms=100")
 				}
 			})
 		}
@@ -100,7 +95,7 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 		concurrently(10, func() {
 			for range 100 {
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-				if err := post(ctx, via, name, 400); err != nil && ctx.Err() != nil {
+				if err := post(ctx, via, name, "slow?ms=400"); err != nil && ctx.Err() != nil {
 					cancelled.Add(1)
 				}
 				cancel()

@@ -6,6 +6,7 @@ import jakarta.servlet.http.HttpSession;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
@@ -15,6 +16,9 @@ import java.util.concurrent.locks.LockSupport;
  */
 @WebServlet("/*")
 public class Shop extends HttpServlet {
+    /** Holds the requests for /together until 100 of them have arrived. */
+    private static final CountDownLatch together = new CountDownLatch(100);
+
     @Override
     protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException {
         response.setContentType("text/plain");
@@ -34,6 +38,14 @@ public class Shop extends HttpServlet {
                     throw new IOException(e);
                 }
                 text = "slow";
+                break;
+            case "/together":
+                together.countDown();
+                try {
+                    text = together.await(20, TimeUnit.SECONDS) ? "together" : together.getCount() + " missing";
+                } catch (InterruptedException e) {
+                    throw new IOException(e);
+                }
                 break;
             case "/fragile":
                 String marker = System.getProperty("faults") + request.getContextPath();

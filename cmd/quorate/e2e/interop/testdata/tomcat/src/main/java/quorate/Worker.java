@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -53,6 +54,8 @@ public final class Worker {
     private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
     private static final AtomicLong requests = new AtomicLong();
     private static final Semaphore resumed = new Semaphore(0);
+    /** Holds the requests for /together until 100 of them have arrived. */
+    private static final CountDownLatch together = new CountDownLatch(100);
 
     public static void main(String[] args) throws Exception {
         String route = args[0];
@@ -244,6 +247,13 @@ public final class Worker {
                     throw new IOException(e);
                 }
                 response.getWriter().println("slow");
+            } else if (path.startsWith("/together")) {
+                together.countDown();
+                try {
+                    response.getWriter().println(together.await(20, TimeUnit.SECONDS) ? "together" : together.getCount() + " missing");
+                } catch (InterruptedException e) {
+                    throw new IOException(e);
+                }
             } else if (path.startsWith("/drip")) {
                 try {
                     for (int i = 0; i < 10; i++) {
