@@ -42,8 +42,8 @@ func express(t *testing.T) server {
 	return server{"/shop/ready", []string{"node", filepath.Join(dir, "shop.js")}}
 }
 
+// Neither this test nor its subtests are parallel, because other clients would starve a starting JVM.
 func TestCheckRollingRestarts(t *testing.T) {
-	t.Parallel()
 	for name, newServer := range map[string]func(*testing.T) server{
 		"Spring Boot with Tomcat": func(t *testing.T) server { return springBoot(t, "tomcat") },
 		"Spring Boot with Jetty":  func(t *testing.T) server { return springBoot(t, "jetty") },
@@ -52,7 +52,6 @@ func TestCheckRollingRestarts(t *testing.T) {
 		},
 		"Express": express,
 	} {
-		// In parallel, the clients of one server would starve the starting JVM of another.
 		t.Run(name, func(t *testing.T) { testRollingRestarts(t, newServer(t), 10) })
 	}
 }
