@@ -69,8 +69,10 @@ func TestHistorySurvivesTheReplacementOfAllHosts(t *testing.T) {
 		compactLogs(c, first)
 		newest = c.AddReplica(fmt.Sprint("new", old+1))
 		awaitOutputAt(c, newest, "cluster formed", "config", "history", "--limit", "1000")
-		if len(c.LogLines(newest, "archive gap")) > 0 {
-			t.Error("fetching the history caused a gap")
+		// If the leader compacts its log during the join, it sends another snapshot, which skips entries.
+		gaps := c.LogLines(newest, "archive gap")
+		if snapshots := int(c.Metric(newest, "quorate_raft_snapshots_installed_total")); len(gaps) > snapshots-1 {
+			t.Errorf("fetching the history caused a gap: %v after %d snapshots", gaps, snapshots)
 		}
 		c.StopReplica(old)
 		awaitOutputAt(c, newest, "removed. 3 voters", "replicas", "remove", c.Replicas[old].Name, "--yes")
