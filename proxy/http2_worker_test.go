@@ -35,7 +35,7 @@ func (r *rig) startH2Worker(name string, handler http.HandlerFunc, change ...fun
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	w := &h2Worker{Server: &http.Server{Handler: handler, Protocols: onlyHTTP2()}}
+	w := &h2Worker{Server: &http.Server{Addr: l.Addr().String(), Handler: handler, Protocols: onlyHTTP2()}}
 	w.ConnContext = func(ctx context.Context, _ net.Conn) context.Context { w.connections.Add(1); return ctx }
 	for _, f := range change {
 		f(w.Server)
