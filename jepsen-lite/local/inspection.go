@@ -177,8 +177,20 @@ func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {
 
 func (w witness) ReportsUnavailable(ctx context.Context, app string) (bool, error) {
 	s, err := w.replica.Status(ctx)
-	return slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
+	return isReportedUnavailable(s.Problems, &s.Workers, app), err
+}
+
+// isReportedUnavailable reports whether a status has the problem no_usable_worker for an application.
+func isReportedUnavailable(problems []admin.Problem, sums *admin.WorkerSums, app string) bool {
+	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
+		if p.Code != problem.NoUsableWorker {
+			return false
+		}
+		if sums.Unavailable != nil {
+			return slices.ContainsFunc(sums.Unavailable, func(u admin.Unavailable) bool { return u.Context == app })
+		}
+		// Releases before 0.4.0 have only the text, which names the first few applications.
 		words := strings.FieldsFunc(p.Detail, func(c rune) bool { return strings.ContainsRune(" ,:;", c) })
-		return p.Code == problem.NoUsableWorker && (p.Context == app || slices.Contains(words, app))
-	}), err
+		return p.Context == app || slices.Contains(words, app)
+	})
 }
