@@ -128,6 +128,20 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.byPath = maputil.Shrink(u.byPath)
 }
 
+// Undeployed returns the applications that a worker has undeployed and that are not retired yet, in no
+// particular order. Other workers may still have them. The result is at least as new as an earlier Table.
+func (p *Proxy) Undeployed() (list []appid.ID) {
+	u := &p.undeployed
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	for path, byHost := range u.byPath {
+		for host := range byHost {
+			list = append(list, appid.ID{Host: host, Path: path})
+		}
+	}
+	return list
+}
+
 func (u *undeployments) has(id appid.ID) bool {
 	u.mu.RLock()
 	defer u.mu.RUnlock()

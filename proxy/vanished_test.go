@@ -52,6 +52,12 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 			t.Errorf("the status counts %d errors, want %d", got, n)
 		}
 	}
+	wantUndeployed := func(ids ...appid.ID) {
+		t.Helper()
+		if got := r.Undeployed(); !slices.Equal(got, ids) {
+			t.Errorf("the undeployed applications are %v, want %v", got, ids)
+		}
+	}
 	change(fsm.OpEnable, "/", "/cart", "/unused")
 	want("shop.example", "/cart/ok", "200 shop.example/cart served")
 	want("shop.example", "/unused/x", "404 shop.example/unused client_error")
@@ -63,8 +69,10 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 	want("shop.example", "/unused/x", "404 shop.example/ client_error")
 	want("localhost", "/cart/x", "404 / client_error")
 	wantErrors(1)
+	wantUndeployed(appid.Parse("shop.example/cart"))
 
 	change(fsm.OpEnable, "/cart")
+	wantUndeployed()
 	want("shop.example", "/cart/x", "404 shop.example/cart client_error")
 	wantErrors(0)
 

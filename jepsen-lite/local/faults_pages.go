@@ -12,13 +12,16 @@ import (
 
 // pageFaults harm clients while every registered worker is reachable and passes its probes.
 var pageFaults = []Fault{
-	{Name: "broken-pages", Text: "for 75 s, five applications fail, hang, stall in the body, cut off their responses or are undeployed",
+	{Name: "broken-pages", Text: "for 75 s, six applications fail, hang, stall in the body, cut off their responses, or are undeployed at once or after a long stop",
 		inject: (*localRunner).breakPages, unsupported: requireOneVersion},
 }
 
 const (
 	// brokenPagesLength exceeds the time in which status must report an application that hangs.
 	brokenPagesLength = 75 * time.Second
+	// longStop exceeds the time in which status must report errors, so the report must not lapse when
+	// the undeployment turns 503 into 404.
+	longStop = 30 * time.Second
 	// visitorPatience is how long the visitors of those applications wait for a whole response.
 	visitorPatience = 5 * time.Second
 )
@@ -27,8 +30,8 @@ const (
 // visitors at first.
 func (l *localRunner) breakPages(ctx context.Context) (who string, err error) {
 	defer l.pauseOperator(ctx)()
-	who = "five applications"
-	versions := []version{"undeployed", failingVersion, hangingVersion, stallingVersion, truncatingVersion}
+	who = "six applications"
+	versions := []version{"undeployed", "stopped", failingVersion, hangingVersion, stallingVersion, truncatingVersion}
 	var running []*worker
 	defer func() { err = errors.Join(err, l.removePortals(ctx, running)) }()
 	for _, v := range versions {
@@ -49,9 +52,10 @@ func (l *localRunner) breakPages(ctx context.Context) (who string, err error) {
 	for i, w := range running {
 		w.version.Store(versions[i])
 	}
-	err = l.removePortals(ctx, running[:1])
-	running = running[1:]
-	end := time.Now().Add(brokenPagesLength)
+	undeployed, stopped := running[0], running[1]
+	_, err = stopped.MCMP.StopContext(ctx, feature.Host, stopped.spec.App)
+	err = errors.Join(err, l.removePortals(ctx, []*worker{undeployed}))
+	began := time.Now()
 	for _, v := range versions {
 		limited, cancel := context.WithTimeout(ctx, visitorPatience)
 		response, failure := l.visit(limited, oneTimeClient, l.randomReplica(), feature.Host, "/"+string(v)+"/", "")
@@ -60,5 +64,7 @@ func (l *localRunner) breakPages(ctx context.Context) (who string, err error) {
 			err = errors.Join(err, fmt.Errorf("the %s application still works", v))
 		}
 	}
-	return who, errors.Join(err, syncutil.Sleep(ctx, time.Until(end)))
+	err = errors.Join(err, syncutil.Sleep(ctx, longStop-time.Since(began)), l.removePortals(ctx, []*worker{stopped}))
+	running = running[2:]
+	return who, errors.Join(err, syncutil.Sleep(ctx, brokenPagesLength-time.Since(began)))
 }

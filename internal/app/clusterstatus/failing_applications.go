@@ -49,7 +49,11 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 			starts[failingID(&f)] = f.Since
 		}
 	}
+	vanished := a.vanishedApplications()
 	for id, counted := range sumErrors(a.Members) {
+		if vanished[id] {
+			countUnservedAsVanished(counted)
+		}
 		sum := describeErrors(counted, counted.IsHung() || hasOutlier(a.Members, counted))
 		since, wasFailing := starts[id]
 		if !exceedsThresholds(sum, wasFailing) && !failsEveryRequest(counted) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
@@ -62,6 +66,31 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 	}
 	slices.SortFunc(list, func(x, y admin.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) })
 	return list
+}
+
+// vanishedApplications returns the undeployed applications whose requests no other worker can receive.
+func (a *analysis) vanishedApplications() map[appid.ID]bool {
+	if len(a.Undeployed) == 0 {
+		return nil
+	}
+	vanished := map[appid.ID]bool{}
+	for _, id := range a.Undeployed {
+		vanished[id] = true
+	}
+	for d := range a.Table.Deployments() {
+		delete(vanished, d.Context.ID())
+	}
+	return vanished
+}
+
+// countUnservedAsVanished adds the requests that found no available worker to the errors. A worker stops an
+// application before it undeploys it. That ends no_usable_worker but not the harm, so without these
+// requests, the status would be healthy until enough others have failed.
+func countUnservedAsVanished(c *errorrate.Application) {
+	unserved := c.Outcomes[outcome.NoWorker]
+	c.Outcomes[outcome.NoWorker] = 0
+	c.Outcomes[outcome.Vanished] += unserved
+	c.Errors += uint32(unserved)
 }
 
 func failingID(f *admin.FailingApplication) appid.ID {

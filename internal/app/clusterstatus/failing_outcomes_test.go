@@ -2,12 +2,15 @@ package clusterstatus
 
 import (
 	"cmp"
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -128,4 +131,44 @@ func TestWaitingRequestsOfAHungApplicationCountAsFailedRequests(t *testing.T) {
 	f := describeErrors(&errorrate.Application{Requests: 5, Unanswered: 20}, true)
 	wantEqual(t, "requests", f.Requests, 25)
 	wantEqual(t, "errors", f.Errors, 20)
+}
+
+// Clients have had 503 for a while, and the reports show no 404 yet.
+func TestUndeploymentDoesNotEndTheReportOfAnUnservedApplication(t *testing.T) {
+	stopped := shop.app(fsm.OpRemove, "w2", "a.example", "/shop").app(fsm.OpStop, "w1", "a.example", "/shop")
+	undeployed := stopped.app(fsm.OpRemove, "w1", "a.example", "/shop")
+	const failing = "application_failing vanished: 30 of 40"
+	for name, c := range map[string]struct {
+		scenario
+		isRemembered bool
+		unserved     uint64
+		want         string
+	}{
+		"still stopped":                {stopped, true, 30, "no_usable_worker stopped"},
+		"undeployed":                   {undeployed, true, 30, failing},
+		"its worker has shut down":     {stopped.then(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true}), true, 30, failing},
+		"only another site has it":     {undeployed.worker("w3", "blue", "b.example", "/shop"), true, 30, failing},
+		"few clients were affected":    {undeployed, true, minFailingErrors - 1, ""},
+		"the other worker has started": {stopped.app(fsm.OpEnable, "w1", "a.example", "/shop"), true, 30, ""},
+		"retired":                      {undeployed, false, 30, ""},
+		"taken out of service":         {undeployed.operator(fsm.OpHold, "", "/shop"), true, 30, ""},
+	} {
+		counted := errorrate.Application{Context: "/shop", Host: "a.example"}
+		counted.SetOutcomes(outcome.Counts{outcome.Served: 10, outcome.NoWorker: c.unserved})
+		in := inputOf(c.state(t))
+		in.Members[1].Report.Applications = []errorrate.Application{counted}
+		if c.isRemembered {
+			in.Undeployed = []appid.ID{appid.Parse("a.example/shop")}
+		}
+		status, got := Build(in), ""
+		for _, p := range status.Problems {
+			if p.Code == problem.NoUsableWorker || p.Code == problem.ApplicationFailing {
+				got += p.Code + " " + p.Cause
+			}
+		}
+		for _, f := range status.Workers.Failing {
+			got += fmt.Sprintf(": %d of %d", f.Errors, f.Requests)
+		}
+		wantEqual(t, name, got, c.want)
+	}
 }

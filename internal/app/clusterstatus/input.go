@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/floatingip"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -31,6 +32,7 @@ type Input struct {
 	SilentSeeds  []gossip.SilentSeed
 
 	Deployed     *DeployCounts
+	Undeployed   []appid.ID // see proxy.Proxy.Undeployed
 	LastChange   *admin.Change
 	Rollouts     []admin.Rollout
 	Rolls        []admin.Roll

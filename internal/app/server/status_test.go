@@ -39,3 +39,23 @@ func TestStatusAndMetricsDescribeApplications(t *testing.T) {
 		testenv.Eventually(t, series, func() bool { return strings.Contains(s.Call(t, "GET /metrics", "").Body, series) })
 	}
 }
+
+func TestStatusReportsAnApplicationThatIsUndeployedWhileClientsFail(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	stop := s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/shop"}})
+	s.Call(t, "POST /api/v1/workers/w1/hold", "").Want(t, 200)
+	const requests = 20
+	for range requests {
+		s.Get(t, "/shop/").Want(t, 503)
+	}
+	stop()
+	testenv.Eventually(t, "the status counts the failed requests, although no client has had 404", func() bool {
+		failing := s.Status(t).Workers.Failing
+		return len(failing) == 1 && failing[0].Context == "/shop" && failing[0].Errors == requests
+	})
+	s.AddWorker(t, servertest.Worker{Name: "w2", Contexts: []string{"/shop"}})
+	if failing := s.Status(t).Workers.Failing; failing != nil {
+		t.Errorf("the application is back, but the status has %+v", failing)
+	}
+}
