@@ -59,6 +59,7 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.publishTable(p.follower.Apply(p.table.Load(), s, results))
+	p.undeployed.retire(results)
 	p.index.Store(index)
 }
 

@@ -128,6 +128,20 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.byPath = maputil.Shrink(u.byPath)
 }
 
+// retire forgets the applications whose outage the commands have ended without a worker. An operator can
+// do so before sweep has seen the outage.
+func (u *undeployments) retire(results []fsm.Result) {
+	for i := range results {
+		for _, e := range results[i].Events {
+			if e.Op == fsm.EventForgetApp && e.Route == "" {
+				u.mu.Lock()
+				maps.DeleteFunc(u.byPath[e.Context], func(_ string, x *undeployment) bool { return slices.Contains(x.aliases, e.Alias) })
+				u.mu.Unlock()
+			}
+		}
+	}
+}
+
 // Undeployed returns the applications that a worker has undeployed and that are not retired yet, in no
 // particular order. Other workers may still have them. The result is at least as new as an earlier Table.
 func (p *Proxy) Undeployed() (list []appid.ID) {

@@ -54,7 +54,7 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 	}
 	wantUndeployed := func(ids ...appid.ID) {
 		t.Helper()
-		if got := r.Undeployed(); !slices.Equal(got, ids) {
+		if got := slices.SortedFunc(slices.Values(r.Undeployed()), appid.ID.Compare); !slices.Equal(got, ids) {
 			t.Errorf("the undeployed applications are %v, want %v", got, ids)
 		}
 	}
@@ -77,6 +77,7 @@ func TestUndeployedApplicationKeepsItsRequestsWhileItIsInDemand(t *testing.T) {
 	wantErrors(0)
 
 	change(fsm.OpRemove, "/", "/cart")
+	wantUndeployed(appid.Parse("shop.example/"), appid.Parse("shop.example/cart"))
 	for range minDemand {
 		want("shop.example", "/cart", "404 shop.example/cart vanished")
 	}
@@ -151,6 +152,40 @@ func TestOutageReplacesTheUndeploymentsOfItsSite(t *testing.T) {
 	u.sweep(time.Time{}, r.state)
 	if got := slices.Collect(maps.Keys(u.byPath["/cart"])); !slices.Equal(got, []string{"other.example"}) {
 		t.Errorf("the remaining sites are %q", got)
+	}
+}
+
+func TestForgottenOutageRetiresOnlyItsApplication(t *testing.T) {
+	p, err := New(Config{}) // it does not run, so there is no sweep
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &rig{t: t, Proxy: p, state: fsm.New(), clock: time.Now().UnixMilli()}
+	r.raiseSchema()
+	for i := 1; i <= 3; i++ {
+		r.register(fmt.Sprint("w", i), &worker{addr: fmt.Sprint("127.0.0.1:", i)})
+	}
+	change := func(op fsm.Op, route fsm.JVMRoute, host string) {
+		r.stats.forApplication(appid.Parse(host+"/cart")).meter.Add(outcome.Served, 0, nil)
+		r.apply(fsm.Command{Op: op, Route: route, Aliases: []string{host}, Contexts: []fsm.Path{"/cart"}})
+	}
+	change(fsm.OpEnable, "w1", "a.example")
+	change(fsm.OpEnable, "w1", "b.example")
+	change(fsm.OpRemove, "w1", "b.example")
+	r.apply(fsm.Command{Op: fsm.OpExpire, Route: "w1"})
+	r.apply(fsm.Command{Op: fsm.OpForget, Origin: fsm.FromOperator, By: "ops", Context: "/cart"})
+	want := []appid.ID{appid.Parse("b.example/cart")}
+	if got := r.Undeployed(); !slices.Equal(got, want) {
+		t.Errorf("the undeployed applications are %v, want %v", got, want)
+	}
+
+	// A worker that ends an outage by undeploying the application has not retired it.
+	change(fsm.OpEnable, "w2", "b.example")
+	r.apply(fsm.Command{Op: fsm.OpExpire, Route: "w2"})
+	change(fsm.OpStop, "w3", "b.example")
+	change(fsm.OpRemove, "w3", "b.example")
+	if got := r.Undeployed(); !slices.Equal(got, want) {
+		t.Errorf("after the second outage, the undeployed applications are %v, want %v", got, want)
 	}
 }
 

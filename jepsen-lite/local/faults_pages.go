@@ -19,8 +19,8 @@ var pageFaults = []Fault{
 const (
 	// brokenPagesLength exceeds the time in which status must report an application that hangs.
 	brokenPagesLength = 75 * time.Second
-	// longStop exceeds the time in which status must report errors, so the report must not lapse when
-	// the undeployment turns 503 into 404.
+	// longStop exceeds the time in which status must report errors. Any gap in that report is then a
+	// violation, also when the undeployment turns 503 into 404.
 	longStop = 30 * time.Second
 	// visitorPatience is how long the visitors of those applications wait for a whole response.
 	visitorPatience = 5 * time.Second

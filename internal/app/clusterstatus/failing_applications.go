@@ -68,7 +68,7 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 	return list
 }
 
-// vanishedApplications returns the undeployed applications whose requests no other worker can receive.
+// vanishedApplications returns the undeployed applications that no other worker has.
 func (a *analysis) vanishedApplications() map[appid.ID]bool {
 	if len(a.Undeployed) == 0 {
 		return nil
@@ -77,8 +77,10 @@ func (a *analysis) vanishedApplications() map[appid.ID]bool {
 	for _, id := range a.Undeployed {
 		vanished[id] = true
 	}
-	for d := range a.Table.Deployments() {
-		delete(vanished, d.Context.ID())
+	for _, n := range a.Table.Nodes() {
+		for _, id := range appid.On(a.Table.State(), n.Record()) {
+			delete(vanished, id)
+		}
 	}
 	return vanished
 }

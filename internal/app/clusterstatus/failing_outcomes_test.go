@@ -133,11 +133,12 @@ func TestWaitingRequestsOfAHungApplicationCountAsFailedRequests(t *testing.T) {
 	wantEqual(t, "errors", f.Errors, 20)
 }
 
-// Clients have had 503 for a while, and the reports show no 404 yet.
+// Clients have had 503 for a while, and too few have had 404 since. /blog has recovered from the same.
 func TestUndeploymentDoesNotEndTheReportOfAnUnservedApplication(t *testing.T) {
-	stopped := shop.app(fsm.OpRemove, "w2", "a.example", "/shop").app(fsm.OpStop, "w1", "a.example", "/shop")
+	stopped := shop.worker("w9", "blue", "a.example", "/blog").
+		app(fsm.OpRemove, "w2", "a.example", "/shop").app(fsm.OpStop, "w1", "a.example", "/shop")
 	undeployed := stopped.app(fsm.OpRemove, "w1", "a.example", "/shop")
-	const failing = "application_failing vanished: 30 of 40"
+	const failing = "application_failing vanished: 38 of 48"
 	for name, c := range map[string]struct {
 		scenario
 		isRemembered bool
@@ -145,18 +146,22 @@ func TestUndeploymentDoesNotEndTheReportOfAnUnservedApplication(t *testing.T) {
 		want         string
 	}{
 		"still stopped":                {stopped, true, 30, "no_usable_worker stopped"},
+		"stopped, and a rule rejects":  {stopped.rules(fsm.Rule{PathPrefix: "/shop", Action: "reject"}), true, 30, ""},
 		"undeployed":                   {undeployed, true, 30, failing},
 		"its worker has shut down":     {stopped.then(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true}), true, 30, failing},
 		"only another site has it":     {undeployed.worker("w3", "blue", "b.example", "/shop"), true, 30, failing},
-		"few clients were affected":    {undeployed, true, minFailingErrors - 1, ""},
+		"just enough errors":           {undeployed, true, 2, "application_failing vanished: 10 of 20"},
+		"too few errors":               {undeployed, true, 1, ""},
 		"the other worker has started": {stopped.app(fsm.OpEnable, "w1", "a.example", "/shop"), true, 30, ""},
 		"retired":                      {undeployed, false, 30, ""},
 		"taken out of service":         {undeployed.operator(fsm.OpHold, "", "/shop"), true, 30, ""},
 	} {
-		counted := errorrate.Application{Context: "/shop", Host: "a.example"}
-		counted.SetOutcomes(outcome.Counts{outcome.Served: 10, outcome.NoWorker: c.unserved})
+		counted := []errorrate.Application{{Context: "/shop", Host: "a.example"}, {Context: "/blog", Host: "a.example"}}
+		for i := range counted {
+			counted[i].SetOutcomes(outcome.Counts{outcome.Served: 10, outcome.WorkerError: 4, outcome.NoWorker: c.unserved, outcome.Vanished: 4})
+		}
 		in := inputOf(c.state(t))
-		in.Members[1].Report.Applications = []errorrate.Application{counted}
+		in.Members[1].Report.Applications = counted
 		if c.isRemembered {
 			in.Undeployed = []appid.ID{appid.Parse("a.example/shop")}
 		}

@@ -65,7 +65,7 @@ func (s *Server) statusInput() *clusterstatus.Input {
 	}
 	in.Deployed = clusterstatus.CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
 	s.deployCounts.Store(in.Deployed)
-	in.Undeployed = s.proxy.Undeployed() // after the table, so that an application is in at least one of them
+	in.Undeployed = s.proxy.Undeployed() // after the table, so that it has every undeployment that the table shows
 	for _, r := range in.State.Rolls() {
 		in.Rolls = append(in.Rolls, s.describeRoll(r))
 	}

@@ -36,7 +36,8 @@ func (a *Application) SetOutcomes(c outcome.Counts) {
 }
 
 // Failures returns the failed requests that show by themselves that the application is failing. IsHung
-// judges the abandoned ones. The routing table shows a lack of workers sooner, and also its end.
+// judges the abandoned ones. The routing table shows a lack of workers sooner, and also its end, so the
+// status adds those requests only after an undeployment.
 func (a *Application) Failures() (c outcome.Counts) {
 	for kind := range outcome.NumKinds {
 		if kind.FailsUser() && kind != outcome.Abandoned && kind != outcome.NoWorker {
