@@ -93,12 +93,12 @@ func (w *Worker) runProbe(run *probeRun) {
 
 	w.mu.Lock()
 	w.probe = nil
-	// A tunnel or a sidecar accepts connections while its link is down, and resets them later. The worker
-	// is then unreachable, but not known to be dead. If it is, the next connection shows that.
 	isLateReset := isClosedByPeer(err) && time.Since(run.began) > c.slowAfter && w.node.SilentSince.Load() != nil
 	limit, isSilence := run.limit, w.isSilence(err) || isLateReset
-	if isSilence && (w.recordSilence(run.began) <= 0 || isLateReset) {
-		w.markSuspect(errSilent)
+	if isSilence && w.recordSilence(run.began) <= 0 { // recordSilence has made the worker suspect
+		run.err = err
+	} else if isLateReset {
+		w.markSuspect(errLateReset)
 		run.err = err
 	}
 	w.mu.Unlock()

@@ -90,7 +90,7 @@ func describeFailure(err error) string {
 	if wrong, ok := errors.AsType[*AnswerError](err); ok {
 		return wrong.Error()
 	}
-	if err == errSilent {
+	if err == errSilent || err == errLateReset {
 		return "accepts connections, but responds to neither requests nor health checks"
 	}
 	return "this replica cannot connect (" + Cause(err) + ")"

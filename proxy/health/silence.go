@@ -17,6 +17,12 @@ import (
 
 var errSilent = &responseTimeoutError{fmt.Errorf("no response to requests or health checks: %w", os.ErrDeadlineExceeded)}
 
+// errLateReset ends a probe that was reset after a silence, but before the response timeout. A tunnel or a
+// sidecar does that while its link is down. The worker is then unreachable, but not known to be dead. If it
+// is, the next connection shows that. Its sessions get the grace period, because the workers behind
+// the same link may not have been probed yet.
+var errLateReset = &responseTimeoutError{errors.New("no response to a health check, and then the connection was closed")}
+
 // SilentSince returns since when the worker has left a probe or a request unanswered, or the zero time
 // if it has responded since.
 func (w *Worker) SilentSince() time.Time {

@@ -102,6 +102,8 @@ func (w *Worker) markSuspect(err error) {
 // kindOf returns what the error of a probe or a dial shows about the worker. w.mu must be held.
 func (w *Worker) kindOf(err error) failure.Kind {
 	switch {
+	case err == errLateReset:
+		return failure.Alive
 	case w.isSilence(err):
 		return w.kindOfSilence()
 	case isResponseKind(err, unhealthy), isResponseKind(err, clientError):

@@ -16,7 +16,7 @@ import (
 type Kind uint8
 
 const (
-	Alive        Kind = iota + 1 // it responds with an error, or still sends STATUS
+	Alive        Kind = iota + 1 // it responds with an error or a late reset, or still sends STATUS
 	Silent                       // it accepts connections, but sends nothing
 	NoConnection                 // its host does not respond, or there is no route or address for it
 	NeverPassed                  // the first check has failed, so it is probably starting
