@@ -181,7 +181,7 @@ check-bystanders: ## Test that unusual requests and responses harm no other user
 
 check-packaging: ## Test containers, Debian and RPM packages, systemd units, alerts and the dashboard
 	.ci/install check
-	$(CHECK) -run '^TestCheck' $(E2E)/packaging
+	$(CHECK) -timeout 90m -run '^TestCheck' $(E2E)/packaging
 
 check-cluster:  ## Test mixed versions, network and disk faults, memory and allocations
 	.ci/install check

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -32,6 +33,10 @@ func forRecentReleases(t *testing.T, test func(t *testing.T, commit string)) {
 	}
 }
 
+// releaseBuildMu serializes the builds of releases, so that parallel tests find the same commit in the build
+// cache instead of each compiling it.
+var releaseBuildMu sync.Mutex
+
 // releasedBinary returns the binary named by QUORATE_RELEASED for schema3Release, or else builds the
 // commit from the Git history.
 func releasedBinary(t *testing.T, commit string) string {
@@ -43,6 +48,8 @@ func releasedBinary(t *testing.T, commit string) string {
 	if out, err := exec.Command("git", "-C", e2ekit.Root, "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
 		t.Skipf("commit %s is not available: %v: %s", commit, err, out)
 	}
+	releaseBuildMu.Lock()
+	defer releaseBuildMu.Unlock()
 	for _, args := range [][]string{{"tar", "xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-pgo=off", "-o", "quorate", "./cmd/quorate"}} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = dir
