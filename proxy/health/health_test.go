@@ -228,15 +228,11 @@ func TestResetAfterSilenceDoesNotProveDeath(t *testing.T) {
 	go func() { result <- w.Check(t.Context()) }()
 	testenv.Eventually(t, "the worker to be slow", w.node.Slow)
 	close(reset)
-	if err := <-result; err == nil || !w.node.Suspect() || w.IsDown() {
+	if err := <-result; err == nil || !w.node.Suspect() || !w.node.Failure.Latest().Is(failure.LateReset) {
 		t.Errorf("after a late reset: %v, %+v", err, w.node.Failure.Latest())
 	}
 	if w.node.Failure.Latest().YieldsTo(failure.Record{}) {
 		t.Error("its sessions leave before the other workers' probes can have failed too")
-	}
-	later := w.node.Failure.Latest()
-	if later.LastSeen = later.LastSeen.Add(later.Grace); !later.YieldsTo(failure.Record{}) {
-		t.Error("its sessions stay although a probe fails after the grace period")
 	}
 	if w.Check(t.Context()); !w.IsDown() {
 		t.Error("the worker closes new connections immediately, but is not down")

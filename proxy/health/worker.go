@@ -103,7 +103,7 @@ func (w *Worker) markSuspect(err error) {
 func (w *Worker) kindOf(err error) failure.Kind {
 	switch {
 	case err == errLateReset:
-		return failure.Alive
+		return failure.LateReset
 	case w.isSilence(err):
 		return w.kindOfSilence()
 	case isResponseKind(err, unhealthy), isResponseKind(err, clientError):

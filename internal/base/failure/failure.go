@@ -16,8 +16,9 @@ import (
 type Kind uint8
 
 const (
-	Alive        Kind = iota + 1 // it responds with an error or a late reset, or still sends STATUS
+	Alive        Kind = iota + 1 // it responds with an error, or still sends STATUS
 	Silent                       // it accepts connections, but sends nothing
+	LateReset                    // it accepts connections, and closes them after a silence, like a tunnel whose link is down
 	NoConnection                 // its host does not respond, or there is no route or address for it
 	NeverPassed                  // the first check has failed, so it is probably starting
 	Dead                         // it refuses or closes connections, or something else has its address
@@ -53,7 +54,7 @@ func (r Record) YieldsTo(other Record) bool {
 		return false
 	case r.Kind == Dead:
 		return true
-	case r.Kind == Alive && r.LastSeen.Sub(r.Confirmed) < r.Grace:
+	case (r.Kind == Alive || r.Kind == LateReset) && r.LastSeen.Sub(r.Confirmed) < r.Grace:
 		return false
 	case r.isSharedWith(other):
 		return !other.lasts() && r.LastSeen.Sub(other.Ended) >= r.Grace

@@ -47,6 +47,8 @@ func TestWhenSessionsLeave(t *testing.T) {
 		"restarting":       {after(fails(Dead, 0), fails(Alive, 1)), healthy, leave},
 		"within the grace": {after(fails(Alive, 0, 9)), healthy, stay},
 		"after the grace":  {after(fails(Alive, 0, 10)), healthy, leave},
+		"late reset":       {after(silentSince(0), fails(LateReset, 5, 14)), healthy, stay},
+		"late resets last": {after(silentSince(0), fails(LateReset, 5, 15)), healthy, leave},
 		"second failure":   {after(fails(Dead, 0, 20), passes(25), fails(Alive, 30, 39)), healthy, stay},
 
 		"both fail":                      {after(fails(Alive, 0, 60)), after(fails(Alive, 9)), stay},

@@ -102,8 +102,8 @@ func (x *member) recordFailure(isFirst, wasFailing bool) {
 	switch worker := x.Node.Failure.Latest(); {
 	case isFirst, worker.Is(failure.Dead): // it is starting, or will have to
 		kind = failure.NeverPassed
-	case wasFailing && worker.Is(failure.Silent):
-		x.Context.Failure.RestartGrace(time.Now()) // the whole worker is paused, and has a response timeout to resume
+	case wasFailing && (worker.Is(failure.Silent) || worker.Is(failure.LateReset)):
+		x.Context.Failure.RestartGrace(time.Now()) // the whole worker is silent, so its own check decides
 		return
 	}
 	x.Context.Failure.Fail(kind, time.Now(), time.Duration(x.check.settings.Interval)*time.Millisecond)

@@ -98,19 +98,21 @@ func TestWorkerThatDoesNotRecoverWithTheOthersLosesItsSessions(t *testing.T) {
 	})
 }
 
-func TestPausedWorkerKeepsItsSessionsAlthoughItsCheckFails(t *testing.T) {
-	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
-		time.Sleep(time.Second)
-		w1 := r.Table().Node("w1")
-		w1.Failure.Notice(failure.Silent, time.Now())
-		r.failing.Store("w1", true)
-		r.wantSessionsToStay(50 * time.Second)
-		r.want("w1 /shop failing")
-		w1.Failure.End(time.Now())
-		r.wantSessionsToStay(4 * time.Second) // it works off its backlog
-		r.failing.Delete("w1")
-		r.wantSessionsToStay(20 * time.Second)
-	})
+func TestSilentWorkerKeepsItsSessionsAlthoughItsCheckFails(t *testing.T) {
+	for _, kind := range []failure.Kind{failure.Silent, failure.LateReset} {
+		run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+			time.Sleep(time.Second)
+			w1 := r.Table().Node("w1")
+			w1.Failure.Notice(kind, time.Now())
+			r.failing.Store("w1", true)
+			r.wantSessionsToStay(50 * time.Second)
+			r.want("w1 /shop failing")
+			w1.Failure.End(time.Now())
+			r.wantSessionsToStay(4 * time.Second) // it works off its backlog
+			r.failing.Delete("w1")
+			r.wantSessionsToStay(20 * time.Second)
+		})
+	}
 }
 
 func TestStartingApplicationHasNoGracePeriod(t *testing.T) {
