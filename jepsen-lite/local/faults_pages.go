@@ -12,7 +12,7 @@ import (
 
 // pageFaults harm clients while every registered worker is reachable and passes its probes.
 var pageFaults = []Fault{
-	{Name: "broken-pages", Text: "for 75 s, six applications fail, hang, stall in the body, cut off their responses, or are undeployed at once or after a long stop",
+	{Name: "broken-pages", Text: "for 75 s, six applications fail, hang, stall in the body, cut off their responses, or are undeployed immediately or after a long stop",
 		inject: (*localRunner).breakPages, unsupported: requireOneVersion},
 }
 
