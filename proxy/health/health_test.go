@@ -228,11 +228,14 @@ func TestResetAfterSilenceDoesNotProveDeath(t *testing.T) {
 	go func() { result <- w.Check(t.Context()) }()
 	testenv.Eventually(t, "the worker to be slow", w.node.Slow)
 	close(reset)
-	if err := <-result; err == nil || !w.node.Suspect() || !w.node.Failure.Latest().Is(failure.LateReset) {
+	if err := <-result; !isClosedByPeer(err) || !w.node.Suspect() || !w.node.Failure.Latest().Is(failure.LateReset) {
 		t.Errorf("after a late reset: %v, %+v", err, w.node.Failure.Latest())
 	}
 	if w.node.Failure.Latest().YieldsTo(failure.Record{}) {
 		t.Error("its sessions leave before the other workers' probes can have failed too")
+	}
+	if w.SilentSince().IsZero() {
+		t.Error("the late reset has ended the silence")
 	}
 	if w.Check(t.Context()); !w.IsDown() {
 		t.Error("the worker closes new connections immediately, but is not down")

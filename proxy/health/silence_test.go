@@ -152,7 +152,9 @@ func TestEarlyResetOrLateResponseIsNoSilence(t *testing.T) {
 }
 
 func TestSilenceIsNotDescribedAsAFailureToConnect(t *testing.T) {
-	if got := describeFailure(errSilent); got != "accepts connections, but responds to neither requests nor health checks" {
-		t.Errorf("got %q", got)
+	for _, err := range []error{errSilent, errLateReset} {
+		if got := describeFailure(err); got != "accepts connections, but responds to neither requests nor health checks" {
+			t.Errorf("%v: got %q", err, got)
+		}
 	}
 }
