@@ -93,7 +93,7 @@ func (w *Worker) runProbe(run *probeRun) {
 
 	w.mu.Lock()
 	w.probe = nil
-	isLateReset := isClosedByPeer(err) && time.Since(run.began) > c.slowAfter && w.node.SilentSince.Load() != nil
+	isLateReset := isClosedByPeer(err) && time.Since(run.began) > c.slowAfter
 	limit, isSilence := run.limit, w.isSilence(err) || isLateReset
 	if isSilence && w.recordSilence(run.began) <= 0 { // recordSilence has made the worker suspect
 		run.err = err

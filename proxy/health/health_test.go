@@ -242,6 +242,23 @@ func TestResetAfterSilenceDoesNotProveDeath(t *testing.T) {
 	}
 }
 
+// A tunnel resets the connections from before an outage only after its link has returned.
+func TestResetOfAnOldProbeDoesNotProveDeath(t *testing.T) {
+	reset := make(chan bool)
+	address := listen(t, func(net.Conn) { <-reset })
+	c := newChecker(t, Settings{})
+	c.slowAfter = time.Second
+	w := register(t, c, "http", address)
+	result := make(chan error)
+	go func() { result <- w.Check(t.Context()) }()
+	testenv.Eventually(t, "the worker to be slow", w.node.Slow)
+	w.Answered()
+	close(reset)
+	if err := <-result; w.IsDown() || w.node.Failure.Latest().YieldsTo(failure.Record{}) {
+		t.Errorf("the sessions leave a worker that has just responded: %v, %+v", err, w.node.Failure.Latest())
+	}
+}
+
 func TestSilentWorkerBecomesSuspectBeforeItsProbeEnds(t *testing.T) {
 	address := listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
 	c := newChecker(t, Settings{Timeout: time.Hour})
