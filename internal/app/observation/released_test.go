@@ -10,9 +10,16 @@ import (
 )
 
 // The store of release 0.5.0 wrote these files, with every operation and field. One replica ran for more
-// than an hour, so one of its files is compressed, and the other was killed. Never regenerate them.
+// than an hour, so one of its files is compressed, and the other was killed. The files of 0.6.0 have
+// the operations and fields that it added. Never regenerate them.
 func TestFilesOfReleaseOpenWhole(t *testing.T) {
-	r := NewReader("testdata/release-0.5.0")
+	for _, release := range []string{"release-0.5.0", "release-0.6.0"} {
+		t.Run(release, func(t *testing.T) { checkFilesOfRelease(t, release) })
+	}
+}
+
+func checkFilesOfRelease(t *testing.T, release string) {
+	r := NewReader("testdata/" + release)
 	var got strings.Builder
 	for e := range r.Events(time.Time{}, time.Time{}) {
 		texts := []string{e.Route, e.Context, e.Alias, e.Peer, e.Code, e.Source, e.Detail, e.Brief}
@@ -22,12 +29,19 @@ func TestFilesOfReleaseOpenWhole(t *testing.T) {
 		for _, a := range minute.Traffic {
 			fmt.Fprintf(&got, "%s %q requests=%d 4xx=%d 5xx=%d abandoned=%d\n", minute.Start.Format(time.TimeOnly), a.Host+a.Context,
 				a.Requests, a.ClientErrors, a.ServerErrors, a.Abandoned)
+			if a.Outcomes.Total() > 0 {
+				outcomes, _ := a.Outcomes.MarshalJSON()
+				fmt.Fprintf(&got, "  outcomes=%s latency=%d slow=%d\n", outcomes, a.Latency, a.Slow)
+			}
+			for _, s := range a.Standouts {
+				fmt.Fprintf(&got, "  %s failed=%d slow=%d slow_ms=%d\n", s.Worker, s.Failed, s.Slow, s.SlowMillis)
+			}
 		}
 	}
 	for _, n := range []int{30, 3650, 3699, 3701} {
 		fmt.Fprintf(&got, "second %d: %s\n", n, describeAt(r, n))
 	}
-	golden.Equal(t, "release-0.5.0", got.String())
+	golden.Equal(t, release, got.String())
 	if warnings := r.Warnings(); len(warnings) > 0 {
 		t.Errorf("warnings: %q", warnings)
 	}
