@@ -15,17 +15,18 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// The commits of the releases with log schemas 3 to 6.
+// The commits of the releases with log schemas 3 to 7.
 const (
 	schema3Release = "f7d874a"
 	schema4Release = "aae61c32"
 	schema5Release = "5d20e660"
 	schema6Release = "8dcfc431"
+	schema7Release = "4aabe41d"
 )
 
-// forRecentReleases runs a test in parallel for releases 0.4.0 and 0.5.0.
+// forRecentReleases runs a test in parallel for releases 0.4.0 to 0.6.0.
 func forRecentReleases(t *testing.T, test func(t *testing.T, commit string)) {
-	for name, commit := range map[string]string{"0.4.0": schema5Release, "0.5.0": schema6Release} {
+	for name, commit := range map[string]string{"0.4.0": schema5Release, "0.5.0": schema6Release, "0.6.0": schema7Release} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, commit)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// Release 0.4.0 keeps the progress of a roll in the reason of a drain, and 0.5.0 in a record. This CLI
+// Release 0.4.0 keeps the progress of a roll in the reason of a drain, and later ones in a record. This CLI
 // continues such a roll at each stage of an upgrade.
 func TestCheckUpgradeResumesARoll(t *testing.T) {
 	t.Parallel()
