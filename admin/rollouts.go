@@ -258,10 +258,13 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	return result, nil
 }
 
+// emptyRolloutSchema is the first schema version in which a rollout can end without workers.
+const emptyRolloutSchema = 7
+
 // rolloutHint returns the way out after the state has rejected an action on r, which is empty for a start.
 func rolloutHint(st *fsm.State, r *Rollout) string {
 	switch {
-	case r.ID != 0 && len(r.New.Workers)+len(r.Old.Workers) == 0 && st.Schema() < fsm.SchemaVersion:
+	case r.ID != 0 && len(r.New.Workers)+len(r.Old.Workers) == 0 && st.Schema() < emptyRolloutSchema:
 		return "To end a rollout without workers, first run `quorate upgrade finalize`"
 	case len(st.Rollouts()) > 0:
 		return "Run `quorate rollout status` for the commands to continue and to go back"

@@ -186,6 +186,7 @@ func TestOnlyARolloutWithoutWorkersIsAdvisedToFinalize(t *testing.T) {
 		{6, Rollout{ID: 1}, "quorate upgrade finalize"},
 		{6, Rollout{}, "quorate release"},
 		{6, Rollout{ID: 1, Old: RolloutVersion{Workers: []string{"app-1"}}}, "quorate release"},
+		{7, Rollout{ID: 1}, "quorate release"},
 		{fsm.SchemaVersion, Rollout{ID: 1}, "quorate release"},
 	} {
 		wantContains(t, rolloutHint(newClusterAt(t, c.schema).state(), &c.rollout), c.want)

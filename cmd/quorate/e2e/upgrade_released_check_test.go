@@ -198,7 +198,7 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 	for i := range c.Replicas {
 		upgradeReplica(c, i)
 	}
-	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 7")
+	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 8")
 	wantOutput(c, "config apply "+file, 0)
 	checkKept()
 	checkUpgraded(t, c, clients, schema4Release)
@@ -244,7 +244,7 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 	upgradeReplica(c, 2)
 
 	restartWith(c, 0, nil) // the replica that finalizes has to learn the name from another one
-	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 7")
+	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 8")
 	restartWith(c, 0, nil)
 	checkHostStatus(t, c, "sso.example", 404)
 	wantOutput(c, "hosts forget sso.example", 0)
@@ -262,7 +262,7 @@ func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	awaitCLI(t, c, "rollout promote /shop", 0, "at 50%")
 	upgradeReplica(c, 1)
 	upgradeReplica(c, 2)
-	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 7")
+	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 8")
 	wantOutput(c, "rollout promote /shop", 0, "at 100%")
 	wantOutput(c, "rollout finish /shop", 0, "out of service on w1")
 	checkUpgraded(t, c, clients, schema5Release)
