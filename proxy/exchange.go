@@ -123,6 +123,7 @@ type result struct {
 	streamed        bool         // the response is a tunnel or an event stream
 	probe           bool         // a readiness check or a health check, which is neither kept nor traced
 	outcome         outcome.Kind // see outcome.go
+	refusedBy       restriction  // the setting that has ended the request, if any
 	hasGRPCStatus   bool
 	grpcStatus      grpcwire.Code
 	status          int    // as sent to the client; 0 until the response starts
@@ -130,6 +131,7 @@ type result struct {
 	sentHeaderBytes int    // the size of the encoded response headers
 	closedBy        string // the party that ended the request, unless a worker's response completed
 	cause           error  // why the request failed
+	refusingRule    string // the name of the rule behind refusedBy, if any
 }
 
 // clientState is what a request has done to its client's connection or stream.

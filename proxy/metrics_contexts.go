@@ -27,8 +27,9 @@ type contextStats struct {
 	use      lastUse
 	exported applicationTotals[uint64] // at the last scrape; guarded by applicationSeries.mu
 
-	mu      sync.Mutex
-	trouble map[string]counters.Trouble // by worker, since the last TakeTrouble
+	mu          sync.Mutex
+	trouble     map[string]counters.Trouble // by worker, since the last TakeTrouble
+	disruptions counters.Disruptions        // since the last TakeDisruptions
 }
 
 // forApplication returns the counters of an application, creating them if necessary.

@@ -57,6 +57,9 @@ type Proxy struct {
 	observers    []observer
 	restrictions restrictionReports
 
+	movedSessions sessionSet
+	ruleIDs       ruleIDCache
+
 	exchanges  sync.Pool // reusable *exchange values
 	goroutines *goroutines.Pool
 	parking    *parking.Lot

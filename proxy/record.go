@@ -65,6 +65,9 @@ func (x *exchange) finishRequest() {
 	x.matched.Count()
 	x.l.requests.Add(1)
 	x.report(x.body.total, x.p.observers...)
+	if x.result.failedOver || x.result.outcome == outcome.Refused {
+		x.countDisruption(&x.buffers.record)
+	}
 	x.p.requests.remove(x) // last, so that a search by ID cannot miss the request
 	x.p.stats.counts.Add(x.shard, countInFlight, -1)
 }

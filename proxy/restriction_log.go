@@ -13,8 +13,8 @@ import (
 )
 
 // A restriction is a case in which a setting makes quorate refuse a request or drop part of it. The
-// code that does so calls exchange.reportRestriction, which feeds both the log and `quorate why`.
-// Unrestricted requests never reach this file.
+// code that does so calls exchange.reportRestriction, which feeds the log, the history and
+// `quorate why`. Unrestricted requests never reach this file.
 type restriction uint8
 
 const (
@@ -114,6 +114,7 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 	if r == unrestricted {
 		return
 	}
+	x.recordRefusal(r, value)
 	p, is := x.p, Restriction{restrictions[r].setting, restrictions[r].effect, value[:min(len(value), longestValue)]}
 	if p.restrictions.inspect != nil {
 		p.restrictions.inspect(r, is)
@@ -121,6 +122,19 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 		p.log.Info("request restricted by a setting", "setting", is.Setting, "effect", is.Effect, "value", strings.Clone(is.Value),
 			"client", strings.Clone(x.origin.Address), "request", strings.Clone(x.req.id))
 	}
+}
+
+// recordRefusal keeps a restriction that ends the request, and its rule, for countDisruption.
+func (x *exchange) recordRefusal(r restriction, value string) {
+	switch r {
+	case restrictUpgrade, restrictRuleUpgrade, restrictConnector, restrictUnderscore, restrictUntrusted, restrictClientCert, restrictIdentity:
+		return // the request continues
+	case restrictRule, restrictRate, restrictLogin:
+		x.result.refusingRule = value
+	case restrictRuleBodyBytes:
+		x.result.refusingRule = x.matched.BodyBytesRule()
+	}
+	x.result.refusedBy = r
 }
 
 // restrictionReports holds the destinations to which a Proxy reports restrictions.

@@ -167,6 +167,9 @@ func (m *Matched) Any() bool { return m.inner().Any() }
 // BodyBytes returns the rules' limit on the request body, or else the argument. 0 means unlimited.
 func (m *Matched) BodyBytes(otherwise int64) int64 { return m.inner().BodyBytes(otherwise) }
 
+// BodyBytesRule returns the name of the rule that limits the request body, or "".
+func (m *Matched) BodyBytesRule() string { return m.inner().BodyBytesRule() }
+
 // ResponseTimeoutRule returns the name of the rule that sets the response timeout, or "".
 func (m *Matched) ResponseTimeoutRule() string { return m.inner().ResponseTimeoutRule() }
 

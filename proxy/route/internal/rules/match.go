@@ -110,6 +110,14 @@ func (m *Matched) BodyBytes(otherwise int64) int64 {
 	return otherwise
 }
 
+// BodyBytesRule returns the name of the rule that limits the request body, or "".
+func (m *Matched) BodyBytesRule() string {
+	if r := m.ruleForKey[keyBodyBytes]; r != nil {
+		return r.Name()
+	}
+	return ""
+}
+
 // ResponseTimeoutRule returns the name of the rule that sets the response timeout, or "".
 func (m *Matched) ResponseTimeoutRule() string {
 	if r := m.ruleForKey[keyResponseTimeout]; r != nil {
