@@ -53,9 +53,7 @@ func redact(content []byte, names fsm.Names) (redacted []byte) {
 		}
 		redactEvents(r.Events, names)
 		for i := range r.Traffic {
-			t := &r.Traffic[i]
-			renamed := rename(fsm.Command{Alias: t.Host, Context: fsm.Path(t.Context)}, names)
-			t.Host, t.Context = renamed.Alias, string(renamed.Context)
+			redactTraffic(&r.Traffic[i], names)
 		}
 		redacted = r.appendTo(redacted)
 	}
@@ -65,6 +63,23 @@ func redact(content []byte, names fsm.Names) (redacted []byte) {
 // rename returns the pseudonyms that the same names have in the log entries.
 func rename(c fsm.Command, names fsm.Names) fsm.Command {
 	return fsm.Entry{Commands: []fsm.Command{c}}.Renamed(names).Commands[0]
+}
+
+func redactTraffic(t *Traffic, names fsm.Names) {
+	renamed := rename(fsm.Command{Alias: t.Host, Context: fsm.Path(t.Context)}, names)
+	t.Host, t.Context = renamed.Alias, string(renamed.Context)
+	renameWorker := func(name string) string { return string(rename(fsm.Command{Route: fsm.JVMRoute(name)}, names).Route) }
+	for i, s := range t.Standouts {
+		t.Standouts[i].Worker = renameWorker(s.Worker)
+	}
+	for i, m := range t.Moves {
+		t.Moves[i].Worker = renameWorker(m.Worker)
+	}
+	for i, r := range t.Refusals {
+		if r.RuleID != "" { // the checksum would confirm a guess of the rule's hosts and paths
+			t.Refusals[i].RuleID = names("rule", r.RuleID)
+		}
+	}
 }
 
 func redactEvents(list []event, names fsm.Names) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 
@@ -57,6 +58,8 @@ type Traffic struct {
 	Latency   []uint64       `json:"latency,omitempty"` // by counters.LatencyBounds, without trailing zeros
 	Slow      uint64         `json:"slow,omitempty"`    // answered only after outcome.SlowAfter
 	Standouts []Standout     `json:"standouts,omitempty"`
+
+	counters.Disruptions // releases up to 0.6.0 neither write nor read these
 }
 
 // An event is the stored form of an observation.

@@ -23,6 +23,8 @@ type TrafficMeter struct {
 	Totals func() map[appid.ID]counters.Responses
 	// TakeTrouble returns and resets an application's failed and slow requests, by worker.
 	TakeTrouble func(appid.ID) map[string]counters.Trouble
+	// TakeDisruptions, if set, returns and resets an application's moved sessions and refusals.
+	TakeDisruptions func(appid.ID) counters.Disruptions
 	// Loads returns the workers of each application, with their recent numbers of requests.
 	Loads func() map[appid.ID]map[string]uint64
 
@@ -75,7 +77,10 @@ func (m *TrafficMeter) add(now time.Time, onlyFailing bool) {
 				t.Standouts = findStandouts(trouble, loads()[id])
 			}
 		}
-		if t.Requests > 0 || t.Slow > 0 || len(t.Standouts) > 0 {
+		if m.TakeDisruptions != nil {
+			t.Disruptions = m.TakeDisruptions(id)
+		}
+		if t.Requests > 0 || t.Slow > 0 || len(t.Standouts) > 0 || !t.Disruptions.IsEmpty() {
 			m.written[id], list = totals[id], append(list, t)
 		}
 	}

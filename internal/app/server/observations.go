@@ -31,10 +31,11 @@ func (s *Server) newObservations() *observations {
 	retention := observation.Retention{MaxAge: s.cfg.Archive.MaxAge, MaxBytes: int64(s.cfg.Archive.MaxBytes) / shareOfArchive}
 	store := observation.NewStore(s.cfg.Replica.DataDir, s.cfg.Replica.Name, retention, s.log)
 	return &observations{store: store, traffic: &observation.TrafficMeter{
-		Store:       store,
-		Totals:      func() map[appid.ID]counters.Responses { return s.proxy.ApplicationResponses() },
-		TakeTrouble: func(id appid.ID) map[string]counters.Trouble { return s.proxy.TakeTrouble(id) },
-		Loads:       s.workerLoads,
+		Store:           store,
+		Totals:          func() map[appid.ID]counters.Responses { return s.proxy.ApplicationResponses() },
+		TakeTrouble:     func(id appid.ID) map[string]counters.Trouble { return s.proxy.TakeTrouble(id) },
+		TakeDisruptions: func(id appid.ID) counters.Disruptions { return s.proxy.TakeDisruptions(id) },
+		Loads:           s.workerLoads,
 	}}
 }
 
