@@ -61,8 +61,9 @@ func (x *exchange) countDisruption(r *record) {
 		c.countMove(move)
 	}
 	if r.summary.Kind == outcome.Refused {
-		cause := counters.RefusalCause{Status: r.summary.Status, Setting: restrictions[x.result.refusedBy].setting, Rule: x.result.refusingRule}
-		if cause.Rule != "" {
+		cause := counters.RefusalCause{Status: r.summary.Status, Setting: restrictions[x.result.refusedBy].setting}
+		if x.result.refusedBy.namesRule() {
+			cause.Rule = r.refusingRule
 			cause.RuleID = x.p.ruleIDs.find(x.p.table.Load().State().Settings().Rules, cause.Rule)
 		}
 		c.mu.Lock()

@@ -131,7 +131,6 @@ type result struct {
 	sentHeaderBytes int    // the size of the encoded response headers
 	closedBy        string // the party that ended the request, unless a worker's response completed
 	cause           error  // why the request failed
-	refusingRule    string // the name of the rule behind refusedBy, if any
 }
 
 // clientState is what a request has done to its client's connection or stream.

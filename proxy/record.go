@@ -30,6 +30,7 @@ type record struct {
 	application  appid.ID     // the one that the host and path select; its path is "" if there is none
 	fromFiles    bool         // see result.fromFiles
 	failedWorker *hour.Worker // the counters of the worker, if the request has failed on one
+	refusingRule string       // the rule behind result.refusedBy, valid only if that names a rule
 	lastCounted  statsCache   // outlasts the request
 }
 

@@ -125,16 +125,24 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 }
 
 // recordRefusal keeps a restriction that ends the request, and its rule, for countDisruption.
+// The rule can stay in the buffers, because a refused request is never parked.
 func (x *exchange) recordRefusal(r restriction, value string) {
 	switch r {
 	case restrictUpgrade, restrictRuleUpgrade, restrictConnector, restrictUnderscore, restrictUntrusted, restrictClientCert, restrictIdentity:
 		return // the request continues
-	case restrictRule, restrictRate, restrictLogin:
-		x.result.refusingRule = value
 	case restrictRuleBodyBytes:
-		x.result.refusingRule = x.matched.BodyBytesRule()
+		value = x.matched.BodyBytesRule()
 	}
 	x.result.refusedBy = r
+	if r.namesRule() {
+		x.acquireBuffers()
+		x.buffers.record.refusingRule = value
+	}
+}
+
+// namesRule reports whether recordRefusal knows the rule behind r.
+func (r restriction) namesRule() bool {
+	return r == restrictRule || r == restrictRate || r == restrictLogin || r == restrictRuleBodyBytes
 }
 
 // restrictionReports holds the destinations to which a Proxy reports restrictions.
