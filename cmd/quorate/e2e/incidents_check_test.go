@@ -161,7 +161,8 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 	}
 
 	b := collectBundle(t, c)
-	b.wantReplay("report", `/shop .* 180 refused`, under("Before and in its first minute:", "rules.*lockdown"))
+	b.wantReplay("report", `/shop .* 180 refused`, `/shop: Refused 180 requests with 403 by shared\.rules\[0\]`,
+		under("Before and in its first minute:", "rules.*lockdown"))
 	b.wantReplay("why http://localhost/shop/", "403", "allow_clients")
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -39,19 +40,28 @@ type Minute struct {
 	Counts
 }
 
-// An Episode is a time in which an application was unavailable, or had many errors or slow responses.
+// An Episode is a time in which an application was unavailable, had many errors or slow responses,
+// or had moved sessions or new refusals.
 type Episode struct {
 	Interval
 	Ongoing bool `json:"ongoing,omitempty"` // it had not ended when the period or the observations did
 	// IsOutage is set if the application was unavailable. Otherwise, only the request counts show the episode,
-	// and its times are those of whole minutes.
+	// and its times are those of whole minutes, except for the start of moved sessions and refusals.
 	IsOutage bool   `json:"outage"`
 	What     string `json:"what"`
-	Counts          // of the minutes that it overlaps
+	Counts          // of the minutes that it overlaps; an episode of moved sessions or refusals has only its own Disruptions
 
 	// The last changes and observations that can concern the application, oldest first.
 	BeforeStart []Precedent `json:"before_start"`
 	BeforeEnd   []Precedent `json:"before_end"`
+
+	// LastChange is the last change by an operator or by quorate that can concern the episode.
+	LastChange *admin.Event `json:"last_change,omitempty"`
+	// LastWorkerEvent is what happened last to the worker that most sessions left, before they did.
+	LastWorkerEvent *admin.Event `json:"last_worker_event,omitempty"`
+
+	run          *run // set for moved sessions and refusals
+	isBackground bool // see looksLikeBackground
 }
 
 // A Precedent is an event. Equal observations of several replicas are one.
@@ -172,9 +182,11 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 		}
 		a.Episodes = append(a.Episodes, Episode{Interval: c.Interval, Ongoing: c.Ongoing, IsOutage: true, What: what + " (" + c.Witnesses() + ")"})
 	}
+	relevance := sync.OnceValue(func() func(*admin.Event) bool { return b.relevanceFor(id) }) // it visits every worker
+	a.Episodes = append(a.Episodes, b.moveEpisodes(minutes, func(e *admin.Event) bool { return relevance()(e) })...)
+	a.Episodes = append(a.Episodes, b.refusalEpisodes(minutes)...)
 	a.Episodes = append(a.Episodes, b.errorEpisodes(a.Minutes, a.Episodes, usual)...)
 	slices.SortStableFunc(a.Episodes, func(x, y Episode) int { return x.From.Compare(y.From) })
-	a.Episodes, a.OmittedEpisodes = keepFirst(a.Episodes, maxEpisodes, func(x, y Episode) int { return cmp.Compare(y.Duration(), x.Duration()) })
 	for i := range a.Episodes {
 		e := &a.Episodes[i]
 		seen := e.Interval
@@ -187,7 +199,14 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 			}
 		}
 		e.confirmStandouts()
+		if e.run != nil {
+			e.Disruptions = e.run.Disruptions
+		}
+		e.isBackground = b.looksLikeBackground(e, minutes, usual)
 	}
+	a.Episodes, a.OmittedEpisodes = keepFirst(a.Episodes, maxEpisodes, func(x, y Episode) int {
+		return cmp.Or(backgroundLast(x, y), cmp.Compare(y.Duration(), x.Duration()))
+	})
 	a.confirmStandouts()
 	for i := range a.Minutes {
 		a.Minutes[i].confirmStandouts()
@@ -207,13 +226,13 @@ func isSurge(minutes []Minute) bool {
 	return len(minutes) < int(lookBack/time.Minute) || most >= 10*fewest
 }
 
-// errorEpisodes returns the runs of minutes with a symptom that no outage explains.
-func (b *builder) errorEpisodes(minutes []Minute, outages []Episode, usualClientErrors float64) (list []Episode) {
+// errorEpisodes returns the runs of minutes with a symptom that no known episode explains.
+func (b *builder) errorEpisodes(minutes []Minute, known []Episode, usualClientErrors float64) (list []Episode) {
 	for _, m := range minutes {
-		hasOutage := slices.ContainsFunc(outages, func(e Episode) bool {
-			return m.interval().overlaps(Interval{e.From.Add(-observation.DetectionDelay), e.To})
+		hasOutage := slices.ContainsFunc(known, func(e Episode) bool {
+			return e.IsOutage && m.interval().overlaps(Interval{e.From.Add(-observation.DetectionDelay), e.To})
 		})
-		what := m.symptom(usualClientErrors, hasOutage)
+		what := m.withoutRefusalsOf(known).symptom(usualClientErrors, hasOutage)
 		if what == "" {
 			continue
 		}
@@ -228,17 +247,39 @@ func (b *builder) errorEpisodes(minutes []Minute, outages []Episode, usualClient
 
 func (b *builder) addPrecedents(a *Application) {
 	isRelevant := b.relevanceFor(a.id)
+	var covered []Interval // by the lists so far
+	isNews := func(e *admin.Event) bool {
+		isCovered := slices.ContainsFunc(covered, func(i Interval) bool { return !e.Time.Before(i.From) && !e.Time.After(i.To) })
+		return isRelevant(e) && !(isCovered && isRoutine(e))
+	}
+	list := func(i Interval) []Precedent {
+		found := b.precedents(i, isNews)
+		covered = append(covered, i)
+		return found
+	}
 	for i := range a.Episodes {
 		e := &a.Episodes[i]
 		start, end := e.From, e.To
 		if !e.IsOutage { // it has started at some time in its first minute
 			start = earliest(e.From.Truncate(time.Minute).Add(time.Minute), e.To)
 		}
-		e.BeforeStart, e.BeforeEnd = b.precedents(Interval{e.From.Add(-lookBack), start}, isRelevant), []Precedent{}
+		e.BeforeStart, e.BeforeEnd = list(Interval{e.From.Add(-lookBack), start}), []Precedent{}
 		if !e.Ongoing {
-			e.BeforeEnd = b.precedents(Interval{latest(start.Add(time.Millisecond), end.Add(-lookBack)), end}, isRelevant)
+			e.BeforeEnd = list(Interval{latest(start.Add(time.Millisecond), end.Add(-lookBack)), end})
 		}
+		b.addLastEvents(e, start, isRelevant)
 	}
+}
+
+// isRoutine reports whether an event is of a kind that every start of a worker or a replica has.
+func isRoutine(e *admin.Event) bool {
+	switch e.Op {
+	case fsm.EventConfig, fsm.EventEnable, fsm.EventStatus:
+		return history.IsByWorker(e) && !e.Refused
+	case fsm.EventForm, fsm.EventSchema, observation.Start, observation.Leader, observation.Member:
+		return true
+	}
+	return false
 }
 
 // relevanceFor returns a filter for the events that can concern an application: its own, those of its

@@ -20,6 +20,7 @@ type Counts struct {
 	Outcomes  outcome.Counts         `json:"outcomes"`
 	Latency   Latency                `json:"latency,omitzero"`
 	Standouts []observation.Standout `json:"standouts,omitempty"`
+	counters.Disruptions
 
 	unknownAbandoned uint64 // the part of Abandoned whose outcome is unknown
 }
@@ -32,7 +33,7 @@ type Latency struct {
 
 func countsOf(t *observation.Traffic) Counts {
 	c := Counts{Requests: t.Requests, Failed: t.Outcomes.Sum(outcome.Kind.FailsUser), ClientErrors: t.ClientErrors, Abandoned: t.Abandoned,
-		Outcomes: t.Outcomes, Latency: Latency{Slow: t.Slow}, Standouts: t.Standouts}
+		Outcomes: t.Outcomes, Latency: Latency{Slow: t.Slow}, Standouts: t.Standouts, Disruptions: t.Disruptions}
 	copy(c.Latency.Buckets[:], t.Latency)
 	if t.Outcomes.Total() == 0 && t.Requests > 0 {
 		c.Outcomes[outcome.Unknown], c.Failed, c.unknownAbandoned = t.Requests, t.ServerErrors, t.Abandoned
@@ -47,6 +48,7 @@ func (c *Counts) add(more Counts) {
 	c.Abandoned += more.Abandoned
 	c.unknownAbandoned += more.unknownAbandoned
 	c.Outcomes.Add(more.Outcomes)
+	addDisruptions(&c.Disruptions, more.Disruptions)
 	c.Latency.Slow += more.Latency.Slow
 	for i, n := range more.Latency.Buckets {
 		c.Latency.Buckets[i] += n

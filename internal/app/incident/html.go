@@ -28,6 +28,17 @@ func (p presenter) Bar(from, to time.Time) bar {
 	return bar{Left: position(from), Width: position(to) - position(from)}
 }
 
+// BarClass returns the CSS class of an episode's bar, or "" if only the columns show it.
+func (e Episode) BarClass() string {
+	switch {
+	case e.IsOutage:
+		return "outage"
+	case e.run != nil:
+		return "disruption"
+	}
+	return ""
+}
+
 // Columns returns the columns of a minute by their CSS class. The one for failed requests covers the
 // lower part of the other.
 func (p presenter) Columns(m Minute) map[string]bar {

@@ -57,7 +57,7 @@ func observeLargeCluster(t testing.TB, dir string, length time.Duration) (size i
 			}
 			var traffic []observation.Traffic
 			for i := range largeApplications {
-				traffic = append(traffic, randomTraffic(random, i))
+				traffic = append(traffic, randomTraffic(random, i, now.Add(-time.Minute)))
 			}
 			store.AddTraffic(now, now.Truncate(time.Minute).Add(-time.Minute), traffic)
 			if err := store.Flush(); err != nil {
@@ -78,13 +78,20 @@ func observeLargeCluster(t testing.TB, dir string, length time.Duration) (size i
 }
 
 // randomTraffic returns a busy minute of the application with a number.
-func randomTraffic(random *rand.Rand, i int) observation.Traffic {
+func randomTraffic(random *rand.Rand, i int, minute time.Time) observation.Traffic {
 	t := observation.Traffic{Context: fmt.Sprint("/a", i), Requests: 500 + random.Uint64N(5000),
 		ClientErrors: random.Uint64N(50), ServerErrors: random.Uint64N(uint64(1 + 40*max(0, largeFlapping-i)/largeFlapping))}
 	t.Outcomes = outcome.Counts{outcome.Served: t.Requests - t.ClientErrors - t.ServerErrors, outcome.ClientError: t.ClientErrors, outcome.NoResponse: t.ServerErrors}
 	for left := t.Requests; left > 0 && len(t.Latency) <= len(counters.LatencyBounds); {
 		slower := random.Uint64N(left/2 + 1)
 		t.Latency, left = append(t.Latency, left-slower), slower
+	}
+	if i%5 == 0 {
+		cause := counters.RefusalCause{Status: 403, Setting: "shared.rules", Rule: fmt.Sprintf("shared.rules[%d]", i), RuleID: fmt.Sprintf("%08x", i)}
+		t.Refusals = []counters.Refusal{{RefusalCause: cause, Requests: t.ClientErrors, First: minute.UnixMilli() + random.Int64N(60_000)}}
+	}
+	if i%10 == 0 {
+		t.Moves = []counters.Move{{Worker: fmt.Sprint("app-", i), Sessions: 1 + random.Uint64N(20), Requests: 20 + random.Uint64N(50), First: minute.UnixMilli() + random.Int64N(60_000)}}
 	}
 	t.Slow = random.Uint64N(5)
 	if t.ServerErrors >= 5 {

@@ -213,6 +213,22 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 	for _, warning := range r.Warnings {
 		line("Warning: %s", warning)
 	}
+	more := func(indent string, n int) {
+		if n > 0 {
+			line("%sand %d more", indent, n)
+		}
+	}
+	overview := p.Overview()
+	if len(overview.Headlines) > 0 {
+		line("")
+	}
+	for _, h := range overview.Headlines {
+		line("%s", h.Title)
+		for _, text := range h.Facts {
+			line("  %s", text)
+		}
+	}
+	more("", overview.Omitted)
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, cells := range p.Table() {
 		cells[0] = textfmt.Plain(cells[0])
@@ -225,11 +241,6 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 	table.Flush()
 	for _, text := range p.Legend() {
 		line("%s", text)
-	}
-	more := func(indent string, n int) {
-		if n > 0 {
-			line("%sand %d more", indent, n)
-		}
 	}
 	precedents := func(title string, list []Precedent) {
 		if len(list) > 0 {
@@ -247,7 +258,7 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 			if len(a.Episodes) > 1 {
 				line("    In those minutes, %s", e.Counts)
 			}
-			for _, text := range e.DescribeStandouts() {
+			for _, text := range e.Findings() {
 				line("    %s", text)
 			}
 			precedents(e.StartHeading()+":", e.BeforeStart)
@@ -256,6 +267,13 @@ func (r *Report) WriteText(w io.Writer, zone *time.Location) error {
 		more("  ", a.OmittedEpisodes)
 	}
 	more("", r.OmittedApplications)
+	totals := p.DisruptionTotals()
+	if len(totals) > 0 {
+		b.WriteString("\nAll moved sessions and refusals\n")
+	}
+	for _, text := range totals {
+		line("  %s", text)
+	}
 	if len(r.Holds) > 0 {
 		b.WriteString("\nDrains and holds from before the period\n")
 	}

@@ -50,6 +50,9 @@ Limited to what can concern /shop.
 No observations or request counts from lb2: 21:00:00 to 21:01:00 (1m), and 1 later gap.
 3 applications were affected.
 
+/shop, 21:01:00 to 21:02:00 (1m): unavailable
+  In those minutes, no requests were recorded
+
 APPLICATION  REQUESTS  FAILED  SLOW  P50  P99  OUTCOMES
 /shop        9         9       1     -    -    9 no_worker
   21:01:00   0         0       0     -    -    ` + `

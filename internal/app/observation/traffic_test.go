@@ -175,3 +175,23 @@ func TestLowerLatencyCountShowsThatTotalsStartedAgain(t *testing.T) {
 	before.Latency[0], after.Latency[1] = 1, 2
 	wantEqual(t, "latency", trafficBetween(before, after).Latency, []uint64{0, 2})
 }
+
+func TestTrafficKeepsDisruptionsWhoseRequestsAreAlreadyWritten(t *testing.T) {
+	dir := t.TempDir()
+	s := newTestStore(t, dir, "lb1", Retention{})
+	want := counters.Disruptions{
+		Moves:    []counters.Move{{Worker: "a", Sessions: 1, Requests: 2, First: 3}},
+		Refusals: []counters.Refusal{{RefusalCause: counters.RefusalCause{Status: 403, Setting: "s", Rule: "r", RuleID: "i"}, Requests: 4, First: 5}},
+	}
+	m := &TrafficMeter{
+		Store:           s,
+		Totals:          func() map[appid.ID]counters.Responses { return map[appid.ID]counters.Responses{{Path: "/shop"}: {}} },
+		TakeTrouble:     func(appid.ID) map[string]counters.Trouble { return nil },
+		TakeDisruptions: func(appid.ID) counters.Disruptions { return want },
+	}
+	s.Add(second(0), nil)
+	m.Tick(second(0))
+	m.Flush(second(1))
+	mustSucceed(t, s.Flush())
+	wantEqual(t, "minutes", slices.Collect(NewReader(dir).Minutes(epoch, second(1))), []Minute{{epoch, []Traffic{{Context: "/shop", Disruptions: want}}}})
+}
