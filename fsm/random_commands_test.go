@@ -25,10 +25,12 @@ func (g *commandGenerator) below(n int) int { return int(g.random.Uint64() % uin
 
 func (g *commandGenerator) oneIn(n int) bool { return g.below(n) == 0 }
 
-func choose[T any](g *commandGenerator, values ...T) T { return values[g.below(len(values))] }
+type randomSource interface{ below(n int) int }
+
+func choose[T any](g randomSource, values ...T) T { return values[g.below(len(values))] }
 
 // listOf returns between one and three values.
-func listOf[T any](g *commandGenerator, element func() T) []T {
+func listOf[T any](g randomSource, element func() T) []T {
 	list := make([]T, 1+g.below(3))
 	for i := range list {
 		list[i] = element()

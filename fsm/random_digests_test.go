@@ -17,49 +17,76 @@ import (
 )
 
 var (
-	recordDigests = flag.Bool("record-digests", false, "write "+digestFile+"; use it only in a checkout of release 0.4.0")
-	transcriptDir = flag.String("transcripts", "", "write the text behind each digest of "+digestFile+" to this directory")
+	recordDigests = flag.Bool("record-digests", false, "record the digests of the present schema version; use it only in a checkout of its release")
+	transcriptDir = flag.String("transcripts", "", "write the text behind each digest to this directory")
 )
 
-const (
-	digestFile      = "testdata/random_commands.txt"
-	lastDigested    = 5 // the newest schema version of release 0.4.0
-	runsPerSchema   = 40
-	commandsPerRun  = 500
-	digestedOpCount = int(fsm.OpToken) + 1
-)
+const commandsPerRun = 500
 
-// 100,000 random commands in schema versions 1 to 5 have the same results, encodings, pseudonyms and
-// state hashes as in release 0.4.0.
+// A recording describes the runs whose digests a release has computed. It must never change.
+type recording struct {
+	release string
+	schema  uint16            // the newest schema version of the release
+	lastOp  fsm.Op            // its last operation
+	runs    map[uint16]uint64 // by schema version
+}
+
+var recordings = []recording{
+	{"0.4.0", 5, 23, map[uint16]uint64{1: 40, 2: 40, 3: 40, 4: 40, 5: 40}},
+	{"0.5.0", 6, 27, map[uint16]uint64{1: 4, 2: 4, 3: 4, 4: 8, 5: 40, 6: 80}},
+	{"0.6.0", 7, 27, map[uint16]uint64{7: 80}},
+}
+
+// hasDeployments reports whether the commands come from a deploymentGenerator.
+func (r recording) hasDeployments() bool { return r.schema >= 6 }
+
+// Random commands have the same results, encodings, pseudonyms and state hashes as in the releases.
+// CONTRIBUTING.md describes how to record a release.
 //
-// The digests were recorded by copying this file and random_commands_test.go into a checkout of that
-// release, with PlanRestore in place of PlanRestoreAsReleased, and running the test there with
-// -record-digests. To find the command behind a difference, run the test with -transcripts in both
-// checkouts and compare the files.
+// To find the command behind a difference, copy random_*_test.go into a checkout of the release, run its
+// subtest with -transcripts in both checkouts, and compare the files. The checkout of 0.5.0 also
+// reproduces the transcripts of 0.4.0, with which these files do not compile.
 func TestRandomCommandsMatchRelease(t *testing.T) {
 	testenv.SkipIfShort(t)
+	for _, r := range recordings {
+		t.Run(r.release, func(t *testing.T) {
+			t.Parallel()
+			file, report := "testdata/random_commands-"+r.release+".txt", r.computeDigests(t)
+			if *recordDigests && r.schema == fsm.SchemaVersion {
+				mustWriteFile(t, file, []byte(report))
+			}
+			compareWithRecording(t, file, report)
+		})
+	}
+}
+
+func TestEveryReleasedSchemaHasDigests(t *testing.T) {
+	if last := recordings[len(recordings)-1]; last.schema < fsm.SchemaVersion-1 {
+		t.Errorf("record schema version %d with its release before you start the next one", last.schema+1)
+	}
+}
+
+// computeDigests returns a line for each run, and one with the outcomes of each operation.
+func (r recording) computeDigests(t *testing.T) string {
 	var report strings.Builder
-	var counts outcomeCounts
-	for schema := uint16(1); schema <= lastDigested; schema++ {
-		for seed := range uint64(runsPerSchema) {
+	counts := make(outcomeCounts, r.lastOp+1)
+	for schema := uint16(1); schema <= r.schema; schema++ {
+		for seed := range r.runs[schema] {
 			name := fmt.Sprintf("schema%d-seed%d", schema, seed)
-			transcript := runRandomCommands(schema, seed, &counts)
+			transcript := r.runCommands(schema, seed, counts)
 			fmt.Fprintf(&report, "%s %.12x\n", name, sha256.Sum256(transcript))
 			if *transcriptDir != "" {
-				mustWriteFile(t, *transcriptDir+"/"+name, transcript)
+				mustWriteFile(t, *transcriptDir+"/"+r.release+"-"+name, transcript)
 			}
 		}
 	}
 	counts.write(&report)
-	for op := fsm.OpConfig; op <= fsm.OpToken; op++ {
+	for op := fsm.OpConfig; op <= r.lastOp; op++ {
 		if counts[op].accepted == 0 || counts[op].rejected == 0 {
 			t.Errorf("the generator does not reach both outcomes of %s: %+v", op, counts[op])
 		}
 	}
-	if *recordDigests {
-		mustWriteFile(t, digestFile, []byte(report.String()))
-	}
-	compareWithRecording(t, report.String())
+	return report.String()
 }
 
 func mustWriteFile(t *testing.T, name string, content []byte) {
@@ -69,15 +96,15 @@ func mustWriteFile(t *testing.T, name string, content []byte) {
 	}
 }
 
-func compareWithRecording(t *testing.T, report string) {
+func compareWithRecording(t *testing.T, file, report string) {
 	t.Helper()
-	recorded, err := os.ReadFile(digestFile)
+	recorded, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	got, want := strings.Split(report, "\n"), strings.Split(string(recorded), "\n")
 	if len(got) != len(want) {
-		t.Fatalf("got %d lines, but %s has %d", len(got), digestFile, len(want))
+		t.Fatalf("got %d lines, but %s has %d", len(got), file, len(want))
 	}
 	var differences []string
 	for i := range got {
@@ -86,16 +113,16 @@ func compareWithRecording(t *testing.T, report string) {
 		}
 	}
 	if len(differences) > 0 {
-		t.Errorf("%d lines differ from release 0.4.0; the first: %s", len(differences), differences[0])
+		t.Errorf("%d lines differ from %s; the first: %s", len(differences), file, differences[0])
 	}
 }
 
 // outcomeCounts counts the outcomes by operation. Index 0 stands for all unknown operations.
 // A command that repeats a recent ID has the outcome of the earlier command.
-type outcomeCounts [digestedOpCount]struct{ accepted, changed, rejected int }
+type outcomeCounts []struct{ accepted, changed, rejected int }
 
-func (counts *outcomeCounts) add(op fsm.Op, r fsm.Result) {
-	if op > fsm.OpToken {
+func (counts outcomeCounts) add(op fsm.Op, r fsm.Result) {
+	if int(op) >= len(counts) {
 		op = 0
 	}
 	if r.Code != fsm.OK {
@@ -108,29 +135,36 @@ func (counts *outcomeCounts) add(op fsm.Op, r fsm.Result) {
 	}
 }
 
-func (counts *outcomeCounts) write(w io.Writer) {
+func (counts outcomeCounts) write(w io.Writer) {
 	for op, n := range counts {
 		fmt.Fprintf(w, "%-10s accepted %5d (with a change %5d), rejected %5d\n", fsm.Op(op), n.accepted, n.changed, n.rejected)
 	}
 }
 
-// runRandomCommands applies one sequence of commands, and returns a transcript of everything that
-// must not change. One run in four starts with schema version 1 and is upgraded on the way.
-func runRandomCommands(schema uint16, seed uint64, counts *outcomeCounts) []byte {
+// runCommands applies one sequence of commands, and returns a transcript of everything that
+// must not change. One run in four starts with an earlier schema version and is upgraded on the way.
+func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts) []byte {
 	g := &commandGenerator{random: rand.NewPCG(uint64(schema), seed), state: fsm.New(), maxSchema: schema}
 	if seed%4 != 0 {
 		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: schema})
+	}
+	nextCommand, planRestore := g.next, fsm.PlanRestoreAsReleased
+	clockJumps := []int64{-20_000, 30_000, 300_000}
+	if r.hasDeployments() {
+		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: max(schema-1, 1)})
+		nextCommand, planRestore = newDeploymentGenerator(g).next, (*fsm.State).PlanRestore
+		clockJumps = append(clockJumps, 25*3600_000) // long enough to delete an expired token
 	}
 	var out transcript
 	now, backup := int64(1_000_000), g.state
 	for i := range commandsPerRun {
 		now += choose[int64](g, 0, 0, 1, 1, 100, 500, 500, 2000)
 		if g.oneIn(100) {
-			now += choose[int64](g, -20_000, 30_000, 300_000)
+			now += choose(g, clockJumps...)
 		}
-		c := g.next()
+		c := nextCommand()
 		out.printf("command %d: %s", i, c.Op)
-		out.addEncodings(fsm.Entry{Schema: uint16(1 + g.below(lastDigested)), Time: now, Commands: []fsm.Command{c}})
+		out.addEncodings(fsm.Entry{Schema: uint16(1 + g.below(int(r.schema))), Time: now, Commands: []fsm.Command{c}})
 		out.addPredictions(g.state, c)
 
 		next, results, err := fsm.Apply(g.state, fsm.Entry{Schema: schema, Time: now, Commands: []fsm.Command{c}})
@@ -145,7 +179,7 @@ func runRandomCommands(schema uint16, seed uint64, counts *outcomeCounts) []byte
 		out.printf("hash %s", next.Hash())
 
 		if i%50 == 49 {
-			out.addStateViews(next, backup)
+			out.addStateViews(next, planRestore(next, backup, func(route fsm.JVMRoute) bool { return route == "w1" }))
 			backup = next
 		}
 	}
@@ -201,9 +235,8 @@ func (t *transcript) addEncoding(label string, e fsm.Entry) []byte {
 }
 
 // addStateViews adds the hashes of the redacted and the renamed state, and the plan for a restore.
-func (t *transcript) addStateViews(s, backup *fsm.State) {
+func (t *transcript) addStateViews(s *fsm.State, plan fsm.Restore) {
 	t.printf("redacted %s, renamed %s", s.Redacted().Hash(), s.Renamed(pseudonym).Hash())
-	plan := fsm.PlanRestoreAsReleased(s, backup, func(r fsm.JVMRoute) bool { return r == "w1" })
 	t.printf("restore %q, skipped %q", plan.Changes, plan.Skipped)
 	t.addEncoding("restore", fsm.Entry{Schema: s.Schema(), Commands: plan.Commands})
 }

@@ -1,0 +1,207 @@
+package fsm_test
+
+import (
+	"reflect"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// This file generates the commands of TestRandomCommandsMatchRelease for release 0.5.0 and later. It
+// must compile with each of them, and give each the sequence that it has recorded. Generate a feature
+// of a later schema version only if maxSchema has reached that version, and draw no random number for
+// it otherwise. Set its fields with setField.
+
+// A deploymentGenerator mixes the commands of a commandGenerator with the sequences that workers and
+// operators send. Independent commands rarely complete a rollout or restart a worker.
+type deploymentGenerator struct {
+	*commandGenerator
+	pending []fsm.Command
+	backup  *fsm.State
+	vhosts  [][]string // the aliases of the few virtual hosts in this run
+}
+
+func newDeploymentGenerator(base *commandGenerator) *deploymentGenerator {
+	g := &deploymentGenerator{commandGenerator: base, backup: base.state}
+	g.vhosts = listOf(g, func() []string {
+		return choose(g, []string{"localhost"}, []string{"a.example"}, []string{"a.example", "localhost"},
+			[]string{"b.example", "localhost"}, []string{"a.example", "b.example"}, []string{"shop2", "localhost"})
+	})
+	return g
+}
+
+// setField sets a field that earlier releases lack.
+func setField(record any, name string, value any) {
+	reflect.ValueOf(record).Elem().FieldByName(name).Set(reflect.ValueOf(value))
+}
+
+func (g *deploymentGenerator) next() fsm.Command {
+	for len(g.pending) == 0 {
+		g.addSequence()
+	}
+	c := g.pending[0]
+	g.pending = g.pending[1:]
+	if g.oneIn(30) {
+		g.disturb(&c)
+	}
+	return c
+}
+
+func (g *deploymentGenerator) add(origin fsm.Origin, commands ...fsm.Command) {
+	for _, c := range commands {
+		c.Origin = origin
+		if origin == fsm.FromOperator {
+			c.By, c.Reason = "ops", choose(g, "", "ticket 1")
+		}
+		g.pending = append(g.pending, c)
+	}
+}
+
+func (g *deploymentGenerator) addSequence() {
+	switch n := g.below(100); {
+	case n < 20:
+		g.pending = append(g.pending, g.commandGenerator.next())
+	case n < 36:
+		g.startWorker(g.route())
+	case n < 42:
+		g.stopWorker(g.route())
+	case n < 43:
+		for _, node := range g.state.Nodes() {
+			g.stopWorker(node.Route)
+		}
+	case n < 73:
+		g.changeRollout()
+	case n < 85:
+		g.changeHold()
+	case n < 89:
+		g.changeRoll()
+	case n < 92:
+		g.changeSettings()
+	case n < 95:
+		names := listOf(g, g.hostName)
+		g.add(fsm.FromOperator, choose(g, fsm.RememberHosts(names...), fsm.ForgetHosts(names...)))
+	case n < 96:
+		token := g.token()
+		token.Expires = g.state.Time() + 1000
+		g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpToken, Token: token})
+	case n < 97:
+		c := fsm.Command{Op: fsm.OpSchema, Version: min(g.state.Schema()+1, g.maxSchema)}
+		c.SetInitialHosts([]string{g.hostName()})
+		g.add(fsm.FromSystem, c)
+	case n < 98:
+		g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpToken + fsm.Op(1+g.below(4))}) // lacks its payload
+	case n < 99:
+		g.backup = g.state
+	default:
+		g.pending = g.state.Toward(g.backup) // the only source of valid LOST-DOMAIN commands
+	}
+}
+
+func (g *deploymentGenerator) hostName() string {
+	return choose(g, "a.example", "a.example", "b.example", "shop2", "localhost", "")
+}
+
+func (g *deploymentGenerator) context() fsm.Path { return choose[fsm.Path](g, "/x", "/x", "/x", "/") }
+
+// selector returns an alias of a virtual host, or "" for all.
+func (g *deploymentGenerator) selector() string {
+	return choose(g, "", choose(g, choose(g, g.vhosts...)...))
+}
+
+// usesFeatureOf reports whether to use a feature of a schema version. It rarely does so too early.
+func (g *deploymentGenerator) usesFeatureOf(schema uint16) bool {
+	return g.oneIn(4) && (g.state.Schema() >= schema || g.oneIn(8))
+}
+
+func (g *deploymentGenerator) sometimesSkipJudgement(deployment any) {
+	if g.maxSchema >= 7 && g.usesFeatureOf(7) {
+		setField(deployment, "SkipsJudgement", true)
+	}
+}
+
+func (g *deploymentGenerator) startWorker(route fsm.JVMRoute) {
+	config := g.nodeConfig(route)
+	config.Domain = choose(g, "blue", "blue", "green", "green", "")
+	if g.usesFeatureOf(6) {
+		config.Zone = "east"
+	}
+	origin := fsm.FromWorker
+	if config.Fixed {
+		origin = fsm.FromOperator
+	}
+	g.add(origin, fsm.Command{Op: fsm.OpConfig, Route: route, Config: config})
+	for range choose(g, 1, 1, 1, 2) {
+		g.add(origin, fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: choose(g, g.vhosts...), Contexts: listOf(g, g.context)})
+	}
+	g.add(origin, fsm.Command{Op: fsm.OpStatus, Route: route, Load: 50})
+}
+
+func (g *deploymentGenerator) stopWorker(route fsm.JVMRoute) {
+	switch g.below(4) {
+	case 0:
+		g.add(fsm.FromSystem, fsm.Command{Op: fsm.OpExpire, Route: route})
+	case 1:
+		g.add(fsm.FromWorker, fsm.Command{Op: fsm.OpRemove, Route: route, Aliases: choose(g, g.vhosts...), Contexts: listOf(g, g.context)})
+	default:
+		g.add(fsm.FromWorker, fsm.Command{Op: fsm.OpRemove, Route: route, Whole: true})
+	}
+}
+
+func (g *deploymentGenerator) changeRollout() {
+	var c fsm.Command
+	if current := g.state.Rollouts(); len(current) == 0 || g.oneIn(5) {
+		c = g.newRollout().Command(fsm.RolloutStart, fsm.Figures{})
+	} else {
+		action := choose(g, fsm.RolloutPromote, fsm.RolloutPromote, fsm.RolloutPromote, fsm.RolloutFinish, fsm.RolloutFinish,
+			fsm.RolloutRollBack, choose(g, fsm.RolloutPause, fsm.RolloutResume))
+		c = choose(g, current...).Command(action, fsm.Figures{})
+	}
+	g.sometimesSkipJudgement(c.Rollout)
+	g.sometimesSetGone(&c)
+	g.add(choose(g, fsm.FromOperator, fsm.FromOperator, fsm.FromSystem), c)
+}
+
+func (g *deploymentGenerator) newRollout() *fsm.Rollout {
+	r := &fsm.Rollout{Path: g.context(), Alias: g.selector(), Balancer: "mycluster", Domain: choose(g, "blue", "green", "green", "")}
+	r.Plan = fsm.RolloutPlan{Steps: choose(g, []int{100}, []int{100}, []int{10, 100}), HoldOnFailure: g.oneIn(3)}
+	r.Unnamed, r.ReusesWorkers = r.Alias == "" && g.usesFeatureOf(6), g.usesFeatureOf(6)
+	if r.Domain == "" {
+		r.NewWorkers = []fsm.JVMRoute{g.route()}
+	}
+	if g.usesFeatureOf(6) {
+		r.Deadline = g.state.Time() + 5000
+	}
+	return r
+}
+
+func (g *deploymentGenerator) changeHold() {
+	c := fsm.Command{Op: choose(g, fsm.OpDrain, fsm.OpDrain, fsm.OpHold, fsm.OpRelease, fsm.OpRelease), Route: g.route(), Load: g.below(2)}
+	if !g.oneIn(4) {
+		c.Context, c.Alias = g.context(), g.selector()
+	}
+	if g.oneIn(4) { // as a restore does for an absent worker
+		c.Route = choose[fsm.JVMRoute](g, "away1", "away2", "away3", "away4")
+		c.Gone = []fsm.JVMRoute{c.Route}
+	}
+	g.add(fsm.FromOperator, c)
+}
+
+func (g *deploymentGenerator) changeRoll() {
+	r := &fsm.Roll{Path: g.context(), Alias: choose(g, "", "", "a.example"), Run: choose[int64](g, 1, 2), Script: "ab12",
+		OnlyContext: g.oneIn(2), Domain: choose(g, "", "blue"), Failure: choose(g, "", "not ready")}
+	r.Workers = []fsm.RollWorker{{Route: g.route(), Host: "10.0.0.1", Port: 8080, Stage: fsm.RollStage(g.below(4))}}
+	g.sometimesSkipJudgement(r)
+	g.add(fsm.FromOperator, choose(g, r.StartCommand(int64(g.below(3))), r.UpdateCommand(), r.EndCommand()))
+}
+
+func (g *deploymentGenerator) changeSettings() {
+	s := g.settings()
+	if g.state.Schema() >= 4 && g.oneIn(2) {
+		app := fsm.Application{Context: "/x", Hosts: listOf(g, g.hostName), SlowStart: choose[int64](g, 0, 5000)}
+		app.IgnoresZones = g.usesFeatureOf(6)
+		s.Applications = []fsm.Application{app}
+	}
+	if g.usesFeatureOf(6) {
+		s.Zones = []fsm.Zone{{Name: "west", Networks: []string{"10.0.0.0/24"}}}
+	}
+	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: s})
+}
