@@ -313,7 +313,7 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 		// on, this requires that no lingering context is left.
 		n.Resync = false
 	}
-	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 || t.Schema() >= derivedSchema && len(t.lostDomains) > 0 {
+	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 || len(t.lostDomains) > 0 {
 		t.imposeHolds(n)
 	}
 	return failed

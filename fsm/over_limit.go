@@ -147,11 +147,8 @@ func (n *Node) nameBytes() (total int) {
 }
 
 // storableNames splits the command's aliases and contexts into those that can be stored and those
-// that are too long or not listable.
+// that are too long or not listable. In schema version 1, validateApps has rejected the latter.
 func (t applier) storableNames() (aliases []string, contexts []Path, over []Missing) {
-	if t.Schema() < 2 {
-		return t.c.Aliases, t.c.Contexts, nil // validateCommand has rejected unstorable names
-	}
 	limit := t.lengthLimits()
 	why := func(name string, most int) Limit {
 		switch {

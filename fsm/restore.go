@@ -50,9 +50,7 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 	}
 	r.restoreSettings()
 	r.dropWorkers()
-	if s.Schema() >= majoritySchema {
-		r.dropWorkers() // the removals can have changed the session settings of the remaining workers
-	}
+	r.dropWorkers() // the removals can have changed the session settings of the remaining workers
 	// The holds of absent workers come first, because a placeholder needs room below the worker limit.
 	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) == nil })
 	r.registerWorkers()

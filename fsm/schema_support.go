@@ -64,10 +64,8 @@ func (s *State) NotYet(c *Command) string {
 			return why
 		}
 	}
-	if s.Schema() < SchemaVersion {
-		if why := c.unsupportedField(max(s.Schema(), AutomaticSchema)); why != "" {
-			return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
-		}
+	if why := c.unsupportedField(max(s.Schema(), AutomaticSchema)); why != "" {
+		return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 	}
 	if why := c.unsupportedField(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
 		return why
