@@ -32,6 +32,8 @@ type RequestSearch struct {
 	Limit    int    `query:"limit" json:"-" min:"1" max:"1000"`     // the maximum number of results; the default is 50
 	InFlight bool   `query:"in_flight" json:"-"`                    // selects running instead of completed requests
 	After    string `query:"after" json:"-"`                        // to follow new requests, pass `start`, and then each response's `next`
+
+	Judged bool `query:"judged" json:"-"` // leaves out the failures that a rule [exempts](monitoring.md#expected-failures)
 }
 
 func (s *Server) searchRequests(c *call, _ *RequestSearch) (requestlog.Result, error) {

@@ -28,7 +28,7 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`           // a summary of the workers and applications
 	Traffic    Traffic    `json:"traffic"`           // the counters of this replica
 
-	// Clients says whether [clients are being served](problems.md#clients-and-cluster): `served`, `failing`,
+	// Clients says whether [clients are being served](problems.md#clients-and-cluster): `served`, `affected`, `failing`,
 	// `maintenance` or `no_workers`. It is absent for an earlier time if the history does not show it.
 	Clients string `json:"clients,omitempty"`
 
@@ -216,9 +216,12 @@ type WorkerSums struct {
 	// Failing lists the applications whose workers fail too many requests, sorted by path. Each has
 	// the problem `application_failing`.
 	Failing []FailingApplication `json:"failing,omitempty"`
+	// Affected lists the applications that are [neither fine nor failing](monitoring.md#failing-applications), sorted
+	// by path. They have no problem code, and do not make the cluster unhealthy.
+	Affected []FailingApplication `json:"affected,omitempty"`
 }
 
-// FailingApplication is an application whose workers fail too many requests. Its figures cover the last
+// FailingApplication is an application that is failing or affected. Its figures cover the last
 // 45 to 60 seconds, and are summed over the reachable replicas.
 type FailingApplication struct {
 	// Context is the context path.
@@ -234,8 +237,10 @@ type FailingApplication struct {
 	Cause outcome.Kind `json:"cause,omitempty"`
 	// Workers lists the workers that caused the latest errors.
 	Workers []string `json:"workers"`
-	// Since is when this replica first found the application failing.
+	// Since is when this replica first found the application at this level.
 	Since time.Time `json:"since"`
+	// BadMinutes is how many of the last 15 minutes had 5% failed requests or more. It is absent below five.
+	BadMinutes int `json:"bad_minutes,omitempty"`
 }
 
 // WorkerTrouble is a worker that some replica cannot reach, or that is slow.

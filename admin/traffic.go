@@ -44,6 +44,8 @@ type RecentRate struct {
 	// Outcomes has the number of requests for each [outcome](monitoring.md#outcomes) that has occurred.
 	// The requests of replicas with release 0.5.0 are `unknown`.
 	Outcomes outcome.Counts `json:"outcomes,omitzero"`
+	// Excused is the number of an application's failed requests that a rule [exempts](monitoring.md#expected-failures).
+	Excused uint64 `json:"excused,omitempty"`
 }
 
 // ReplicaHour is the traffic of one replica.

@@ -426,6 +426,8 @@ type Rule struct {
 	EncodedSlash        string            `key:"encoded_slash" also:"allow_encoded_slashes" oneof:"reject|keep|decode" doc:"Overrides traffic.path.encoded_slash"`
 	EncodedBackslash    string            `key:"encoded_backslash" oneof:"reject|keep" doc:"Handling of %5C. reject: return 400, as without a rule; keep: forward it unchanged, unless a slash in its place would change the matching rules or application"`
 	UpgradeProtocols    []string          `key:"upgrade_protocols" also:"upgrade" rule:"upgrade" doc:"Overrides upstream.upgrade.protocols. none: no upgrades"`
+
+	Judge Auto[bool] `key:"judge" also:"exempt|expected|alert|ignore_errors" doc:"false: what workers do with these requests does not count for the status, alerts, outliers or deployments. auto: not set by this rule; true if no rule sets it"`
 }
 
 // HeaderChanges lists a rule's changes to headers. For rule precedence, each header name is a

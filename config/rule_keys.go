@@ -32,6 +32,7 @@ var ruleKeySpecs = []struct {
 	{"encoded_slash", func(r *Rule) bool { return r.EncodedSlash != "" }, func(*Rule) bool { return false }},
 	{"encoded_backslash", func(r *Rule) bool { return r.EncodedBackslash != "" }, func(*Rule) bool { return false }},
 	{"upgrade_protocols", func(r *Rule) bool { return len(r.UpgradeProtocols) > 0 }, anyRule},
+	{"judge", func(r *Rule) bool { return r.Judge.Given }, anyRule},
 }
 
 func anyRule(*Rule) bool { return true }

@@ -61,6 +61,8 @@ type Rule struct {
 	Trace              *bool    // nil if not set
 
 	EncodedBackslash string // "reject" or "keep"; requires schema version 6
+
+	Judge *bool // whether outcomes count for alerts, outliers and deployments; nil if not set; requires schema version 8
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -149,6 +151,9 @@ var policyFields = fieldTable[Rule]{
 			sinceSchema(6, fieldTable[Rule]{
 				newField("encoded_backslash", func(r *Rule) *string { return &r.EncodedBackslash }, stringCodec, "",
 					validator("a rule's encoded_backslash must be reject or keep", oneOf("", "reject", "keep"))),
+				sinceSchema(8, fieldTable[Rule]{
+					newField("judge", func(r *Rule) **bool { return &r.Judge }, autoBoolCodec, nil, nil),
+				}),
 			}),
 		}),
 	}),

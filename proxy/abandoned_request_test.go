@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"net"
 	"testing"
 	"time"
@@ -19,9 +20,9 @@ func TestHungWorkerWithImpatientClientsIsAnOutlier(t *testing.T) {
 	r.register("hung", hung)
 	r.register("fine", startWorker(t, respondWithName("fine")))
 	var waiting []*rawClient
-	for range clients {
+	for i := range clients {
 		c := dial(t, r.addr)
-		c.send("GET / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=1.hung\r\n\r\n")
+		c.send(fmt.Sprintf("GET / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=%d.hung\r\n\r\n", i))
 		waiting = append(waiting, c)
 	}
 	testenv.Eventually(t, "the worker has the requests", func() bool { return len(hung.requests()) == clients })

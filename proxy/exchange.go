@@ -115,9 +115,8 @@ type result struct {
 	balancer        string
 	worker          string
 	context         string
-	sessionRoute    string // the route in the session ID
-	index           uint64 // the Raft log index of the routing table
-	attempts        int
+	sessionRoute    string       // the route in the session ID
+	index           uint64       // the Raft log index of the routing table
 	failedOver      bool         // the session failed over to another worker
 	fromFiles       bool         // a rule with action: files produced the response
 	streamed        bool         // the response is a tunnel or an event stream
@@ -126,9 +125,10 @@ type result struct {
 	refusedBy       restriction  // the setting that has ended the request, if any
 	hasGRPCStatus   bool
 	grpcStatus      grpcwire.Code
-	status          int    // as sent to the client; 0 until the response starts
-	sent            int64  // response body bytes sent
-	sentHeaderBytes int    // the size of the encoded response headers
+	status          int   // as sent to the client; 0 until the response starts
+	sent            int64 // response body bytes sent
+	attempts        int32
+	sentHeaderBytes int32  // the size of the encoded response headers
 	closedBy        string // the party that ended the request, unless a worker's response completed
 	cause           error  // why the request failed
 }
@@ -139,6 +139,7 @@ type clientState struct {
 	lingering   bool // the client may still be sending, so a lingering close is needed
 	broken      bool // the connection is unusable
 	tunnelled   bool // the exchange was upgraded to a tunnel
+	hasStalled  bool // a write of the response body has waited several seconds for the client
 	moreFollows bool // the next write is immediately followed by more output or the FIN; see wire.Conn.WriteMore
 
 	halfClosedSince time.Time // when the wait for more response data for a half-closed client began; zero for other clients

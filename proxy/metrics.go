@@ -235,7 +235,7 @@ var (
 // Describe implements prometheus.Collector.
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
-	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppOutcomes, descReclaimed, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
+	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppOutcomes, descAppJudged, descReclaimed, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
 		descZones, descWindows, descClients, descReceived, descSent, descNoAccept, descHandshakeFailures,
 		descFileResponses, descUnusableRoots, descCompressed, descCompressionSkipped, descCompressionInput, descCompressionOutput} {
 		ch <- d

@@ -15,14 +15,15 @@ import (
 
 // contextStats counts the requests of one application.
 type contextStats struct {
-	responses [len(codes)]atomic.Uint64                      // forwarded requests, by status class
-	duration  [len(codes)]atomic.Int64                       // nanoseconds
-	latency   [len(counters.LatencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
-	local     [len(codes)]atomic.Uint64                      // requests that the replica has answered, by status class
-	unlisted  [len(codes)]atomic.Uint64                      // tunnels and intended 5xx responses, which have no series by status class
-	abandoned atomic.Uint64
-	meter     *hour.Meter
-	pathMeter *hour.Meter // shared by the applications at the same path
+	responses      [len(codes)]atomic.Uint64                      // forwarded requests, by status class
+	duration       [len(codes)]atomic.Int64                       // nanoseconds
+	latency        [len(counters.LatencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
+	local          [len(codes)]atomic.Uint64                      // requests that the replica has answered, by status class
+	unlisted       [len(codes)]atomic.Uint64                      // tunnels and intended 5xx responses, which have no series by status class
+	abandoned      atomic.Uint64
+	exemptDuration [len(codes)]atomic.Int64 // the nanoseconds of exempt requests, which are not part of duration or latency
+	meter          *hour.Meter
+	pathMeter      *hour.Meter // shared by the applications at the same path
 
 	use      lastUse
 	exported applicationTotals[uint64] // at the last scrape; guarded by applicationSeries.mu
@@ -62,8 +63,9 @@ func (p *Proxy) ApplicationErrors() []errorrate.Application {
 	list := p.stats.hour.ApplicationErrors(now, now.Sub(p.started))
 	for i := range list {
 		if a := &list[i]; !p.undeployed.has(appid.ID{Host: a.Host, Path: fsm.Path(a.Context)}) {
-			a.Outcomes[outcome.Vanished] = 0 // it is back
-			a.SetOutcomes(a.Outcomes)
+			requests := a.Classified()
+			requests.Move(outcome.Vanished, outcome.NoWorker) // it is back
+			a.SetClassified(requests)
 		}
 	}
 	return list
@@ -89,7 +91,10 @@ func (p *Proxy) ApplicationResponses() map[appid.ID]counters.Responses {
 
 func (c *contextStats) addTo(r counters.Responses) counters.Responses {
 	r.Abandoned += c.abandoned.Load()
-	r.Outcomes.Add(c.meter.Outcomes())
+	requests := c.meter.Classified()
+	r.Outcomes.Add(requests.All)
+	r.Background.Add(requests.Background)
+	r.Exempt.Add(requests.Exempt)
 	for i := range r.Class {
 		r.Class[i] += c.responses[i].Load() + c.local[i].Load() + c.unlisted[i].Load()
 	}
@@ -124,6 +129,9 @@ func (s *stats) countForApplication(r *record) {
 		took = -1
 	case r.Context == "" || r.Outcome == outcome.Vanished:
 		c.local[class].Add(1)
+	case r.class == outcome.Exempt:
+		c.responses[class].Add(1)
+		c.exemptDuration[class].Add(int64(max(took, 0)))
 	default:
 		c.observe(class, took)
 		if r.failedWorker != nil || r.Response >= outcome.SlowAfter && r.Outcome.IsAnswered() {
@@ -133,9 +141,9 @@ func (s *stats) countForApplication(r *record) {
 	if r.Status == statusAbandoned {
 		c.abandoned.Add(1)
 	}
-	c.meter.Add(r.Outcome, took, r.failedWorker)
+	c.meter.AddInClass(r.class, r.Outcome, took, r.failedWorker)
 	if c.pathMeter != nil {
-		c.pathMeter.Add(r.Outcome, took, r.failedWorker)
+		c.pathMeter.AddInClass(r.class, r.Outcome, took, r.failedWorker)
 	}
 }
 

@@ -70,6 +70,13 @@ func TestEveryScrapeHasTheTotalsOfAnApplication(t *testing.T) {
 		"quorate_application_outcomes_total{context=/shop,failed=false,outcome=served}":      2,
 		"quorate_application_outcomes_total{context=/shop,failed=false,outcome=refused}":     1,
 		"quorate_application_outcomes_total{context=/shop,failed=true,outcome=worker_error}": 0,
+
+		"quorate_application_judged_requests_total{class=primary,context=/shop,result=ok}":           2,
+		"quorate_application_judged_requests_total{class=primary,context=/shop,result=failed}":       0,
+		"quorate_application_judged_requests_total{class=primary,context=/shop,result=undecided}":    0,
+		"quorate_application_judged_requests_total{class=background,context=/shop,result=ok}":        0,
+		"quorate_application_judged_requests_total{class=background,context=/shop,result=failed}":    0,
+		"quorate_application_judged_requests_total{class=background,context=/shop,result=undecided}": 0,
 	}
 	for range 2 {
 		got := gatherSeries(t, r.Proxy)

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/tally"
 )
@@ -19,7 +20,8 @@ var descContext = newDesc("context_request_duration_seconds", "Time from receivi
 var (
 	descAppRequests = newDesc("application_requests_total", "Requests to the application, including those that the replica has answered itself.", "context", "host", "code")
 	descAppOutcomes = newDesc("application_outcomes_total", "Requests to the application by how they ended, and whether that is a failure.", "context", "host", "outcome", "failed")
-	descAppDuration = newDesc("application_request_duration_seconds", "Latency of the application's forwarded requests.", "context", "host")
+	descAppJudged   = newDesc("application_judged_requests_total", "Requests to the application by what they say about it: ok, failed, or undecided if they can be long polls.", "context", "host", "class", "result")
+	descAppDuration = newDesc("application_request_duration_seconds", "Latency of the application's forwarded requests, unless a rule exempts them.", "context", "host")
 )
 
 // Each application adds Prometheus series. The paths beyond maxContexts share one label, and the
@@ -33,9 +35,17 @@ const (
 // applicationTotals holds the exported counters of a contextStats.
 type applicationTotals[T uint64 | float64] struct {
 	responses, local, nanoseconds [len(codes)]T
+	exemptNanoseconds             [len(codes)]T
 	latency                       [len(counters.LatencyBounds) + 1]T
 	outcomes                      [outcome.NumKinds]T
+	judged                        [len(judgedClasses)][len(judgedResults)]T
 }
+
+// The label values of descAppJudged.
+var (
+	judgedClasses = [...]string{"primary", "background"}
+	judgedResults = [...]string{"ok", "failed", "undecided"}
+)
 
 // seriesValues holds the values of the series with one pair of labels.
 type seriesValues applicationTotals[float64]
@@ -97,12 +107,20 @@ func (v *seriesValues) addIncrease(c *contextStats) {
 		v.responses[i] += increase(&c.exported.responses[i], c.responses[i].Load())
 		v.local[i] += increase(&c.exported.local[i], c.local[i].Load())
 		v.nanoseconds[i] += increase(&c.exported.nanoseconds[i], uint64(c.duration[i].Load()))
+		v.exemptNanoseconds[i] += increase(&c.exported.exemptNanoseconds[i], uint64(c.exemptDuration[i].Load()))
 	}
 	for i := range v.latency {
 		v.latency[i] += increase(&c.exported.latency[i], c.latency[i].Load())
 	}
-	for i, n := range c.meter.Outcomes() {
+	requests := c.meter.Classified()
+	for i, n := range requests.All {
 		v.outcomes[i] += increase(&c.exported.outcomes[i], n)
+	}
+	primary, background := errorrate.SamplesOf(&requests)
+	for class, s := range [...]errorrate.Sample{primary, background} {
+		for result, n := range [...]uint64{s.OK, s.Failed, s.Undecided} {
+			v.judged[class][result] += increase(&c.exported.judged[class][result], n)
+		}
 	}
 }
 
@@ -111,6 +129,7 @@ func (v *seriesValues) collect(ch chan<- prometheus.Metric, path, host string) {
 	for class := 1; class < len(codes); class++ {
 		n, seconds := v.responses[class], v.nanoseconds[class]/1e9
 		total += seconds
+		seconds += v.exemptNanoseconds[class] / 1e9
 		if n > 0 {
 			ch <- prometheus.MustNewConstSummary(descContext, uint64(n), seconds, nil, path, host, codes[class])
 		}
@@ -122,6 +141,12 @@ func (v *seriesValues) collect(ch chan<- prometheus.Metric, path, host string) {
 	for i, n := range v.outcomes {
 		if kind := outcome.Kind(i); n > 0 || kind == outcome.WorkerError {
 			ch <- prometheus.MustNewConstMetric(descAppOutcomes, prometheus.CounterValue, n, path, host, kind.String(), strconv.FormatBool(kind.FailsUser()))
+		}
+	}
+	// These series all start at 0, because the alert compares them with each other.
+	for i, class := range judgedClasses {
+		for j, result := range judgedResults {
+			ch <- prometheus.MustNewConstMetric(descAppJudged, prometheus.CounterValue, v.judged[i][j], path, host, class, result)
 		}
 	}
 	count, buckets := uint64(0), make(map[float64]uint64, len(counters.LatencyBounds))

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // This file classifies attempts and requests. Nothing else decides whether one has failed.
@@ -17,6 +18,13 @@ const (
 	minAbandonedBodyWait = 4 * time.Second
 )
 
+// minHungWait is the wait after which an abandoned navigation has failed. Before that, its user may just
+// have changed their mind. It is below ten seconds, which is a common timeout.
+const minHungWait = 8 * time.Second
+
+// minStallSeconds is how far Proxy.seconds must advance during one write for the client to have stalled.
+const minStallSeconds = 3
+
 // countOutcome classifies an attempt that has ended with the result f of forward, and counts it for its
 // worker and its version. It is also the outcome of the request, unless another attempt follows.
 func (a *attempt) countOutcome(f *attemptError) {
@@ -27,9 +35,34 @@ func (a *attempt) countOutcome(f *attemptError) {
 		x.result.outcome = a.outcomeOfResponse()
 	}
 	x.trip.since = time.Time{} // the next worker is not to blame for this wait
-	a.decision.RecordOutcome(x.result.outcome)
+	a.decision.RecordOutcomeOf(&x.facts, x.result.outcome)
+	if x.result.outcome == outcome.Abandoned && a.isOnOutlier() {
+		// Long polls would be abandoned on the other workers too. Outlier detection must not see
+		// this conclusion, or it would confirm itself.
+		x.result.outcome = outcome.Hung
+	}
 	entry := a.logged()
 	a.target.hour.Add(x.result.outcome, statusClass(entry.Status), time.Duration(entry.Duration-entry.Connect))
+}
+
+func (a *attempt) isOnOutlier() bool {
+	h := a.decision.Context.Health()
+	return h != nil && h.State != route.HealthFailing && !a.decision.Exempt
+}
+
+// outcomeOfAbandoned classifies a request whose client has given up a wait that began at the given time.
+func (x *exchange) outcomeOfAbandoned(since time.Time) outcome.Kind {
+	if time.Since(since) >= minHungWait && x.req.isNavigation() {
+		return outcome.Hung
+	}
+	return outcome.Abandoned
+}
+
+// noteIfStalled is called after a write to the client, with the value of Proxy.seconds from before it.
+func (x *exchange) noteIfStalled(before uint32) {
+	if x.p.seconds.Load()-before >= minStallSeconds {
+		x.client.hasStalled = true
+	}
 }
 
 // outcomeOfError classifies an attempt of which the client has received nothing.
@@ -47,7 +80,7 @@ func (a *attempt) outcomeOfError(f *attemptError) outcome.Kind {
 	case f.kind != failedClientGone:
 		return outcome.NoResponse
 	case x.hasWaited(x.trip.since, minAbandonedWait):
-		return outcome.Abandoned
+		return x.outcomeOfAbandoned(x.trip.since)
 	}
 	return outcome.ClientLeft
 }
@@ -59,6 +92,8 @@ func (a *attempt) outcomeOfResponse() outcome.Kind {
 	switch {
 	case res.closedBy == "", res.streamed && !x.grpc: // only a gRPC stream has a result at its end
 		return byStatus
+	case res.closedBy == "worker" && byStatus == outcome.Served && x.wasCutOffByStall():
+		return outcome.ClientLeft
 	case res.closedBy == "worker", res.cause == errResponseTimeout && !res.streamed:
 		return outcome.Incomplete
 	case byStatus != outcome.Served, res.streamed:
@@ -70,9 +105,15 @@ func (a *attempt) outcomeOfResponse() outcome.Kind {
 	case res.cause == errAborted:
 		return outcome.ProxyError
 	case x.hasWaited(x.trip.since, minAbandonedBodyWait):
-		return outcome.Abandoned
+		return x.outcomeOfAbandoned(x.trip.since)
 	}
 	return outcome.ClientLeft
+}
+
+// wasCutOffByStall reports whether a worker has closed its connection because the client stopped reading.
+// The end then follows the buffered data immediately, so a worker that was silent first has no such excuse.
+func (x *exchange) wasCutOffByStall() bool {
+	return x.client.hasStalled && x.result.cause != errResponseTimeout && !x.hasWaited(x.trip.since, minAbandonedWait)
 }
 
 // hasWaited reports whether the client has sent its whole request, and a wait that began at the given time
@@ -85,7 +126,7 @@ func (x *exchange) hasWaited(since time.Time, minimum time.Duration) bool {
 func (x *exchange) outcomeOfLocal(r *local.Response) outcome.Kind {
 	switch {
 	case r.Status == 0 && !x.facts.PartialBody && x.hasWaited(x.timing.start, minAbandonedWait): // also in a queue, or for a connection
-		return outcome.Abandoned
+		return x.outcomeOfAbandoned(x.timing.start)
 	case r.Outcome != outcome.Unknown:
 		return r.Outcome
 	case r.Status == 0:
@@ -105,7 +146,7 @@ func (w *roundTrip) establishStream() {
 	}
 	x.result.outcome = outcome.OfStatus(x.result.status)
 	if !x.grpc {
-		x.attempt.decision.RecordOutcome(x.result.outcome)
+		x.attempt.decision.RecordOutcomeOf(&x.facts, x.result.outcome)
 	}
 	w.endSpans()
 	w.dropRouting()
@@ -119,7 +160,7 @@ func (w *roundTrip) overdueAfter() time.Duration { return w.timeout - w.timeout/
 func (w *roundTrip) noteIfOverdue(since time.Time) {
 	if x := w.x; !w.overdue && time.Since(since) >= w.overdueAfter() {
 		w.overdue = true
-		if x.hasWaited(since, 0) {
+		if x.hasWaited(since, 0) && x.class() == outcome.Primary {
 			x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddOverdue()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -58,8 +59,10 @@ func TestApplicationThatAnswersBetweenLongPollsIsNotHung(t *testing.T) {
 		for range 20 {
 			meter.Add(step.kind, time.Second, nil)
 		}
-		if got := r.ApplicationErrors()[0]; got.IsHung() != step.isHung {
-			t.Errorf("after the %s requests, IsHung is %t: %+v", step.kind, got.IsHung(), got)
+		var minute errorrate.Minute
+		minute.Add(&r.ApplicationErrors()[0])
+		if got := errorrate.Judge(&minute); (got.Level == errorrate.Failing) != step.isHung {
+			t.Errorf("after the %s requests: %+v", step.kind, got)
 		}
 	}
 }

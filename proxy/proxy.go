@@ -31,6 +31,7 @@ type Proxy struct {
 	started time.Time // the origin of the times that are stored as durations
 	tuning  atomic.Pointer[Tuning]
 	cluster atomic.Pointer[string] // the cached result of clusterName
+	seconds atomic.Uint32          // advances about once a second, and is much cheaper to read than the clock
 
 	mu       sync.Mutex                  // serializes updates of the table and the settings
 	table    atomic.Pointer[route.Table] // read by every exchange
@@ -180,6 +181,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 	var bursts burstDetector
 	pruned := time.Now()
 	for syncutil.Sleep(ctx, time.Second) == nil {
+		p.seconds.Add(1)
 		p.signalAlive()
 		if bursts.ended(p.parking.Turnover(), time.Now()) {
 			bursts.releaseMemory()

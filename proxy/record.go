@@ -24,10 +24,11 @@ type record struct {
 	summary      requestlog.Request // the part for the request log and for traces
 	trace        *tracing.Trace     // nil unless the request's spans are to be exported
 	traceState   string
-	traceID      [32]byte     // the memory of TraceID
-	probe        bool         // see result.probe
-	shard        int          // the index of the metrics shard to update
-	application  appid.ID     // the one that the host and path select; its path is "" if there is none
+	traceID      [32]byte // the memory of TraceID
+	probe        bool     // see result.probe
+	shard        int      // the index of the metrics shard to update
+	application  appid.ID // the one that the host and path select; its path is "" if there is none
+	class        outcome.Class
 	fromFiles    bool         // see result.fromFiles
 	failedWorker *hour.Worker // the counters of the worker, if the request has failed on one
 	refusingRule string       // the rule behind result.refusedBy, valid only if that names a rule
@@ -132,7 +133,8 @@ func (r *record) describeResult(x *exchange) {
 			r.Outcome, r.application = outcome.Vanished, id
 		}
 	}
-	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
+	r.class = x.class()
+	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, int(res.attempts), res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
 	if res.hasGRPCStatus {
@@ -162,7 +164,7 @@ func (r *record) summarize(x *exchange) {
 	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
 	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, string(r.application.Path), r.Worker, r.RouteChanged || d.Changed
 	s.GRPCStatus, s.Site, s.Kind = r.GRPCStatus, r.application.Host, r.Outcome
-	s.SessionRoute, s.TraceID = "", ""
+	s.SessionRoute, s.TraceID, s.Exempt = "", "", d.Exempt
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID
 	}

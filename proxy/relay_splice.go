@@ -34,6 +34,7 @@ func (w *roundTrip) fillPipe(pipe *wire.Pipe, n int64) int {
 // drainPipe sends any buffered output to the client, followed by the contents of pipe.
 func (w *roundTrip) drainPipe(pipe *wire.Pipe) error {
 	x := w.x
+	defer x.noteIfStalled(x.p.seconds.Load())
 	x.client.moreFollows = pipe.Len() > 0 && len(x.out) > 0
 	if err := x.downstream.WriteBody(nil, true); err != nil {
 		return err

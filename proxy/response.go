@@ -42,11 +42,15 @@ func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
 	return x.downstream.WriteHeaders(&x.resp, b, length, none)
 }
 
-func (w *responseWriter) write(b []byte, more bool) error {
+func (w *responseWriter) write(b []byte, more bool) (err error) {
+	before := w.x.p.seconds.Load()
 	if w.compression.Active() {
-		return w.compression.Write(b, more)
+		err = w.compression.Write(b, more)
+	} else {
+		err = w.x.downstream.WriteBody(b, more)
 	}
-	return w.x.downstream.WriteBody(b, more)
+	w.x.noteIfStalled(before)
+	return err
 }
 
 func (w *responseWriter) end(trailers *http1.Chunked) error {
@@ -129,7 +133,7 @@ func (w *responseWriter) forwardedPrefix(v *ruletext.Values) string {
 // The length argument is the Content-Length, or -1.
 func (w *responseWriter) recordHeaders(r *http1.Response, b []byte, length int64) {
 	x := w.x
-	x.result.sentHeaderBytes = len(x.out)
+	x.result.sentHeaderBytes = int32(len(x.out))
 	if log := x.p.cfg.AccessLog; log == nil || !log.NeedsResponseHeaders() {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/failuresource"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -20,9 +21,10 @@ type applicationPage struct {
 	Hosts    []*application // one for each virtual host that has the path
 	Recent   admin.RecentRate
 	Outcomes []outcomeRow
-	Rollouts []admin.Rollout  // empty in a historical view
-	Queues   []overload.Usage // one for each item of shared.applications with a limit
-	Charts   *charts          // nil in a historical view
+	Source   *failuresource.Source // where most failures come from, if the user may see that
+	Rollouts []admin.Rollout       // empty in a historical view
+	Queues   []overload.Usage      // one for each item of shared.applications with a limit
+	Charts   *charts               // nil in a historical view
 	Workers  []applicationWorker
 	Pager    pager
 }
@@ -51,6 +53,9 @@ func (c *Console) loadApplication(q *request) (any, error) {
 		query.Host, p.Recent = site.Host, site.Recent
 	}
 	p.Outcomes = outcomeRows(p.Recent.Outcomes)
+	if len(p.Hosts) == 1 {
+		p.Source = q.findFailureSource(p.Hosts[0].failing)
+	}
 	if details := q.counters(query); details != nil {
 		p.Charts = new(q.seriesCharts(details, "context", p.Name))
 	}
@@ -72,6 +77,23 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	slices.SortFunc(all, func(a, b applicationWorker) int { return textfmt.Natural(a.Route, b.Route) })
 	p.Workers, p.Pager = paginate(q, all, maxApplicationRows)
 	return p, nil
+}
+
+// findFailureSource returns the path or client that accounts for a verdict, or nil.
+func (q *request) findFailureSource(v *verdict) *failuresource.Source {
+	if v == nil || q.checkRequestAccess() != nil {
+		return nil
+	}
+	id := appid.ID{Host: v.Host, Path: fsm.Path(v.Context)}
+	query := failuresource.Query(id, v.Cause, v.Errors)
+	if query == nil {
+		return nil
+	}
+	found, err := q.Requests(q.Context(), query)
+	if err != nil {
+		return nil
+	}
+	return failuresource.Find(id, found.Requests)
 }
 
 // contextFilter returns a predicate for the contexts that a selector matches. A wildcard alias counts

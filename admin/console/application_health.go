@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -17,21 +18,40 @@ type appState int
 const (
 	appDown     appState = iota // its clients cannot start a session
 	appFailing                  // the status reports failed requests or health checks, or some clients are not served
+	appAffected                 // the status reports some failed requests, or requests that may have failed
 	appDegraded                 // workers have failed or are missing
 	appClosed                   // an operator has drained or held the application on all workers
 	appHealthy
 )
 
 func (s appState) String() string {
-	return [...]string{"Down", "Failing", "Degraded", "Maintenance", "Healthy"}[s]
+	return [...]string{"Down", "Failing", "Affected", "Degraded", "Maintenance", "Healthy"}[s]
 }
 
 // Class returns the CSS class of the state.
-func (s appState) Class() string { return [...]string{"bad", "bad", "some", "planned", "good"}[s] }
+func (s appState) Class() string {
+	return [...]string{"bad", "bad", "some", "some", "planned", "good"}[s]
+}
 
-// assess sets the traffic and the state of the application. The states Down and Failing only show what
-// the replica has reported as a problem. The failing argument is from its status, by identity.
-func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, failing map[string]*admin.FailingApplication) {
+// A verdict is what the status says about an application that is not fine.
+type verdict struct {
+	admin.FailingApplication
+	level errorrate.Level
+}
+
+func verdictsOf(sums admin.WorkerSums) (list []verdict) {
+	for _, f := range sums.Failing {
+		list = append(list, verdict{f, errorrate.Failing})
+	}
+	for _, f := range sums.Affected {
+		list = append(list, verdict{f, errorrate.Affected})
+	}
+	return list
+}
+
+// assess sets the traffic and the state of the application. The states Down, Failing and Affected only
+// show what the replica has reported. The failing argument is from its status, by identity.
+func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, failing map[string]*verdict) {
 	a.Recent = recent.Applications[a.Path]
 	if a.Alias != "" && recent.Sites != nil {
 		a.Recent = recent.Sites[a.Host+a.Path]
@@ -51,8 +71,10 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		a.State = appClosed
 	case a.Unavailable != nil && (a.Takes == 0 && a.Unavailable.Replica == "" || !a.Unavailable.Partial):
 		a.State = appDown
-	case a.Unavailable != nil, a.failing != nil, a.hasNote(func(n workerNote) bool { return n.allFailing }):
+	case a.Unavailable != nil, a.failing != nil && a.failing.level == errorrate.Failing, a.hasNote(func(n workerNote) bool { return n.allFailing }):
 		a.State = appFailing
+	case a.failing != nil:
+		a.State = appAffected
 	case a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
 		a.State = appDegraded
 	default:
@@ -138,11 +160,8 @@ func (a *application) Reason() string {
 	if a.Outage != nil {
 		parts = append(parts, a.Outage.Why)
 	}
-	if f := a.failing; f != nil && a.State != appDown {
-		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
-		if f.Cause != outcome.Unknown {
-			parts = append(parts, f.Cause.Meaning())
-		}
+	if a.State != appDown {
+		parts = append(parts, a.describeRequests()...)
 	}
 	for list := a.notes; len(list) > 0; {
 		cause, verb := list[0].cause, " is "
@@ -169,6 +188,26 @@ func (a *application) Reason() string {
 	return strings.Join(parts, "; ")
 }
 
+// describeRequests returns the clauses that explain the verdict, or why visible errors have led to none.
+func (a *application) describeRequests() (parts []string) {
+	f := a.failing
+	switch {
+	case f != nil && f.Errors > 0:
+		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
+		if f.Cause != outcome.Unknown {
+			parts = append(parts, f.Cause.Meaning())
+		}
+	case a.Recent.Excused > 0:
+		parts = append(parts, "a rule declares "+textfmt.Plural(int(a.Recent.Excused), "failure", "failures")+" as expected")
+	case a.State == appHealthy && errorClass(a.Recent.Rate) != "":
+		parts = append(parts, "too few requests have failed for a judgement")
+	}
+	if f != nil && f.BadMinutes > 0 {
+		parts = append(parts, errorrate.DescribeBadMinutes(f.BadMinutes))
+	}
+	return parts
+}
+
 func describeErrors(rate admin.Rate, workers []string) string {
 	text := formatErrorShare(rate) + " of the application's requests fail"
 	if len(workers) > 0 {
@@ -192,7 +231,7 @@ func (a *application) Segments() (classes []string) {
 			classes = append(classes, note.class)
 		}
 	}
-	if a.failing != nil {
+	if a.failing != nil && a.failing.level == errorrate.Failing {
 		for _, route := range a.failing.Workers {
 			if !a.hasNote(func(n workerNote) bool { return n.route == route && n.class != "good" }) {
 				classes = slices.Insert(classes, 0, "bad")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 
@@ -39,7 +40,7 @@ func TestFailuresAreAttributedToTheirSite(t *testing.T) {
 		"vanished":                   {sites[:1], admin.FailingApplication{Context: "/api", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appHealthy, "a.example/api": appFailing}},
 		"vanished and back":          {sites[:1], admin.FailingApplication{Context: "/", Host: "a.example", Cause: outcome.Vanished}, states{"a.example/": appFailing}},
 	} {
-		all := applicationsOn(groupIntoFleets(c.workers), &admin.Workers{Workers: c.workers}, admin.RecentTraffic{}, []admin.FailingApplication{c.failing})
+		all := applicationsOn(groupIntoFleets(c.workers), &admin.Workers{Workers: c.workers}, admin.RecentTraffic{}, []verdict{{c.failing, errorrate.Failing}})
 		got := states{}
 		for _, a := range all {
 			got[a.Host+a.Path] = a.State
@@ -59,7 +60,7 @@ func TestOnlySiteAtAPathHasAllOfItsTraffic(t *testing.T) {
 func TestReasonOfAnOutageMentionsNeitherErrorsNorALastResort(t *testing.T) {
 	a := application{State: appDegraded, notes: []workerNote{{route: "w1", cause: "ejected", lastResort: true}}}
 	wantEqual(t, "degraded", a.Reason(), "w1 is ejected; traffic continues because no other worker is available")
-	a.State, a.Unavailable, a.failing = appDown, &admin.Unavailable{}, &admin.FailingApplication{Requests: 10, Errors: 10}
+	a.State, a.Unavailable, a.failing = appDown, &admin.Unavailable{}, &verdict{admin.FailingApplication{Requests: 10, Errors: 10}, errorrate.Failing}
 	wantEqual(t, "down", a.Reason(), "w1 is ejected")
 }
 

@@ -42,7 +42,7 @@ type application struct {
 	Shortage    *admin.Shortage    // set if it has fewer workers than min_workers
 	Unavailable *admin.Unavailable // set if some or all of its clients are not served
 
-	failing *admin.FailingApplication // set if the status reports the application as failing
+	failing *verdict // set if the status reports the application as failing or affected
 	notes   []workerNote
 	key     appKey
 	cells   []fleetCell
@@ -121,7 +121,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 
 // applicationsOn lists the applications of the fleets and those without workers, in no particular
 // order.
-func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic, failing []admin.FailingApplication) (all []*application) {
+func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic, failing []verdict) (all []*application) {
 	size := 0
 	for _, f := range fleets {
 		size += len(f.Workers[0].Contexts)
@@ -159,7 +159,7 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		addDistinguishingAliases(all)
 	}
 	unavailable := indexUnavailable(list.Unavailable)
-	failingByName := map[string]*admin.FailingApplication{}
+	failingByName := map[string]*verdict{}
 	for i := range failing {
 		failingByName[failing[i].Host+failing[i].Context] = &failing[i]
 	}

@@ -30,7 +30,7 @@ type clientHealthCache struct {
 	summary clientHealth
 }
 
-func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic, failing []admin.FailingApplication) clientHealth {
+func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic, failing []verdict) clientHealth {
 	var first *admin.Worker
 	if len(list.Workers) > 0 {
 		first = &list.Workers[0]
@@ -63,7 +63,7 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 	for i, a := range h.Grid {
 		h.Grid[i] = new(*a) // a copy, so that a cached summary does not retain all applications
 	}
-	for state, text := range [...]string{appDown: "down", appFailing: "failing", appDegraded: "degraded", appClosed: "in maintenance mode"} {
+	for state, text := range [...]string{appDown: "down", appFailing: "failing", appAffected: "affected", appDegraded: "degraded", appClosed: "in maintenance mode"} {
 		switch n := len(names[state]); {
 		case n == 1:
 			h.Rest += names[state][0] + " is " + text + ". "
@@ -82,6 +82,8 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 		h.Word, h.Colour = "Some clients are not being served", "bad"
 	case len(names[appClosed]) > 0:
 		h.Word, h.Colour = "Some clients are not being served", "some"
+	case len(names[appAffected]) > 0:
+		h.Word, h.Colour = "Some clients may not have been served", "some"
 	case h.Healthy < h.Total:
 		h.Word, h.Colour = "Clients are being served", "some"
 	default:

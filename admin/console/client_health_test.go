@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 
@@ -18,7 +19,8 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 	}{
 		{"healthy", "up", 0.5, "", "good Clients are being served: All applications are healthy.", ""},
 		{"many errors", "up", 50, "", "bad Some clients are not being served: /shop is failing.", "50% of the application's requests fail, most recently on app-1"},
-		{"errors that the status does not report", "up", 50, "", "good Clients are being served: All applications are healthy.", ""},
+		{"errors that the status does not report", "up", 50, "", "good Clients are being served: All applications are healthy.", "too few requests have failed for a judgement"},
+		{"affected", "up", 61, "", "some Some clients may not have been served: /shop is affected.", "61% of the application's requests fail; the client gave up waiting for a response"},
 		{"crash", "unreachable", 0, "", "bad Some clients are not being served: /news is down. /shop is degraded.", "app-2 is unreachable"},
 		{"drain", "draining", 0, "", "bad Some clients are not being served: /news is down.", "app-2 is draining"},
 		{"maintenance", "up", 0, "/news", "some Some clients are not being served: /news is in maintenance mode.", "taken out of service by ops"},
@@ -36,9 +38,12 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		}
 		rate := admin.Rate{Requests: 100, Errors: c.errors}
 		recent := admin.RecentTraffic{Applications: map[string]admin.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
-		var failing []admin.FailingApplication
+		var failing []verdict
 		if c.name == "many errors" {
-			failing = []admin.FailingApplication{{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}}
+			failing = []verdict{{admin.FailingApplication{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}, errorrate.Failing}}
+		}
+		if c.name == "affected" {
+			failing = verdictsOf(admin.WorkerSums{Affected: []admin.FailingApplication{{Context: "/shop", Requests: 100, Errors: 61, Cause: outcome.Abandoned}}})
 		}
 		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent, failing), rate)
 		if got := strings.TrimSpace(h.Colour + " " + h.Word + ": " + h.Rest); got != c.headline || h.Grid[0].Reason() != c.reason {

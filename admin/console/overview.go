@@ -66,7 +66,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Clients = c.clients.get(&list, q.Recent(), s.Workers.Failing)
+	o.Clients = c.clients.get(&list, q.Recent(), verdictsOf(s.Workers))
 	o.Clients.addProblems(s.Problems)
 	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Unobserved && w.Usable }) {
 		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}

@@ -29,12 +29,12 @@ func (q *request) traffic() *admin.TrafficHistory {
 // Recent returns the last minute's traffic.
 func (q *request) Recent() admin.RecentTraffic { return q.traffic().Recent }
 
-// failing returns the applications that the status reports as failing, or nil in a historical view.
-func (q *request) failing() []admin.FailingApplication {
+// failing returns the applications that the status reports as failing or affected, or nil in a historical view.
+func (q *request) failing() []verdict {
 	if q.At != "" {
 		return nil
 	}
-	return q.Status().Workers.Failing
+	return verdictsOf(q.Status().Workers)
 }
 
 func errorShare(r admin.Rate) float64 {

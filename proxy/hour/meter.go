@@ -20,7 +20,15 @@ type counts struct {
 	overdue         uint32
 	streams         int32
 	outcomes        outcome.Counts
+	classes         *outcome.Classified // nil while all requests are primary
 	times           [buckets]uint32
+}
+
+func (c *counts) classified() *outcome.Classified {
+	if c.classes != nil {
+		return c.classes
+	}
+	return &outcome.Classified{All: c.outcomes}
 }
 
 // A window holds the counts at the start of each of the last steps. It is guarded by Traffic.mu.
@@ -33,7 +41,8 @@ func (w *window) start(step int) *counts { return &w[(step+1)%windowSteps] }
 // of the current step.
 func (w *window) recent(step int, now counts) Recent {
 	start := w.start(step)
-	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed, Outcomes: now.outcomes.Since(start.outcomes)}
+	outcomes := now.classified().Since(start.classified())
+	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed, Outcomes: outcomes.All, Excused: outcomes.Excused().Total()}
 	for i, n := range now.times {
 		if n -= start.times[i]; n > 0 {
 			r.Requests += n
@@ -51,19 +60,39 @@ type Recent struct {
 	Failing  []string    `json:"failing,omitempty"` // the workers that caused an application's latest errors
 
 	Outcomes outcome.Counts `json:"outcomes,omitzero"` // of an application or a worker; release 0.5.0 reports none
+	Excused  uint64         `json:"excused,omitempty"` // the errors that a rule exempts from the judgement
 }
 
-// A Meter counts the requests of one application or worker. It takes about 3 KB, and 4 KB more with traffic.
+// A Meter counts the requests of one application or worker. It takes about 3 KB, and up to 6 KB more with traffic.
 type Meter struct {
 	errors, untimed atomic.Uint32
 	overdue         atomic.Uint32
 	streams         atomic.Int32
-	outcomes        [outcome.NumKinds]atomic.Uint64
+	outcomes        outcomeCounters              // of the primary requests
+	others          atomic.Pointer[otherClasses] // allocated on first use, which a worker's meter never has
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
-	atLastAnswer    outcome.Counts // the totals after the last step with an answered request; guarded by Traffic.mu
+	atLastAnswer    outcome.Counts // the primary totals after the last step that served one; guarded by Traffic.mu
 	series          *series        // nil until a step has had requests; guarded by Traffic.mu
+}
+
+type outcomeCounters [outcome.NumKinds]atomic.Uint64
+
+func (all *outcomeCounters) load() (c outcome.Counts) {
+	for kind := range c {
+		c[kind] = all[kind].Load()
+	}
+	return c
+}
+
+type otherClasses struct{ background, exempt outcomeCounters }
+
+func (m *Meter) otherClasses() *otherClasses {
+	if m.others.Load() == nil {
+		m.others.CompareAndSwap(nil, new(otherClasses))
+	}
+	return m.others.Load()
 }
 
 // Count is Add for a worker's complete response.
@@ -74,12 +103,24 @@ func (m *Meter) Count(status int, took time.Duration, worker *Worker) {
 // Add records a completed request. Its duration is negative if it is no latency, and the worker that
 // handled it can be nil.
 func (m *Meter) Add(kind outcome.Kind, took time.Duration, worker *Worker) {
+	m.AddInClass(outcome.Primary, kind, took, worker)
+}
+
+// AddInClass is like Add, for a request of any class.
+func (m *Meter) AddInClass(class outcome.Class, kind outcome.Kind, took time.Duration, worker *Worker) {
 	if took < 0 {
 		m.untimed.Add(1)
 	} else {
 		m.times[bucketOf(took)].Add(1)
 	}
-	m.outcomes[kind].Add(1)
+	switch class {
+	case outcome.Primary:
+		m.outcomes[kind].Add(1)
+	case outcome.Background:
+		m.otherClasses().background[kind].Add(1)
+	case outcome.Exempt:
+		m.otherClasses().exempt[kind].Add(1)
+	}
 	if kind.FailsUser() {
 		m.blamed[m.errors.Add(1)%uint32(len(m.blamed))].Store(worker)
 	}
@@ -92,15 +133,25 @@ func (m *Meter) AddOverdue() { m.overdue.Add(1) }
 func (m *Meter) AddStreams(n int32) { m.streams.Add(n) }
 
 // Outcomes returns the totals since the meter was created.
-func (m *Meter) Outcomes() (c outcome.Counts) {
-	for kind := range c {
-		c[kind] = m.outcomes[kind].Load()
+func (m *Meter) Outcomes() outcome.Counts { return m.Classified().All }
+
+// Classified is like Outcomes, but also has the totals of each class.
+func (m *Meter) Classified() (c outcome.Classified) {
+	c.All = m.outcomes.load()
+	if others := m.others.Load(); others != nil {
+		c.Background, c.Exempt = others.background.load(), others.exempt.load()
+		c.All.Add(c.Background)
+		c.All.Add(c.Exempt)
 	}
 	return c
 }
 
 func (m *Meter) counts() counts {
-	c := counts{streams: m.streams.Load(), overdue: m.overdue.Load(), outcomes: m.Outcomes(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	requests := m.Classified()
+	c := counts{streams: m.streams.Load(), overdue: m.overdue.Load(), outcomes: requests.All, errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	if m.others.Load() != nil {
+		c.classes = new(requests)
+	}
 	for i := range c.times {
 		c.times[i] = m.times[i].Load()
 	}
@@ -216,21 +267,33 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 	defer t.mu.Unlock()
 	t.tickLocked(now, up)
 	for id, meter := range t.sites {
-		r, now := meter.recent(t.count), meter.Outcomes()
-		twoSteps, threeSteps := &meter.window[(t.count+windowSteps-1)%windowSteps], &meter.window[(t.count+windowSteps-2)%windowSteps]
-		streak := now.Since(meter.atLastAnswer)
-		a := errorrate.Application{Context: string(id.Path), Host: id.Host, Workers: r.Failing,
-			Unanswered: max(uint32(now.Since(twoSteps.outcomes)[outcome.Abandoned]), meter.overdue.Load()-twoSteps.overdue),
-			Answered:   uint32(now.Since(threeSteps.outcomes)[outcome.Served]),
-			Streak:     uint32(streak.Sum(outcome.Kind.BlamesWorker) - streak[outcome.Abandoned])}
-		a.Answered += uint32(max(0, meter.streams.Load()-threeSteps.streams))
-		r.Outcomes[outcome.Served] += uint64(max(0, meter.streams.Load()-meter.window.start(t.count).streams))
-		a.SetOutcomes(r.Outcomes)
-		if a.Requests+a.Unanswered > 0 {
+		if a := meter.applicationErrors(t.count); a.Requests+a.Unanswered > 0 {
+			a.Context, a.Host = string(id.Path), id.Host
 			list = append(list, a)
 		}
 	}
 	return list
+}
+
+// applicationErrors returns the last minute's counts, given the number of the current step.
+func (m *Meter) applicationErrors(step int) errorrate.Application {
+	now, start := m.Classified(), m.window.start(step)
+	twoSteps, threeSteps := &m.window[(step+windowSteps-1)%windowSteps], &m.window[(step+windowSteps-2)%windowSteps]
+	primary := now.Primary()
+	newStreams := func(since *counts) uint64 { return uint64(max(0, m.streams.Load()-since.streams)) }
+	abandoned := primary.Since(twoSteps.classified().Primary())[outcome.Abandoned]
+	served := primary.Since(threeSteps.classified().Primary())[outcome.Served]
+	streak := primary.Since(m.atLastAnswer)
+	a := errorrate.Application{
+		Workers:    m.recent(step).Failing,
+		Unanswered: max(uint32(abandoned), m.overdue.Load()-twoSteps.overdue),
+		Answered:   uint32(served + newStreams(threeSteps)),
+		Streak:     uint32(streak.Sum(outcome.Kind.BlamesWorker) - streak[outcome.Abandoned]),
+	}
+	minute := now.Since(start.classified())
+	minute.All[outcome.Served] += newStreams(start)
+	a.SetClassified(minute)
+	return a
 }
 
 // A RecentSum adds up the recent requests of several replicas.

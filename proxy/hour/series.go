@@ -21,8 +21,8 @@ func (m *Meter) advance(position int) {
 	}
 	p := counters.Point{Requests: uint32(step.timed) + now.untimed - start.untimed, Errors: now.errors - start.errors,
 		P50: float32(step.quantile(0.5)), P99: float32(step.quantile(0.99))}
-	if now.outcomes.Since(start.outcomes).Sum(outcome.Kind.IsAnswered) > 0 {
-		m.atLastAnswer = now.outcomes
+	if primary := now.classified().Primary(); primary[outcome.Served] > m.atLastAnswer[outcome.Served] {
+		m.atLastAnswer = primary
 	}
 	if m.window[position] = now; m.series == nil && p.Requests > 0 {
 		m.series = new(series)

@@ -19,6 +19,7 @@ type Worker struct {
 	responses [6]atomic.Uint64 // by status class, since the worker first registered
 	failed    atomic.Uint64    // requests that failed because the worker did not respond
 	cutOff    atomic.Uint64    // responses that failed although their status code did not show it
+	harmless  atomic.Uint64    // 5xx responses that were no failure
 
 	period        atomic.Int32 // the index of the current period in the arrays below
 	sessions      [periods]sketch
@@ -46,6 +47,8 @@ func (w *Worker) Add(kind outcome.Kind, class int, took time.Duration) {
 		took = -1
 	case class < 5 && kind.FailsUser():
 		w.cutOff.Add(1)
+	case class == 5 && !kind.FailsUser():
+		w.harmless.Add(1)
 	}
 	w.meter.Add(kind, took, nil)
 }
@@ -61,7 +64,8 @@ func (w *Worker) Answers(class int) uint64 { return w.responses[class].Load() }
 
 func (w *Worker) totals() (requests, errors uint64) {
 	requests = w.failed.Load()
-	errors = requests + w.Answers(5) + w.cutOff.Load()
+	harmless := w.harmless.Load() // first, so that Answers includes them
+	errors = requests + w.Answers(5) - harmless + w.cutOff.Load()
 	for class := range w.responses {
 		requests += w.Answers(class)
 	}
@@ -86,7 +90,7 @@ type Counted struct {
 func (w *Worker) lastHour() (c Counted) {
 	requests, errors := w.totals()
 	oldest := &w.totalsAtStart[(w.period.Load()+1)%periods]
-	c.Requests, c.Errors = requests-oldest[0], errors-oldest[1]
+	c.Requests, c.Errors = requests-oldest[0], errors-min(errors, oldest[1])
 	for i := range w.sessions {
 		c.Sessions.merge(w.sessions[i].snapshot())
 	}

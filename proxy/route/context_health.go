@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/internal/outlier"
@@ -63,8 +64,7 @@ func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
 		c.lastSuccess.Store(time.Now().UnixNano())
 	}
 	if abandoned := c.abandoned.Take(); abandoned.Requests > 0 && time.Since(time.Unix(0, c.lastSuccess.Load())) >= trialstats.MinHang {
-		others.Requests += abandoned.Requests
-		others.Failures += abandoned.Failures
+		others.Add(abandoned)
 	}
 	return others, newSessions
 }
@@ -84,11 +84,18 @@ func (d *Decision) Responded(status int) {
 
 // RecordOutcome counts the outcome of the attempt for outlier detection and deployments. Only the first
 // call has an effect.
-func (d *Decision) RecordOutcome(kind outcome.Kind) {
+func (d *Decision) RecordOutcome(kind outcome.Kind) { d.RecordOutcomeOf(nil, kind) }
+
+// RecordOutcomeOf is like RecordOutcome, but also tells outlier detection which session a failure belongs
+// to. f is the request for which the decision was made, or nil.
+func (d *Decision) RecordOutcomeOf(f *Request, kind outcome.Kind) {
 	if d.recorded {
 		return
 	}
 	d.recorded = true
+	if d.Exempt {
+		return
+	}
 	failed := kind.BlamesWorker()
 	isEvidence := failed || kind.IsAnswered()
 	switch {
@@ -96,9 +103,11 @@ func (d *Decision) RecordOutcome(kind outcome.Kind) {
 	case d.newSession:
 		d.Context.newSessions.Add(failed)
 	case kind == outcome.Abandoned:
-		d.Context.abandoned.Add(failed)
+		d.Context.abandoned.AddFailure(d.sessionOf(f))
+	case failed:
+		d.Context.others.AddFailure(d.sessionOf(f))
 	default:
-		d.Context.others.Add(failed)
+		d.Context.others.Add(false)
 	}
 	if d.assignment.trial != nil {
 		d.assignment.record(kind)
@@ -117,6 +126,17 @@ func (d *Decision) RecordOutcome(kind outcome.Kind) {
 	} else {
 		d.group.Abandon()
 	}
+}
+
+// sessionOf returns the hash of the session with which a client has chosen its worker, or outlier.NoSession.
+func (d *Decision) sessionOf(f *Request) uint64 {
+	switch {
+	case f == nil, !d.hasSession:
+		return outlier.NoSession
+	case d.isOnlyRoute, d.Session == "":
+		return f.clientHash()
+	}
+	return xxhash.Sum64String(d.Session)
 }
 
 // SetChecked records whether the application's health check has a result for the context.
@@ -209,7 +229,7 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, f *Reque
 	if h == nil {
 		return selected
 	}
-	inExperiment := h.Experiment != nil && d.newSession && tr == nil
+	inExperiment := h.Experiment != nil && d.newSession && !d.Exempt && tr == nil
 	if !inExperiment && h.State != HealthEjected {
 		return selected
 	}

@@ -23,9 +23,11 @@ type Decision struct {
 	Policy   *Policy   // the balancer's settings at the time of the decision; set if Balancer is set
 	Path     string    // path of the longest matching context, or ""
 
-	flow      *zones.Flow // counts the request if isDemand is set; nil if the application has had no recent demand
-	isDemand  bool        // the request counts towards the demand in this replica's zone
-	receiving bool        // group has been told of the response headers
+	flow        *zones.Flow // counts the request if isDemand is set; nil if the application has had no recent demand
+	isDemand    bool        // the request counts towards the demand in this replica's zone
+	receiving   bool        // group has been told of the response headers
+	Exempt      bool        // a rule with `judge: false` applies
+	isOnlyRoute bool        // Session does not distinguish the clients of a worker
 
 	Why        Reason       // why the replica generates the response; None if Node is set
 	Status     int          // status code of the generated response
@@ -74,10 +76,10 @@ func (d *Decision) Begin() {
 		d.group.Start()
 	}
 	if d.assignment.trial != nil {
-		d.assignment.begin(d.Node, d.Context, d.crossesZones())
+		d.assignment.begin(d)
 	}
 	if d.inRoll.trial != nil {
-		d.inRoll.begin(d.Node, d.Context, d.crossesZones())
+		d.inRoll.begin(d)
 	}
 }
 
@@ -135,6 +137,7 @@ func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 	var m *rules.Matched // nil if the table has no rules
 	if len(t.rules.List) > 0 {
 		f, m = t.rulesFor(f)
+		d.Exempt = m.IsExempt()
 	}
 	e := selection{table: t, tried: f.tried}
 	if len(t.balancers) == 1 {
@@ -309,6 +312,7 @@ func (d *Decision) respondWithoutWorker(e *selection) {
 func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
 	d.Node, d.Context, d.Sticky, d.cursorUpdate = c.node, c.context, c.node == e.node, e.cursorUpdate
 	d.table, d.disabled, d.byRoute = e.table, c.status != enabled, d.Sticky && !e.session.fromAffinity
+	d.isOnlyRoute = e.session.isOnlyRoute
 	d.hasSession = !e.startsSession() || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)

@@ -158,14 +158,17 @@ func (e *selection) hasAlias(alias string) bool {
 	return false
 }
 
-// begin records that the request goes to the context c of the worker n.
-func (a *assignment) begin(n *Node, c *Context, crossesZones bool) {
-	t := a.trial
+// begin records that the request goes to the worker that d has selected. An exempt request counts only
+// towards its version's share of the new sessions.
+func (a *assignment) begin(d *Decision) {
+	t, n, c := a.trial, d.Node, d.Context
 	if a.diverted {
 		a.Version = fsm.NewVersion
-		t.counters.CountDiverted(a.Key)
 	} else {
 		a.Version = t.versionOf(n)
+	}
+	if a.diverted && !d.Exempt {
+		t.counters.CountDiverted(a.Key)
 	}
 	if a.Drawn && t.rollout != nil {
 		t.recordDraw(a.Version)
@@ -174,13 +177,13 @@ func (a *assignment) begin(n *Node, c *Context, crossesZones bool) {
 		a.Version, a.Drawn = fsm.OldVersion, false
 	}
 	a.selectCounters(n, c)
-	if a.trial == nil {
+	if a.trial == nil || d.Exempt {
 		return
 	}
 	if a.Version == fsm.NewVersion {
 		a.trial.counters.NoteRequest(c)
 	}
-	a.trial.counters.StartTiming(&a.Attempt, crossesZones)
+	a.trial.counters.StartTiming(&a.Attempt, d.crossesZones())
 }
 
 // selectCounters replaces the trial of a roll with that of the other application, if the request is for one.
@@ -203,6 +206,9 @@ func (a *assignment) record(kind outcome.Kind) { a.trial.counters.Record(&a.Atte
 // RecordRejection counts a request for which d.Node had no free slot as a failure of that worker's
 // version, if the application is being deployed. Call it instead of Begin.
 func (d *Decision) RecordRejection() {
+	if d.Exempt {
+		return
+	}
 	d.assignment.recordRejection(d.Node, d.Context)
 	d.inRoll.recordRejection(d.Node, d.Context)
 }

@@ -99,7 +99,7 @@ func TestStatusText(t *testing.T) {
 			s := sampleStatus()
 			change(&s)
 			var b bytes.Buffer
-			printStatus(&b, &s, now, false)
+			printStatus(&b, &s, nil, now, false)
 			// The first line is folded only on a terminal, which is what the files show.
 			first, rest, _ := strings.Cut(b.String(), "\n")
 			golden.Text(t, "status_"+name, strings.Join(textfmt.Wrap(first, 80), "\n")+"\n"+rest)

@@ -14,7 +14,7 @@ import (
 func TestStatusDoesNotAdviseRemovingAWorkerBehindAPartition(t *testing.T) {
 	s := &admin.Status{Workers: admin.WorkerSums{Unasked: []string{"lb3"}, Trouble: []admin.WorkerTrouble{{Route: "w1", Status: "unreachable"}}}}
 	var out strings.Builder
-	printStatus(&out, s, time.Now(), false)
+	printStatus(&out, s, nil, time.Now(), false)
 	if text := out.String(); !strings.Contains(text, "Check the network to lb3") || strings.Contains(text, "quorate workers remove") {
 		t.Error(text)
 	}

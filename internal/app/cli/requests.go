@@ -24,7 +24,7 @@ import (
 )
 
 func requestsCommand(g *globals) *cobra.Command {
-	var follow, inFlight bool
+	var follow, inFlight, judged bool
 	text := map[string]*string{}
 	c := &cobra.Command{
 		Use:     "requests",
@@ -52,6 +52,9 @@ newest request is printed last. Requires the drain role.`,
 			}
 			if inFlight {
 				v.Set("in_flight", "true")
+			}
+			if judged {
+				v.Set("judged", "true")
 			}
 			if follow {
 				v.Set("after", "start")
@@ -94,6 +97,7 @@ newest request is printed last. Requires the drain role.`,
 	}
 	f.Lookup("top").NoOptDefVal = "time"
 	f.BoolVar(&inFlight, "in-flight", false, "list running requests, oldest first, and what they are waiting for")
+	f.BoolVar(&judged, "judged", false, "leave out the failures that a rule with judge: false exempts")
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing new requests until interrupted")
 	g.addClientFlags(c)
 	return c

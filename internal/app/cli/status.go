@@ -27,10 +27,11 @@ func statusCommand(g *globals) *cobra.Command {
 		Short:   "Show cluster health",
 		GroupID: groupInspect,
 		Long: `Reports whether clients are being served and whether the cluster is sound, with
-the voters, leader, replication lag, workers and problems. Exits with 0 if all
-is healthy and 3 otherwise. With --wait, exit code 0 means that a rolling
-upgrade can continue: the cluster is sound and every replica is ready for
-traffic, even if some clients are not being served.`,
+the voters, leader, replication lag, workers and problems. Exits with 3 if
+either has a problem, and otherwise with 0, even if an application is affected.
+With --wait, exit code 0 means that a rolling upgrade can continue: the cluster
+is sound and every replica is ready for traffic, even if some clients are not
+being served.`,
 		Example: `  quorate status
   quorate status --addr 10.0.0.12:7302
   quorate status --wait 60s
@@ -44,7 +45,7 @@ traffic, even if some clients are not being served.`,
 			if g.output == "json" {
 				g.stdout.Write(raw)
 			} else {
-				printStatus(g.stdout, s, time.Now(), g.colourMode())
+				printStatus(g.stdout, s, g.findFailureSources(cmd.Context(), s), time.Now(), g.colourMode())
 			}
 			if wait == 0 && !s.Cluster.Healthy || wait > 0 && pendingCondition(s) != "" {
 				return exitCodeError(3)
@@ -88,7 +89,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 	}
 }
 
-func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) {
+func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.Time, c textfmt.Colour) {
 	fmt.Fprintln(w, textfmt.Fold(w, statusline.Of(s, now, c), ""))
 	for _, why := range statusline.WhyNotFormed(s.Cluster.Forming) {
 		fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(why, 78), "\n  "))
@@ -109,7 +110,11 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
 			printAdvice(w, advice)
 		}
+		if p.Code == problem.ApplicationFailing {
+			sources.print(w, p.Host, p.Context)
+		}
 	}
+	printAffected(w, s.Workers.Affected, sources)
 	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
 		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are not stored, and workers will repeat them.\n", s.Replica.AppliedIndex)
 	}

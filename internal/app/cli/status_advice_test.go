@@ -16,7 +16,7 @@ func TestStatusGivesAdviceOnceForEachApplication(t *testing.T) {
 		status.Problems = append(status.Problems, admin.Problem{Code: problem.ApplicationFailing, Context: path, Detail: "failing"})
 	}
 	var text strings.Builder
-	printStatus(&text, &status, time.Now(), false)
+	printStatus(&text, &status, nil, time.Now(), false)
 	for _, command := range []string{"requests --context /api", "requests --context /shop"} {
 		if n := strings.Count(text.String(), command); n != 1 {
 			t.Errorf("%q appears %d times:\n%s", command, n, &text)
@@ -39,7 +39,7 @@ func TestStatusRepeatsAdviceOnlyIfItDiffers(t *testing.T) {
 		s := sampleStatus()
 		s.Problems = []admin.Problem{c.first, c.second}
 		var output strings.Builder
-		printStatus(&output, &s, now, false)
+		printStatus(&output, &s, nil, now, false)
 		if strings.Contains(output.String(), "- first\n- second\n") != c.shared {
 			t.Errorf("%s: want shared advice %v:\n%s", c.code, c.shared, &output)
 		}
@@ -52,7 +52,7 @@ func TestStatusAdvisesOnRolloutsThatNeedADecision(t *testing.T) {
 	s.LastChange = &admin.Change{Time: ago(time.Minute), Op: fsm.EventACME, Detail: "certificate stored"}
 	s.Rollouts = []admin.Rollout{{Context: "/a", State: "running"}, {Context: "/b", State: "running", Doubt: "slow"}, {Context: "/c", State: "rolled_back"}}
 	var output strings.Builder
-	printStatus(&output, &s, now, false)
+	printStatus(&output, &s, nil, now, false)
 	wantText(t, &output, `...
 ... Last change 1m ago: certificate stored.
 Rollout of /a: running ...

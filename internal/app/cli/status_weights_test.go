@@ -13,7 +13,7 @@ func TestStatusListsWeightOverrides(t *testing.T) {
 	var s admin.Status
 	s.Workers.Weights = map[string]*admin.Weight{"app-3": {Percent: 10, By: "ops", Since: now.Add(-time.Hour)}}
 	var b strings.Builder
-	printStatus(&b, &s, now, false)
+	printStatus(&b, &s, nil, now, false)
 	if want := "- app-3: weight 10% by ops for 1h.\n  To reset: quorate workers weight app-3 100%\n"; !strings.Contains(b.String(), want) {
 		t.Errorf("status lacks %q:\n%s", want, &b)
 	}

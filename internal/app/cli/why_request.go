@@ -53,7 +53,9 @@ func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Loc
 		line("attempt", "%s: %s (%s, total %s)", strings.Join(textfmt.NonEmpty(a.Target(), a.Address), " at "), a.Outcome(), times, a.Duration)
 	}
 	line("outcome", "%s", r.Outcome())
-	if r.Kind.FailsUser() {
+	if r.IsExcused() {
+		line("counted", "as a failure that a rule exempts from the judgement: %s", r.Kind)
+	} else if r.Kind.FailsUser() {
 		line("counted", "as a failure: %s", r.Kind)
 	}
 	if r.TraceID != "" {

@@ -5,10 +5,11 @@ import "github.com/quorate/quorate/admin"
 // An analysis is what the detectors read: the input, and what has been derived from it once.
 type analysis struct {
 	*Input
-	status   *admin.Status // complete, apart from the problems and the fields that depend on them
-	workers  []workerStatus
-	served   availability
-	unserved []unservedApp
+	status     *admin.Status // complete, apart from the problems and the fields that depend on them
+	workers    []workerStatus
+	served     availability
+	unserved   []unservedApp
+	badMinutes badMinutes
 }
 
 // A detector finds the problems of one kind. It must not modify the analysis.

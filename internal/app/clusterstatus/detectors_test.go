@@ -248,11 +248,11 @@ func TestLastReportOfUnreachableReplicaIsIgnored(t *testing.T) {
 func TestProblemKeepsTheTimeAtWhichItWasFirstSeen(t *testing.T) {
 	in := inputOf(shop.settings(func(s *fsm.Settings) { s.FloatingIPs = []string{floatingAddress} }).state(t))
 	for range 3 {
-		s := Build(in)
+		s, memory := BuildAndRemember(in)
 		if len(s.Problems) != 1 || !s.Problems[0].Since.Equal(testTime) {
 			t.Fatalf("at %s: %+v", in.Now, s.Problems)
 		}
-		in.Previous, in.Now = Remember(&s, in.Now), in.Now.Add(time.Minute)
+		in.Previous, in.Now = memory, in.Now.Add(time.Minute)
 	}
 }
 

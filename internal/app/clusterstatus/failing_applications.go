@@ -2,36 +2,73 @@ package clusterstatus
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
-)
-
-// An application starts failing when its errors reach both thresholds. It then remains failing until they
-// fall below half of either, so that an error rate near a threshold does not make the problem come and go.
-const (
-	minFailingErrors  = 10
-	minFailingPercent = 5
 )
 
 // maxFailingMemory is how long an earlier status counts as evidence that an application was already
 // failing. After that, it describes other requests than the reports do.
 const maxFailingMemory = time.Minute
 
-// failingApplications sums the error counts of the reachable replicas, and returns the applications that
-// exceed the thresholds, sorted by path. It omits those that no_usable_worker already reports for all of
-// their clients, and those that an operator has taken out of service.
-func (a *analysis) failingApplications() (list []admin.FailingApplication) {
+// judgeApplications lists the failing and the affected applications in the status, from the counts of the
+// reachable replicas. It omits those that no_usable_worker already reports for all of their clients, and
+// those that an operator has taken out of service.
+func (a *analysis) judgeApplications() {
+	failingSince, affectedSince := a.startsOf(a.Previous.failing), a.startsOf(a.Previous.affected)
+	down, vanished := a.downApplications(), a.vanishedApplications()
+	a.badMinutes = a.Previous.badMinutes.recent(a.Now)
+	counts := sumErrors(a.Members)
+	for id := range a.badMinutes {
+		counts[id] = cmp.Or(counts[id], new(applicationCounts))
+	}
+	sums := &a.status.Workers
+	for id, c := range counts {
+		if vanished[id] {
+			// A worker stops an application before it undeploys it. That ends no_usable_worker but not the harm.
+			c.Requests.Move(outcome.NoWorker, outcome.Vanished)
+		}
+		_, c.WasFailing = failingSince[id]
+		c.HasWorker, c.BadMinutes = !down[id], len(a.badMinutes[id])
+		v := errorrate.Judge(&c.Minute)
+		if v.IsBadMinute {
+			a.badMinutes.add(id, a.Now)
+		}
+		switch {
+		case v.Level == errorrate.Fine, down[id], isHeldOnAllWorkers(a.State, string(id.Path), textfmt.NonEmpty(id.Host)):
+		case v.Level == errorrate.Failing:
+			sums.Failing = append(sums.Failing, c.describe(id, v, cmp.Or(failingSince[id], a.Now)))
+		default:
+			sums.Affected = append(sums.Affected, c.describe(id, v, cmp.Or(affectedSince[id], a.Now)))
+		}
+	}
+	byID := func(x, y admin.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) }
+	slices.SortFunc(sums.Failing, byID)
+	slices.SortFunc(sums.Affected, byID)
+}
+
+// startsOf returns the start times in a list of the previous status, unless that is too old.
+func (a *analysis) startsOf(list []admin.FailingApplication) map[appid.ID]time.Time {
+	starts := map[appid.ID]time.Time{}
+	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
+		for _, f := range list {
+			starts[failingID(&f)] = f.Since
+		}
+	}
+	return starts
+}
+
+// downApplications returns the applications that are unavailable for all of their clients.
+func (a *analysis) downApplications() map[appid.ID]bool {
 	down := map[appid.ID]bool{}
 	for _, u := range a.status.Workers.Unavailable {
 		if !u.Partial {
@@ -43,29 +80,7 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 			}
 		}
 	}
-	starts := map[appid.ID]time.Time{}
-	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
-		for _, f := range a.Previous.failing {
-			starts[failingID(&f)] = f.Since
-		}
-	}
-	vanished := a.vanishedApplications()
-	for id, counted := range sumErrors(a.Members) {
-		if vanished[id] {
-			countUnservedAsVanished(counted)
-		}
-		sum := describeErrors(counted, counted.IsHung() || hasOutlier(a.Members, counted))
-		since, wasFailing := starts[id]
-		if !exceedsThresholds(sum, wasFailing) && !failsEveryRequest(counted) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
-			continue
-		}
-		sum.Since = cmp.Or(since, a.Now.UTC())
-		slices.SortFunc(sum.Workers, textfmt.Natural)
-		sum.Workers = slices.Compact(sum.Workers)
-		list = append(list, *sum)
-	}
-	slices.SortFunc(list, func(x, y admin.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) })
-	return list
+	return down
 }
 
 // vanishedApplications returns the undeployed applications that no other worker has.
@@ -85,23 +100,19 @@ func (a *analysis) vanishedApplications() map[appid.ID]bool {
 	return vanished
 }
 
-// countUnservedAsVanished adds the requests that found no available worker to the errors. A worker stops an
-// application before it undeploys it. That ends no_usable_worker but not the harm, so without these
-// requests, the status would be healthy until enough others have failed.
-func countUnservedAsVanished(c *errorrate.Application) {
-	unserved := c.Outcomes[outcome.NoWorker]
-	c.Outcomes[outcome.NoWorker] = 0
-	c.Outcomes[outcome.Vanished] += unserved
-	c.Errors += uint32(unserved)
-}
-
 func failingID(f *admin.FailingApplication) appid.ID {
 	return appid.ID{Host: f.Host, Path: fsm.Path(f.Context)}
 }
 
+// applicationCounts is the sum of the replicas' reports on one application.
+type applicationCounts struct {
+	errorrate.Minute
+	workers []string
+}
+
 // sumErrors returns the counts of all reachable replicas, by application.
-func sumErrors(members []raftnode.Member) map[appid.ID]*errorrate.Application {
-	sums := map[appid.ID]*errorrate.Application{}
+func sumErrors(members []raftnode.Member) map[appid.ID]*applicationCounts {
+	sums := map[appid.ID]*applicationCounts{}
 	for _, m := range members {
 		if !m.Reachable {
 			continue
@@ -109,52 +120,26 @@ func sumErrors(members []raftnode.Member) map[appid.ID]*errorrate.Application {
 		for _, counted := range m.Report.Applications {
 			id := appid.ID{Host: counted.Host, Path: fsm.Path(counted.Context)}
 			if sums[id] == nil {
-				sums[id] = &errorrate.Application{Context: counted.Context, Host: counted.Host, Workers: []string{}}
+				sums[id] = new(applicationCounts)
 			}
 			sums[id].Add(&counted)
+			sums[id].workers = append(sums[id].workers, counted.Workers...)
 		}
 	}
 	return sums
 }
 
-// hasOutlier reports whether the latest errors of an application include those of an outlier. Its abandoned
-// requests are then no long polls, which the other workers would have too.
-func hasOutlier(members []raftnode.Member, c *errorrate.Application) bool {
-	isOutlier := func(u raftnode.Unhealthy) bool {
-		return u.State != route.HealthFailing && string(u.Context) == c.Context && slices.Contains(c.Workers, string(u.Route))
+func (c *applicationCounts) describe(id appid.ID, v errorrate.Verdict, since time.Time) admin.FailingApplication {
+	f := admin.FailingApplication{Context: string(id.Path), Host: id.Host, Requests: v.Requests, Errors: v.Errors, Cause: v.Cause,
+		Workers: []string{}, Since: since.UTC()}
+	if v.Errors > 0 {
+		slices.SortFunc(c.workers, textfmt.Natural)
+		f.Workers = append(f.Workers, slices.Compact(c.workers)...)
 	}
-	return c.Unanswered > 0 && slices.ContainsFunc(members, func(m raftnode.Member) bool {
-		return m.Reachable && slices.ContainsFunc(m.Report.Unhealthy, isOutlier)
-	})
-}
-
-// describeErrors returns the errors of an application and their main cause.
-func describeErrors(c *errorrate.Application, isHung bool) *admin.FailingApplication {
-	f := &admin.FailingApplication{Context: c.Context, Host: c.Host, Requests: uint64(c.Requests), Errors: uint64(c.Errors), Workers: c.Workers}
-	failures := c.Failures()
-	if isHung {
-		abandoned := c.Outcomes[outcome.Abandoned]
-		waiting := uint64(c.Unanswered) - min(uint64(c.Unanswered), abandoned+failures[outcome.NoResponse]+failures[outcome.Incomplete])
-		failures[outcome.Abandoned] = abandoned
-		failures[outcome.NoResponse] += waiting
-		f.Errors += abandoned + waiting
-		f.Requests += waiting
+	if v.IsPersistent {
+		f.BadMinutes = c.BadMinutes
 	}
-	f.Cause = failures.MainFailure()
 	return f
-}
-
-// failsEveryRequest finds an outage of an application with too little traffic for the thresholds.
-func failsEveryRequest(c *errorrate.Application) bool {
-	return c.Streak >= minFailingErrors && c.Errors > 0 && c.Errors == c.Requests
-}
-
-func exceedsThresholds(sum *admin.FailingApplication, wasFailing bool) bool {
-	weighted := sum.Errors
-	if wasFailing {
-		weighted *= 2
-	}
-	return weighted >= minFailingErrors && weighted*100 >= sum.Requests*minFailingPercent
 }
 
 // failingProblems returns a problem for each failing application, up to maxHealthProblems.
@@ -162,14 +147,9 @@ func failingProblems(a *analysis) (list []admin.Problem) {
 	failing := a.status.Workers.Failing
 	for _, f := range failing[:min(len(failing), maxHealthProblems)] {
 		summary := failingID(&f).String() + " is failing"
-		detail := fmt.Sprintf("%s: %d of %d requests failed in the last minute", summary, f.Errors, f.Requests)
-		if len(f.Workers) > 0 {
-			detail += ", most recently on " + textfmt.Some(f.Workers, 3)
-		}
-		cause := ""
+		detail, cause := summary+": "+statusline.DescribeFailures(&f), ""
 		if f.Cause != outcome.Unknown {
 			cause = f.Cause.String()
-			detail += "; " + f.Cause.Meaning()
 		}
 		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Host: f.Host, Cause: cause,
 			Since: f.Since, Summary: summary, Detail: detail})

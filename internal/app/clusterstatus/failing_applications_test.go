@@ -1,7 +1,6 @@
 package clusterstatus
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -9,8 +8,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/proxy/route"
-	"github.com/quorate/quorate/raftnode"
 )
 
 func shopErrors(errors, requests uint32) []errorrate.Application {
@@ -61,7 +58,7 @@ func TestFailingApplicationDoesNotFlapNearTheThreshold(t *testing.T) {
 		{time.Hour, 49, 0}, // the previous status is too old to count
 	} {
 		in.Now, in.Members[0].Report.Applications = testTime.Add(step.at), shopErrors(step.errors, 1000)
-		s := Build(in)
+		s, memory := BuildAndRemember(in)
 		var since time.Duration
 		if len(s.Problems) > 0 {
 			since = s.Problems[0].Since.Sub(testTime)
@@ -69,7 +66,7 @@ func TestFailingApplicationDoesNotFlapNearTheThreshold(t *testing.T) {
 		if since != step.since {
 			t.Errorf("at %s: failing since %s, want %s", step.at, since, step.since)
 		}
-		in.Previous = Remember(&s, in.Now)
+		in.Previous = memory
 	}
 }
 
@@ -78,23 +75,42 @@ func TestOutageBehindARuleHidesFailuresOnlyIfItIsComplete(t *testing.T) {
 		a := analyze(inputOf(shop.state(t)))
 		a.Members[0].Report.Applications = []errorrate.Application{{Context: "/shop", Host: "a.example", Requests: 10, Errors: 10}}
 		a.status.Workers.Unavailable = []admin.Unavailable{{Context: "/shop", Hosts: []string{"a.example"}, Rule: "shared.rules[0]", Partial: isPartial}}
-		wantEqual(t, "failing applications", len(a.failingApplications()), want)
+		a.judgeApplications()
+		wantEqual(t, "failing applications", len(a.status.Workers.Failing), want)
 	}
 }
 
-func TestOutlierCountsOnlyWithUnansweredRequestsAndACurrentReport(t *testing.T) {
-	report := raftnode.Report{Unhealthy: []raftnode.Unhealthy{{Route: "w1", Context: "/shop", State: route.HealthOutlier}}}
-	for _, c := range []struct {
-		unanswered        uint32
-		isReachable, want bool
-	}{{1, true, true}, {0, true, false}, {1, false, false}} {
-		counted := &errorrate.Application{Context: "/shop", Workers: []string{"w1"}, Unanswered: c.unanswered}
-		wantEqual(t, fmt.Sprint(c), hasOutlier([]raftnode.Member{{Reachable: c.isReachable, Report: report}}, counted), c.want)
+func TestAffectedApplicationIsVisibleButNoProblem(t *testing.T) {
+	in := inputOf(shop.state(t))
+	in.Members[0].Report.Applications = shopErrors(20, 1000)
+	s := Build(in)
+	wantEqual(t, "affected", s.Workers.Affected, []admin.FailingApplication{{Context: "/shop", Requests: 1000, Errors: 20, Workers: []string{"w1"}, Since: testTime.UTC()}})
+	wantEqual(t, "clients", s.Clients, problem.ClientsAffected)
+	wantEqual(t, "exit code 0", s.Cluster.Healthy && len(s.Problems) == 0, true)
+}
+
+// Each character is a minute: x has only failures, F is failing, and a is affected.
+func TestRecurringOutageStaysVisibleInItsPauses(t *testing.T) {
+	for minutes, want := range map[string]string{
+		"xxxx....":           "FFFF....",
+		"x.x.x.x.x.........": "F.F.F.F.Faaaaaaa..",
+	} {
+		in, got := inputOf(shop.state(t)), ""
+		for _, minute := range minutes {
+			in.Members[0].Report.Applications = map[rune][]errorrate.Application{'x': shopErrors(20, 20)}[minute]
+			var s admin.Status
+			for range 6 {
+				s, in.Previous = BuildAndRemember(in)
+				in.Now = in.Now.Add(10 * time.Second)
+			}
+			got += map[string]string{problem.ClientsFailing: "F", problem.ClientsAffected: "a", problem.ClientsServed: "."}[s.Clients]
+		}
+		wantEqual(t, minutes, got, want)
 	}
 }
 
 func TestEarlierStreakOfAnIdleApplicationIsNoFailure(t *testing.T) {
 	in := inputOf(shop.state(t))
-	in.Members[0].Report.Applications = []errorrate.Application{{Context: "/shop", Streak: minFailingErrors}}
+	in.Members[0].Report.Applications = []errorrate.Application{{Context: "/shop", Streak: 10}}
 	wantEqual(t, "failing applications", Build(in).Workers.Failing, nil)
 }

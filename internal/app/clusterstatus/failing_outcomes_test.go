@@ -12,8 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/hour"
-	"github.com/quorate/quorate/proxy/route"
-	"github.com/quorate/quorate/raftnode"
 )
 
 // Each case repeats the same requests every second, after two minutes of five successes per second.
@@ -84,23 +82,6 @@ func TestQuietApplicationFailsAfterTenErrorsInARow(t *testing.T) {
 	}
 }
 
-func TestAbandonedRequestsOfAnOutlierAreErrors(t *testing.T) {
-	counted := errorrate.Application{Context: "/shop", Unanswered: 25, Answered: 35, Workers: []string{"w1"}}
-	counted.SetOutcomes(outcome.Counts{outcome.Served: 50, outcome.Abandoned: 50})
-	for unhealthy, want := range map[raftnode.Unhealthy]int{
-		{Route: "w1", Context: "/shop", State: route.HealthOutlier}: 1,
-		{Route: "w2", Context: "/shop", State: route.HealthOutlier}: 0,
-		{Route: "w1", Context: "/blog", State: route.HealthOutlier}: 0,
-		{Route: "w1", Context: "/shop", State: route.HealthFailing}: 0,
-	} {
-		in := inputOf(shop.state(t))
-		in.Members[0].Report.Applications, in.Members[1].Report.Unhealthy = []errorrate.Application{counted}, []raftnode.Unhealthy{unhealthy}
-		if got := Build(in).Workers.Failing; len(got) != want {
-			t.Errorf("%+v: got %+v", unhealthy, got)
-		}
-	}
-}
-
 func TestProblemOfAFailingApplicationHasItsCause(t *testing.T) {
 	counted := errorrate.Application{Context: "/shop"}
 	counted.SetOutcomes(outcome.Counts{outcome.WorkerError: 50})
@@ -125,12 +106,6 @@ func TestFailingApplicationsAreSortedAndExplained(t *testing.T) {
 			p.Context+" is failing: 50 of 50 requests failed in the last minute, most recently on w9, w10; "+outcome.WorkerError.Meaning())
 	}
 	wantEqual(t, "order", paths, []string{"/a", "/b", "/c", "/d"})
-}
-
-func TestWaitingRequestsOfAHungApplicationCountAsFailedRequests(t *testing.T) {
-	f := describeErrors(&errorrate.Application{Requests: 5, Unanswered: 20}, true)
-	wantEqual(t, "requests", f.Requests, 25)
-	wantEqual(t, "errors", f.Errors, 20)
 }
 
 // Clients have had 503 for a while, and too few have had 404 since. /blog has recovered from the same.

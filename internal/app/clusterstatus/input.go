@@ -72,12 +72,14 @@ func (w View) probeOf(r fsm.JVMRoute) Probe {
 
 // Memory is what a status passes on to the next one.
 type Memory struct {
-	time     time.Time
-	problems []admin.Problem
-	failing  []admin.FailingApplication
+	time              time.Time
+	problems          []admin.Problem
+	failing, affected []admin.FailingApplication
+	badMinutes        badMinutes
 }
 
-// Remember returns the Input.Previous for the status that follows s, which was built at the given time.
-func Remember(s *admin.Status, now time.Time) Memory {
-	return Memory{time: now, problems: slices.Clone(s.Problems), failing: slices.Clone(s.Workers.Failing)}
+// remember returns the Input.Previous for the next status.
+func (a *analysis) remember() Memory {
+	s := a.status
+	return Memory{a.Now, slices.Clone(s.Problems), slices.Clone(s.Workers.Failing), slices.Clone(s.Workers.Affected), a.badMinutes}
 }

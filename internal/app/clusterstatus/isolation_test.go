@@ -108,8 +108,8 @@ func (s modelSite) failRequests(c *modelCluster, w fsm.JVMRoute) {
 	d.Begin()
 	counted := c.requests[id]
 	counted.Context, counted.Host, counted.Workers = string(id.Path), id.Host, []string{string(w)}
-	counted.Requests += minFailingErrors
-	counted.Errors += minFailingErrors
+	counted.Requests += 10
+	counted.Errors += 10
 	c.requests[id] = counted
 }
 

@@ -16,13 +16,19 @@ import (
 
 // Build returns the status of the cluster. It does no I/O, reads no clock and does not modify the input.
 func Build(in *Input) admin.Status {
+	status, _ := BuildAndRemember(in)
+	return status
+}
+
+// BuildAndRemember is like Build, but also returns the Input.Previous for the next status.
+func BuildAndRemember(in *Input) (admin.Status, Memory) {
 	a := analyze(in)
 	out := a.status
 	out.Problems = a.detect(detectors)
 	out.Cluster.FailureTolerance = max(0, in.Raft.Tolerance-countUnwritableVoters(out))
 	addZoneReplicas(out, raftnode.Connectivity(in.Members))
 	addVerdicts(out, in.Raft.ClusterID != "" && in.Raft.Leader != "")
-	return *out
+	return *out, a.remember()
 }
 
 // analyze computes the parts of the status that do not depend on the problems.
@@ -54,7 +60,7 @@ func analyze(in *Input) *analysis {
 	a.addWorkers(in.clusterStatuses(in.Table, unhealthy), unhealthy)
 	if in.Raft.ClusterID != "" {
 		a.addAvailability()
-		out.Workers.Failing = a.failingApplications()
+		a.judgeApplications()
 	}
 	return a
 }

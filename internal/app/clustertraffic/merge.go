@@ -113,6 +113,7 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 			}
 			var sum hour.RecentSum
 			var outcomes outcome.Counts
+			var excused uint64
 			for _, r := range reports {
 				recent := part(&r.Minute)[name]
 				sum.Add(recent, r.Minute.Seconds)
@@ -120,8 +121,9 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 					recent.Outcomes[outcome.Unknown] = uint64(recent.Requests)
 				}
 				outcomes.Add(recent.Outcomes)
+				excused += recent.Excused
 			}
-			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing, Outcomes: outcomes}
+			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing, Outcomes: outcomes, Excused: excused}
 		}
 	}
 	return rates

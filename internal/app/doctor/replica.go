@@ -122,6 +122,9 @@ func (x *report) checkCluster(status admin.Status) {
 	if !found {
 		x.ok("cluster", "%s, %s, leader %s", textfmt.Plural(k.Voters, "voter", "voters"), textfmt.MayFail(k.FailureTolerance), k.Leader)
 	}
+	for _, f := range status.Workers.Affected {
+		x.warn("application affected", "%s: %s", f.Host+f.Context, statusline.DescribeFailures(&f))
+	}
 }
 
 // checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. The

@@ -60,6 +60,10 @@ type Traffic struct {
 	Standouts []Standout     `json:"standouts,omitempty"`
 
 	counters.Disruptions // releases up to 0.6.0 neither write nor read these
+
+	// The parts of Outcomes in these classes, since release 0.7.0. To save space, only counts with failures have them.
+	Background outcome.Counts `json:"background,omitzero"`
+	Exempt     outcome.Counts `json:"exempt,omitzero"`
 }
 
 // An event is the stored form of an observation.

@@ -98,6 +98,9 @@ func trafficBetween(before, after counters.Responses) Traffic {
 	}
 	t := Traffic{Outcomes: after.Outcomes.Since(before.Outcomes), ServerErrors: after.Class[5] - before.Class[5], Abandoned: after.Abandoned - before.Abandoned}
 	t.Requests = t.Outcomes.Total()
+	if t.Outcomes.Sum(outcome.Kind.FailsUser) > 0 {
+		t.Background, t.Exempt = after.Background.Since(before.Background), after.Exempt.Since(before.Exempt)
+	}
 	t.ClientErrors = after.Class[4] - before.Class[4]
 	t.ClientErrors -= min(t.Abandoned, t.ClientErrors) // the totals are not read at one instant
 	length := 0

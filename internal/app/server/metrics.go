@@ -6,8 +6,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/statusmetrics"
 )
 
 // registerMetrics registers the metrics of all components. docs/metrics.md lists them.
@@ -21,7 +22,7 @@ func (s *Server) registerMetrics() {
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
 		func() float64 { return float64(s.countDrift()) })
-	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy, s.concurrency,
+	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, statusmetrics.Collector(s.statusAndState), s.replica, s.proxy, s.concurrency,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if s.cfg.Metrics.PerWorker {
 		s.registry.MustRegister(healthGauges{s.proxy})
@@ -83,33 +84,7 @@ func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(holdsDesc, prometheus.GaugeValue, float64(holds+len(list.Applications)))
 }
 
-// problemGauges exports the number of problems for every problem code, including those with none.
-type problemGauges struct{ s *Server }
-
-var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)
-
-func (problemGauges) Describe(ch chan<- *prometheus.Desc) {
-	ch <- problemsDesc
-	ch <- applicationProblemsDesc
-	ch <- outageDesc
-	ch <- siteOutageDesc
-	ch <- rolloutDesc
-}
-
-func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
-	count := map[string]int{}
-	for _, k := range problem.All() {
-		count[k.Code] = 0
-	}
-	status := g.s.currentStatus()
-	collectSiteOutages(ch, status.Workers.Outages)
-	collectOutages(ch, status.Workers.Outages)
-	collectApplicationProblems(ch, clusterstatus.AffectedApplications(g.s.replica.State().State, &status))
-	collectRollouts(ch, status.Rollouts)
-	for _, p := range status.Problems {
-		count[p.Code]++
-	}
-	for code, n := range count {
-		ch <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, float64(n), code)
-	}
+// statusAndState implements statusmetrics.Collector.
+func (s *Server) statusAndState() (admin.Status, *fsm.State) {
+	return s.currentStatus(), s.replica.State().State
 }

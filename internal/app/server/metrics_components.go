@@ -1,14 +1,11 @@
 package server
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/stateview"
-	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -81,60 +78,5 @@ func (f *floatingIPs) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(floatingHeldDesc, prometheus.GaugeValue, oneIf(s.Holds), s.Address)
 		ch <- prometheus.MustNewConstMetric(floatingEligibleDesc, prometheus.GaugeValue, oneIf(s.Eligible), s.Address)
 		ch <- prometheus.MustNewConstMetric(floatingAcquiredDesc, prometheus.CounterValue, float64(s.Takes), s.Address)
-	}
-}
-
-var outageDesc = prometheus.NewDesc("quorate_context_outage", "1 for an application that lost its last worker through a failure.", []string{"context"}, nil)
-
-// A label on quorate_context_outage would change its sums, because it has one series for all sites at a path.
-var siteOutageDesc = prometheus.NewDesc("quorate_application_outage", "1 for an application that lost its last worker through a failure, by host name.",
-	[]string{"context", "host"}, nil)
-
-// collectSiteOutages exports one series per application.
-func collectSiteOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
-	seen := map[[2]string]bool{} // several balancers can have the application
-	for _, o := range outages {
-		labels := [2]string{strings.ToValidUTF8(o.Context, "?"), strings.ToValidUTF8(o.Host, "?")}
-		if !seen[labels] && len(seen) < maxOutageSeries {
-			seen[labels] = true
-			ch <- prometheus.MustNewConstMetric(siteOutageDesc, prometheus.GaugeValue, 1, labels[:]...)
-		}
-	}
-}
-
-var applicationProblemsDesc = prometheus.NewDesc("quorate_application_problems", "1 for each application that has a problem in quorate status, by code.",
-	[]string{"code", "context", "host"}, nil)
-
-func collectApplicationProblems(ch chan<- prometheus.Metric, byCode map[string][]appid.ID) {
-	for code, ids := range byCode {
-		for _, id := range ids[:min(len(ids), maxOutageSeries)] {
-			// NewConstMetric fails for a name that is not valid UTF-8, which quorate_problems still counts.
-			if m, err := prometheus.NewConstMetric(applicationProblemsDesc, prometheus.GaugeValue, 1, code, string(id.Path), id.Host); err == nil {
-				ch <- m
-			}
-		}
-	}
-}
-
-// maxOutageSeries bounds the number of series of each outage metric, and of each problem code.
-const maxOutageSeries = 100
-
-// collectOutages exports one series per context path. The outages must be sorted by path.
-func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
-	outages = slices.CompactFunc(slices.Clone(outages), func(a, b admin.Outage) bool { return a.Context == b.Context })
-	for _, o := range outages[:min(len(outages), maxOutageSeries)] {
-		// NewConstMetric fails for a path that is not valid UTF-8, which quorate_problems still counts.
-		if m, err := prometheus.NewConstMetric(outageDesc, prometheus.GaugeValue, 1, o.Context); err == nil {
-			ch <- m
-		}
-	}
-}
-
-var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version's share of new sessions in each rollout, by state: running, paused, complete or rolled_back.",
-	[]string{"context", "host", "state"}, nil)
-
-func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
-	for _, r := range rollouts {
-		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Share()), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"), r.State)
 	}
 }

@@ -75,7 +75,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 func TestMonitoringUsesExistingMetrics(t *testing.T) {
 	registered := metricNames(t)
 	for _, file := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json"} {
-		names := metricsInFile(t, "../../../deploy/monitoring/"+file, `(quorate_[a-z_]+?)(?:_bucket|_sum|_count)?\b`)
+		names := metricsInFile(t, "../../../deploy/monitoring/"+file, `[^:](quorate_[a-z_]+?)(?:_bucket|_sum|_count)?\b`)
 		if len(names) == 0 {
 			t.Errorf("%s names no metric", file)
 		}

@@ -29,9 +29,8 @@ func (s *Server) statusLine() string {
 
 // currentStatus returns the status based on the latest peer reports, without querying the peers.
 func (s *Server) currentStatus() admin.Status {
-	in := s.statusInput()
-	status := clusterstatus.Build(in)
-	s.lastStatus.Store(new(clusterstatus.Remember(&status, in.Now)))
+	status, memory := clusterstatus.BuildAndRemember(s.statusInput())
+	s.lastStatus.Store(&memory)
 	return status
 }
 

@@ -50,6 +50,7 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 
 	"replace_worker_errors": {"replace_worker_errors: [404, 500]", "replace_worker_errors 404 500"},
 	"trace":                 {"trace: false", "trace false"},
+	"judge":                 {"judge: false", "judge false"},
 	"request_header_files":  {"request_header_files: {X-Key: /etc/key}", "request_headers X-Key"},
 	"ajp_attributes":        {"ajp_attributes: {app.tenant: $host}", "ajp_attributes app.tenant"},
 	"encoded_slash":         {"encoded_slash: keep", "encoded_slash keep"},

@@ -51,12 +51,15 @@ func Clients(s *admin.Status) string {
 		return problem.ClientsInMaintenance
 	case s.Workers.Usable == 0:
 		return problem.ClientsWithoutWorkers
+	case len(s.Workers.Affected) > 0:
+		return problem.ClientsAffected
 	}
 	return problem.ClientsServed
 }
 
 var clientSentences = map[string]string{
 	problem.ClientsServed:         "Clients are being served.",
+	problem.ClientsAffected:       "Some clients may not have been served.",
 	problem.ClientsFailing:        "Some clients are not being served.",
 	problem.ClientsInMaintenance:  "An application is in maintenance mode.",
 	problem.ClientsWithoutWorkers: "No worker is serving clients.",
@@ -82,6 +85,8 @@ func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	clients := clientSentences[Clients(s)]
 	switch what := leadingProblem(s); {
 	case state == removed || s.Cluster.ID == "": // this replica knows nothing about the cluster's clients
+	case what == "" && len(s.Workers.Affected) > 0 && (state == healthy || state == standalone):
+		state, rest = affected, affectedNames(s)+". "+clients+" The cluster is sound: "+rest
 	case what == "" || s.Cluster.Leader == "":
 		rest += " " + clients
 	case state == degraded:
@@ -93,7 +98,7 @@ func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	switch state {
 	case healthy, standalone:
 		paint = c.Green
-	case degraded:
+	case affected, degraded:
 		paint = c.Yellow
 	}
 	return paint(state) + ": " + rest
@@ -103,6 +108,7 @@ func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 const (
 	healthy    = "Healthy"
 	standalone = "Standalone"
+	affected   = "Affected"
 	degraded   = "Degraded"
 	noQuorum   = "No quorum"
 	removed    = "Removed"

@@ -62,8 +62,9 @@ type Responses struct {
 	Class     [6]uint64 // by status class: Class[5] counts 5xx
 	Abandoned uint64    // the part of Class[4] whose clients disconnected before the response
 
-	Outcomes outcome.Counts
-	Latency  [len(LatencyBounds) + 1]uint64 // the forwarded requests, by duration
+	Outcomes           outcome.Counts
+	Background, Exempt outcome.Counts                 // the parts of Outcomes in these classes
+	Latency            [len(LatencyBounds) + 1]uint64 // the forwarded requests, by duration
 }
 
 // Refusals describes the clients that a replica has turned away without a long break.

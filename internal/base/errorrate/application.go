@@ -11,7 +11,7 @@ type Application struct {
 	// Requests is the number of requests that were answered or have failed. Refusals and files are left out, so
 	// that they cannot hide an outage.
 	Requests uint32 `json:"requests"`
-	// Errors is the number of requests in Failures.
+	// Errors is the number of failed requests, apart from those that were abandoned or found no worker.
 	Errors uint32 `json:"errors,omitempty"`
 	// Workers lists the workers that caused the latest errors.
 	Workers []string `json:"workers,omitempty"`
@@ -20,44 +20,46 @@ type Application struct {
 
 	// Outcomes counts all requests.
 	Outcomes outcome.Counts `json:"outcomes,omitzero"`
-	// Unanswered is the number of requests that were abandoned or became overdue in the last 15 to 30 seconds.
+	// Unanswered is the number of primary requests that were abandoned or became overdue in the last 15 to 30 seconds.
 	Unanswered uint32 `json:"unanswered,omitempty"`
-	// Answered is the number of requests that the application has served in the last 30 to 45 seconds.
+	// Answered is the number of primary requests that the application has served in the last 30 to 45 seconds.
 	Answered uint32 `json:"answered,omitempty"`
-	// Streak is the number of errors that workers have caused since about the last answered request, however long ago.
+	// Streak is the number of primary requests that workers have failed since about the last served one, however long ago.
 	Streak uint32 `json:"streak,omitempty"`
+
+	// Background and Exempt are the parts of Outcomes in these classes. Release 0.6.0 does not report them.
+	Background outcome.Counts `json:"background,omitzero"`
+	Exempt     outcome.Counts `json:"exempt,omitzero"`
 }
 
 // SetOutcomes sets Outcomes, Requests and Errors.
 func (a *Application) SetOutcomes(c outcome.Counts) {
 	a.Outcomes = c
 	a.Requests = uint32(c.Sum(outcome.Kind.IsAnswered) + c.Sum(outcome.Kind.FailsUser))
-	a.Errors = uint32(a.Failures().Total())
+	a.Errors = uint32(c.Sum(outcome.Kind.FailsUser) - c[outcome.Abandoned] - c[outcome.NoWorker])
 }
 
-// Failures returns the failed requests that show by themselves that the application is failing. IsHung
-// judges the abandoned ones. The routing table shows a lack of workers sooner, and also its end, so the
-// status adds those requests only after an undeployment.
-func (a *Application) Failures() (c outcome.Counts) {
-	for kind := range outcome.NumKinds {
-		if kind.FailsUser() && kind != outcome.Abandoned && kind != outcome.NoWorker {
-			c[kind] = a.Outcomes[kind]
-		}
+// SetClassified is like SetOutcomes, but also sets Background and Exempt.
+func (a *Application) SetClassified(c outcome.Classified) {
+	a.SetOutcomes(c.All)
+	a.Background, a.Exempt = c.Background, c.Exempt
+}
+
+// Classified returns the argument of SetClassified.
+func (a *Application) Classified() outcome.Classified {
+	return outcome.Classified{All: a.Outcomes, Background: a.Background, Exempt: a.Exempt}
+}
+
+// Add adds the counts of one replica.
+func (m *Minute) Add(a *Application) {
+	if a.Outcomes.Total() == 0 {
+		m.Unclassified.OK += uint64(a.Requests - min(a.Errors, a.Requests))
+		m.Unclassified.Failed += uint64(a.Errors)
 	}
-	return c
-}
-
-// IsHung reports whether the unanswered requests count as errors. Long polls look the same, so that is the
-// case only if less than a tenth of the requests is served.
-func (a *Application) IsHung() bool { return uint64(a.Unanswered) > 9*uint64(a.Answered) }
-
-// Add adds the counts of another replica.
-func (a *Application) Add(other *Application) {
-	a.Requests += other.Requests
-	a.Errors += other.Errors
-	a.Unanswered += other.Unanswered
-	a.Answered += other.Answered
-	a.Streak += other.Streak
-	a.Outcomes.Add(other.Outcomes)
-	a.Workers = append(a.Workers, other.Workers...)
+	m.Requests.All.Add(a.Outcomes)
+	m.Requests.Background.Add(a.Background)
+	m.Requests.Exempt.Add(a.Exempt)
+	m.Unanswered += a.Unanswered
+	m.Answered += a.Answered
+	m.Streak += a.Streak
 }

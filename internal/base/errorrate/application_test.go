@@ -17,19 +17,19 @@ func TestErrorsExcludeAbandonedRequestsAndALackOfWorkers(t *testing.T) {
 	if want := (Application{Requests: 63, Errors: 12, Outcomes: counts}); !reflect.DeepEqual(a, want) {
 		t.Errorf("got %+v, want %+v", a, want)
 	}
-	if got, want := a.Failures(), (outcome.Counts{outcome.WorkerError: 4, outcome.Overloaded: 8}); got != want {
-		t.Errorf("the failures are %v, want %v", got, want)
-	}
 }
 
-func TestApplicationAddsEveryCountOfAnotherReplica(t *testing.T) {
-	a := Application{Requests: 1, Errors: 2, Unanswered: 3, Answered: 4, Streak: 5,
-		Outcomes: outcome.Counts{outcome.Served: 6}, Workers: []string{"w1"}}
-	a.Add(&Application{Requests: 10, Errors: 20, Unanswered: 30, Answered: 40, Streak: 50,
-		Outcomes: outcome.Counts{outcome.Served: 60}, Workers: []string{"w2"}})
-	want := Application{Requests: 11, Errors: 22, Unanswered: 33, Answered: 44, Streak: 55,
-		Outcomes: outcome.Counts{outcome.Served: 66}, Workers: []string{"w1", "w2"}}
-	if !reflect.DeepEqual(a, want) {
-		t.Errorf("got %+v, want %+v", a, want)
+func TestMinuteAddsEveryCountOfEveryReplica(t *testing.T) {
+	served := func(n uint64) outcome.Counts { return outcome.Counts{outcome.Served: n} }
+	a := Application{Unanswered: 3, Answered: 4, Streak: 5}
+	a.SetClassified(outcome.Classified{All: served(6), Background: served(2), Exempt: served(1)})
+	var got Minute
+	got.Add(&a)
+	got.Add(&a)
+	got.Add(&Application{Requests: 10, Errors: 3})
+	want := Minute{Requests: outcome.Classified{All: served(12), Background: served(4), Exempt: served(2)},
+		Unclassified: Sample{OK: 7, Failed: 3}, Unanswered: 6, Answered: 8, Streak: 10}
+	if got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

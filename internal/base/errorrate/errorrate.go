@@ -1,4 +1,5 @@
-// Package errorrate counts failed requests and compares error rates, for outlier detection and rollouts.
+// Package errorrate judges applications by their failed requests, and compares error rates for outlier
+// detection and rollouts.
 package errorrate
 
 import "math"

@@ -2,7 +2,10 @@
 // classifies each once, and everything that counts or judges requests reads that value.
 package outcome
 
-import "time"
+import (
+	"net/http"
+	"time"
+)
 
 // A Kind is one way to end. Its name appears in JSON, in metrics and in the history.
 type Kind uint8
@@ -26,6 +29,7 @@ const (
 	Maintenance
 	Refused
 	Local
+	Hung
 	NumKinds
 )
 
@@ -50,7 +54,7 @@ var table = [NumKinds]struct {
 }{
 	Unknown:      {"unknown", 0, "the outcome was not recorded"},
 	Served:       {"served", answered, "the worker sent a whole response below 400, or started a stream"},
-	ClientError:  {"client_error", answered, "the worker responded with 4xx"},
+	ClientError:  {"client_error", answered, "the worker responded with 4xx or 501"},
 	WorkerError:  {"worker_error", workerFault, "the worker responded with 5xx"},
 	NoResponse:   {"no_response", workerFault, "the worker sent no valid response in time"},
 	Incomplete:   {"incomplete", workerFault, "the worker did not complete its response"},
@@ -61,16 +65,18 @@ var table = [NumKinds]struct {
 	NoFailover:   {"no_failover", failsUser, "the session's worker was unavailable, and failover is disabled"},
 	Vanished:     {"vanished", failsUser, "no worker has the application any more"},
 	ProxyError:   {"proxy_error", failsUser, "the replica or an authentication service failed"},
-	ClientLeft:   {"client_left", 0, "the client disconnected without a long wait"},
+	ClientLeft:   {"client_left", 0, "the client disconnected without a long wait, or stalled its download"},
 	Maintenance:  {"maintenance", 0, "the application was in maintenance mode"},
 	Refused:      {"refused", 0, "a rule, a limit or authentication refused the request, or nothing is at its path"},
 	Local:        {"local", 0, "the replica sent a file or a redirect"},
+	Hung:         {"hung", workerFault, "the client gave up waiting, and the request was no long poll"},
 }
 
-// OfStatus returns the kind of a worker's complete response.
+// OfStatus returns the kind of a worker's complete response. Any client can obtain 501 from a healthy
+// servlet, by sending an unknown method.
 func OfStatus(status int) Kind {
 	switch {
-	case status >= 500:
+	case status >= 500 && status != http.StatusNotImplemented:
 		return WorkerError
 	case status >= 400:
 		return ClientError

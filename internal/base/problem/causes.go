@@ -43,6 +43,7 @@ var causes = []struct {
 
 	{ApplicationFailing, outcome.NoResponse.String(), noEffect, findHang + " If none hangs, run `quorate requests --context PATH --outcome failed`.", ""},
 	{ApplicationFailing, outcome.Abandoned.String(), noEffect, findHang, ""},
+	{ApplicationFailing, outcome.Hung.String(), noEffect, findHang, ""},
 	{ApplicationFailing, outcome.Incomplete.String(), noEffect, listFailed + " Search the application's log for errors that occur after a response has begun.", ""},
 	{ApplicationFailing, outcome.NotConnected.String(), noEffect, listFailed + " Check the workers' connectors, and the network between the replicas and the workers.", ""},
 	{ApplicationFailing, outcome.Overloaded.String(), noEffect, listFailed + " Find out why the application responds slowly, add workers, or raise the limit that rejects them.", ""},

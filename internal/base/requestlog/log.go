@@ -19,7 +19,8 @@ const (
 	succeeded class = iota
 	refused         // any other request with an error status
 	slow
-	failed // the request has failed, or one of its attempts
+	failed  // the request has failed, or one of its attempts
+	excused // expected failures, which must not displace the others
 	classes
 )
 
@@ -32,6 +33,8 @@ const (
 
 func classOf(r *Request) class {
 	switch {
+	case r.IsExcused():
+		return excused
 	case r.Kind == outcome.Abandoned: // long polls must not displace the other failures
 		return slow
 	case r.Kind.FailsUser(), len(r.Attempts) > 1 && slices.ContainsFunc(r.Attempts[:len(r.Attempts)-1], hasError):

@@ -37,6 +37,7 @@ type Query struct {
 	client       netip.Prefix
 	slower       time.Duration
 	until        time.Time
+	onlyJudged   bool
 	elsewhere    bool // the query is for another replica
 
 	// While following, a replica returns the requests that ended in the period from after to cursor.
@@ -125,6 +126,9 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 	case "in_flight":
 		q.InFlight, err = strconv.ParseBool(value)
 		return require(err == nil, "must be true or false")
+	case "judged":
+		q.onlyJudged, err = strconv.ParseBool(value)
+		return require(err == nil, "must be true or false")
 	case "limit":
 		q.Limit, err = strconv.Atoi(value)
 		return require(err == nil && q.Limit >= 1 && q.Limit <= MaxLimit, "must be from 1 to "+strconv.Itoa(MaxLimit))
@@ -200,6 +204,7 @@ func (q *Query) Matches(r *Request) bool {
 	case q.elsewhere, q.ID != "" && r.ID != q.ID,
 		q.statuses != nil && !slices.ContainsFunc(q.statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }),
 		q.kinds != nil && !slices.Contains(q.kinds, r.Kind),
+		q.onlyJudged && r.IsExcused(),
 		q.application.Path != "" && !q.selectsApplicationOf(r),
 		q.worker != "" && r.Worker != q.worker && !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Worker == q.worker }),
 		!strings.HasPrefix(r.Path, q.path) && (q.encodedPath == "" || !strings.HasPrefix(r.Path, q.encodedPath)),
@@ -223,6 +228,9 @@ func (q *Query) selectsApplicationOf(r *Request) bool {
 
 // canMatch reports whether q can select a request of a class.
 func (q *Query) canMatch(c class) bool {
+	if c == excused {
+		return !q.onlyJudged
+	}
 	if q.kinds != nil && !slices.ContainsFunc(q.kinds, func(k outcome.Kind) bool { return !k.FailsUser() }) {
 		return c == failed || c == slow && slices.Contains(q.kinds, outcome.Abandoned)
 	}

@@ -26,10 +26,11 @@ func TestApplicationIsSelectedBySiteOrRequestedHost(t *testing.T) {
 
 func TestOutcomesLimitTheClassesToSearch(t *testing.T) {
 	for text, want := range map[string][]class{
-		"outcome=incomplete":             {failed},
-		"outcome=failed":                 {slow, failed},
-		"outcome=incomplete,maintenance": {succeeded, refused, slow, failed},
-		"slower=1m":                      {slow, failed},
+		"outcome=incomplete":             {failed, excused},
+		"outcome=failed":                 {slow, failed, excused},
+		"outcome=incomplete,maintenance": {succeeded, refused, slow, failed, excused},
+		"outcome=failed&judged=true":     {slow, failed},
+		"slower=1m":                      {slow, failed, excused},
 	} {
 		var got []class
 		for c := range classes {

@@ -45,6 +45,7 @@ type Request struct {
 	HTTPS    bool `json:"https,omitempty"`    // the client used HTTPS
 	Failover bool `json:"failover,omitempty"` // the session belongs to another worker
 	Stream   bool `json:"stream,omitempty"`   // a tunnel or an event stream, whose duration is not a latency
+	Exempt   bool `json:"exempt,omitempty"`   // a rule [exempts](monitoring.md#expected-failures) it from the judgement
 
 	Kind outcome.Kind `json:"outcome,omitempty"` // how it [ended](monitoring.md#outcomes); absent in flight, or if that was not recorded
 
@@ -91,6 +92,9 @@ func (s Seconds) String() string {
 		return d.Truncate(time.Second).String()
 	}
 }
+
+// IsExcused reports whether the request has failed, but a rule keeps that from counting against its application.
+func (r *Request) IsExcused() bool { return r.Exempt && r.Kind.BlamesWorker() }
 
 // End returns when the request was complete.
 func (r *Request) End() time.Time { return r.Time.Add(time.Duration(r.Duration)) }

@@ -15,7 +15,8 @@ import (
 
 // A Counter counts the outcomes of requests with one atomic operation each.
 type Counter struct {
-	packed atomic.Uint64 // failures in the upper 32 bits, requests in the lower 32 bits
+	packed    atomic.Uint64                                    // failures in the upper 32 bits, requests in the lower 32 bits
+	bySession atomic.Pointer[[errorrate.Buckets]atomic.Uint32] // allocated for the first failure of a session
 }
 
 // Add counts one request.
@@ -27,17 +28,48 @@ func (c *Counter) Add(failed bool) {
 	c.packed.Add(delta)
 }
 
+// NoSession is the argument of AddFailure for a request whose client had no influence on the worker.
+const NoSession = 0
+
+// AddFailure counts one failed request of the session with the given hash.
+func (c *Counter) AddFailure(session uint64) {
+	if session != NoSession {
+		if c.bySession.Load() == nil {
+			c.bySession.CompareAndSwap(nil, new([errorrate.Buckets]atomic.Uint32))
+		}
+		c.bySession.Load()[session%errorrate.Buckets].Add(1)
+	}
+	c.Add(true)
+}
+
 // Take returns the counts and resets them.
 func (c *Counter) Take() Counts {
 	if c.packed.Load() == 0 {
 		return Counts{}
 	}
 	n := c.packed.Swap(0)
-	return Counts{Requests: float64(uint32(n)), Failures: float64(n >> 32)}
+	counts := Counts{Requests: float64(uint32(n)), Failures: float64(n >> 32)}
+	if buckets := c.bySession.Load(); buckets != nil && counts.Failures > 0 {
+		counts.bySession = new(sessionFailures)
+		for i := range buckets {
+			counts.bySession[i] = float64(buckets[i].Swap(0))
+		}
+	}
+	return counts
 }
 
 // Counts holds a number of requests and how many of them failed. It is part of the released API of package route.
-type Counts struct{ Requests, Failures float64 }
+type Counts struct {
+	Requests, Failures float64
+	bySession          *sessionFailures
+}
+
+// Add adds other counts to c.
+func (c *Counts) Add(other Counts) {
+	c.Requests += other.Requests
+	c.Failures += other.Failures
+	c.bySession = c.bySession.plus(other.bySession)
+}
 
 const (
 	decayPerTick = 0.8
@@ -53,9 +85,10 @@ const (
 // A window holds the recent outcomes of one class of requests on one worker.
 type window struct {
 	errorrate.Counts
-	updated time.Time
-	outlier bool
-	peers   errorrate.Counts // what the window was last compared with
+	bySession *sessionFailures
+	updated   time.Time
+	outlier   bool
+	peers     errorrate.Counts // what the window was last compared with
 }
 
 // decay reduces the weight of the outcomes so far. It is called once per tick.
@@ -64,14 +97,24 @@ func (w *window) decay(now time.Time) {
 	case now.Sub(w.updated) > forgetAfter:
 		*w = window{}
 	case w.Requests > minWindow:
-		w.Counts = w.Times(max(decayPerTick, minWindow/w.Requests))
+		weight := max(decayPerTick, minWindow/w.Requests)
+		w.Counts = w.Times(weight)
+		w.bySession.scale(weight)
 	}
 }
 
-func (w *window) add(now time.Time, c errorrate.Counts) {
+func (w *window) add(now time.Time, c Counts) {
 	if c.Requests > 0 {
-		w.Counts, w.updated = w.Plus(c), now
+		w.Counts, w.updated = w.Plus(errorrate.Counts{Requests: c.Requests, Failures: c.Failures}), now
+		w.bySession = w.bySession.plus(c.bySession)
 	}
+}
+
+// withoutWorstSession returns the counts apart from the failures of the session that has the most. One
+// client can repeat a request that would fail on any worker, and its session sends them all to this one.
+func (w *window) withoutWorstSession() errorrate.Counts {
+	worst := min(w.bySession.most(), w.Failures)
+	return errorrate.Counts{Requests: w.Requests - worst, Failures: w.Failures - worst}
 }
 
 // asReference returns what the window contributes to the reference of the other workers.
@@ -86,13 +129,14 @@ func (w *window) asReference() errorrate.Counts {
 // application. The thresholds for remaining an outlier are lower than those for becoming one.
 func (w *window) compare(reference errorrate.Counts, n int) {
 	w.peers = reference.Plus(w.asReference().Times(-1))
-	own, others := w.Rate(), w.peers.Rate()
+	evidence := w.withoutWorstSession()
+	own, others := evidence.Rate(), w.peers.Rate()
 	switch {
 	case w.peers.Requests < 0.5:
 		w.outlier = false
 	case w.outlier:
 		w.outlier = own >= 0.1 && own >= 2*others
 	default:
-		w.outlier = own >= minOutlierRate && own >= 3*others && w.Exceeds(w.peers, float64(n)/2)
+		w.outlier = own >= minOutlierRate && own >= 3*others && evidence.Exceeds(w.peers, float64(n)/2)
 	}
 }

@@ -40,8 +40,9 @@ func (t *Tracker) Decay(now time.Time) {
 
 // Add records the outcomes of requests with and without a session.
 func (t *Tracker) Add(now time.Time, sessions, fresh Counts) {
-	t.all.add(now, errorrate.Counts(sessions).Plus(errorrate.Counts(fresh)))
-	t.fresh.add(now, errorrate.Counts(fresh))
+	t.all.add(now, sessions)
+	t.all.add(now, fresh)
+	t.fresh.add(now, fresh)
 	t.lastTick += fresh.Requests
 }
 

@@ -141,6 +141,12 @@ func (m *Matched) Traces() bool {
 	return r == nil || *r.Trace
 }
 
+// IsExempt reports whether a rule exempts the request from the judgement of alerts, outliers and deployments.
+func (m *Matched) IsExempt() bool {
+	r := m.ruleForKey[keyJudge]
+	return r != nil && !*r.Judge
+}
+
 // SaysHTTPS reports whether a rule sets redirect_to_https, to either value. If so, the rule
 // overrides the listener's setting.
 func (m *Matched) SaysHTTPS() bool { return m.ruleForKey[keyRedirectToHTTPS] != nil }

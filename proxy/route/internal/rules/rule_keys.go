@@ -31,6 +31,7 @@ const (
 	keyEncodedBackslash
 	keyUpgradeProtocols
 	keyTrace
+	keyJudge
 	keyCount
 )
 
@@ -95,6 +96,10 @@ var ruleKeys = [keyCount]struct {
 	keyTrace: {
 		isSet:    func(r *fsm.Rule) bool { return r.Trace != nil },
 		describe: func(r *Rule) string { return "trace " + strconv.FormatBool(*r.Trace) },
+	},
+	keyJudge: {
+		isSet:    func(r *fsm.Rule) bool { return r.Judge != nil },
+		describe: func(r *Rule) string { return "judge " + strconv.FormatBool(*r.Judge) },
 	},
 	keyBodyBytes: {
 		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },

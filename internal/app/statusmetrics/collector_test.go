@@ -1,0 +1,60 @@
+package statusmetrics
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/testutil/metrictest"
+)
+
+func TestOutagesAreExportedByPathAndBySite(t *testing.T) {
+	outages := []admin.Outage{
+		{Context: "/", Host: "git.example", Balancer: "blue"},
+		{Context: "/", Host: "git.example", Balancer: "green"},
+		{Context: "/", Host: "sso.example"},
+	}
+	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) {
+		collectSiteOutages(ch, outages)
+		collectOutages(ch, outages)
+	})
+	wantEqual(t, got, []string{"quorate_application_outage / git.example 1", "quorate_application_outage / sso.example 1", "quorate_context_outage / 1"})
+}
+
+func TestOutageSeriesAreBounded(t *testing.T) {
+	var outages []admin.Outage
+	for i := range maxOutageSeries + 1 {
+		outages = append(outages, admin.Outage{Context: fmt.Sprint("/", i)})
+	}
+	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) { collectSiteOutages(ch, outages) })
+	wantEqual(t, len(got), maxOutageSeries)
+}
+
+func TestProblemsAndRolloutsAreExportedByApplication(t *testing.T) {
+	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) {
+		collectApplicationProblems(ch, map[string][]appid.ID{"failing": {{Host: "a", Path: "/shop"}, {Path: "/\xff"}}})
+		collectRollouts(ch, []admin.Rollout{{Context: "/shop", Alias: "a", State: "paused", Percent: 25}})
+	})
+	wantEqual(t, got, []string{"quorate_application_problems failing /shop a 1", "quorate_rollout_percent /shop a paused 25"})
+}
+
+func TestAffectedApplicationIsExportedWithoutAProblem(t *testing.T) {
+	var status admin.Status
+	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop", Host: "a"}, {Context: "/\xff"}}
+	got := metrictest.Series(t, Collector(func() (admin.Status, *fsm.State) { return status, fsm.New() }).Collect)
+	got = slices.DeleteFunc(got, func(series string) bool { return strings.HasSuffix(series, " 0") })
+	wantEqual(t, got, []string{"quorate_application_affected /shop a 1"})
+}
+
+func wantEqual[T any](t *testing.T, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -1,0 +1,58 @@
+package proxy
+
+import (
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/outcome"
+)
+
+// class returns what the request's outcome shows about its application.
+func (x *exchange) class() outcome.Class {
+	switch {
+	case x.attempt.decision.Exempt:
+		return outcome.Exempt
+	case isAssetPath(x.facts.Path.Match), x.isMonitor():
+		return outcome.Background
+	}
+	return outcome.Primary
+}
+
+// isAssetPath reports whether a path names a style sheet, a script, an image or a font.
+func isAssetPath(path string) bool {
+	end := path[max(0, len(path)-len(".woff2")):]
+	dot := strings.LastIndexByte(end, '.')
+	if dot < 0 {
+		return false
+	}
+	switch end[dot+1:] {
+	case "css", "js", "mjs", "map", "png", "jpg", "jpeg", "gif", "svg", "ico", "webp", "avif", "woff", "woff2", "ttf":
+		return true
+	}
+	return false
+}
+
+// isMonitor reports whether a program asks for the path of the application's health check. That path can
+// also be a page that users open.
+func (x *exchange) isMonitor() bool {
+	c := x.attempt.decision.Context
+	if c == nil {
+		return false
+	}
+	check := c.Application().Check()
+	if !check.IsEnabled() {
+		return false
+	}
+	path, _, _ := strings.Cut(check.Path, "?")
+	return path == x.facts.Path.Match && !x.req.isNavigation()
+}
+
+// isNavigation reports whether a browser opens a page. Browsers send Sec-Fetch-Mode only to HTTPS and
+// loopback URLs, and Upgrade-Insecure-Requests with every navigation. Accept proves nothing, because
+// scripts and Java's HTTP client ask for HTML too.
+func (r *request) isNavigation() bool {
+	if mode, next := r.HeaderValue("Sec-Fetch-Mode", 0); next > 0 {
+		return mode == "navigate"
+	}
+	upgrade, _ := r.HeaderValue("Upgrade-Insecure-Requests", 0)
+	return upgrade == "1"
+}
