@@ -28,6 +28,9 @@ func TestAlertsAreDocumentedAndTested(t *testing.T) {
 	tested, alone, apart := readFile(t, "monitoring/alerts_test.yaml"), []string{}, []string{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
+			if r.Alert == "" { // a recording rule
+				continue
+			}
 			severity := r.Labels["severity"]
 			if severity != "critical" && severity != "warning" {
 				t.Errorf("%s: severity %q", r.Alert, severity)

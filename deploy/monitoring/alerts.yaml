@@ -4,12 +4,74 @@
 #   promtool check rules alerts.yaml
 #   promtool test rules alerts_test.yaml
 #
-# critical: clients or workers are affected now. warning: they will be affected soon, or after another failure.
+# critical: users are harmed, or soon will be. warning: they may be harmed, or will be after another failure.
 # Unless a description says otherwise, run its commands on any replica of the cluster.
 #
 # Alerts for an application have the labels host and context. Their last alternative, quorate_problems, applies to
 # replicas of release 0.5.0, which cannot name the application.
 groups:
+  - name: quorate-requests
+    rules:
+      # The requests of the last minute. An application is judged by all of them, and again by the primary ones, which
+      # leave out static assets, monitors and 4xx responses. Unlike increase(), the subtraction is exact for few
+      # requests, and works with a scrape interval of one minute. It skips the minute after a replica's restart.
+      - record: application:quorate_judged_requests:increase1m
+        labels: {scope: all}
+        expr: >-
+          sum by (job, host, context, result) (quorate_application_judged_requests_total
+          - quorate_application_judged_requests_total offset 1m >= 0)
+
+      - record: application:quorate_judged_requests:increase1m
+        labels: {scope: primary}
+        expr: >-
+          sum by (job, host, context, result) (quorate_application_judged_requests_total{class="primary"}
+          - quorate_application_judged_requests_total offset 1m >= 0)
+
+      # Undecided requests can be long polls. They have failed if there are 5, and 9 times as many as successes.
+      - record: application:quorate_failed_requests:increase1m
+        expr: >-
+          sum without (result) (application:quorate_judged_requests:increase1m{result="failed"}
+          or (application:quorate_judged_requests:increase1m{result="undecided"} >= 5
+          and ignoring (result) application:quorate_judged_requests:increase1m{result="undecided"}
+          > ignoring (result) 9 * application:quorate_judged_requests:increase1m{result="ok"}))
+
+      # The threshold: a minute is bad if 5% of its requests have failed.
+      - record: application:quorate_bad_minute:ratio1m
+        expr: >-
+          application:quorate_failed_requests:increase1m
+          / sum without (result) (application:quorate_judged_requests:increase1m) >= 0.05
+
+      # Within 15 minutes, at least 10 requests have failed, and the bad time adds up to 5 minutes. It need not be
+      # unbroken, so an outage that recurs also counts. The part after "or" is for releases before 0.7.0.
+      - alert: QuorateErrors
+        expr: >-
+          max by (job, host, context) (
+          sum_over_time(application:quorate_failed_requests:increase1m[15m:1m]) >= 10
+          and count_over_time(application:quorate_bad_minute:ratio1m[15m:15s]) / 4 >= 5)
+          or count_over_time((
+          max by (job, host, context) (quorate_application_problems{code="application_failing"}) > 0
+          or on (job) max by (job) (quorate_problems{code="application_failing"}) > 0)[5m:15s]) / 4 >= 5
+          unless on (job) last_over_time(quorate_application_judged_requests_total{class="primary", result="failed"}[5m])
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} is failing"
+          description: >-
+            Many of its requests have failed, hung or been cut off in the last 15 minutes. `quorate status` shows the
+            cause and what to do. If the failures are expected, as for long polls or SOAP faults, add the rule that it
+            shows. The alert ends about 11 minutes after the last failure.
+
+      - alert: QuorateApplicationAffected
+        expr: >-
+          max by (job, host, context) (quorate_application_affected or quorate_application_problems{code="application_failing"}) > 0
+          unless on (job, host, context) ALERTS{alertname="QuorateErrors", alertstate="firing"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: some requests to {{ $labels.host }}{{ $labels.context }} fail or are abandoned"
+          description: >-
+            The failures are too few for a critical alert, or they may be long polls. `quorate status` shows them, and
+            the rule that declares them as expected.
+
   - name: quorate-users
     rules:
       - alert: QuorateNoReplicaReady
@@ -17,10 +79,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: no replica is ready to serve traffic"
+          summary: "{{ $labels.job }}: no replica is ready, or Prometheus can reach none"
           description: >-
             None of the {{ $value }} replicas reports that it is ready. On each replica, run `systemctl status quorate`
-            to check that it is running and `quorate health` to see why it is not ready.
+            to check that it is running and `quorate health` to see why it is not ready. If the replicas are ready,
+            the scrapes are failing, and no other alert can fire.
 
       - alert: QuorateContextWithoutWorker
         expr: >-
@@ -34,18 +97,6 @@ groups:
             Requests to the application fail with 503, or with 404 if a rule names the wrong balancer. `quorate status`
             shows the cause and what to do.
 
-      - alert: QuorateErrors
-        expr: >-
-          max by (job, host, context) (quorate_application_problems{code="application_failing"}) > 0
-          or on (job) max by (job) (quorate_problems{code="application_failing"}) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.job }}: {{ $labels.host }}{{ or $labels.context `an application` }} is failing"
-          description: >-
-            Many of its requests fail, hang or are cut off. `quorate status` shows the cause and what to do, and
-            `quorate requests --outcome failed` lists the requests.
-
       - alert: QuorateSlow
         expr: >-
           histogram_quantile(0.95,
@@ -55,12 +106,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.host }}{{ $labels.context }} has a 95th percentile latency of {{ $value | humanizeDuration }}"
           description: >-
-            `quorate workers` shows how busy the workers are. If the application uses streaming or long polling, exclude
-            it from this rule with context!="{{ $labels.context }}".
+            `quorate workers` shows how busy the workers are. If the application uses streaming or long polling, add a
+            rule with `judge: false` for those paths.
 
       - alert: QuorateClientsRefused
         expr: >-
-          sum by (job, instance) (increase(quorate_accept_failures_total[5m])) > 0
+          sum by (job, instance) (increase(quorate_accept_failures_total[5m])) >= 10
           or on (job) max by (job) (quorate_problems{code="clients_refused"}) > 0
         labels: {severity: critical}
         annotations:
@@ -259,13 +310,22 @@ groups:
 
       - alert: QuorateDiskFails
         # Looks back 5 minutes, because these problems can come and go with the writes.
-        expr: max by (job, code) (max_over_time(quorate_problems{code=~"disk_full|disk_slow|disk_fails"}[5m])) > 0
+        expr: max by (job, code) (max_over_time(quorate_problems{code=~"disk_full|disk_fails"}[5m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: a replica has a full, slow or failing disk ({{ $labels.code }})"
+          summary: "{{ $labels.job }}: a replica has a full or failing disk ({{ $labels.code }})"
           description: >-
-            The replica serves traffic, but rejects or delays MCMP messages from workers. Identify it with
+            The replica serves traffic, but cannot store changes, so its routing becomes outdated. Identify it with
             `quorate status`, then free up space or check the disk for errors.
+
+      - alert: QuorateDiskFails
+        expr: max by (job, code) (max_over_time(quorate_problems{code="disk_slow"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a replica has a slow disk ({{ $labels.code }})"
+          description: >-
+            The replica serves traffic, but delays MCMP messages from workers. Identify it with `quorate status`, then
+            check which other processes write to the disk.
 
       - alert: QuorateDiskSlow
         expr: rate(quorate_raft_fsync_duration_seconds_sum[5m]) / rate(quorate_raft_fsync_duration_seconds_count[5m]) > 0.05

@@ -122,7 +122,61 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateAllHealthChecksFailing", severity="critical"}', value: 1}
 
-  - name: one request in ten fails
+  - name: one request in ten fails for 20 minutes, all of them through one replica
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="ok"}', values: 0+0x40}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="failed"}', values: 0+6x20 120x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb2:7302", context="/shop", class="primary", result="ok"}', values: 0+54x40}
+      - {series: 'quorate_application_affected{job="quorate", instance="lb1:7302", context="/shop"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuorateErrors", severity="critical"}', value: 1}
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 33m
+        exp_samples: []
+
+  - name: one request in 25 fails, and the status has yet to end its problem
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="ok"}', values: 0+960x30}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="failed"}', values: 0+40x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="application_failing", context="/shop"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateApplicationAffected", severity="warning"}', value: 1}
+
+  - name: clients abandon long polls beside ordinary pages
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="ok"}', values: 0+60x30}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="undecided"}', values: 0+120x30}
+      - {series: 'quorate_application_affected{job="quorate", instance="lb1:7302", context="/shop"}', values: 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="QuorateApplicationAffected", severity="warning"}', value: 1}
+
+  - name: a replica with earlier failures restarts during an outage
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="ok"}', values: 5000x8 0x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", context="/shop", class="primary", result="failed"}', values: 9000+6x8 0+6x20}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="QuorateErrors", severity="critical"}', value: 1}
+
+  - name: one request in ten fails, with release 0.5.0
     interval: 1m
     input_series:
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+54x30}
@@ -204,6 +258,15 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="QuorateClientsRefused", severity="critical"}', value: 1}
+
+  - name: one connection is not accepted at once
+    interval: 1m
+    input_series:
+      - {series: 'quorate_accept_failures_total{job="quorate", instance="lb1:7302"}', values: 0x10 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
 
   - name: one request panics
     interval: 1m
@@ -348,10 +411,20 @@ tests:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 4m
         exp_samples:
-          - {labels: '{alertname="QuorateDiskFails", severity="critical"}', value: 1}
+          - {labels: '{alertname="QuorateDiskFails", severity="warning"}', value: 1}
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: []
+
+  - name: a disk is full
+    interval: 1m
+    input_series:
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="disk_full"}', values: 0 0 1 0+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="QuorateDiskFails", severity="critical"}', value: 1}
 
   - name: a write takes 100 ms
     interval: 1m
