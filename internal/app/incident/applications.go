@@ -71,15 +71,13 @@ type Precedent struct {
 }
 
 const (
-	// A minute has many errors if it has at least minErrors, and they are minFailedShare of its requests. 4xx
+	// errorrate.Judge decides about failed requests. The other symptoms need at least minErrors requests. 4xx
 	// responses can be normal, so their share must be minClientErrorRise above the application's lowest,
 	// or above maxUsualClientErrors, because an incident can fill the whole period.
 	minErrors            = 5
-	minFailedShare       = 0.01
 	minClientErrorRise   = 0.3
 	maxUsualClientErrors = 0.5
 	minSlowShare         = 0.05
-	minAbandonedShare    = 0.05 // browsers abandon some requests anyway
 
 	lookBack      = 5 * time.Minute // how long before its start or end an event precedes an episode
 	maxPrecedents = 8

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -22,7 +23,8 @@ type Counts struct {
 	Standouts []observation.Standout `json:"standouts,omitempty"`
 	counters.Disruptions
 
-	unknownAbandoned uint64 // the part of Abandoned whose outcome is unknown
+	unknownAbandoned   uint64         // the part of Abandoned whose outcome is unknown
+	background, exempt outcome.Counts // the parts of Outcomes in these classes
 }
 
 // Latency describes how long the forwarded requests took.
@@ -33,7 +35,8 @@ type Latency struct {
 
 func countsOf(t *observation.Traffic) Counts {
 	c := Counts{Requests: t.Requests, Failed: t.Outcomes.Sum(outcome.Kind.FailsUser), ClientErrors: t.ClientErrors, Abandoned: t.Abandoned,
-		Outcomes: t.Outcomes, Latency: Latency{Slow: t.Slow}, Standouts: t.Standouts, Disruptions: t.Disruptions}
+		Outcomes: t.Outcomes, Latency: Latency{Slow: t.Slow}, Standouts: t.Standouts, Disruptions: t.Disruptions,
+		background: t.Background, exempt: t.Exempt}
 	copy(c.Latency.Buckets[:], t.Latency)
 	if t.Outcomes.Total() == 0 && t.Requests > 0 {
 		c.Outcomes[outcome.Unknown], c.Failed, c.unknownAbandoned = t.Requests, t.ServerErrors, t.Abandoned
@@ -48,6 +51,8 @@ func (c *Counts) add(more Counts) {
 	c.Abandoned += more.Abandoned
 	c.unknownAbandoned += more.unknownAbandoned
 	c.Outcomes.Add(more.Outcomes)
+	c.background.Add(more.background)
+	c.exempt.Add(more.exempt)
 	addDisruptions(&c.Disruptions, more.Disruptions)
 	c.Latency.Slow += more.Latency.Slow
 	for i, n := range more.Latency.Buckets {
@@ -94,22 +99,37 @@ func isMany(part, whole uint64, minShare float64) bool {
 	return part >= minErrors && share(part, whole) >= minShare
 }
 
+// judge returns the verdict on a minute's requests. During an outage, it counts only the failures that
+// the lack of a worker does not explain.
+func (c *Counts) judge(hasOutage bool) errorrate.Verdict {
+	m := errorrate.Minute{Requests: outcome.Classified{All: c.Outcomes, Background: c.background, Exempt: c.exempt}}
+	unknown := &m.Unclassified
+	if !hasOutage {
+		unknown.Failed, unknown.Undecided = c.Failed-c.Outcomes.Sum(outcome.Kind.FailsUser), c.unknownAbandoned
+	}
+	unknown.OK = c.Outcomes[outcome.Unknown] - min(c.Outcomes[outcome.Unknown], unknown.Failed+unknown.Undecided)
+	for kind := range outcome.NumKinds {
+		hasOtherCause := kind == outcome.WorkerError || kind == outcome.Incomplete || kind == outcome.ProxyError
+		if hasOutage && kind.FailsUser() && !hasOtherCause {
+			m.Requests.Move(kind, outcome.Served)
+		}
+	}
+	return errorrate.Judge(&m)
+}
+
 // symptom describes what is wrong with a minute's requests, or returns "".
 func (c Counts) symptom(usualClientErrors float64, hasOutage bool) string {
-	failed := c.Failed - c.Outcomes[outcome.Abandoned]
-	gaveUp := c.Outcomes[outcome.Abandoned] + c.unknownAbandoned
-	clientErrors := c.ClientErrors
+	verdict, clientErrors := c.judge(hasOutage), c.ClientErrors
 	if hasOutage { // count only what the lack of a worker does not explain
-		failed = c.Outcomes[outcome.WorkerError] + c.Outcomes[outcome.Incomplete] + c.Outcomes[outcome.ProxyError]
-		gaveUp, clientErrors = 0, c.Outcomes[outcome.ClientError]
+		clientErrors = c.Outcomes[outcome.ClientError]
 	}
 	c.confirmStandouts()
 	hasSlowWorker := slices.ContainsFunc(c.Standouts, func(s observation.Standout) bool { return s.Slow > 0 })
 	switch {
-	case isMany(failed, c.Requests, minFailedShare):
-		return "many failed requests"
-	case isMany(gaveUp, c.Requests, minAbandonedShare):
+	case verdict.Level != errorrate.Fine && (verdict.Cause == outcome.Abandoned || verdict.Cause == outcome.Hung):
 		return "many clients gave up before the response"
+	case verdict.Level != errorrate.Fine:
+		return "many failed requests"
 	case isMany(clientErrors, c.Requests, usualClientErrors+minClientErrorRise):
 		return "many 4xx responses"
 	case hasSlowWorker || isMany(c.Latency.Slow, c.Requests-c.Outcomes[outcome.Unknown], minSlowShare):
