@@ -48,6 +48,9 @@ func (l *localRunner) breakPages(ctx context.Context) (who string, err error) {
 	for _, w := range running {
 		defer l.startVisitors(ctx, feature.Host, w.spec.App, 2*len(l.replicas), visitorPatience)()
 	}
+	for _, w := range running[2:] { // served style sheets must not hide the broken pages
+		defer l.startVisits(ctx, feature.Host, w.spec.App+"/"+styleSheet, len(l.replicas), visitorPatience)()
+	}
 	syncutil.Sleep(ctx, 3*time.Second)
 	for i, w := range running {
 		w.version.Store(versions[i])

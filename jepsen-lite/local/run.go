@@ -107,8 +107,10 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Zones })
 	}
 	var set []string
-	if c.Old != "" { // older versions have no tracing
-		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Tracing })
+	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge`
+		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
+			return name == feature.Tracing || name == feature.ExpectedFailures
+		})
 	} else if slices.Contains(l.features, feature.Tracing) {
 		collector, err := localcluster.StartCollector()
 		if err != nil {
@@ -230,6 +232,9 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 	}
 	for i := range clientCount {
 		l.workload.Go(func() { l.runClient(i) })
+	}
+	if l.features.Has(feature.ExpectedFailures) {
+		l.workload.Go(func() { l.runExemptClient(ctx) })
 	}
 	l.workload.Go(func() { l.runOperator(ctx) })
 	l.workload.Go(func() { l.runObserver(ctx) })

@@ -220,7 +220,8 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 //	order   redirects after orderTime, as a form does
 //	text    returns text that is worth compressing
 //
-// It also adds the status to the response to a gRPC call.
+// Every version serves styleSheet and fails feature.ExemptPath. It also adds the status to the
+// response to a gRPC call.
 func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 	if r.Header.Get("Content-Type") == grpcwire.MediaType {
 		rw.Header().Set("Content-Type", grpcwire.MediaType)
@@ -233,6 +234,10 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 			syncutil.Sleep(r.Context(), 300*time.Millisecond) // as if it tried a database
 			rw.WriteHeader(http.StatusServiceUnavailable)
 		}
+	case r.URL.Path == feature.ExemptPath:
+		http.Error(rw, "a SOAP fault", http.StatusInternalServerError)
+	case page == styleSheet:
+		rw.Header().Set("Content-Type", "text/css")
 	case v == failingVersion:
 		http.Error(rw, "the application has failed", http.StatusInternalServerError)
 	case v == hangingVersion:
@@ -267,6 +272,9 @@ func serveGRPCHealth(rw http.ResponseWriter, _ *http.Request) {
 // orderTime is the duration of the slowest request. It exceeds the time in which a worker
 // unregisters, which includes a wait of 250 ms at each replica.
 const orderTime = 1500 * time.Millisecond
+
+// styleSheet is a page that works even if the application is broken.
+const styleSheet = "site.css"
 
 // pageText is the content of the page "text".
 var pageText = strings.Repeat("All replicas route alike.\n", 400)

@@ -30,6 +30,7 @@ const (
 	HTTP2Workers        = "http2-workers"
 	ApplicationSettings = "app-settings"
 	Zones               = "zones"
+	ExpectedFailures    = "expected-failures"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -108,6 +109,9 @@ var All = []Feature{
 		{Name: "zoned2", App: Zoned, Zone: "dc2"},
 		{Name: "zoned3", App: Zoned, Zone: "dc3"},
 	}, adjust: placeInZone, configure: addZones},
+	{Name: ExpectedFailures, Text: "a client keeps getting 500 on a path that a rule exempts from judgement", configure: func(s *Settings) {
+		s.rule("%s: %s, judge: false", s.oneOf("path", "path_prefix"), ExemptPath)
+	}},
 }
 
 // HasChecks reports whether any application has a health check.

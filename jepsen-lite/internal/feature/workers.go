@@ -12,6 +12,9 @@ const (
 // Orders is the gRPC service of the feature HTTP2Workers.
 const Orders = "/shop.v1.Orders"
 
+// ExemptPath is a page that always responds with 500, which the feature ExpectedFailures declares.
+const ExemptPath = Solo + "/soap"
+
 // Host is the host name that clients request and that every worker serves.
 const Host = "localhost"
 
