@@ -32,3 +32,17 @@ func TestSettingsOfSchema6AwaitFinalization(t *testing.T) {
 		}
 	}
 }
+
+func TestJudgeAwaitsSchema8(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Rules = []Rule{{Judge: new(false)}}
+	c, state := Command{Op: OpSettings, Settings: &settings}, New()
+	state.cluster.value.Schema = 7
+	if why := state.NotYet(&c); !strings.Contains(why, "rules[0].judge") || !strings.HasSuffix(why, finalizeAdvice) {
+		t.Errorf("in schema version 7: %q", why)
+	}
+	state.cluster.value.Schema = 8
+	if why := state.NotYet(&c) + settings.check(8); why != "" {
+		t.Errorf("in schema version 8: %s", why)
+	}
+}

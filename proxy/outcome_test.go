@@ -46,6 +46,7 @@ var endings = []struct {
 }{
 	{"success", workerScript{200, completes}, 0, outcome.Served},
 	{"4xx", workerScript{404, completes}, 0, outcome.ClientError},
+	{"501", workerScript{501, completes}, 0, outcome.ClientError},
 	{"5xx", workerScript{500, completes}, 0, outcome.WorkerError},
 	{"closed before the headers", workerScript{0, closes}, 0, outcome.NoResponse},
 	{"timeout before the headers", workerScript{0, hangs}, 0, outcome.NoResponse},
@@ -93,7 +94,7 @@ func (r *rig) startScripted(protocol string, play func(scriptedResponse) bool) {
 			}
 			complete := func(status int) {
 				io.WriteString(w, grpcMessage[6:])
-				w.Header().Set(http.TrailerPrefix+"Grpc-Status", map[int]string{200: "0", 404: "5", 500: "13"}[status])
+				w.Header().Set(http.TrailerPrefix+"Grpc-Status", map[int]string{200: "0", 404: "5", 500: "13", 501: "12"}[status])
 			}
 			if !play(scriptedResponse{begin, complete}) {
 				panic(http.ErrAbortHandler)

@@ -1,6 +1,7 @@
 package statusline
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -50,5 +51,13 @@ func TestLineDescribesClientsAndCluster(t *testing.T) {
 		if got := Of(s, time.Time{}, colour); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
+	}
+}
+
+func TestAffectedApplicationIsNeverCalledHealthy(t *testing.T) {
+	s := &admin.Status{Cluster: admin.Cluster{ID: "a", Leader: "lb1"}}
+	s.Workers.Usable, s.Workers.Affected = 1, []admin.FailingApplication{{Context: "/shop"}}
+	if got := Of(s, time.Time{}, false); !strings.HasPrefix(got, "Affected: /shop. Some clients may not have been served. The cluster is sound: ") {
+		t.Error(got)
 	}
 }

@@ -1,6 +1,7 @@
 package apphealth
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -12,12 +13,13 @@ import (
 
 // serve routes a request, whose outcome is onW1 if that worker receives it, and otherwise a success.
 func (r *rig) serve(onW1 outcome.Kind, cookies ...string) {
-	d := route.Decide(r.Table(), request("localhost", "/shop", cookies...))
+	f := request("localhost", "/shop", cookies...)
+	d := route.Decide(r.Table(), f)
 	d.Begin()
 	defer d.End()
 	d.Responded(200)
 	if d.Node.Route == "w1" {
-		d.RecordOutcome(onW1)
+		d.RecordOutcomeOf(f, onW1)
 	} else {
 		d.RecordOutcome(outcome.Served)
 	}
@@ -64,4 +66,30 @@ func TestLongDownloadDoesNotBlockTheTrialOfAnEjectedWorker(t *testing.T) {
 		r.traffic(5, "/shop")
 		r.want("")
 	})
+}
+
+func TestOneSessionMakesNoOutlier(t *testing.T) {
+	for sessions, want := range map[int]string{1: "", 5: "w1 /shop outlier"} {
+		run(t, 2, fsm.Application{}, func(r *rig) {
+			for i := range 1000 {
+				r.serve(outcome.Served)
+				r.serve(outcome.WorkerError, fmt.Sprintf("JSESSIONID=%d.w1", i%sessions))
+			}
+			r.want(want)
+		})
+	}
+}
+
+func TestExemptRequestsMakeNoOutlier(t *testing.T) {
+	for isJudged, want := range map[bool]string{false: "", true: "w1 /shop ejected"} {
+		run(t, 2, fsm.Application{OutlierDetection: true}, func(r *rig) {
+			settings := *r.Table().State().Settings()
+			settings.Rules = []fsm.Rule{{PathPrefix: "/shop", Judge: &isJudged}, {Judge: new(false)}}
+			r.apply(fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
+			for range 1000 {
+				r.serve(outcome.WorkerError)
+			}
+			r.want(want)
+		})
+	}
 }
