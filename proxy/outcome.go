@@ -125,6 +125,8 @@ func (x *exchange) hasWaited(since time.Time, minimum time.Duration) bool {
 // outcomeOfLocal classifies a request that the replica ends with r.
 func (x *exchange) outcomeOfLocal(r *local.Response) outcome.Kind {
 	switch {
+	case r.Outcome == outcome.Hung: // the attempt knows more about the wait
+		return r.Outcome
 	case r.Status == 0 && !x.facts.PartialBody && x.hasWaited(x.timing.start, minAbandonedWait): // also in a queue, or for a connection
 		return x.outcomeOfAbandoned(x.timing.start)
 	case r.Outcome != outcome.Unknown:

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // A workerScript is what a worker does with a request, in any protocol.
@@ -264,6 +265,20 @@ func TestClientAbandonsOnlyARequestThatItHasSentAtOnce(t *testing.T) {
 		x.facts.PartialBody, x.body.present, x.body.complete = partial, partial, partial
 		if got := x.outcomeOfLocal(new(local.Response)); got != want {
 			t.Errorf("streamed body %t: got %s, want %s", partial, got, want)
+		}
+	}
+}
+
+func TestRequestThatIsAbandonedOnAnOutlierHasHung(t *testing.T) {
+	for state, want := range map[string]outcome.Kind{route.HealthOutlier: outcome.Hung, route.HealthFailing: outcome.Abandoned} {
+		_, x := routedExchange(t, 1)
+		x.timing.start = time.Now().Add(-minAbandonedWait)
+		x.trip.since, x.attempts = x.timing.start, x.first[:]
+		x.attempt.decision.Context = new(route.Context) // which the monitor does not know
+		x.attempt.decision.Context.SetHealth(&route.Health{State: state})
+		x.attempt.countOutcome(&attemptError{kind: failedClientGone})
+		if got := x.outcomeOfLocal(&local.Response{Outcome: x.result.outcome}); got != want {
+			t.Errorf("%s: got %s, want %s", state, got, want)
 		}
 	}
 }
