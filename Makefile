@@ -24,7 +24,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-interop check-sites check-zones check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-alerts check-interop check-sites check-zones check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -138,6 +138,11 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
 	.ci/install check
 	$(CHECK) -timeout 90m -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(ZONES)|$(SHARED_FAULTS)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+
+# check-interop and check-packaging include these tests.
+check-alerts:   ## Evaluate the shipped alerts on a table of traffic patterns, in virtual time
+	.ci/install alerts
+	$(CHECK) -run '^TestCheckAlerts' ./proxy $(E2E)/packaging
 
 check-sites:    ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
 	.ci/install sites
