@@ -61,7 +61,7 @@ type Episode struct {
 	LastWorkerEvent *admin.Event `json:"last_worker_event,omitempty"`
 
 	run          *run // set for moved sessions and refusals
-	isBackground bool // see looksLikeBackground
+	isBackground bool // see isRoutineRefusal
 }
 
 // A Precedent is an event. Equal observations of several replicas are one.
@@ -200,7 +200,7 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 		if e.run != nil {
 			e.Disruptions = e.run.Disruptions
 		}
-		e.isBackground = b.looksLikeBackground(e, minutes, usual)
+		e.isBackground = b.isRoutineRefusal(e)
 	}
 	a.Episodes, a.OmittedEpisodes = keepFirst(a.Episodes, maxEpisodes, func(x, y Episode) int {
 		return cmp.Or(backgroundLast(x, y), cmp.Compare(y.Duration(), x.Duration()))

@@ -85,7 +85,7 @@ func TestFirstScreenNamesApplicationSymptomAndCause(t *testing.T) {
 		change   func(*fsm.Settings)
 		incident func(*testMinute)
 		episodes int
-		want     []string // the first is the first headline
+		want     []string // after the crawler's errors, which are more numerous
 		wantJSON string
 	}{
 		"shorter check timeout": {
@@ -132,7 +132,7 @@ func TestFirstScreenNamesApplicationSymptomAndCause(t *testing.T) {
 					t.Errorf("want %q at the top of the page, and in:\n%s", want, screen)
 				}
 			}
-			wantText(t, r, "2 applications were affected. "+c.want[0], "with 403 by shared.rules[0]", "(none): Refused 1080 requests with 404")
+			wantText(t, r, "2 applications were affected. /wiki, since 21:00:00", "with 403 by shared.rules[0]", "(none): Refused 1080 requests with 404")
 			wantEqual(t, "registrations, under one episode and under Changes", strings.Count(text, "w1 registered"), 2)
 			episodes := r.Applications[1].Episodes
 			if got, err := json.Marshal(episodes); len(episodes) != c.episodes || !strings.Contains(string(got), c.wantJSON) {

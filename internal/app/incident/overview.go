@@ -88,7 +88,7 @@ func (e Episode) Findings() []string {
 	return e.DescribeStandouts()
 }
 
-// compareEpisodes orders episodes by their size, with those last that look like background traffic.
+// compareEpisodes orders episodes by their size, with routine refusals last.
 func compareEpisodes(x, y Episode) int {
 	return cmp.Or(backgroundLast(x, y), cmp.Compare(y.size(), x.size()))
 }
@@ -113,19 +113,9 @@ func (e *Episode) size() uint64 {
 	return e.Failed + e.Outcomes[outcome.ClientError] + e.unknownAbandoned + e.Latency.Slow
 }
 
-// looksLikeBackground reports whether a crawler or a scanner would give the same episode: refusals
-// without a recent change, or errors that name no worker and were there from the start.
-func (b *builder) looksLikeBackground(e *Episode, minutes []Minute, usualClientErrors float64) bool {
-	switch {
-	case e.What == requestsRefused:
-		return b.lastEvent(Interval{e.From.Add(-lookBack), e.From}, isSettingsChange) == nil
-	case e.IsOutage, e.What == sessionsMoved, len(e.Standouts) > 0:
-		return false
-	}
-	baseline := endOfBaseline(minutes)
-	return !e.From.After(latest(baseline, b.From)) && slices.ContainsFunc(minutes, func(m Minute) bool {
-		return !m.Start.After(baseline) && m.symptom(usualClientErrors, false) == e.What
-	})
+// isRoutineRefusal reports whether an episode consists of refusals by settings that have not changed recently.
+func (b *builder) isRoutineRefusal(e *Episode) bool {
+	return e.What == requestsRefused && b.lastEvent(Interval{e.From.Add(-lookBack), e.From}, isSettingsChange) == nil
 }
 
 // addLastEvents sets LastChange and LastWorkerEvent. The episode has started by the given time.
@@ -138,7 +128,7 @@ func (b *builder) addLastEvents(e *Episode, started time.Time, isRelevant func(*
 		if e.What == requestsRefused {
 			return isSettingsChange(c)
 		}
-		return rank(c) == 0 && !c.Refused && isRelevant(c)
+		return rank(c) == 0 && !c.Refused && c.Op != fsm.EventToken && isRelevant(c)
 	})
 	if e.What != sessionsMoved {
 		return
