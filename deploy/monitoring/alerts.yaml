@@ -64,12 +64,12 @@ groups:
         expr: >-
           max by (job, host, context) (quorate_application_affected or quorate_application_problems{code="application_failing"}) > 0
           unless on (job, host, context) ALERTS{alertname="QuorateErrors", alertstate="firing"}
-        for: 5m
+        for: 7m # longer than QuorateErrors needs, so that an outage raises only one alert
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: some requests to {{ $labels.host }}{{ $labels.context }} fail or are abandoned"
           description: >-
-            The failures are too few for a critical alert, or they may be long polls. `quorate status` shows them, and
+            The failures have not reached the thresholds of QuorateErrors, or they may be long polls. `quorate status` shows them, and
             the rule that declares them as expected.
 
   - name: quorate-users
