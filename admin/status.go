@@ -239,6 +239,8 @@ type FailingApplication struct {
 	Workers []string `json:"workers"`
 	// Since is when this replica first found the application at this level.
 	Since time.Time `json:"since"`
+	// Primary is set if the figures cover only the [primary requests](monitoring.md#failing-applications).
+	Primary bool `json:"primary,omitempty"`
 	// BadMinutes is how many of the last 15 minutes had 5% failed requests or more. It is absent below five.
 	BadMinutes int `json:"bad_minutes,omitempty"`
 }

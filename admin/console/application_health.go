@@ -194,6 +194,9 @@ func (a *application) describeRequests() (parts []string) {
 	switch {
 	case f != nil && f.Errors > 0:
 		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
+		if f.Primary {
+			parts = append(parts, "background traffic is left out")
+		}
 		if f.Cause != outcome.Unknown {
 			parts = append(parts, f.Cause.Meaning())
 		}

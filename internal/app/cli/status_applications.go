@@ -21,7 +21,7 @@ const (
 	// ones that it lists.
 	maxExplained = 10
 	// maxSourceSearch limits all searches together, because the status is needed most when replicas hang.
-	maxSourceSearch = 3 * time.Second
+	maxSourceSearch = 5 * time.Second
 )
 
 // failureSources holds where most of each application's failures come from, as far as that is known.
@@ -38,11 +38,13 @@ func (g *globals) findFailureSources(ctx context.Context, s *admin.Status) failu
 			continue
 		}
 		found, _, err := g.searchRequests(ctx, query)
-		switch {
-		case endpoint.CodeOf(err) == endpoint.Forbidden:
+		switch code := endpoint.CodeOf(err); {
+		case code == endpoint.Unauthorized, code == endpoint.Forbidden:
 			sources[id] = &failuresource.Source{Finding: "With the drain role, the status also shows whether one path or client accounts for these requests."}
 			return sources
-		case err == nil:
+		case err != nil:
+			sources[id] = &failuresource.Source{Finding: "The search for their main path or client did not finish. Run `quorate requests --top errors`."}
+		default:
 			sources[id] = failuresource.Find(id, found.Requests)
 		}
 	}
@@ -65,7 +67,7 @@ func printAffected(w io.Writer, list []admin.FailingApplication, sources failure
 	for _, f := range list[:min(len(list), maxExplained)] {
 		name := f.Host + f.Context
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+textfmt.Plain(name+" is affected: "+statusline.DescribeFailures(&f)), "  "))
-		fmt.Fprintln(w, "  To list them: "+textfmt.Command("quorate", "requests").Flag("--context", name).Flag("--outcome", "failed").String())
+		fmt.Fprintln(w, "  To list them: "+textfmt.Command("quorate", "requests").Flag("--context", name).Flag("--outcome", "failed").Switch("--judged", true).String())
 		sources.print(w, f.Host, f.Context)
 	}
 	if more := len(list) - maxExplained; more > 0 {

@@ -1,9 +1,14 @@
 package cli
 
 import (
+	"encoding/json"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/testutil/servertest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -20,5 +25,25 @@ func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {
 		return len(s.Status(t).Workers.Failing) > 0
 	})
 	runAgainst(s, "status").want(t, 3, "Degraded: /shop is failing.")
+	runAgainst(s, "status").want(t, 3, `- {path: "/shop/", when: [{field: host, equals: `)
 	runAgainst(s, "status --wait 1m").want(t, 0, "/shop is failing")
+}
+
+func TestStatusSaysWhyItCannotNameTheSourceOfFailures(t *testing.T) {
+	t.Parallel()
+	status := admin.Status{Cluster: admin.Cluster{ID: "a", Leader: "lb1", Healthy: true}}
+	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop", Errors: 9, Requests: 99, Cause: outcome.WorkerError}}
+	for code, want := range map[endpoint.Code]string{endpoint.Unauthorized: "With the drain role", endpoint.NotFound: "did not finish"} {
+		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			if r.URL.Path == "/api/v1/status" {
+				json.NewEncoder(w).Encode(status)
+				return
+			}
+			w.WriteHeader(code.Status())
+			json.NewEncoder(w).Encode(endpoint.Error{Code: code, Detail: "refused"})
+		}))
+		defer api.Close()
+		runOffline("status --addr "+api.Listener.Addr().String()).want(t, 0, want)
+	}
 }

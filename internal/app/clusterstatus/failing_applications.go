@@ -131,7 +131,7 @@ func sumErrors(members []raftnode.Member) map[appid.ID]*applicationCounts {
 
 func (c *applicationCounts) describe(id appid.ID, v errorrate.Verdict, since time.Time) admin.FailingApplication {
 	f := admin.FailingApplication{Context: string(id.Path), Host: id.Host, Requests: v.Requests, Errors: v.Errors, Cause: v.Cause,
-		Workers: []string{}, Since: since.UTC()}
+		Workers: []string{}, Since: since.UTC(), Primary: v.IsOfPrimary}
 	if v.Errors > 0 {
 		slices.SortFunc(c.workers, textfmt.Natural)
 		f.Workers = append(f.Workers, slices.Compact(c.workers)...)

@@ -13,7 +13,10 @@ import (
 func DescribeFailures(f *admin.FailingApplication) string {
 	text := fmt.Sprintf("%d of %d requests failed in the last minute", f.Errors, f.Requests)
 	if f.Errors == 0 {
-		text = "no request failed in the last minute"
+		text = "no unexpected failure in the last minute"
+	}
+	if f.Primary {
+		text += " (background traffic is left out)"
 	}
 	if len(f.Workers) > 0 {
 		text += ", most recently on " + textfmt.Some(f.Workers, 3)

@@ -57,6 +57,8 @@ type Verdict struct {
 	Level Level
 	// Errors and Requests are the figures on which the level rests.
 	Errors, Requests uint64
+	// IsOfPrimary is set if these figures leave out the background requests.
+	IsOfPrimary bool
 	// Cause is the most frequent outcome of the errors, or Unknown.
 	Cause outcome.Kind
 	// IsBadMinute is set if the share of failed requests is that of a failing application, however few they are.
@@ -80,6 +82,7 @@ func Judge(m *Minute) Verdict {
 	isBadMinute := v.IsBadMinute || alone.IsBadMinute
 	if alone.Level > v.Level {
 		v = alone
+		v.IsOfPrimary = background.total() > 0
 	}
 	v.IsBadMinute, v.IsPersistent = isBadMinute, m.BadMinutes >= minBadMinutes
 	if v.IsPersistent {

@@ -69,7 +69,7 @@ var table = [NumKinds]struct {
 	Maintenance:  {"maintenance", 0, "the application was in maintenance mode"},
 	Refused:      {"refused", 0, "a rule, a limit or authentication refused the request, or nothing is at its path"},
 	Local:        {"local", 0, "the replica sent a file or a redirect"},
-	Hung:         {"hung", workerFault, "the client gave up waiting, and the request was no long poll"},
+	Hung:         {"hung", workerFault, "the client gave up waiting, and the request was not a long poll"},
 }
 
 // OfStatus returns the kind of a worker's complete response. Any client can obtain 501 from a healthy
