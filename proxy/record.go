@@ -164,7 +164,7 @@ func (r *record) summarize(x *exchange) {
 	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
 	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, string(r.application.Path), r.Worker, r.RouteChanged || d.Changed
 	s.GRPCStatus, s.Site, s.Kind = r.GRPCStatus, r.application.Host, r.Outcome
-	s.SessionRoute, s.TraceID, s.Exempt = "", "", d.Exempt
+	s.SessionRoute, s.TraceID, s.Exempt = "", "", r.class == outcome.Exempt
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID
 	}

@@ -9,6 +9,8 @@ import (
 // class returns what the request's outcome shows about its application.
 func (x *exchange) class() outcome.Class {
 	switch {
+	case x.attempt.decision.Exempt && x.result.attempts == 0: // no rule excuses a wait for a worker or a slot
+		return outcome.Background
 	case x.attempt.decision.Exempt:
 		return outcome.Exempt
 	case isAssetPath(x.facts.Path.Match), x.isMonitor():

@@ -31,13 +31,14 @@ func TestExemptFailureIsCountedButNotJudged(t *testing.T) {
 	series := gatherSeries(t, r.Proxy)
 	judged, err := requestlog.ParseQuery(url.Values{"judged": {"true"}}, "lb1", time.Now())
 	for consumer, isExcused := range map[string]bool{
-		"deployment":     r.Table().RolloutOutcomes()[0].Old.Requests() == 0,
-		"alert":          series["quorate_application_judged_requests_total{class=background,context=/,result=ok}"] == 1,
-		"latency":        series["quorate_application_request_duration_seconds{context=/}"] == 0,
-		"status":         r.ApplicationErrors()[0].Exempt[outcome.WorkerError] == 1,
-		"history":        r.ApplicationResponses()[id].Exempt[outcome.WorkerError] == 1,
-		"console":        r.Hour().Minute.Sites["/"].Excused == 1,
-		"request search": err == nil && r.Requests(judged).Matched == 0,
+		"deployment":      r.Table().RolloutOutcomes()[0].Old.Requests() == 0,
+		"alert":           series["quorate_application_judged_requests_total{class=background,context=/,result=ok}"] == 1,
+		"latency":         series["quorate_application_request_duration_seconds{context=/}"] == 0,
+		"status":          r.ApplicationErrors()[0].Exempt[outcome.WorkerError] == 1,
+		"history":         r.ApplicationResponses()[id].Exempt[outcome.WorkerError] == 1,
+		"list of workers": r.ApplicationErrors()[0].Workers == nil,
+		"console":         r.Hour().Minute.Sites["/"].Excused == 1,
+		"request search":  err == nil && r.Requests(judged).Matched == 0,
 	} {
 		if !isExcused {
 			t.Errorf("the %s judges the request", consumer)
@@ -92,6 +93,16 @@ func TestAssetsAreKnownByTheirExtension(t *testing.T) {
 	for path, want := range map[string]bool{"/a.css": true, "/a.b.woff2": true, "/a.jsp": false, "/a.json": false, "/a.js/x": false, "": false} {
 		if got := isAssetPath(path); got != want {
 			t.Errorf("%q: got %t", path, got)
+		}
+	}
+}
+
+func TestRuleExemptsOnlyARequestThatWasForwarded(t *testing.T) {
+	for attempts, want := range map[int32]outcome.Class{0: outcome.Background, 1: outcome.Exempt} {
+		x := new(exchange)
+		x.attempt.decision.Exempt, x.result.attempts = true, attempts
+		if got := x.class(); got != want {
+			t.Errorf("after %d attempts: got the class %d, want %d", attempts, got, want)
 		}
 	}
 }

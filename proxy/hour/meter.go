@@ -120,6 +120,7 @@ func (m *Meter) AddInClass(class outcome.Class, kind outcome.Kind, took time.Dur
 		m.otherClasses().background[kind].Add(1)
 	case outcome.Exempt:
 		m.otherClasses().exempt[kind].Add(1)
+		worker = nil // the status must not name it for the failures of other requests
 	}
 	if kind.FailsUser() {
 		m.blamed[m.errors.Add(1)%uint32(len(m.blamed))].Store(worker)
