@@ -178,13 +178,13 @@ func TestOnlyNewRefusalsAndOwnSessionsAreEpisodes(t *testing.T) {
 	}
 }
 
-func TestFailuresThatStartWithThePeriodPrecedeOlderOnes(t *testing.T) {
+func TestLargestFailureComesFirstHoweverOldItIs(t *testing.T) {
 	dir := noisyHistory(t, nil, func(m *testMinute) {
 		if m.number >= 5 {
 			m.count(outcome.WorkerError, 9)
 		}
 	})
-	wantText(t, build(t, dir, "21:05:00", "21:12:00"), "affected. /shop, since 21:05:00")
+	wantText(t, build(t, dir, "21:05:00", "21:12:00"), "affected. /wiki, since 21:05:00", "210 of 910 requests failed /shop, since 21:05:00")
 }
 
 func TestPauseOfDisruptionsIsNoEpisode(t *testing.T) {
