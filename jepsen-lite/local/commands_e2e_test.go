@@ -37,6 +37,9 @@ func TestWorkloadHasEveryStateMachineCommand(t *testing.T) {
 		for _, a := range operatorActions {
 			a.do(l, ctx, l.rng)
 		}
+		for range 10 { // a draw can select a zoned worker or an unchanged weight, which logs nothing
+			l.changeWeight(ctx, l.rng)
+		}
 		for _, name := range []string{"restart-worker", "lose-application", "stop-site", "roll", "next-release", "undo", "join"} {
 			if err := l.runFault(ctx, name); err != nil {
 				return err
