@@ -132,7 +132,8 @@ func endOfBaseline(minutes []Minute) (end time.Time) {
 		if m.Outcomes[outcome.Refused] > 0 && len(m.Refusals) == 0 { // release 0.6.0 recorded no causes
 			continue
 		}
-		if requests += m.Requests; requests >= minErrors {
+		requests += m.Requests
+		if requests >= minErrors {
 			break
 		}
 	}
