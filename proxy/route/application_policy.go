@@ -1,8 +1,6 @@
 package route
 
 import (
-	"cmp"
-
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -22,10 +20,7 @@ func (e *selection) useApplicationPolicy(f *Request) {
 	if p.withoutOwnCookie != nil && !e.hasWorkerWithCookie() {
 		p = p.withoutOwnCookie
 	}
-	if p != e.policy {
-		e.policy, e.session, e.sessionRoute = p, session{}, sessionRoute{}
-		e.readSession(f)
-	}
+	e.usePolicy(f, p)
 }
 
 // contextWithSessionSettings returns a context of the request whose application overrides the
@@ -75,7 +70,9 @@ func (c *Context) applicationPolicy(of *Policy) *Policy {
 func (p *Policy) withApplication(a *fsm.Application) *Policy {
 	next := *p
 	next.derivedFrom, next.application = p, a
-	next.Cookie = cmp.Or(a.RouteCookie, p.Cookie)
+	if a.RouteCookie != "" {
+		next.Cookie, next.isCookieDeclared = a.RouteCookie, true
+	}
 	if a.Failover != nil {
 		next.Force = p.Sticky && !*a.Failover
 		next.forced = next.Force
@@ -112,9 +109,8 @@ func (p *Policy) setsFailover() bool { return p.application != nil && p.applicat
 
 // mayFailOver reports whether the session can leave its domain. StickySessionForce comes from
 // self-registered workers and applies only to their sessions. The sessions of a static worker are
-// pinned only by a shared setting. An application's setting does not pin the session of another
-// application, whose cookie the browser may send too.
+// pinned only by a shared setting.
 func (e *selection) mayFailOver() bool {
 	p := e.policy
-	return !p.Force || !p.forced && e.node != nil && e.node.Record().Config.Fixed || e.kind == sessionForeign && p.setsFailover()
+	return !p.Force || (!p.forced && e.node != nil && e.node.Record().Config.Fixed)
 }

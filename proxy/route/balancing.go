@@ -36,7 +36,6 @@ type ordering struct {
 	cursor      cursor // for methodRoundRobin
 	sessionHash uint64 // for methodRendezvous
 	weighted    bool   // for methodRendezvous
-	rampTime    int64  // for methodRendezvous; 0 if slow start does not apply
 }
 
 func (e *selection) newOrdering() ordering {
@@ -45,10 +44,7 @@ func (e *selection) newOrdering() ordering {
 	case methodRoundRobin:
 		o.cursor = e.loadCursor()
 	case methodRendezvous:
-		if e.kind == sessionForeign {
-			o.rampTime = e.table.roundRobin.rampTime()
-		}
-		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted || o.rampTime != 0
+		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted
 	}
 	return o
 }
@@ -57,7 +53,7 @@ func (e *selection) newOrdering() ordering {
 func (o *ordering) score(c *candidate) uint64 {
 	if o.method == methodRendezvous {
 		if o.weighted {
-			return weightedRendezvousScore(o.sessionHash, c, o.rampTime)
+			return weightedRendezvousScore(o.sessionHash, c)
 		}
 		return rendezvousScore(o.sessionHash, c)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unique"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
@@ -168,8 +169,10 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	}
 	if n.Removed == 0 {
 		next.balancer, next.cookie = b.balancerByName(n.Config.Balancer), affinityCookieOf(n)
+		next.names = unique.Make(sessionNamesOf(n))
 	}
-	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.matchesNode(n) {
+	hasSameSettings := old.balancer == next.balancer && old.cookie == next.cookie && old.names == next.names
+	if had && old.node == next.node && hasSameSettings && old.matchesNode(n) {
 		next = old // the contexts are unchanged, so reuse the compiled worker
 	} else {
 		if next.balancer != nil {
@@ -272,6 +275,7 @@ func (w *worker) addEntry(names *aliasSet, host *string, at contextID, key int64
 		aliases:   names,
 		host:      host,
 		id:        at,
+		names:     w.names,
 	})
 }
 
@@ -335,7 +339,7 @@ func (b *builder) replaceEntries(old, next *worker) {
 		default:
 			x, y := &was[0], &is[0]
 			y.context = x.context
-			if x.status != y.status || x.hasCookie != y.hasCookie || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
+			if x.status != y.status || x.hasCookie != y.hasCookie || x.names != y.names || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
 				b.removeEntry(old.balancer, x)
 				b.insertEntry(next.balancer, y)
 			}
@@ -357,6 +361,9 @@ func compareFirst(a, b []entry) int {
 
 func (b *builder) insertEntry(to *Balancer, x *entry) {
 	b.resolveApplication(to, x)
+	if x.names.Value().isCustom() {
+		b.customNameCount++
+	}
 	path := string(x.id.path)
 	g, ok := b.paths.get(path)
 	if !ok {
@@ -371,6 +378,9 @@ func (b *builder) removeEntry(from *Balancer, x *entry) {
 	g, ok := b.paths.get(path)
 	if !ok {
 		return
+	}
+	if x.names.Value().isCustom() {
+		b.customNameCount--
 	}
 	if g = g.withoutEntry(b.cow, from, x); g != nil {
 		b.noteDeparture(g, from, x)

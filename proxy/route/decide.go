@@ -316,6 +316,9 @@ func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
 	d.hasSession = !e.startsSession() || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
+	if e.basePolicy != nil && !d.Sticky && !d.Strip { // StripSession needs the names in the request
+		d.Policy = e.policyOf(d.Node)
+	}
 	if e.table.trials.byPath != nil {
 		d.joinRoll(e, f)
 	}

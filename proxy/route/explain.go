@@ -206,6 +206,9 @@ func (tr *trace) addSession(e *selection) {
 	if e.session.skippedExpired {
 		tr.add("session", "%s is ignored: it was last used more than session_timeout ago, and its worker accepts no new sessions", e.policy.OwnCookie)
 	}
+	if r := e.session.skippedRoute; r != "" {
+		tr.add("session", "the ID with route %s is ignored: that worker does not have this application, so the ID belongs to another one", r)
+	}
 	name := e.policy.PathParam
 	switch {
 	case e.session.fromAffinity:

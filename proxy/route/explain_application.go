@@ -25,8 +25,6 @@ func (e *selection) describeFailover() string {
 		allows, forbids = "the application's failover is true", "the application's failover is false"
 	}
 	switch {
-	case e.kind == sessionForeign && e.policy.setsFailover():
-		return "the session belongs to another application"
 	case e.mayFailOver():
 		return allows + ": sessions can fail over"
 	case e.domain != "":

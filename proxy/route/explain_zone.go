@@ -18,8 +18,6 @@ func (tr *trace) addZone(e *selection, preferred zonePreference, flow *zones.Flo
 		tr.add("zone", "the application has `locality: off`, so all zones are used alike")
 	case preferred.kind == preferSessionZone:
 		tr.add("zone", "%s is in %s, so the session stays there if possible", e.route, preferred.name)
-	case e.method() == methodRendezvous && e.kind == sessionForeign:
-		tr.add("zone", "the session belongs to another application, so all zones are used alike")
 	case e.method() == methodRendezvous:
 		tr.add("zone", "the zone of %s is not known, so all zones are used alike", e.wantedRoute())
 	case !e.table.zones.locality.HasReplica():

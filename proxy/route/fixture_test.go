@@ -111,6 +111,9 @@ func dumpTable(t *Table) string {
 					lines = append(lines, "on and at differ")
 				}
 			}
+			for j, u := range p.names {
+				lines = append(lines, fmt.Sprintf("%s %d names %d: %v for %d", path, i, j, u.sessionNames, u.candidates))
+			}
 			for j, c := range slices.Concat(p.enabled, p.notEnabled) {
 				lines = append(lines, fmt.Sprintf("%s %d %s#%d %v %t %d/%d %d: %s %x %s %s", path, i, p.balancer.Name, p.balancer.Number,
 					p.aliases.names, p.aliases.exclusive, len(p.enabled), p.disabledCount, j, c.node.Route, c.key, c.status, c.context.Path))
@@ -138,6 +141,6 @@ func dumpTable(t *Table) string {
 	for _, r := range t.rules.List {
 		fmt.Fprintln(&b, r.Rule)
 	}
-	fmt.Fprintln(&b, t.depths)
+	fmt.Fprintln(&b, t.depths, t.customNameCount)
 	return b.String()
 }

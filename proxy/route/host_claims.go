@@ -77,7 +77,8 @@ func parentWildcard(name string) string {
 // workers claimed that name.
 func (d *Decision) keepEarlierSession(t *Table, f *Request, tr *trace) {
 	name, known := t.aliasForHost(f.host)
-	if !known || d.Sticky || d.Balancer != nil && d.Wanted == "" {
+	mayHaveSession := len(f.Cookies) > 0 || f.Path.inner().HasParams()
+	if !known || d.Sticky || !mayHaveSession {
 		return
 	}
 	var earlier Decision

@@ -56,8 +56,6 @@ func (e *selection) ignoresZones() bool {
 // sessionZone returns the zone of the session's worker, which can have been removed, or "".
 func (e *selection) sessionZone() string {
 	switch {
-	case e.kind == sessionForeign: // the zone of another application's worker may lack capacity for this one
-		return ""
 	case e.node != nil:
 		return e.node.Zone()
 	case e.known:

@@ -459,12 +459,14 @@ func TestCookieOfAnotherApplicationDoesNotSelectItsZone(t *testing.T) {
 		config.Host = "10.1.0.1"
 		c.apply(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "portal", Config: config},
 			appCommand(fsm.OpEnable, "portal", "localhost", "/"), statusCommand("portal", 100))
-		x := traffic{byWorker: map[string]int{}, total: 1000}
-		for id := range x.total {
-			x.byWorker[c.send(1+id%2, pathRequest("/shop", fmt.Sprintf("JSESSIONID=%d.portal", id)))]++
-		}
-		if x.highestShare() > 0.17 {
-			t.Errorf("the workers received %v", x.byWorker)
+		for id := range 100 {
+			replica, f := 1+id%2, pathRequest("/shop", fmt.Sprintf("JSESSIONID=%d.portal", id))
+			if !Decide(c.replicas[replica-1].table, f).isDemand {
+				t.Fatal("the request does not count as demand, so a small zone would be overloaded")
+			}
+			if got := c.send(replica, f); !strings.HasPrefix(got, fmt.Sprintf("dc%d-", replica)) {
+				t.Fatalf("the replica in dc%d selected %s", replica, got)
+			}
 		}
 	})
 }
@@ -654,7 +656,7 @@ func TestZoneIsExplainedForForeignSessionsAndVersions(t *testing.T) {
 	runZoned(t, []int{1}, func(c *zonedCluster) {
 		w, foreign := c.replicas[0], pathRequest("/shop", "JSESSIONID=a.w9")
 		w.start(c.t, 9, "localhost", 100, "/")
-		wantSteps(c.t, w.table, foreign, "zone", "the session belongs to another application, so all zones are used alike")
+		wantSteps(c.t, w.table, foreign, "zone", atHome)
 		w.change(c.t, func(s *fsm.Settings) { s.Deterministic = false })
 		wantSteps(c.t, w.table, foreign, "zone", atHome)
 

@@ -33,6 +33,7 @@ type hostGroup struct {
 	id            uint64      // see hostGroupID
 	disabledCount int         // number of disabled contexts in notEnabled
 	cookieCount   int         // number of candidates whose worker has an affinity cookie
+	names         []nameUse   // see countNames
 	notEnabled    []candidate // all other contexts, sorted by key
 	owner         *cowToken
 }
@@ -132,6 +133,7 @@ func (g *pathGroup) insert(e *cowToken, b *Balancer, x *entry) *pathGroup {
 	if x.hasCookie {
 		p.cookieCount++
 	}
+	p.countNames(x.names, +1)
 	g.sort()
 	return g
 }
@@ -160,6 +162,7 @@ func (g *pathGroup) remove(e *cowToken, b *Balancer, x *entry) *pathGroup {
 	if x.hasCookie {
 		p.cookieCount--
 	}
+	p.countNames(x.names, -1)
 	if len(p.enabled)+len(p.notEnabled) == 0 {
 		g.hostGroups = slices.Delete(g.hostGroups, i, i+1)
 	}
@@ -191,6 +194,7 @@ func (g *pathGroup) sort() {
 func (p *hostGroup) makeMutable(e *cowToken) {
 	if p.owner != e {
 		p.ranks, p.enabled, p.notEnabled, p.owner = cloneWithSpare(p.ranks), cloneWithSpare(p.enabled), cloneWithSpare(p.notEnabled), e
+		p.names = slices.Clone(p.names)
 	}
 }
 

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,11 +18,12 @@ type removedContexts struct {
 	// Contexts that share a slot share the later time, which can only prolong a drain.
 	ended [1024]atomic.Int64
 
-	// removedAt holds the leader time of each removal in Unix ms, by contextHash. Reading it takes no lock.
-	removedAt sync.Map
+	// keptUntil holds the leader time at which each removal is forgotten, in Unix ms, by contextHash.
+	// Reading it takes no lock.
+	keptUntil sync.Map
 
 	mu       sync.Mutex // serializes add and prune
-	prunedAt int64      // leader time at which old entries were last deleted from removedAt
+	prunedAt int64      // leader time at which old entries were last deleted from keptUntil
 }
 
 // contextHash identifies a worker's context in 64 bits, so that a removal costs little memory
@@ -32,10 +34,16 @@ func hashContext(r fsm.JVMRoute, p fsm.Path) contextHash {
 	return contextHash(mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r))))
 }
 
-// failoverMemory is how long the sessions of a removed context are told apart from foreign ones.
-const failoverMemory = 5 * time.Minute
+const (
+	minFailoverMemory     = 5 * time.Minute  // as long as the state remembers the domain of a removed worker
+	defaultSessionTimeout = 30 * time.Minute // the default of Tomcat, WildFly and Spring Boot
+)
 
-func isRecent(at, now int64) bool { return now-at < failoverMemory.Milliseconds() }
+// failoverMemory returns how long the sessions of a removed context are told apart from those of other
+// applications, in ms. After that, a session that has not failed over has expired.
+func failoverMemory(a *fsm.Application) int64 {
+	return max(cmp.Or(a.SessionTimeout, defaultSessionTimeout.Milliseconds()), minFailoverMemory.Milliseconds())
+}
 
 func (s *removedContexts) endedSlot(r fsm.JVMRoute, p fsm.Path) *atomic.Int64 {
 	return &s.ended[hashContext(r, p)%contextHash(len(s.ended))]
@@ -47,7 +55,9 @@ func (s *removedContexts) add(r fsm.JVMRoute, c *Context, now int64) {
 	defer s.mu.Unlock()
 	ended := s.endedSlot(r, c.Path)
 	ended.Store(max(ended.Load(), c.ended.Load()))
-	s.removedAt.Store(hashContext(r, c.Path), now)
+	until := now + failoverMemory(c.Application())
+	s.keptUntil.Store(hashContext(r, c.Path), until)
+	s.keptUntil.Store(hashContext(r, anyPath), until)
 }
 
 // prune forgets the removals that are no longer recent at the leader time now, at most once a minute.
@@ -57,22 +67,24 @@ func (s *removedContexts) prune(now int64) {
 	if now >= s.prunedAt && now-s.prunedAt < time.Minute.Milliseconds() {
 		return
 	}
-	for hash, at := range s.removedAt.Range {
-		if !isRecent(at.(int64), now) {
-			s.removedAt.Delete(hash)
+	for hash, until := range s.keptUntil.Range {
+		if now >= until.(int64) {
+			s.keptUntil.Delete(hash)
 		}
 	}
 	s.prunedAt = now
 }
 
-// unknownPath stands for the contexts that a worker removed before this replica knew it.
-const unknownPath = ""
+const (
+	unknownPath = ""  // stands for the contexts that a worker removed before this replica knew it
+	anyPath     = "*" // stands for any context that this replica has seen a worker remove
+)
 
 // addMissed is for a worker that is new to the table. One that has been in service but has no contexts is
 // probably shutting down, and removed them before this replica started.
 func (s *removedContexts) addMissed(n *fsm.Node) {
 	if !n.New && len(n.VHosts) == 0 {
-		s.add(n.Route, &Context{Path: unknownPath}, n.Modified)
+		s.keptUntil.Store(hashContext(n.Route, unknownPath), n.Modified+minFailoverMemory.Milliseconds())
 	}
 }
 
@@ -86,6 +98,6 @@ func (t *Table) recentlyHad(route, path string) bool {
 }
 
 func (t *Table) recentlyRemoved(route, path string) bool {
-	at, ok := t.removed.removedAt.Load(hashContext(fsm.JVMRoute(route), fsm.Path(path)))
-	return ok && isRecent(at.(int64), t.state.Time())
+	until, ok := t.removed.keptUntil.Load(hashContext(fsm.JVMRoute(route), fsm.Path(path)))
+	return ok && t.state.Time() < until.(int64)
 }

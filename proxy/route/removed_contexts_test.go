@@ -9,14 +9,20 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
+func contextWithDefaults(path fsm.Path) *Context {
+	c := &Context{Path: path}
+	c.application.Store(new(fsm.Application))
+	return c
+}
+
 func TestOldRemovalsAreForgotten(t *testing.T) {
 	var removed removedContexts
-	recent := int(failoverMemory / time.Second)
-	for second := range 10 * recent {
+	recent := int(defaultSessionTimeout / time.Second)
+	for second := range 3 * recent {
 		removed.prune(int64(second) * 1000)
-		removed.add("w1", &Context{Path: fsm.Path("/" + strconv.Itoa(second))}, int64(second)*1000)
+		removed.add("w1", contextWithDefaults(fsm.Path("/"+strconv.Itoa(second))), int64(second)*1000)
 		got := 0
-		for range removed.removedAt.Range {
+		for range removed.keptUntil.Range {
 			got++
 		}
 		if least, most := min(second+1, recent), 2*recent; got < least || got > most {
@@ -47,10 +53,10 @@ func TestUpdatesPruneRemovalsOnceAMinute(t *testing.T) {
 		after  time.Duration
 		isKept bool
 	}{{0, false}, {time.Minute - time.Second, true}, {time.Second, false}} {
-		w.table.removed.add("w1", &Context{Path: "/shop"}, 0)
+		w.table.removed.add("w1", contextWithDefaults("/shop"), w.now-defaultSessionTimeout.Milliseconds())
 		w.now += c.after.Milliseconds()
 		w.start(t, 2, "localhost", 100, "/")
-		if _, isKept := w.table.removed.removedAt.Load(hashContext("w1", "/shop")); isKept != c.isKept {
+		if _, isKept := w.table.removed.keptUntil.Load(hashContext("w1", "/shop")); isKept != c.isKept {
 			t.Errorf("%+v: got %t", c, isKept)
 		}
 	}
@@ -59,9 +65,9 @@ func TestUpdatesPruneRemovalsOnceAMinute(t *testing.T) {
 func TestRemovalsArePrunedAfterTheClockIsSetBack(t *testing.T) {
 	var removed removedContexts
 	removed.prune(time.Hour.Milliseconds())
-	removed.add("w1", &Context{Path: "/shop"}, 0)
-	removed.prune(failoverMemory.Milliseconds())
-	if _, isKept := removed.removedAt.Load(hashContext("w1", "/shop")); isKept {
+	removed.add("w1", contextWithDefaults("/shop"), 0)
+	removed.prune(defaultSessionTimeout.Milliseconds())
+	if _, isKept := removed.keptUntil.Load(hashContext("w1", "/shop")); isKept {
 		t.Error("the removal is kept")
 	}
 }
@@ -71,7 +77,7 @@ func TestOnlyARecentlyRemovedContextCountsAsRecent(t *testing.T) {
 	w.start(t, 1, "localhost", 100, "/shop")
 	w.table = Compile(w.state, Options{})
 	w.apply(t, appCommand(fsm.OpRemove, "w1", "localhost", "/shop"))
-	w.now += failoverMemory.Milliseconds() - 1
+	w.now += defaultSessionTimeout.Milliseconds() - 1
 	w.start(t, 2, "localhost", 100, "/")
 	if shop, other := w.table.recentlyHad("w1", "/shop"), w.table.recentlyHad("w1", "/other"); !shop || other {
 		t.Errorf("got %t for /shop and %t for /other", shop, other)
@@ -80,5 +86,13 @@ func TestOnlyARecentlyRemovedContextCountsAsRecent(t *testing.T) {
 	w.start(t, 3, "localhost", 100, "/")
 	if w.table.recentlyHad("w1", "/shop") {
 		t.Error("the removal is still recent")
+	}
+}
+
+func TestRemovalIsRememberedForTheSessionTimeout(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{0: 30 * time.Minute, time.Second: 5 * time.Minute, time.Hour: time.Hour} {
+		if got := failoverMemory(&fsm.Application{SessionTimeout: timeout.Milliseconds()}); got != want.Milliseconds() {
+			t.Errorf("with session_timeout %s: got %d ms, want %s", timeout, got, want)
+		}
 	}
 }

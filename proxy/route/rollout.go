@@ -70,6 +70,7 @@ func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
 	a, r := &d.assignment, d.assignment.trial.rollout
 	wanted, why := a.want(e, f, tr != nil)
 	e.rollout, e.version = r.Rollout, wanted
+	e.skipsZeroWeight = wanted == fsm.NewVersion && e.table.weighted && !e.known && !r.isTester(f) && e.hasAvailableWorker(fsm.OldVersion)
 	if _, pass := e.scanCandidates(passCount); pass > passStandby && (wanted == fsm.NewVersion || r.Percent() > 0) {
 		e.version = fsm.OldVersion + fsm.NewVersion - wanted
 		if _, other := e.scanCandidates(pass); other == passCount {
@@ -79,10 +80,26 @@ func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
 	a.Drawn = a.Drawn && e.version == wanted
 	if tr != nil {
 		tr.add("rollout", "%s; %s: %s version", r.Rollout, why, versionNames[wanted])
-		if e.version != wanted {
+		if e.version != wanted && e.hasAvailableWorker(wanted) {
+			tr.add("rollout", "the available workers of that version have weight 0%%, so the %s one is used", versionNames[e.version])
+		} else if e.version != wanted {
 			tr.add("rollout", "that version has no available worker, so the %s one is used", versionNames[e.version])
 		}
 	}
+}
+
+// hasAvailableWorker reports whether a version has a reachable worker, of any weight, that accepts new sessions.
+func (e *selection) hasAvailableWorker(v fsm.Version) bool {
+	x := *e
+	x.version, x.skipsZeroWeight = v, false
+	best, _ := x.scanCandidates(passStandby + 1)
+	return best != nil
+}
+
+// suitsRollout reports whether the request's rollout lets it go to n.
+func (e *selection) suitsRollout(n *Node) bool {
+	isSkippedCanary := e.skipsZeroWeight && e.version == fsm.NewVersion && n.Weight() == 0
+	return !isSkippedCanary && e.rollout.VersionOf(n.Record()) == e.version
 }
 
 // divertFromFullVersion replaces a selected worker of the new version that has no free slot with one of the
@@ -111,7 +128,7 @@ func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Versio
 	switch {
 	case r.State == fsm.RolloutRolledBack:
 		return fsm.OldVersion, "all new sessions"
-	case e.known && e.kind != sessionForeign:
+	case e.known:
 		return r.VersionIn(fsm.JVMRoute(e.route), e.domain), "the session stays on its version"
 	case r.isTester(f):
 		return fsm.NewVersion, "a tester"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -230,4 +231,30 @@ func TestLostRolloutOfAnotherSiteDoesNotOverrideForce(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", host, d.Why, want)
 		}
 	}
+}
+
+func TestCanaryWithWeightZeroGetsNoNewVisitors(t *testing.T) {
+	w := startRollout(t, 1)
+	want := func(who string, percent float64, cookies ...string) {
+		t.Helper()
+		if got := w.percentAtNew(withCookies(cookies...)); math.Round(got*100) != percent*100 {
+			t.Errorf("%s: the canary received %.2f%%, want %.0f%%", who, got, percent)
+		}
+	}
+	w.apply(t, fsm.SetWeight("w1", 0))
+	for range 2 {
+		w.act(t, fsm.RolloutPromote)
+		want("new visitors", 0)
+		want("sessions of lost workers", 0, "JSESSIONID=1.gone")
+		want("its own sessions", 100, "JSESSIONID=1.w1")
+		want("testers", 100, "beta=1")
+	}
+	reason := Step{"rollout", "the available workers of that version have weight 0%, so the old one is used"}
+	if steps := Explain(w.table, pathRequest("/shop")).Steps; !slices.Contains(steps, reason) {
+		t.Errorf("%q is not among %q", reason, steps)
+	}
+	w.apply(t, statusCommand("w2", 0))
+	want("beside an old standby", 0)
+	w.apply(t, statusCommand("w2", -1))
+	want("without an old worker", 100)
 }

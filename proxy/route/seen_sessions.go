@@ -51,8 +51,8 @@ func (d *Decision) RecordSession(f *Request, created string, at time.Duration) {
 		}
 	}
 	id := cmp.Or(created, d.Session)
-	if s := (session{affinitySeen: maxAffinityEntries}); id == "" && s.next(f, d.Policy) {
-		id = s.base // the request was not routed by its session ID
+	if s := (session{affinitySeen: maxAffinityEntries}); id == "" && d.Policy.OwnCookie != "" && s.next(f, d.Policy) {
+		id = s.base // the request was routed by the affinity cookie
 	}
 	if id != "" && id != d.Node.Route { // a cookie with only the route identifies no session
 		t.Add(id, at)

@@ -15,6 +15,7 @@ type selection struct {
 	hostGroups []hostGroup
 	balancer   *Balancer
 	policy     *Policy
+	basePolicy *Policy     // the policy without the names of the workers; set by chooseAmongNames
 	reservedBy *rules.Rule // the rule that reserves the balancer for other clients, or nil
 
 	session    session
@@ -25,10 +26,11 @@ type selection struct {
 	version fsm.Version
 	zone    zonePreference
 
-	capacity     capacity // set by skipFull
-	skipsFull    bool     // workers without capacity are skipped; set by skipFull
-	skipsCold    bool     // cold workers are skipped; set by skipCold
-	skipOutliers bool     // suspected outliers are skipped; set by divertFromOutlier
+	capacity        capacity // set by skipFull
+	skipsFull       bool     // workers without capacity are skipped; set by skipFull
+	skipsCold       bool     // cold workers are skipped; set by skipCold
+	skipOutliers    bool     // suspected outliers are skipped; set by divertFromOutlier
+	skipsZeroWeight bool     // workers of the new version with weight 0% are skipped; set by chooseVersion
 
 	checks checkVerdict // computed on first use; see verdict
 
@@ -161,7 +163,7 @@ func (e *selection) isSkippedOutlier(c *candidate) bool {
 // passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *selection) passOf(c *candidate) int {
 	class := c.node.class()
-	if class >= classOut || c.status > disabled || e.rollout != nil && e.rollout.VersionOf(c.node.Record()) != e.version {
+	if class >= classOut || c.status > disabled || (e.rollout != nil && !e.suitsRollout(c.node)) {
 		return passCount
 	}
 	if e.isExcludedByCheck(c) {

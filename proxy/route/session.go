@@ -17,7 +17,8 @@ type session struct {
 	fromAffinity bool   // found in the affinity cookie
 	isOnlyRoute  bool   // the ID does not distinguish the clients of a worker
 
-	skippedExpired bool // an earlier ID was ignored; see isExpiredSession
+	skippedExpired bool   // an earlier ID was ignored; see isExpiredSession
+	skippedRoute   string // the route of the last ID that was ignored because it belongs to another application
 
 	affinitySeen int // number of affinity cookie entries read
 	seen         int // number of IDs found so far
@@ -69,7 +70,7 @@ func (s *session) next(f *Request, p *Policy) bool {
 
 // discard forgets the current session ID, but not the position of the search.
 func (s *session) discard() {
-	*s = session{skippedExpired: s.skippedExpired, affinitySeen: s.affinitySeen, line: s.line, from: s.from, cut: s.cut}
+	*s = session{skippedExpired: s.skippedExpired, skippedRoute: s.skippedRoute, affinitySeen: s.affinitySeen, line: s.line, from: s.from, cut: s.cut}
 }
 
 func (s *session) setID(id string, cookie bool) bool {

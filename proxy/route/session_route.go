@@ -47,13 +47,30 @@ func (e *selection) readSession(f *Request) {
 	}
 }
 
-// chooseSession chooses among the session IDs of a request. It takes the first of the highest kind.
+// usePolicy switches to p, and reads the request's first session ID with its names.
+func (e *selection) usePolicy(f *Request, p *Policy) {
+	if p != e.policy {
+		e.policy, e.session, e.sessionRoute = p, session{}, sessionRoute{}
+		e.readSession(f)
+	}
+}
+
+// chooseSession finds the request's session of the application, and the policy that applies to it.
 func (e *selection) chooseSession(f *Request) {
 	if e.table.hasApplications || e.policy.OwnCookie != "" {
 		e.useApplicationPolicy(f)
 	}
+	if e.table.customNameCount > 0 {
+		e.chooseAmongNames(f)
+	} else {
+		e.chooseID(f)
+	}
+}
+
+// chooseID chooses among the session IDs with the names of e.policy. It takes the first of the highest kind.
+func (e *selection) chooseID(f *Request) {
 	e.classifySession()
-	if e.policy.OwnCookie != "" {
+	if e.kind == sessionForeign || e.policy.OwnCookie != "" {
 		e.skipIgnoredSessions(f)
 	}
 	if e.kind != sessionSticky && e.session.id != "" && e.policy.Sticky {
@@ -61,12 +78,13 @@ func (e *selection) chooseSession(f *Request) {
 	}
 }
 
-// skipIgnoredSessions advances past the affinity cookie's entries of other applications, and past
-// expired sessions.
+// skipIgnoredSessions advances past the sessions of other applications, and past expired ones. No later
+// step sees them, so a request that has no other is treated like one without a session.
 func (e *selection) skipIgnoredSessions(f *Request) {
 	for {
 		switch {
-		case e.isForeignEntry():
+		case e.kind == sessionForeign:
+			e.session.skippedRoute = e.wantedRoute()
 		case e.isExpiredSession(f):
 			e.session.skippedExpired = true
 		default:
@@ -86,7 +104,7 @@ func (e *selection) tryLaterSessions(f *Request) {
 		x.sessionRoute = sessionRoute{}
 		x.lookUpSession()
 		x.classifySession()
-		if x.known && x.kind > e.kind && !x.isForeignEntry() && !x.isExpiredSession(f) {
+		if x.known && x.kind > e.kind && x.kind != sessionForeign && !x.isExpiredSession(f) {
 			*e = x
 		}
 	}
@@ -97,7 +115,7 @@ func (e *selection) tryLaterSessions(f *Request) {
 type sessionKind uint8
 
 const (
-	sessionUnknown    sessionKind = iota // there is no ID, or it has no route or an unknown one
+	sessionUnknown    sessionKind = iota // there is no ID, or it has no route that this balancer knows
 	sessionForeign                       // the worker lacks the application, so the ID belongs to another one
 	sessionRemoved                       // the worker was removed, and may have had the application
 	sessionUndeployed                    // the worker had the application until recently, as during a shutdown
@@ -119,21 +137,46 @@ func (e *selection) classifySession() {
 		e.kind = sessionBlocked
 	case e.table.recentlyHad(e.wantedRoute(), string(e.hostGroups[0].anyContext().Path)):
 		e.kind = sessionUndeployed
-	case e.node != nil || e.table.isRegistered(e.session.route):
+	case e.belongsToOtherApplication():
 		e.kind = sessionForeign
 	case e.known:
 		e.kind = sessionRemoved
 	}
 }
 
-// isForeignEntry reports whether the current ID is another application's entry in the affinity cookie.
-func (e *selection) isForeignEntry() bool { return e.session.fromAffinity && e.kind == sessionForeign }
-
-// startsSession reports whether the request counts as a new session in statistics and queues. A foreign
-// session is still placed by its hash, because the application may once have been deployed on its worker.
-func (e *selection) startsSession() bool {
-	return e.session.id == "" || e.kind == sessionForeign && e.table.hasApplications
+// belongsToOtherApplication reports whether the session's worker, which has not had the application in
+// this balancer recently, is known to run or to have run only other applications.
+func (e *selection) belongsToOtherApplication() bool {
+	if e.node != nil {
+		return true
+	}
+	route := e.wantedRoute()
+	if !e.known && e.ranked != "" && !e.table.isRegistered(route) {
+		route, _ = e.nextRanked(e.ranked)
+	}
+	if w, ok := e.table.nodes.get(route); ok && w.balancer != nil {
+		// The affinity cookie has an entry for each balancer that rules publish on the host.
+		return e.session.fromAffinity || !e.servesSameURL(w)
+	}
+	return e.known && e.table.recentlyRemoved(route, anyPath)
 }
+
+// servesSameURL reports whether w, a worker of another balancer, has the request's context path and host.
+// Its session is then moving between balancers, for example after a change of the rules.
+func (e *selection) servesSameURL(w *worker) bool {
+	path := e.hostGroups[0].anyContext().Path
+	anyBalancer := e.filter
+	anyBalancer.balancer = ""
+	for i := range w.entries {
+		if x := &w.entries[i]; x.id.path == path && anyBalancer.admits(&hostGroup{balancer: w.balancer, aliases: x.aliases}) {
+			return true
+		}
+	}
+	return false
+}
+
+// startsSession reports whether the request has no session of the application.
+func (e *selection) startsSession() bool { return e.session.id == "" }
 
 // isRegistered reports whether any balancer has a worker with route r.
 func (t *Table) isRegistered(r string) bool {
@@ -156,7 +199,7 @@ func (e *selection) hasNonEnabledContext(n *Node) bool {
 // removed node. If no worker has the whole route as its name, the route is treated as a ranked
 // list, such as "w1.w2".
 func (e *selection) lookUpSession() {
-	if s := &e.session; s.cookie && s.base != "" && (s.route == "" || e.policy.Cookie != "JSESSIONID") && e.isRouteList(s.id) {
+	if s := &e.session; s.cookie && s.base != "" && (s.route == "" || e.policy.Cookie != standardCookie) && e.isRouteList(s.id) {
 		s.base, s.route, s.isOnlyRoute = "", s.id, true
 	}
 	if e.session.route == "" || e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {

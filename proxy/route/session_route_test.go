@@ -16,7 +16,7 @@ func TestShutdownKeepsSessionsInTheirZoneAndVersion(t *testing.T) {
 	nothing := func(*zonedCluster) {}
 	restart := func(c *zonedCluster) { c.replicas[0].table = Compile(c.replicas[0].state, Options{}) }
 	wait := func(c *zonedCluster) {
-		time.Sleep(failoverMemory)
+		time.Sleep(defaultSessionTimeout)
 		c.apply()
 	}
 	for name, test := range map[string]struct {

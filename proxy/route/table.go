@@ -3,6 +3,7 @@ package route
 import (
 	"strings"
 	"time"
+	"unique"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
@@ -24,17 +25,18 @@ type Table struct {
 	settings *fsm.Settings
 	options  Options
 
-	paths          trie[*pathGroup]    // by context path
-	depths         []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
-	nodes          trie[*worker]       // by route; includes removed nodes until the state deletes them
-	ordered        *nodeList           // shared by the tables that have the same Nodes
-	byAlias        *aliasIndex         // see receiversOf
-	aliases        trie[*aliasSetKeys] // for each host name, the alias sets that contain it
-	wildcardCount  int                 // number of wildcard names in all alias sets
-	exclusiveCount int                 // number of vhosts that serve only the hosts that they list
-	cookies        counterMap          // number of workers per affinity cookie; see countCookie
-	sets           counterMap          // number of vhosts per alias set key
-	recent         *aliasSet           // the most recently created alias set
+	paths           trie[*pathGroup]    // by context path
+	depths          []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
+	nodes           trie[*worker]       // by route; includes removed nodes until the state deletes them
+	ordered         *nodeList           // shared by the tables that have the same Nodes
+	byAlias         *aliasIndex         // see receiversOf
+	aliases         trie[*aliasSetKeys] // for each host name, the alias sets that contain it
+	wildcardCount   int                 // number of wildcard names in all alias sets
+	exclusiveCount  int                 // number of vhosts that serve only the hosts that they list
+	customNameCount int                 // number of entries whose sessionNames are not the standard ones
+	cookies         counterMap          // number of workers per affinity cookie; see countCookie
+	sets            counterMap          // number of vhosts per alias set key
+	recent          *aliasSet           // the most recently created alias set
 
 	balancers  []*Balancer // in order of creation
 	rules      rules.Set
@@ -73,6 +75,7 @@ type worker struct {
 	vhosts   []*aliasSet
 	enabled  int    // number of enabled entries
 	cookie   string // name of the affinity cookie, or ""
+	names    unique.Handle[sessionNames]
 }
 
 // An entry is a candidate together with its alias set and context ID.
@@ -81,6 +84,7 @@ type entry struct {
 	aliases *aliasSet
 	host    *string // see appid.MainHost; shared by the entries of a virtual host
 	id      contextID
+	names   unique.Handle[sessionNames]
 }
 
 // State returns the committed state from which the table was last built. It does not include overrides.

@@ -63,10 +63,9 @@ func (n *Node) capacity() uint64 {
 }
 
 // weightedRendezvousScore is like rendezvousScore, but each worker wins in proportion to its weight
-// override, which is the same on all replicas, and to its slow start at the given time. Workers with
-// equal weights keep their order.
-func weightedRendezvousScore(session uint64, c *candidate, now int64) uint64 {
+// override, which is the same on all replicas. Workers with equal weights keep their order.
+func weightedRendezvousScore(session uint64, c *candidate) uint64 {
 	uniform := float64(mix(session, c.node.routeHash)>>12|1) / (1 << 52) // greater than 0, less than 1
 	// Positive floating-point numbers have the same order as their bit patterns.
-	return math.Float64bits(-math.Log(uniform) / (float64(c.node.positiveWeight()) * (float64(c.context.warmth(now)) / fullWarmth)))
+	return math.Float64bits(-math.Log(uniform) / float64(c.node.positiveWeight()))
 }

@@ -64,13 +64,6 @@ func overruledSettings(own *fsm.NodeConfig, b *fsm.Balancer, shared *fsm.Setting
 	if isSticky := *cmp.Or(affinity.Sticky, &b.Sticky); !isSticky {
 		return list
 	}
-	if own.Cookie != b.Cookie && affinity.Cookie == "" && (app == nil || app.RouteCookie == "") {
-		add("StickySessionCookie", b.Cookie)
-	}
-	// Tomcat names the path parameter after a custom cookie, so the cookie's remedy must cover both.
-	if own.PathParam != b.PathParam && own.Cookie == b.Cookie && affinity.PathParam == "" {
-		add("StickySessionPath", b.PathParam)
-	}
 	if own.StickyForce != b.StickyForce && affinity.Force == nil && (app == nil || app.Failover == nil) {
 		add("StickySessionForce", b.StickyForce)
 	}

@@ -31,20 +31,18 @@ func TestDisagreementIsReportedUnlessOverridden(t *testing.T) {
 		}
 		return text
 	}
-	ownCookie := func(w *worker) { w.Cookie = "SID" }
+	forces := func(w *worker) { w.StickyForce = true }
 	for i, c := range []struct {
 		want     string
 		change   func(*worker)
 		override func(*shared)
 	}{
-		{"StickySessionCookie=JSESSIONID", ownCookie, func(s *shared) { s.Affinity.Cookie = "X" }},
-		{"StickySessionCookie=JSESSIONID", ownCookie, func(s *shared) { s.Affinity.Mode = "none" }},
-		{"StickySessionCookie=JSESSIONID", ownCookie, func(s *shared) { s.Affinity.Sticky = new(false) }},
-		{"StickySessionCookie=JSESSIONID", ownCookie, func(s *shared) {
-			s.Applications = []fsm.Application{{Context: "/a", RouteCookie: "SID"}, {Context: "/b", RouteCookie: "SID"}}
+		{"StickySessionForce=false", forces, func(s *shared) { s.Affinity.Mode = "none" }},
+		{"StickySessionForce=false", forces, func(s *shared) { s.Affinity.Sticky = new(false) }},
+		{"StickySessionForce=false", forces, func(s *shared) {
+			s.Applications = []fsm.Application{{Context: "/a", Failover: new(true)}, {Context: "/b", Failover: new(true)}}
 		}},
 		{"StickySession=true", func(w *worker) { w.Sticky = false }, func(s *shared) { s.Affinity.Sticky = new(true) }},
-		{"StickySessionPath=jsessionid", func(w *worker) { w.PathParam = "sid" }, func(s *shared) { s.Affinity.PathParam = "x" }},
 		{"StickySessionForce=false", func(w *worker) { w.StickyForce = true }, func(s *shared) { s.Affinity.Force = new(true) }},
 		{"StickySessionRemove=false", func(w *worker) { w.StickyDrop = true }, func(s *shared) { s.Affinity.Drop = new(true) }},
 		{"WaitWorker=0", func(w *worker) { w.WaitWorker = 5 }, func(s *shared) { s.WaitWorker = new(1) }},
@@ -60,7 +58,8 @@ func TestDisagreementIsReportedUnlessOverridden(t *testing.T) {
 	}
 	for name, change := range map[string]func(*worker){
 		"other defaults": func(w *worker) { w.MaxAttempts, w.WaitWorker = 3, -1 },
-		"an agent":       func(w *worker) { w.Cookie, w.KeepsBalancer = "SID", true },
+		"an agent":       func(w *worker) { w.StickyForce, w.KeepsBalancer = true, true },
+		"its own names":  func(w *worker) { w.Cookie, w.PathParam = "SID", "sid" },
 	} {
 		if got := detail(withOddWorker(change)); got != "" {
 			t.Errorf("%s: got %q", name, got)
@@ -68,17 +67,9 @@ func TestDisagreementIsReportedUnlessOverridden(t *testing.T) {
 	}
 }
 
-func TestApplicationSettlesTheCookieAndFailoverOfAWorker(t *testing.T) {
-	own := &fsm.NodeConfig{Sticky: true, Cookie: "SID", PathParam: "sid", StickyForce: true}
-	balancer := &fsm.Balancer{Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid"}
-	shared := new(fsm.DefaultSettings())
-	wantEqual(t, "without settings", overruledSettings(own, balancer, shared, nil), []string{"StickySessionCookie=JSESSIONID", "StickySessionForce=false"})
-	wantEqual(t, "with settings", overruledSettings(own, balancer, shared, &fsm.Application{RouteCookie: "SID", Failover: new(true)}), nil)
-}
-
 func TestDisagreementsAreSortedBySetting(t *testing.T) {
 	s := withOddWorker(func(w *fsm.NodeConfig) { w.WaitWorker, w.Cookie, w.StickyForce, w.MaxAttempts = 5, "SID", true, 0 })
 	wantEqual(t, "detail", disagreementProblems(analyze(inputOf(s.state(t))))[0].Detail,
 		"workers disagree with the settings of the balancer blue: it uses Maxattempts=1, unlike w3; "+
-			"StickySessionCookie=JSESSIONID, unlike w3; StickySessionForce=false, unlike w3; WaitWorker=0, unlike w3")
+			"StickySessionForce=false, unlike w3; WaitWorker=0, unlike w3")
 }

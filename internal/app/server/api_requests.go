@@ -172,7 +172,13 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	}
 	if b := p.Table.State().Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
 		app := p.Table.State().Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name)
-		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.Table.State().Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
+		registered := "JSESSIONID"
+		if n := p.Table.Record(fsm.JVMRoute(cmp.Or(firstWorker(r), r.SessionRoute))); n == nil {
+			registered = b.Cookie
+		} else if !n.Config.Fixed {
+			registered = n.Config.Cookie
+		}
+		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.Table.State().Settings().Affinity.Cookie, registered) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
 	}
 	settings := s.proxy.Settings()
 	settings.Files = nil
