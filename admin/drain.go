@@ -36,6 +36,10 @@ type Drain struct {
 	Sessions *DrainSessions `json:"sessions,omitempty"`
 	// Clients lists the clients that delay the drain the longest. It is omitted for the `view` role.
 	Clients []DrainClient `json:"clients,omitempty"`
+	// Losing lists the worker's versions that stay out of service. Only the release of a worker has it.
+	Losing []LosingVersion `json:"losing,omitempty"`
+	// Returned lists the losing versions that the release of a worker's application has returned to service.
+	Returned []LosingVersion `json:"returned,omitempty"`
 }
 
 // DrainClient is a client that has recently sent a request to a draining worker, or has streams open to it.

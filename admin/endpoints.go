@@ -213,7 +213,8 @@ var (
 		Name: "HoldWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/hold", Role: roleDrain, DryRunRole: roleView,
 	}
 
-	// ReleaseWorker returns a drained or held worker to service.
+	// ReleaseWorker returns a drained or held worker to service. A version that has lost a rollout returns only
+	// if the request names its application.
 	ReleaseWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "ReleaseWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/release", Role: roleDrain, DryRunRole: roleView,
 	}

@@ -34,6 +34,10 @@ type IntentRequest struct {
 	Keep       int      `json:"keep,omitempty"`
 	Without    []string `json:"without,omitempty"`     // workers that Keep and a dry run must not count as available
 	WorkerOnly bool     `json:"worker_only,omitempty"` // for a release: keeps the drains and holds of the worker's applications
+
+	// ForZone marks the change of a whole worker as part of the [maintenance of its zone](data-centers.md#planned-maintenance-of-a-zone).
+	// Such a release ends only a drain or hold with the same mark. It requires schema version 8.
+	ForZone bool `json:"for_zone,omitempty"`
 }
 
 // WorkerIntentRequest is the request for a drain, hold or release of one worker.
@@ -48,12 +52,17 @@ const maxWait = 1_000_000_000
 // maxKeep is the largest value of keep. It exceeds any number of workers.
 const maxKeep = 1_000_000
 
+// zoneHoldsSchema is the first schema version that supports ForZone.
+const zoneHoldsSchema = 8
+
 // validate returns an InvalidRequestError for values that would otherwise be ignored, resulting in
 // a different change than intended.
 func (q *IntentRequest) validate() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
 		return invalidField("context", "alias requires a context")
+	case q.ForZone && q.Context != "":
+		return invalidField("for_zone", "for_zone applies only to a whole worker: omit it or the context")
 	case q.Keep < 0 || q.Keep > maxKeep:
 		return invalidField("keep", "keep is %d: must be 0 to %d", q.Keep, maxKeep)
 	case q.Timeout < 0 || q.Timeout > maxWait:
@@ -83,6 +92,9 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	if q.Keep > 0 && (route == "" || op == fsm.OpRelease) {
 		return Drain{}, invalidField("keep", "keep applies only to the drain or hold of a worker")
 	}
+	if q.ForZone && c.state.Schema() < zoneHoldsSchema {
+		return Drain{}, endpoint.Errorf(endpoint.Refused, "for_zone is new: omit it, or first run `quorate upgrade finalize`").In("for_zone")
+	}
 	commands := s.intentCommands(c.state, route, op, q)
 	if err := s.checkKeep(c.state, commands[0], q); err != nil {
 		return Drain{}, err
@@ -105,7 +117,11 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 			return Drain{}, err
 		}
 	}
-	return s.drained(c.request.Context(), route, q), nil
+	result := s.drained(c.request.Context(), route, q)
+	if op == fsm.OpRelease && route != "" {
+		result.setLosingVersions(c.state, route, commands)
+	}
+	return result, nil
 }
 
 // intentCommands returns the commands for a drain, hold or release.
@@ -118,6 +134,9 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 	if op != fsm.OpRelease {
 		c.Alias = cmp.Or(aliasOfRolloutHold(st, &c), c.Alias)
 	}
+	if q.ForZone {
+		c.SetForZone()
+	}
 	switch {
 	case route == "":
 		c = appCommand(st, op, q)
@@ -127,7 +146,7 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 			unavailable = append(unavailable, resolveRoute(st, name))
 		}
 		c.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
-	case q.Context == "" && !q.WorkerOnly:
+	case q.Context == "" && !q.WorkerOnly && !q.ForZone:
 		return workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}

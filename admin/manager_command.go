@@ -151,21 +151,14 @@ func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerE
 	return out, nil
 }
 
-// workerCommands returns the commands that apply op to an entire worker. A release also releases
-// each of the worker's contexts, to match httpd, where enabling a node enables all its contexts.
+// workerCommands returns the commands that apply op to an entire worker. A release also releases the
+// worker's contexts, as enabling a node does in httpd, except for versions that have lost a rollout.
 func workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	if op != fsm.OpRelease {
 		return out
 	}
-	last := fsm.Path("")
-	for _, h := range st.EffectiveIntent(r).Contexts { // sorted by path
-		if h.Path != last {
-			out = append(out, fsm.Command{Op: op, Route: r, Context: h.Path})
-		}
-		last = h.Path
-	}
-	return out
+	return append(out, contextReleases(st, r)...)
 }
 
 // contextCommands returns the commands for contexts of one virtual host.

@@ -158,6 +158,9 @@ func statusNote(n *fsm.Node, c *fsm.Context) string {
 		if c.Hold.All {
 			text += ", on all workers"
 		}
+		if c.Hold.IsByRollout() {
+			text += "; " + c.Hold.Reason + ", so only Enable on this context returns it to service"
+		}
 		if c.Status != fsm.Enabled {
 			text += "; the worker reports " + c.Status.String()
 		}

@@ -269,7 +269,7 @@ func rolloutHint(st *fsm.State, r *Rollout) string {
 	case len(st.Rollouts()) > 0:
 		return "Run `quorate rollout status` for the commands to continue and to go back"
 	}
-	return "Workers of the new version serve without a rollout. If they are drained, run `quorate release WORKER`"
+	return "Workers of the new version serve without a rollout. If they are drained, run `quorate release WORKER --context APPLICATION`"
 }
 
 // RolloutResult is the response to an action on a rollout.

@@ -400,6 +400,7 @@ type Hold struct {
 	Since  time.Time `json:"since"`  // when it began
 
 	AllWorkers bool `json:"all_workers,omitempty"` // it covers the application on all workers, and cannot be released for just one
+	ByRollout  bool `json:"by_rollout,omitempty"`  // the version has lost a rollout, and stays out of service if the whole worker is released
 }
 
 // Context is an application on one of a worker's virtual hosts.

@@ -16,6 +16,8 @@ type Readiness struct {
 	Ready   bool              `json:"ready"`   // the worker can accept new sessions from every replica that responds
 	Waiting map[string]string `json:"waiting"` // the reason of each replica that cannot use the worker, by replica name
 	Silent  []string          `json:"silent"`  // the replicas that did not respond
+
+	Losing []LosingVersion `json:"losing,omitempty"` // the worker's versions that stay out of service
 }
 
 // Why returns the first reason in Waiting, with the replicas that give it.
@@ -45,8 +47,12 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	}
 	route, id := resolveRoute(state, q.Route), appid.Parse(q.Context)
 	id = appid.ID{Host: cmp.Or(id.Host, q.Alias), Path: contextPath(string(id.Path))}
+	var result Readiness
 	if id.Host != "" && id.Path != "" && s.cfg.ReadinessOf != nil {
-		return s.cfg.ReadinessOf(c.request.Context(), route, id, q.IfReleased), nil
+		result = s.cfg.ReadinessOf(c.request.Context(), route, id, q.IfReleased)
+	} else {
+		result = s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased)
 	}
-	return s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased), nil
+	result.Losing = losingVersions(state, route)
+	return result, nil
 }

@@ -56,7 +56,12 @@ func (i *Intent) addDerivedHold(n *Node, d *lostDomain) {
 // EffectiveIntent is like Intent, and adds the drains and holds that follow from the worker's domain. It
 // never returns nil.
 func (s *State) EffectiveIntent(route JVMRoute) *Intent {
-	i, n := s.copyIntent(route), s.registeredNode(route)
+	return s.withDerivedHolds(s.copyIntent(route))
+}
+
+// withDerivedHolds adds the holds that follow from the worker's domain to i, which must be a copy.
+func (s *State) withDerivedHolds(i *Intent) *Intent {
+	n := s.registeredNode(i.Route)
 	if n == nil {
 		return i
 	}

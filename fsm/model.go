@@ -32,13 +32,15 @@ type Hold struct {
 	owner holdOwner
 }
 
-// A holdOwner tells who can end a Hold: only an operator, or also a rollout.
+// A holdOwner tells who can end a Hold: only an operator who names its target, or also a rollout or the
+// release of a zone.
 type holdOwner uint8
 
 const (
 	ownerUnrecorded holdOwner = iota // the hold is from before schema version 7
 	ownerOperator
 	ownerRollout
+	ownerZone // an operator has set it on all workers of a zone
 )
 
 // A Node is a worker with its virtual hosts and contexts. It is immutable: every change creates a

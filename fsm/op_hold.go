@@ -6,7 +6,8 @@ import (
 )
 
 // An operator's commands for a worker or a context. They use Route, By and Reason, and optionally
-// Alias, Context and Page. An empty Route means all workers (see AppHold). See also Command.SetKeep.
+// Alias, Context and Page. An empty Route means all workers (see AppHold). See also Command.SetKeep
+// and Command.SetForZone.
 const (
 	OpDrain   Op = 7 // stops new sessions
 	OpHold    Op = 8 // stops all requests
@@ -117,6 +118,7 @@ func (t applier) applyHold() {
 	if slot.IsByRollout() && !t.isRestoring() && (t.Schema() >= versionsSchema || isOnlyWaiting) {
 		want.By, want.Reason, want.owner = slot.By, slot.Reason, slot.owner
 	}
+	want = t.mergeZoneHold(*slot, want)
 	if *slot == want {
 		return
 	}
@@ -131,6 +133,8 @@ func (t applier) ownerOfHold() holdOwner {
 		return ownerUnrecorded
 	case t.isRestoring() && t.c.isByRollout():
 		return ownerRollout
+	case t.isForZone():
+		return ownerZone
 	}
 	return ownerOperator
 }
@@ -161,6 +165,8 @@ func (t applier) applyRelease() {
 	case n == nil && t.Intent(t.c.Route) == nil:
 		t.rejectUnknownNode()
 		return
+	case t.isForZone() && i.Hold.owner != ownerZone:
+		return
 	case t.c.Context == "":
 		i.Hold = Hold{}
 	case t.c.Alias == "":
@@ -188,6 +194,14 @@ func (t applier) applyRelease() {
 	}
 	t.saveIntent(i, n)
 	t.forgetReleasedDomain(n)
+}
+
+// LosingHolds returns the drains and holds that keep versions that have lost a rollout out of service on a
+// worker, sorted by path. Unlike EffectiveIntent, it includes those that an operator's own hold hides.
+func (s *State) LosingHolds(route JVMRoute) []ContextHold {
+	i := s.copyIntent(route)
+	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool { return !h.Hold.IsByRollout() })
+	return s.withDerivedHolds(i).Contexts
 }
 
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.

@@ -42,6 +42,9 @@ func (h Hold) toCommand(c Command) Command {
 	if h.Mode == HoldAll {
 		c.Op = OpHold
 	}
+	if h.owner == ownerZone {
+		c.SetForZone()
+	}
 	return c
 }
 

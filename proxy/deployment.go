@@ -71,7 +71,7 @@ func (p *Proxy) UnreadyOf(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifRe
 	if why != "" {
 		return why
 	}
-	if err := p.Check(ctx, r); err != nil {
+	if err := p.checkWith(ctx, r, (*health.Worker).CheckResponse); err != nil {
 		return "cannot be reached: " + health.Cause(errors.Unwrap(err))
 	}
 	var probes errgroup.Group

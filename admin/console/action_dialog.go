@@ -29,11 +29,12 @@ type actionDialog struct {
 	Fields url.Values
 
 	Worker, Context, Alias string
-	Known                  *admin.Worker // the target worker; nil if it is not registered
-	Now                    admin.Drain   // the target's remaining traffic and its current drain or hold
-	Without                []string      // applications that no other worker serves
-	Also                   []string      // the worker's applications that have their own drain or hold
-	Leaderless             bool          // the cluster has no leader and would reject the change
+	Known                  *admin.Worker   // the target worker; nil if it is not registered
+	Now                    admin.Drain     // the target's remaining traffic and its current drain or hold
+	Without                []string        // applications that no other worker serves
+	Also                   []string        // the worker's applications that have their own drain or hold
+	Losing                 []admin.Context // the worker's versions that have lost a rollout, which its release keeps out
+	Leaderless             bool            // the cluster has no leader and would reject the change
 
 	Replica string
 	Member  replicaTarget
@@ -155,7 +156,11 @@ func (a *actionDialog) setForgetStage(outages []admin.Outage) {
 func (a *actionDialog) setWorkerStage() {
 	if a.Known != nil && a.Context == "" {
 		for _, c := range a.Known.Contexts {
-			if c.Hold != nil && !c.Hold.AllWorkers {
+			switch {
+			case c.Hold == nil || c.Hold.AllWorkers:
+			case c.Hold.ByRollout:
+				a.Losing = append(a.Losing, c)
+			default:
 				a.Also = append(a.Also, c.Path)
 			}
 		}

@@ -31,14 +31,13 @@
       environment:
         QUORATE_WORKER: "{{ worker }}"
 
-    - name: Release the worker
+    - name: Release the worker, and wait until the application is back and healthy
       ansible.builtin.command:
-        argv: ["{{ quorate }}", release, --addr, "{{ quorate_addr }}", --, "{{ worker }}"]
+        argv: ["{{ quorate }}", release, --addr, "{{ quorate_addr }}", --wait-for, "{{ context }}", --, "{{ worker }}"]
       delegate_to: localhost
       become: false
+      register: release
 
-    - name: Wait until the application is back and healthy
-      ansible.builtin.command:
-        argv: ["{{ quorate }}", release, --addr, "{{ quorate_addr }}", --context, "{{ context }}", --wait, --, "{{ worker }}"]
-      delegate_to: localhost
-      become: false
+    - name: Show the result, with any version that has lost a rollout and stays out of service
+      ansible.builtin.debug:
+        var: release.stdout_lines

@@ -39,6 +39,16 @@ func (w *Worker) Check(ctx context.Context) error {
 	return err
 }
 
+// CheckResponse is like Check, but an accepted connection is not enough: the worker must respond.
+func (w *Worker) CheckResponse(ctx context.Context) error {
+	began := time.Since(w.checker.epoch)
+	err := w.Check(ctx)
+	if err == nil && time.Duration(w.responded.Load()) < began {
+		return errSilent
+	}
+	return err
+}
+
 // runOrJoinProbe starts a probe, or joins the running one, and waits for its result. The probe has
 // its own timeout and records its result independently, so a caller can stop waiting earlier. In
 // that case the worker counts as reachable if it has accepted the connection. The limit argument is

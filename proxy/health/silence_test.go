@@ -158,3 +158,21 @@ func TestSilenceIsNotDescribedAsAFailureToConnect(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckResponseNeedsMoreThanAConnection(t *testing.T) {
+	for probe, wantError := range map[string]bool{"options": true, "tcp": false, "none": false} {
+		address := listen(t, func(net.Conn) {})
+		timeout := time.Minute
+		if wantError {
+			address, timeout = listen(t, staySilent), 200*time.Millisecond
+		}
+		w := register(t, newChecker(t, Settings{Probe: probe}), "http", address)
+		w.Answered() // before it froze
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		err := w.CheckResponse(ctx)
+		cancel()
+		if (err != nil) != wantError {
+			t.Errorf("probe %s: %v", probe, err)
+		}
+	}
+}

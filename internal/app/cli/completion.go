@@ -24,6 +24,7 @@ var flagNames = map[string]nameSource{
 	"allow-outage": contextPaths,
 	"balancer":     balancerNames,
 	"context":      contextPaths,
+	"wait-for":     contextPaths,
 	"domain":       domainNames,
 	"zone":         zoneNames,
 	"host":         aliasNames,

@@ -91,10 +91,29 @@ func TestMaintenanceOfAZoneRespectsEarlierHolds(t *testing.T) {
 	runAgainst(s, "drain --zone dc1 --context /shop --no-wait").want(t, 0, "left as they are: w2.")
 	runAgainst(s, "drain --zone dc1 --no-wait").want(t, 0, "left as they are: w1.", "count for --keep: nowhere")
 	runAgainst(s, "workers w1").want(t, 0, "corrupt")
-	runAgainst(s, "release --zone dc1").want(t, 0, "w2 released", "Still held or draining: /shop of w2.")
+	runAgainst(s, "release --zone dc1").want(t, 0, "w2 released", "Still held or draining: /shop of w2.", "w1 stays out of service", "`quorate release w1`")
+	wantHolds(t, s, "w", "w1", "w1/shop", "w2/shop")
+	runAgainst(s, "drain w2 --no-wait").want(t, 0)
+	runAgainst(s, "hold --zone dc1").want(t, 0)
+	runAgainst(s, "release --zone dc1 --wait").want(t, 1, "no worker was released", "`quorate release w1 w2`")
+	runAgainst(s, "release w1 w2").want(t, 0)
+	runAgainst(s, "hold --zone dc1 --context /shop").want(t, 0)
 	wantHolds(t, s, "w", "w1/shop", "w2/shop")
 	runAgainst(s, "drain w2 --context /api --no-wait").want(t, 0)
 	runAgainst(s, "release --zone dc1 --wait --timeout 30s").want(t, 0, "w1 released, and accepts", "w2 is released, but all")
+}
+
+func TestZoneIsMarkedOnlyIfTheClusterCanRecordIt(t *testing.T) {
+	for schema, want := range map[uint16]bool{7: false, 8: true} {
+		var status admin.Status
+		status.Cluster.Schema = schema
+		g, output := stubs{on(admin.GetStatus, status)}.connect()
+		target := holdTarget{group: workerGroup{zone: "dc1"}}
+		err := target.markForZone(t.Context(), g)
+		if err != nil || target.ForZone != want || strings.Contains(fmt.Sprint(output), "upgrade finalize") == want {
+			t.Errorf("schema %d: marked %t, %v, %q", schema, target.ForZone, err, output)
+		}
+	}
 }
 
 // startBackend returns the address of a server that responds to every request with 200.

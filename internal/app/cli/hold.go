@@ -30,6 +30,7 @@ type holdTarget struct {
 	Keep       int
 	Without    []string
 	WorkerOnly bool
+	ForZone    bool
 
 	group  workerGroup // selects the workers instead of arguments
 	dryRun bool
@@ -135,7 +136,7 @@ func (i *holdTarget) releaseCommandLine() textfmt.CommandLine {
 // call requests op for the target.
 func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (admin.Drain, []byte, error) {
 	q := admin.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
-		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly}
+		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly, ForZone: i.ForZone}
 	if i.worker == "" {
 		return op.onApplication.Call(ctx, g.client, q)
 	}

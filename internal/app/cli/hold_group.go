@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -13,14 +14,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A workerGroup selects the workers of a domain or of a zone. At most one of its fields is set.
+// A workerGroup selects the workers of a domain or of a zone. At most one of the two is set.
 type workerGroup struct {
 	domain, zone string
+	balancer     string // "" means any
 }
 
 func (w *workerGroup) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&w.domain, "domain", "", "all workers of the domain (load-balancing group) `NAME`")
 	c.Flags().StringVar(&w.zone, "zone", "", "all workers of the zone `NAME`")
+	c.Flags().StringVar(&w.balancer, "balancer", "", "limit --domain or --zone to the workers of the balancer `NAME`")
 }
 
 // validate rejects an empty name, and a second way of selecting workers.
@@ -32,6 +35,9 @@ func (w workerGroup) validate(c *cobra.Command, workers []string) error {
 	}
 	if w.domain != "" && w.zone != "" {
 		return errors.New("--domain cannot be used with --zone")
+	}
+	if c.Flags().Changed("balancer") && (w.balancer == "" || w.name() == "") {
+		return errors.New("--balancer must not be empty, and requires --domain or --zone")
 	}
 	return nil
 }
@@ -49,6 +55,30 @@ func (w workerGroup) nameOf(domain, zone string) string {
 
 // includes reports whether a worker with the given domain and zone belongs to the group.
 func (w workerGroup) includes(domain, zone string) bool { return w.nameOf(domain, zone) == w.name() }
+
+// limitToBalancer removes the workers of other balancers from the list.
+func (w workerGroup) limitToBalancer(workers []admin.Worker) ([]admin.Worker, error) {
+	if w.balancer == "" {
+		return workers, nil
+	}
+	known := balancersOf(workers, func(admin.Worker) bool { return true })
+	workers = slices.DeleteFunc(workers, func(x admin.Worker) bool { return !strings.EqualFold(x.Balancer, w.balancer) })
+	if len(workers) == 0 {
+		return nil, fmt.Errorf("--balancer: no worker is in the balancer %q; %s", w.balancer, admin.ThereAre("no workers are registered", known))
+	}
+	return workers, nil
+}
+
+// balancersOf returns the sorted balancers of the selected workers.
+func balancersOf(workers []admin.Worker, isSelected func(admin.Worker) bool) (names []string) {
+	for _, w := range workers {
+		if isSelected(w) {
+			names = append(names, w.Balancer)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
 
 // checkExists returns an error if the group is a zone that shared.zones lacks. Domains are not declared.
 func (w workerGroup) checkExists(ctx context.Context, g *globals) error {
@@ -70,6 +100,9 @@ func (w workerGroup) checkExists(ctx context.Context, g *globals) error {
 // cluster, and others are the groups of its workers.
 func (w workerGroup) emptyError(scope string, others []string) error {
 	others = textfmt.NonEmpty(slices.Compact(slices.Sorted(slices.Values(others)))...)
+	if w.balancer != "" {
+		scope += " with the balancer " + w.balancer
+	}
 	switch {
 	case w.zone == "":
 		return fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", scope, w.domain, admin.ThereAre("none has a domain", others))

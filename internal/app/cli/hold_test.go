@@ -32,16 +32,16 @@ func TestReleaseSaysWhatHasEnded(t *testing.T) {
 
 	g, _ := stubs{release}.connect()
 	g.stdout = closedPipe()
-	wantText(t, new(holdTarget).releaseAndReport(t.Context(), g, []string{"w1"}), io.ErrClosedPipe.Error())
+	wantText(t, (&releaser{g: g}).releaseAndReport(t.Context(), []string{"w1"}), io.ErrClosedPipe.Error())
 }
 
 func TestReleaseWaitsForAWorkerThatIsStarting(t *testing.T) {
 	g, output := stubs{on(admin.ReleaseWorker, 404)}.connect()
 	g.addr = stubs{listing(admin.Worker{Route: "w1"})}.start(t)
-	if err := new(holdTarget).releaseQuietly(t.Context(), g, []string{"w1"}); err != nil {
+	if _, err := (&releaser{g: g, wait: true}).releaseEach(t.Context(), []string{"w1"}); err != nil {
 		t.Error(err)
 	}
-	wantText(t, withoutFullyHeldWorkers(t.Context(), g, []string{"w1"}), "[w1]")
+	wantText(t, new(releaser).staysOut(&admin.Readiness{Route: "w1"}, g.knownWorkers(t.Context())), "false")
 	wantText(t, output, "quorate: warning: release: lb1: refused; waiting for it to register\n")
 }
 

@@ -27,6 +27,10 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	if err != nil {
 		return nil, err
 	}
+	list.Workers, err = i.group.limitToBalancer(list.Workers)
+	if err != nil {
+		return nil, err
+	}
 	mayHaveUndeployed := func(admin.Worker) bool { return false }
 	if orAway && i.Path != "" {
 		if mayHaveUndeployed, err = i.findUndeployed(ctx, g); err != nil {
@@ -35,6 +39,9 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	var names, groups []string
 	serving := workersOf(list.Workers, i.application())
+	if err := i.checkOneBalancer(g, list.Workers, serving); err != nil {
+		return nil, err
+	}
 	for _, w := range list.Workers {
 		isMember := i.group.includes(w.Domain, w.Zone)
 		if i.Path == "" || serving[w.Route] || isMember && mayHaveUndeployed(w) {
@@ -62,6 +69,40 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	slices.SortFunc(names, textfmt.Natural)
 	return slices.Compact(names), nil
+}
+
+// checkOneBalancer returns an error if the target is an application, and its domain exists in several
+// balancers, as with staging and production. For whole workers it only warns, because a domain can be a rack.
+func (i *holdTarget) checkOneBalancer(g *globals, workers []admin.Worker, serving map[string]bool) error {
+	balancers := balancersOf(workers, func(w admin.Worker) bool { return w.Domain == i.group.domain && (i.Path == "" || serving[w.Route]) })
+	if i.group.domain == "" || len(balancers) < 2 {
+		return nil
+	}
+	where := "in several balancers: " + textfmt.Some(balancers, 10) + "; select one with --balancer"
+	if i.Path != "" {
+		return fmt.Errorf("--domain: %s has %s %s", i.group.domain, i.Alias+i.Path, where)
+	}
+	g.printWarning("this affects the domain " + i.group.domain + " " + where)
+	return nil
+}
+
+// zoneHoldsSchema is the first schema version that records which holds were set for a zone.
+const zoneHoldsSchema = 8
+
+// markForZone sets i.ForZone if the target is the whole workers of a zone, and the cluster can record that.
+func (i *holdTarget) markForZone(ctx context.Context, g *globals) error {
+	if i.group.zone == "" || i.Path != "" {
+		return nil
+	}
+	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
+	if err != nil {
+		return err
+	}
+	i.ForZone = s.Cluster.Schema >= zoneHoldsSchema
+	if !i.ForZone {
+		g.printWarning("until `quorate upgrade finalize`, the release of a zone also ends earlier drains and holds of its workers")
+	}
+	return nil
 }
 
 // warnAboutWorkersWithoutZone names the relevant workers that --zone leaves out although they may be in the zone.
@@ -99,7 +140,11 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 		return held[name]
 	})
 	if skipped != nil {
-		g.printWarning("already held, and left as they are: " + textfmt.Some(skipped, 10) + ". `quorate release --zone` will release them too")
+		warning := "already held, and left as they are: " + textfmt.Some(skipped, 10) + "."
+		if !i.ForZone {
+			warning += " `quorate release --zone` will release them too"
+		}
+		g.printWarning(warning)
 	}
 	return names, nil
 }
@@ -119,7 +164,7 @@ func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(admin
 }
 
 // selectAway returns the group's workers among those that are held and not registered. For a zone, it
-// warns about the workers whose zone is not known, because they could belong to it.
+// warns about the workers whose zone is not known, because they could belong to it. Their balancer is never known.
 func (i *holdTarget) selectAway(g *globals, away []admin.Away) (names []string) {
 	var unknown []string
 	for _, a := range away {
@@ -132,8 +177,12 @@ func (i *holdTarget) selectAway(g *globals, away []admin.Away) (names []string) 
 			unknown = append(unknown, a.Route)
 		}
 	}
+	missing := "zone"
+	if i.group.balancer != "" {
+		missing, unknown, names = "balancer", append(unknown, names...), nil
+	}
 	if unknown != nil {
-		g.printWarning("not released, because they are not registered and have no known zone: " + textfmt.Some(slices.Compact(unknown), 10) +
+		g.printWarning("not released, because they are not registered and have no known " + missing + ": " + textfmt.Some(slices.Compact(unknown), 10) +
 			". Release them by name, or repeat the command when they have registered")
 	}
 	return names
@@ -161,6 +210,9 @@ func hasApplication(w admin.Worker, id appid.ID) bool {
 // hold. It stops at the first error. For a dry run, it prints the effect instead.
 func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, args []string, do func() error) error {
 	workers, err := i.selectWorkers(ctx, g, args, false)
+	if err == nil {
+		err = i.markForZone(ctx, g)
+	}
 	if err == nil && op == drainIntent && i.group.zone != "" {
 		workers, err = i.withoutHeldWorkers(ctx, g, workers)
 	}

@@ -69,7 +69,7 @@ func TestOnlyTheDrainOfAZoneSkipsHeldWorkers(t *testing.T) {
 		{holdIntent, workerGroup{zone: "dc1"}, "w1"},
 		{drainIntent, workerGroup{domain: "blue"}, "w1"},
 	} {
-		g, _ := stubs{declaredZone(), listing(held, draining)}.connect()
+		g, _ := stubs{on(admin.GetStatus, "{}"), declaredZone(), listing(held, draining)}.connect()
 		target := holdTarget{group: c.group}
 		fail := func() error { return errors.New(target.worker) }
 		wantText(t, target.withdrawEach(t.Context(), g, c.op, nil, fail), c.first)

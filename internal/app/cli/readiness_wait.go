@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -21,16 +22,23 @@ type readinessWait struct {
 	settle     time.Duration     // how long a worker must stay ready
 	timeout    time.Duration
 	elapsed    time.Duration // the part of the timeout that has passed before the wait
+
+	// staysOut is optional, and ends the wait for a worker that is not meant to become ready.
+	staysOut func(now *admin.Readiness, workers []admin.Worker) bool
 }
 
-// run calls ready for each worker as soon as it is ready, with the API response.
-func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, raw []byte) error) error {
+// run calls ready for each worker as soon as it is ready or stays out, with the API response.
+func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, now *admin.Readiness, raw []byte) error) error {
 	p := textfmt.NewProgress(r.g.stderr)
 	defer p.End()
 	readySince := map[string]time.Time{}
 	for began := time.Now().Add(-r.elapsed); ; {
 		var left, reasons []string
 		settling := false
+		listed := sync.OnceValue(func() []admin.Worker {
+			list, _ := r.g.client.workers(ctx) // after an error, the next round tries again
+			return list.Workers
+		})
 		for _, name := range workers {
 			now, raw, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: name, Context: r.path, Alias: r.aliases[name], IfReleased: r.ifReleased})
 			why := now.Why()
@@ -40,7 +48,7 @@ func (r *readinessWait) run(ctx context.Context, workers []string, ready func(wo
 			case err != nil:
 				why = err.Error()
 				fallthrough
-			case !now.Ready:
+			case !now.Ready && (r.staysOut == nil || !r.staysOut(&now, listed())):
 				delete(readySince, name)
 			default:
 				if readySince[name] = cmp.Or(readySince[name], time.Now()); time.Since(readySince[name]) < r.settle {
@@ -51,7 +59,7 @@ func (r *readinessWait) run(ctx context.Context, workers []string, ready func(wo
 				if len(now.Silent) > 0 {
 					r.g.printWarning("no response from " + strings.Join(now.Silent, ", ") + ", which may not be able to use " + name)
 				}
-				if err := ready(name, raw); err != nil {
+				if err := ready(name, &now, raw); err != nil {
 					return err
 				}
 				continue

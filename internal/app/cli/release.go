@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,122 +17,158 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// releaser holds the flags of the release command.
+type releaser struct {
+	holdTarget
+	wait    bool
+	waitFor string
+	awaited holdTarget // the application of --wait-for or --context, if any
+	timeout time.Duration
+	g       *globals
+}
+
 func releaseCommand(g *globals) *cobra.Command {
-	var i holdTarget
-	var wait bool
-	ready := readinessWait{g: g}
+	r := &releaser{g: g}
 	c := &cobra.Command{
 		Use:        "release [WORKER...]",
 		SuggestFor: []string{"undrain", "unhold", "enable", "resume", "uncordon", "activate"},
 		Short:      "Return a drained or held worker or application to service",
 		GroupID:    groupChange,
 		Long: `Routing again follows the state that the worker reports, so a context that the
-worker has disabled stays disabled. Without --context, --zone keeps the drains
-and holds of single applications.
+worker has disabled stays disabled. A version that has lost a rollout stays out
+of service unless --context names it. Without --context, --zone ends only the
+drains and holds of whole workers that were set with --zone.
 
 With --wait, the command returns when the worker accepts new sessions on every
-replica and has passed its health checks. After --timeout it exits with 1.`,
-		Example: `  quorate release app-3 app-4
+replica and has passed its health checks. After --timeout it exits with 1.
+A version that stays out of service only has to be registered.`,
+		Example: `  quorate release app-3 app-4 --wait-for /shop
   quorate release --domain blue --context /shop
   quorate release --zone dc1 --wait
   quorate release --context /shop`,
-		Args: i.validateArgs,
+		Args: r.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			if wait && (len(args) == 0 && i.group.name() == "" || ready.timeout <= 0) || !wait && cmd.Flags().Changed("timeout") {
-				return usageError{errors.New("--wait requires a WORKER, --domain or --zone, and --timeout requires --wait and must be positive")}
+			if err := r.checkWaitFlags(cmd, args); err != nil {
+				return usageError{err}
 			}
-			workers, err := i.selectWorkers(ctx, g, args, true)
-			if err != nil {
-				return err
-			}
-			// An application's own drain, such as that of a version that has lost a rollout, outlasts the
-			// maintenance of a zone.
-			i.WorkerOnly = i.group.zone != "" && i.Path == ""
-			if wait {
-				err = i.releaseQuietly(ctx, g, workers)
-			} else {
-				err = i.releaseAndReport(ctx, g, workers)
-			}
-			if err != nil {
-				return err
-			}
-			if ready.path = i.Path; !wait {
-				return nil
-			}
-			if i.WorkerOnly {
-				workers = withoutFullyHeldWorkers(ctx, g, workers)
-			}
-			ready.aliases = map[string]string{}
-			for _, worker := range workers {
-				ready.aliases[worker] = i.Alias
-			}
-			began := time.Now()
-			return ready.run(ctx, workers, func(worker string, raw []byte) error {
-				i.worker = worker
-				return g.printResult(raw, "%s released, and accepts new sessions after %s.", &i, textfmt.Duration(time.Since(began)))
-			})
+			return r.run(cmd.Context(), args)
 		},
 	}
-	i.addFlags(g, c)
-	c.Flags().BoolVar(&wait, "wait", false, "wait until the worker accepts new sessions on every replica")
-	c.Flags().DurationVar(&ready.timeout, "timeout", 5*time.Minute, "maximum time to wait")
+	r.addFlags(g, c)
+	c.Flags().BoolVar(&r.wait, "wait", false, "wait until the worker accepts new sessions on every replica")
+	c.Flags().StringVar(&r.waitFor, "wait-for", "", "like --wait, but for one `APPLICATION` of the released worker")
+	c.Flags().DurationVar(&r.timeout, "timeout", 5*time.Minute, "maximum time to wait")
 	return c
 }
 
-// withoutFullyHeldWorkers removes the workers on which every application has its own drain or hold. They
-// will accept no new sessions, however long the command waits.
-func withoutFullyHeldWorkers(ctx context.Context, g *globals, names []string) []string {
-	held := map[string]bool{}
-	for _, w := range g.knownWorkers(ctx) {
-		held[w.Route] = len(w.Contexts) > 0 && !slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return c.Hold == nil })
-	}
-	return slices.DeleteFunc(names, func(name string) bool {
-		if held[name] {
-			g.printWarning(name + " is released, but all its applications are still held or draining")
+// checkWaitFlags validates the flags, and sets r.awaited.
+func (r *releaser) checkWaitFlags(cmd *cobra.Command, args []string) error {
+	r.awaited = holdTarget{Path: r.Path, Alias: r.Alias}
+	if cmd.Flags().Changed("wait-for") {
+		if r.waitFor == "" || r.Path != "" {
+			return errors.New("--wait-for must not be empty, and cannot be used with --context; use --wait with --context")
 		}
-		return held[name]
-	})
-}
-
-// releaseQuietly releases the workers. One that is unknown may still be starting, and is no error.
-func (i *holdTarget) releaseQuietly(ctx context.Context, g *globals, workers []string) error {
-	for _, i.worker = range workers {
-		_, _, err := i.send(ctx, g, releaseIntent)
-		if statusCodeOf(err) == http.StatusNotFound {
-			g.printWarning(err.Error() + "; waiting for it to register")
-		} else if err != nil {
+		r.wait, r.awaited.Path = true, r.waitFor
+		if err := splitSelector(&r.awaited.Path, &r.awaited.Alias); err != nil {
 			return err
 		}
+	}
+	canWait := (len(args) > 0 || r.group.name() != "") && r.timeout > 0
+	if (r.wait && !canWait) || (!r.wait && cmd.Flags().Changed("timeout")) {
+		return errors.New("--wait requires a WORKER, --domain or --zone, and --timeout requires --wait and must be positive")
 	}
 	return nil
 }
 
+func (r *releaser) run(ctx context.Context, args []string) error {
+	workers, err := r.selectWorkers(ctx, r.g, args, true)
+	if err != nil {
+		return err
+	}
+	if err := r.markForZone(ctx, r.g); err != nil {
+		return err
+	}
+	r.WorkerOnly = r.group.zone != "" && r.Path == "" // an application's own drain outlasts the maintenance of a zone
+	if r.wait {
+		return r.releaseAndWait(ctx, workers)
+	}
+	return r.releaseAndReport(ctx, workers)
+}
+
+// A releasedWorker is the response to the release of one worker, or of an application on all workers.
+type releasedWorker struct {
+	name   string
+	raw    []byte
+	losing []admin.LosingVersion
+}
+
+// releaseEach releases the workers until the first error. The result omits those whose own hold outlasts the
+// release of their zone. With --wait, an unknown worker may still be starting, and is no error.
+func (r *releaser) releaseEach(ctx context.Context, workers []string) (released []releasedWorker, err error) {
+	var kept []string
+	for _, r.worker = range workers {
+		raw, now, err := r.send(ctx, r.g, releaseIntent)
+		switch {
+		case r.wait && statusCodeOf(err) == http.StatusNotFound:
+			r.g.printWarning(err.Error() + "; waiting for it to register")
+		case err != nil:
+			return released, err
+		case r.ForZone && now.Hold != nil:
+			r.g.printWarning(r.worker + " stays out of service: " + holdNote(now.Hold))
+			kept = append(kept, r.worker)
+			continue
+		}
+		for _, v := range now.Returned {
+			r.g.printWarning(fmt.Sprintf("this releases %s%s of %s, a version that was %s", v.Alias, v.Context, r.worker, v.Reason))
+		}
+		released = append(released, releasedWorker{r.worker, raw, now.Losing})
+	}
+	if kept == nil {
+		return released, nil
+	}
+	advice := fmt.Sprintf("these drains and holds were not set for the zone. To end them, run `%s`", textfmt.Command("quorate", "release").Operands(kept...))
+	if released == nil {
+		return nil, errors.New("no worker was released: " + advice)
+	}
+	r.g.printWarning(advice)
+	return released, nil
+}
+
 // releaseAndReport releases the workers until the first error, and prints the new status of each. It
 // lists the cluster's workers only twice, because a zone can have thousands.
-func (i *holdTarget) releaseAndReport(ctx context.Context, g *globals, workers []string) error {
-	before, listErr := g.client.workers(ctx)
-	var responses [][]byte
-	var releaseErr error
-	for _, i.worker = range workers {
-		raw, _, err := i.send(ctx, g, releaseIntent)
-		if releaseErr = err; err != nil {
-			break
-		}
-		responses = append(responses, raw)
-	}
-	if len(responses) == 0 {
+func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error {
+	before, listErr := r.g.client.workers(ctx)
+	released, releaseErr := r.releaseEach(ctx, workers)
+	if len(released) == 0 {
 		return releaseErr
 	}
-	after := g.knownWorkers(ctx)
-	for k, raw := range responses {
-		i.worker = workers[k]
-		done, more := i.describeRelease(i.holdsIn(&before), listErr == nil)
-		if err := g.printResult(raw, "%s %s: %s.%s", i, done, i.describeService(after), more); err != nil {
+	after := r.g.knownWorkers(ctx)
+	for _, w := range released {
+		r.worker = w.name
+		earlier, kept := r.holdsIn(&before), ""
+		if r.Path == "" {
+			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.isAmong(w.losing) })
+			kept = describeLosing(w.losing)
+		}
+		done, more := r.describeRelease(earlier, listErr == nil && kept == "")
+		if err := r.g.printResult(w.raw, "%s %s: %s.%s%s", r, done, r.describeService(after), more, kept); err != nil {
 			return err
 		}
 	}
 	return releaseErr
+}
+
+// isAmong reports whether the target is a worker's application at the path of one of its losing versions.
+func (i *holdTarget) isAmong(losing []admin.LosingVersion) bool {
+	return i.worker != "" && slices.ContainsFunc(losing, func(v admin.LosingVersion) bool { return v.Context == i.Path })
+}
+
+// describeLosing returns further lines with the versions that stay out of service, and their way back.
+func describeLosing(losing []admin.LosingVersion) (lines string) {
+	for _, v := range losing {
+		lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
+	}
+	return lines
 }
 
 // describeRelease says what the release has done, given the earlier drains and holds if they are known.

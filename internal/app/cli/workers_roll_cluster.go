@@ -202,7 +202,7 @@ func (r rollCluster) Update(ctx context.Context, w admin.RollWorker) error {
 func (r rollCluster) AwaitReady(ctx context.Context, workers []string, aliases map[string]string, timeout time.Duration) (ready []string, err error) {
 	wait := readinessWait{g: r.waiting, path: string(r.Application.Path), aliases: aliases, ifReleased: true,
 		settle: r.Settle, timeout: r.Timeout, elapsed: r.Timeout - timeout}
-	err = wait.run(ctx, workers, func(name string, raw []byte) error {
+	err = wait.run(ctx, workers, func(name string, _ *admin.Readiness, raw []byte) error {
 		ready, r.readiness[name] = append(ready, name), raw
 		return nil
 	})

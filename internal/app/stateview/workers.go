@@ -146,7 +146,7 @@ func HoldOf(h fsm.Hold) *admin.Hold {
 	if h.Mode == fsm.HoldNone {
 		return nil
 	}
-	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(), AllWorkers: h.All}
+	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(), AllWorkers: h.All, ByRollout: h.IsByRollout()}
 }
 
 // weightOf returns the weight override of i in its API form, or nil if there is none.

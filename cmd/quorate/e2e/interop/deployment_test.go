@@ -152,12 +152,14 @@ func (k *deployScenario) roll() {
 	})
 }
 
-func (k *deployScenario) playbook() {
+func (k *deployScenario) playbook() { k.playbookFor("/shop", "blue1", "blue2", "blue3") }
+
+func (k *deployScenario) playbookFor(context string, routes ...string) {
 	dir := k.T.TempDir()
-	k.c.WriteFile(filepath.Join(dir, "inventory"), "[workers]\nblue[1:3] ansible_connection=local ansible_python_interpreter=/usr/bin/python3\n")
+	k.c.WriteFile(filepath.Join(dir, "inventory"), "[workers]\n"+strings.Join(routes, "\n")+"\n[workers:vars]\nansible_connection=local\nansible_python_interpreter=/usr/bin/python3\n")
 	k.c.WriteFile(filepath.Join(dir, "shop.war"), "new version")
-	k.deploy("the playbook", "blue1 blue2 blue3", true, func(command []string) {
-		vars, _ := json.Marshal(map[string]any{"war": filepath.Join(dir, "shop.war"), "context": "/shop", "webapps": filepath.Join(dir, "webapps"), "restart_command": command,
+	k.deploy("the playbook", strings.Join(routes, " "), true, func(command []string) {
+		vars, _ := json.Marshal(map[string]any{"war": filepath.Join(dir, "shop.war"), "context": context, "webapps": filepath.Join(dir, "webapps"), "restart_command": command,
 			"quorate_program": e2ekit.Binary, "quorate_addr": k.c.Replicas[1].Admin, "drain_flags": []string{"--idle", "3s"}})
 		cmd := exec.Command("ansible-playbook", "-i", filepath.Join(dir, "inventory"), "-e", string(vars), filepath.Join(e2ekit.Root, "deploy/ansible/rolling.yml"))
 		cmd.Env, cmd.SysProcAttr = append(cmd.Environ(), "LC_ALL=C.UTF-8", "ANSIBLE_HOME="+dir, "ANSIBLE_REMOTE_TMP="+dir), childproc.Attributes()

@@ -1,0 +1,28 @@
+package fsm
+
+// The release of a zone ends only the drains and holds that were set for the zone. A worker that is out of
+// service for a reason of its own stays so.
+
+// zoneHoldsSchema is the schema version from which a hold records that it was set for a zone.
+const zoneHoldsSchema = 8
+
+// SetForZone marks c, the drain, hold or release of a whole worker, as part of the maintenance of its zone.
+// Schema versions before 8 ignore the mark.
+func (c *Command) SetForZone() { c.Whole = true }
+
+func (t applier) isForZone() bool {
+	return t.Schema() >= zoneHoldsSchema && t.c.Whole && t.c.Context == ""
+}
+
+// mergeZoneHold returns the hold that results if the command sets want in place of old.
+func (t applier) mergeZoneHold(old, want Hold) Hold {
+	switch {
+	case t.isRestoring() || old.Mode == HoldNone:
+	case want.owner == ownerZone && old.owner != ownerZone:
+		old.Mode = max(old.Mode, want.Mode)
+		return old
+	case old.owner == ownerZone && old.Mode == want.Mode && old.Reason == want.Reason:
+		want.owner = ownerZone // the command only waits for the zone's drain
+	}
+	return want
+}
