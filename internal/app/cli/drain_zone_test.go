@@ -258,7 +258,7 @@ func TestGroupSelectsOnlyTheWorkersOfTheApplication(t *testing.T) {
 		{"drain --zone dc1 --context /shop", stubs{dc1, on(admin.ListWorkers, list, 503)}, 1, "quorate: lb1: refused\n"},
 		{"release --zone dc1 --context /shop", stubs{dc1, workers}, 1, "quorate: lb1: refused\n"},
 		{"release --zone dc1 --context b.example/shop", stubs{dc1, workers, holds}, 1, "quorate: no worker has \"b.example/shop\"...\n"},
-		{"release --domain blue --context /shop", stubs{workers}, 1, "quorate: --domain: no worker of /shop is in the domain \"blue\"; none has a domain\n"},
+		{"release --domain blue --context /shop", stubs{workers, holds}, 1, "quorate: --domain: no worker of /shop is in the domain \"blue\"; none has a domain\n"},
 	})
 }
 

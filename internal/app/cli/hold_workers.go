@@ -150,15 +150,15 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 }
 
 // findUndeployed returns a function that reports whether a worker may have undeployed the target's
-// application while it was held. A zone usually also has workers that never had the application, for
+// application while it was held. A group can also have workers that never had the application, for
 // which --wait would wait in vain, so its workers must still have a drain or hold at the path.
 func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(admin.Worker) bool, error) {
 	lacksPath := func(w admin.Worker) bool { return !hasApplication(w, appid.ID{Path: i.application().Path}) }
-	if i.group.zone == "" {
-		return lacksPath, nil
-	}
 	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
 	return func(w admin.Worker) bool {
+		if i.group.domain != "" && len(w.Contexts) == 0 {
+			return true // it may be starting
+		}
 		return lacksPath(w) && slices.ContainsFunc(s.Workers.Holds, func(h admin.Intent) bool { return h.Route == w.Route && h.Context == i.Path })
 	}, err
 }

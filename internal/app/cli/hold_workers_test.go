@@ -39,7 +39,7 @@ func TestGroupIsSortedAndWarnsOnlyBeforeAWithdrawal(t *testing.T) {
 		{holdTarget{group: blue, Path: "/shop", Alias: "a.example"}, false, "[w10]", ""},
 		{holdTarget{group: dc1, Path: "/shop"}, false, "[w2 w10]", "...count for --keep: other\n" + scope},
 	} {
-		g, output := stubs{declaredZone(), on(admin.ListWorkers, list)}.connect()
+		g, output := stubs{declaredZone(), on(admin.ListWorkers, list), on(admin.GetStatus, "{}")}.connect()
 		names, err := c.target.selectWorkers(t.Context(), g, nil, c.orAway)
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)

@@ -202,3 +202,10 @@ func TestBalancerSelectsOneOfSeveralEqualDomains(t *testing.T) {
 		wantHolds(t, s, "", c.held...)
 	}
 }
+
+func TestReleaseOfADomainsApplicationIgnoresOtherTeams(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	addWorkers(t, v.Server, "/billing", "blue", "billing")
+	v.do("hold --domain blue --context /shop", "release --domain blue --context /shop --wait --timeout 20s")
+}

@@ -20,6 +20,9 @@ func TestReleaseRejectsAnImpossibleWait(t *testing.T) {
 	for _, flags := range []string{"--context /shop --wait", "w1 --wait --timeout 0s", "w1 --timeout 1s"} {
 		runOffline("release --addr "+addr+" "+flags).want(t, 2, "--wait requires a WORKER")
 	}
+	for _, flags := range []string{"--wait-for=", "--wait-for /shop --context /shop"} {
+		runOffline("release w1 --addr "+addr+" "+flags).want(t, 2, "--wait-for must not be empty, and cannot")
+	}
 }
 
 func TestReleaseCoversOnlyHoldsWithinItsTarget(t *testing.T) {
