@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,16 +22,17 @@ type Rollouts struct {
 
 // Rollout is a canary or blue/green deployment that has not been finished.
 type Rollout struct {
-	ID          int64  `json:"id"`              // distinguishes successive rollouts of a context
-	Context     string `json:"context"`         // the context path of the application
-	Alias       string `json:"alias,omitempty"` // the host name to which the rollout is restricted
-	Application string `json:"application"`     // the [selector](sites.md#naming-an-application) by which actions refer to this rollout
-	Balancer    string `json:"balancer"`        // the balancer of the application
-	Target      string `json:"target"`          // the domain of the new version, or its workers
-	State       string `json:"state"`           // `running`, `paused`, `complete` or `rolled_back`; `finished` only in the response to `finish`
-	Percent     int    `json:"percent"`         // the new version's share of new sessions
-	Step        int    `json:"step"`            // the number of steps started
-	Manual      bool   `json:"manual"`          // each further step waits for a promotion
+	ID          int64  `json:"id"`                  // distinguishes successive rollouts of a context
+	Context     string `json:"context"`             // the context path of the application
+	Alias       string `json:"alias,omitempty"`     // the host name to which the rollout is restricted
+	Application string `json:"application"`         // the [selector](sites.md#naming-an-application) by which actions refer to this rollout
+	Balancer    string `json:"balancer"`            // the balancer of the application
+	Qualifier   string `json:"qualifier,omitempty"` // the balancer, if commands must name it because another has the same application
+	Target      string `json:"target"`              // the domain of the new version, or its workers
+	State       string `json:"state"`               // `running`, `paused`, `complete` or `rolled_back`; `finished` only in the response to `finish`
+	Percent     int    `json:"percent"`             // the new version's share of new sessions
+	Step        int    `json:"step"`                // the number of steps started
+	Manual      bool   `json:"manual"`              // each further step waits for a promotion
 	RolloutPlan
 	Since   time.Time `json:"since"`             // when the step started, or the rollout was rolled back
 	By      string    `json:"by"`                // who started it or rolled it back; empty after an automatic rollback
@@ -122,7 +125,7 @@ func (r *Rollout) Progress() string {
 // Commands returns the commands with which an operator can continue and go back, by their purpose.
 func (r *Rollout) Commands() map[string]string {
 	command := func(action string) string {
-		return textfmt.Command("quorate", "rollout", action).Operands(r.Name()).String()
+		return textfmt.Command("quorate", "rollout", action).Operands(r.Name()).Flag("--balancer", r.Qualifier).String()
 	}
 	const goOn, end = "To continue", "To end it"
 	goBack := "To undo it"
@@ -165,10 +168,11 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 
 // RolloutActionRequest is the request for an action on an existing rollout.
 type RolloutActionRequest struct {
-	Context string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
-	Reason  string `json:"reason,omitempty"`
-	Step    *int   `json:"step,omitempty"`  // if set, the response is 409 at any other step
-	Force   bool   `json:"force,omitempty"` // act even if an application would become unavailable, as a rollback always does
+	Context  string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
+	Balancer string `json:"balancer,omitempty"`      // the balancer; required if several have a rollout of the application
+	Reason   string `json:"reason,omitempty"`
+	Step     *int   `json:"step,omitempty"`  // if set, the response is 409 at any other step
+	Force    bool   `json:"force,omitempty"` // act even if an application would become unavailable, as a rollback always does
 
 	SkipJudgement bool `json:"skip_judgement,omitempty"` // only for `resume`: from now on, neither harm nor doubt stops the rollout
 }
@@ -202,12 +206,15 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 	id := appid.Parse(q.Context)
 	id.Path = contextPath(string(id.Path))
-	found := appid.SelectRollouts(st, id)
+	found := slices.DeleteFunc(appid.SelectRollouts(st, id), func(r *fsm.Rollout) bool {
+		return q.Balancer != "" && !strings.EqualFold(q.Balancer, r.Balancer)
+	})
 	if len(found) == 0 {
-		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %q; %s", q.Context, ThereAre("there are no rollouts", appid.Strings(rolloutIDs(st, st.Rollouts())))).In("context")
+		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %s; %s", appid.InBalancer(strconv.Quote(q.Context), q.Balancer),
+			ThereAre("there are no rollouts", rolloutChoices(st, st.Rollouts()))).In("context")
 	}
 	if len(found) > 1 {
-		return nil, InvalidRequestError{Field: "context", Err: &appid.AmbiguousError{Selector: id, Candidates: rolloutIDs(st, found)}}
+		return nil, InvalidRequestError{Field: "context", Err: appid.Ambiguous(id, rolloutChoices(st, found))}
 	}
 	x := found[0]
 	if q.Step != nil && *q.Step != x.Step {
@@ -216,11 +223,12 @@ func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 	return x, nil
 }
 
-func rolloutIDs(st *fsm.State, list []*fsm.Rollout) (ids []appid.ID) {
+// rolloutChoices returns the arguments that select each rollout.
+func rolloutChoices(st *fsm.State, list []*fsm.Rollout) (choices []string) {
 	for _, r := range list {
-		ids = append(ids, appid.OfRollout(st, r))
+		choices = append(choices, appid.Choice(appid.OfRollout(st, r).String(), appid.RolloutQualifier(st, r)))
 	}
-	return ids
+	return choices
 }
 
 // proposeRollout proposes a command, and returns the rollout after it. Unless force is set, it refuses
@@ -228,6 +236,10 @@ func rolloutIDs(st *fsm.State, list []*fsm.Rollout) (ids []appid.ID) {
 func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout, force bool) (RolloutResult, error) {
 	if err := checkSchema(c.state, &command); err != nil {
 		return RolloutResult{}, err
+	}
+	command.Origin = fsm.FromOperator
+	if why := c.state.BalancerConflict(command); why != "" {
+		return RolloutResult{}, balancerConflictError(why, &before)
 	}
 	impact := s.impactOf(c.state, command)
 	if len(impact) > 0 && !force {
@@ -241,21 +253,40 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	if err != nil {
 		return RolloutResult{}, err
 	}
+	for _, hold := range c.state.HoldsAfterRollback(command) {
+		asRollout := *c
+		asRollout.user.name = hold.By
+		index, err = asRollout.propose(hold.Reason, hold)
+		if err != nil {
+			return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "the rollout is rolled back, but the losing version on %s may be in service: %v; run `%s`", hold.Route, err,
+				textfmt.Command("quorate", strings.ToLower(hold.Op.String())).Operands(string(hold.Route)).Flag("--context", hold.Alias+string(hold.Context)))
+		}
+	}
 	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
 	c.startTimeout()
 	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
 	if err != nil {
 		return result, err
 	}
-	isStart := before.ID == 0
+	isStart := command.Rollout.ID == 0
 	for _, x := range st.RolloutsAt(command.Rollout.Path) {
-		if x.ID == before.ID || isStart && x.Alias == command.Rollout.Alias {
+		if x.ID == command.Rollout.ID || (isStart && x.Alias == command.Rollout.Alias && x.Balancer == command.Rollout.Balancer) {
 			result.Rollout = s.cfg.Rollout(st, x)
 			return result, nil
 		}
 	}
 	result.State, result.Waiting, result.Overrule = "finished", "", ""
 	return result, nil
+}
+
+// balancerConflictError returns the refusal of an action on r, which is empty for a start.
+func balancerConflictError(why string, r *Rollout) error {
+	e := endpoint.Errorf(endpoint.Refused, "%s", why)
+	e.Hint = "Until then, leave the rollout unfinished, which keeps new sessions on the winning version"
+	if r.ID == 0 {
+		e.Hint = "Until then, finish the other balancer's rollout first, and use --to-workers or a domain that the other balancer does not have"
+	}
+	return e
 }
 
 // emptyRolloutSchema is the first schema version in which a rollout can end without workers.

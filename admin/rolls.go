@@ -22,10 +22,11 @@ type Rolls struct {
 // Roll is an unfinished [rolling deployment](deploying.md#rolling-deployment).
 type Roll struct {
 	RollPlan
-	Workers []RollWorker `json:"workers"`           // the workers that take part
-	Failure string       `json:"failure,omitempty"` // why it has stopped
-	By      string       `json:"by"`                // who started or resumed it
-	Since   time.Time    `json:"since"`             // when it last made progress
+	Workers   []RollWorker `json:"workers"`             // the workers that take part
+	Failure   string       `json:"failure,omitempty"`   // why it has stopped
+	By        string       `json:"by"`                  // who started or resumed it
+	Since     time.Time    `json:"since"`               // when it last made progress
+	Qualifier string       `json:"qualifier,omitempty"` // the balancer, if commands must name it because another has the same application
 	RollVerdict
 }
 
@@ -42,6 +43,7 @@ func (k RollKey) ID() appid.ID { return appid.ID{Host: k.Alias, Path: fsm.Path(k
 // RollPlan holds the settings of a rolling deployment.
 type RollPlan struct {
 	RollKey
+	Balancer    string `json:"balancer,omitempty"`     // the balancer of the application; by default, that of the workers
 	Script      string `json:"script,omitempty"`       // a digest of the command line
 	Artifacts   string `json:"artifacts,omitempty"`    // a digest of the archives that the command line names
 	OnlyContext bool   `json:"only_context,omitempty"` // only the application is drained, not the whole worker
@@ -166,7 +168,7 @@ func (q *RollStartRequest) Command() (fsm.Command, error) {
 		return fsm.Command{}, err
 	}
 	r.Script, r.Artifacts, r.OnlyContext, r.Domain, r.IsExplicit = q.Script, q.Artifacts, q.OnlyContext, q.Domain, q.Explicit
-	r.SkipsJudgement = q.SkipJudgement
+	r.SkipsJudgement, r.Balancer = q.SkipJudgement, fsm.Lower(q.Balancer)
 	return r.StartCommand(q.Replaces), nil
 }
 
@@ -192,11 +194,58 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 // startRoll stores the record of a rolling deployment. If the record cannot say yet that the judgement is
 // skipped, the reason of its event does.
 func startRoll(c *call, q *RollStartRequest) (RollResult, error) {
-	if q.SkipJudgement && c.state.NotYet(new((&fsm.Roll{SkipsJudgement: true}).StartCommand(0))) != "" {
-		q.SkipJudgement = false
-		return c.proposeRoll(q, "without judgement")
+	if err := q.checkBalancer(c.state); err != nil {
+		return RollResult{}, err
 	}
-	return c.proposeRoll(q, "")
+	canRecord := func(r fsm.Roll) bool { return c.state.NotYet(new(r.StartCommand(0))) == "" }
+	reason := ""
+	if q.SkipJudgement && !canRecord(fsm.Roll{SkipsJudgement: true}) {
+		q.SkipJudgement, reason = false, "without judgement"
+	}
+	if !canRecord(fsm.Roll{Balancer: q.Balancer}) {
+		if err := q.checkOtherBalancers(c.state); err != nil {
+			return RollResult{}, err
+		}
+		q.Balancer = ""
+	}
+	return c.proposeRoll(q, reason)
+}
+
+// checkBalancer sets the default of q.Balancer. It refuses workers of several balancers, unless an operator has
+// listed them or an earlier run had them.
+func (q *RollStartRequest) checkBalancer(st *fsm.State) error {
+	r, err := q.toRoll(q.Workers)
+	if err != nil {
+		return err
+	}
+	var earlier fsm.Roll
+	if at := slices.IndexFunc(st.Rolls(), func(x *fsm.Roll) bool { return x.Path == r.Path && x.Run == q.Replaces }); at >= 0 {
+		earlier = *st.Rolls()[at]
+	}
+	switch names := st.BalancersOf(r); {
+	case len(names) == 0:
+		q.Balancer = cmp.Or(q.Balancer, earlier.Balancer)
+	case q.Balancer != "" && !slices.Equal(names, []string{fsm.Lower(q.Balancer)}):
+		return invalidField("balancer", "balancer is %q, but the workers are in %s: list only its workers", q.Balancer, strings.Join(names, ", "))
+	case len(names) == 1:
+		q.Balancer = names[0]
+	case !q.Explicit && len(st.BalancersOf(&earlier)) < 2:
+		return invalidField("balancer", "%s is in several balancers, so select the workers of one with --balancer or --worker; %s", q.ID(), ThereAre("", names))
+	}
+	return nil
+}
+
+// checkOtherBalancers refuses q if another balancer has the only record that the schema version has room for.
+func (q *RollStartRequest) checkOtherBalancers(st *fsm.State) error {
+	other := st.Roll(fsm.Path(q.Context), q.Alias)
+	if other == nil || other.Run == q.Replaces {
+		return nil
+	}
+	if names := st.BalancersOf(other); len(names) == 1 && names[0] != q.Balancer {
+		return endpoint.Errorf(endpoint.Refused, "the rolling deployment of %s is unfinished; complete or abandon it, or run `quorate upgrade finalize` to deploy in both balancers at once",
+			appid.InBalancer(q.ID().String(), names[0]))
+	}
+	return nil
 }
 
 type rollRequest interface{ Command() (fsm.Command, error) }

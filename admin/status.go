@@ -134,6 +134,7 @@ type Problem struct {
 	Host    string `json:"host,omitempty"`    // the host name in its [identity](sites.md#naming-an-application), if it has one
 
 	Application string `json:"application,omitempty"` // selects that application, and no other site, in commands
+	Qualifier   string `json:"qualifier,omitempty"`   // the balancer of a deployment, if another has the same application
 	Cause       string `json:"cause,omitempty"`       // the [cause](problems.md), if the code has several and it is known
 
 	Worker string `json:"worker,omitempty"` // the worker, if the problem concerns only one
@@ -145,7 +146,7 @@ func (p Problem) Brief() string { return cmp.Or(p.Summary, strings.TrimSpace(p.R
 // Advice returns the remedy for one of the problems of s, in Markdown. Its commands name the replica,
 // worker and application as far as s knows them. Without a leader, it omits steps that require one.
 func (s *Status) Advice(p Problem) string {
-	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: cmp.Or(p.Host, p.Alias), Application: p.Application}
+	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: cmp.Or(p.Host, p.Alias), Application: p.Application, Qualifier: p.Qualifier}
 	if appid.IsSiteName(p.Alias) {
 		names.Alias = p.Alias
 		names.Application = cmp.Or(p.Application, p.Alias+p.Context) // release 0.5.0 reports only the alias

@@ -146,6 +146,9 @@ func (t applier) withdrawLosers(r *Rollout, hasEnded bool) {
 		t.addLostDomain(&lostDomain{r.scope(), how, domain, t.Time()})
 	}
 	for _, i := range t.Intents() {
+		if t.mayBeInOtherBalancer(r, i.Route) {
+			continue
+		}
 		n := t.registeredNode(i.Route)
 		t.dropRolloutHolds(i.Route, t.r, func(h ContextHold) bool {
 			if n == nil {
@@ -177,13 +180,13 @@ func (s *State) dropRolloutHolds(route JVMRoute, r *Result, isObsolete func(Cont
 // leaveDomain is called when n is deleted or changes its domain. If that has lost, the name is free for another version.
 func (s *State) leaveDomain(n *Node, r *Result) {
 	if s.Schema() >= derivedSchema {
-		s.dropRolloutHolds(n.Route, r, func(h ContextHold) bool { return s.hasLostIn(n.Config.Domain, h) })
+		s.dropRolloutHolds(n.Route, r, func(h ContextHold) bool { return s.hasLostIn(n.Config.Balancer, n.Config.Domain, h) })
 	}
 }
 
-// hasLostIn reports whether the application of h has lost in a domain.
-func (s *State) hasLostIn(domain string, h ContextHold) bool {
-	return slices.ContainsFunc(s.lostDomainsAt(h.Path, domain), func(d *lostDomain) bool { return d.includes(h) })
+// hasLostIn reports whether the application of h has lost in a domain of a balancer.
+func (s *State) hasLostIn(balancer, domain string, h ContextHold) bool {
+	return slices.ContainsFunc(s.lostDomainsAt(h.Path, domain), func(d *lostDomain) bool { return d.includes(h) && !s.separates(d.balancer, balancer) })
 }
 
 // holdByName stores the hold that d imposes on n, if any, so that it outlasts d.

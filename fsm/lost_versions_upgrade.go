@@ -38,9 +38,12 @@ func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
 		return lost[0].mode == h.Hold.Mode
 	}
 	if domain, isKnown := s.domainOf(route); n == nil && isKnown {
-		return s.hasLostIn(domain, h)
+		return s.hasLostIn(s.balancerOf(route), domain, h)
 	}
 	at := slices.IndexFunc(s.lostDomains, func(d *lostDomain) bool {
+		if s.separates(d.balancer, s.balancerOf(route)) {
+			return false
+		}
 		return d.includes(h) && (d.since == h.Hold.Since || d.since > h.Hold.Since && !d.isRollback)
 	})
 	if at < 0 || n == nil {

@@ -72,18 +72,18 @@ func (t applier) applyLostDomain() {
 	if _, exists := t.findLostDomain(&d); !exists {
 		d.since = min(d.since, t.Time())
 		t.addLostDomain(&d)
-		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: d.domain})
+		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: d.domain + t.balancerNote(d.scope)})
 		t.refreshHolds()
 	}
 }
 
 func (s *State) findLostDomain(d *lostDomain) (int, bool) {
 	return slices.BinarySearchFunc(s.lostDomains, d, func(a, b *lostDomain) int {
-		return cmp.Or(cmp.Compare(a.path, b.path), strings.Compare(a.domain, b.domain), strings.Compare(a.alias, b.alias))
+		return cmp.Or(cmp.Compare(a.path, b.path), strings.Compare(a.domain, b.domain), s.compareKeys(a.scope, b.scope))
 	})
 }
 
-// lostDomainsAt returns the records for a path and a domain, one for each site.
+// lostDomainsAt returns the records for a path and a domain, one for each site and balancer.
 func (s *State) lostDomainsAt(p Path, domain string) []*lostDomain {
 	first, _ := s.findLostDomain(&lostDomain{scope: scope{path: p}, domain: domain})
 	end := first

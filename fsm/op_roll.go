@@ -29,6 +29,8 @@ type Roll struct {
 	// The selector of the application.
 	Path  Path
 	Alias string
+	// Balancer requires schema version 8, and defaults to that of the workers. It is "" if they are in several.
+	Balancer string
 
 	Run         int64  // identifies the command that is running the deployment
 	Script      string // a digest of the command line that updates a worker
@@ -74,22 +76,37 @@ func (s RollStage) String() string {
 // maxRolls is the maximum number of unfinished rolling deployments.
 const maxRolls = 100
 
-// Rolls returns the unfinished rolling deployments, sorted by path and alias. The caller must not modify
+// Rolls returns the unfinished rolling deployments, sorted by path, alias and balancer. The caller must not modify
 // them. Successive states return the same slice as long as they do not change.
 func (s *State) Rolls() []*Roll { return s.rolls }
 
-// Roll returns the rolling deployment with exactly the given selector, or nil.
+// Roll returns the first rolling deployment with exactly the given selector, or nil. Several balancers can have one.
 func (s *State) Roll(p Path, alias string) *Roll {
-	if at, ok := s.findRoll(p, alias); ok {
-		return s.rolls[at]
+	for _, r := range s.rolls {
+		if r.Path == p && r.Alias == alias {
+			return r
+		}
 	}
 	return nil
 }
 
-func (s *State) findRoll(p Path, alias string) (int, bool) {
-	return slices.BinarySearchFunc(s.rolls, p, func(r *Roll, p Path) int {
-		return cmp.Or(cmp.Compare(r.Path, p), cmp.Compare(r.Alias, alias))
-	})
+// rollOfRun returns the rolling deployment with the selector of r and a run, or nil.
+func (s *State) rollOfRun(r *Roll, run int64) *Roll {
+	for _, other := range s.rolls {
+		if other.Path == r.Path && other.Alias == r.Alias && other.Run == run {
+			return other
+		}
+	}
+	return nil
+}
+
+func (s *State) findRoll(app scope) (int, bool) {
+	return slices.BinarySearchFunc(s.rolls, app, func(r *Roll, app scope) int { return s.compareKeys(r.scope(), app) })
+}
+
+// hasSameSelector reports whether two rolling deployments have the same path and alias, and can be in the same balancer.
+func (s *State) hasSameSelector(a, b *Roll) bool {
+	return a.Path == b.Path && a.Alias == b.Alias && !s.separates(a.Balancer, b.Balancer)
 }
 
 func (r *Roll) find(route JVMRoute) (int, bool) {
@@ -170,13 +187,13 @@ func (*State) validateRoll(c *Command) string {
 func (t applier) applyRoll() {
 	change := rollChangePayload.get(t.c)
 	r := rollFields.clone(&change.roll)
-	old := t.Roll(r.Path, r.Alias)
-	isOwn := old != nil && old.Run == r.Run
+	old := t.rollOfRun(&r, r.Run)
+	isTaken := t.Roll(r.Path, r.Alias) != nil
 	switch {
 	case change.action == rollStart:
 		t.startRoll(r, change.replaces)
-	case old == nil && change.action == rollEnd:
-	case !isOwn:
+	case old == nil && !isTaken && change.action == rollEnd:
+	case old == nil:
 		t.reject("another command has taken over or ended the rolling deployment")
 	case change.action == rollEnd:
 		t.dropRoll(old)
@@ -187,17 +204,20 @@ func (t applier) applyRoll() {
 }
 
 func (t applier) startRoll(r Roll, replaces int64) {
+	if t.separatesBalancers() {
+		t.fillBalancer(&r)
+	}
 	var previous []*Roll
 	for _, other := range t.rolls {
 		sharesWorker := slices.ContainsFunc(r.Workers, func(w RollWorker) bool {
 			x := other.Worker(w.Route)
 			return x != nil && (x.Alias == w.Alias || x.Alias == "" || w.Alias == "")
 		})
-		if other.Path != r.Path || other.Alias != r.Alias && !sharesWorker {
+		if other.Path != r.Path || (!t.hasSameSelector(other, &r) && !sharesWorker) {
 			continue
 		}
 		if other.Run != replaces && other.Run != r.Run {
-			t.reject("another rolling deployment of " + other.Alias + string(other.Path) + " is unfinished: " + other.String())
+			t.reject("another rolling deployment of " + other.Alias + string(other.Path) + t.balancerNote(other.scope()) + " is unfinished: " + other.String())
 			return
 		}
 		previous = append(previous, other)
@@ -231,6 +251,12 @@ func (c *Command) skipsJudgement() bool {
 	return change != nil && change.roll.SkipsJudgement || c.Rollout != nil && c.Rollout.SkipsJudgement
 }
 
+// hasRollBalancer reports whether c names the balancer of a rolling deployment.
+func (c *Command) hasRollBalancer() bool {
+	change := rollChangePayload.get(c)
+	return change != nil && change.roll.Balancer != ""
+}
+
 // updateRoll stores r, which must be a copy, with the workers and the failure of the change.
 func (t applier) updateRoll(r Roll, change *Roll) {
 	var details []string
@@ -257,7 +283,7 @@ func (t applier) updateRoll(r Roll, change *Roll) {
 }
 
 func (t applier) addRollEvent(r *Roll, detail string) {
-	t.addEvent(Event{Context: r.Path, Alias: r.Alias, Detail: strings.TrimSpace(detail + " " + quoteReason(t.c.Reason))})
+	t.addEvent(Event{Context: r.Path, Alias: r.Alias, Detail: strings.TrimSpace(detail + t.balancerNote(r.scope()) + " " + quoteReason(t.c.Reason))})
 }
 
 var rollWorkerFields = fieldTable[RollWorker]{
@@ -287,6 +313,9 @@ var rollFields = fieldTable[Roll]{
 	newField("since", func(r *Roll) *int64 { return &r.Since }, millisCodec, 0, nil),
 	sinceSchema(overruleSchema, fieldTable[Roll]{
 		newField("skip_judgement", func(r *Roll) *bool { return &r.SkipsJudgement }, boolCodec, false, nil),
+		sinceSchema(balancersSchema, fieldTable[Roll]{
+			newField("balancer", func(r *Roll) *string { return &r.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
+		}),
 	}),
 }
 

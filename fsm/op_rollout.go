@@ -164,7 +164,7 @@ func (s *State) isDeployed(r *Rollout, v Version) bool {
 	return slices.ContainsFunc(s.Nodes(), func(n *Node) bool { return n.Removed == 0 && r.VersionOf(n) == v && r.ContextOn(n) != nil })
 }
 
-// makeRoomFor deletes the rollouts that r replaces, and makes its ID unique among those of other sites.
+// makeRoomFor deletes the rollouts that r replaces, and makes its ID unique among those at its path.
 func (t applier) makeRoomFor(r *Rollout, previous []*Rollout) {
 	for _, old := range previous {
 		t.dropRollout(old)
@@ -254,7 +254,7 @@ func (t applier) saveRollout(r *Rollout, detail string) {
 }
 
 func (t applier) addRolloutEvent(r *Rollout, detail string) {
-	t.addEvent(Event{Context: r.Path, Alias: r.Alias, Detail: strings.TrimSpace(detail + " " + quoteReason(t.c.Reason))})
+	t.addEvent(Event{Context: r.Path, Alias: r.Alias, Detail: strings.TrimSpace(detail + t.balancerNote(r.scope()) + " " + quoteReason(t.c.Reason))})
 }
 
 // HasAvailableWorker reports whether a worker of a version would accept new sessions if r allowed it.

@@ -61,6 +61,9 @@ func (t applier) applySchema() {
 	if was < derivedSchema && c.Schema >= derivedSchema {
 		t.convertRolloutHolds()
 	}
+	if was < balancersSchema && c.Schema >= balancersSchema {
+		t.convertRolls()
+	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)
 	}

@@ -20,7 +20,7 @@ func describeChanges(before, after *State) (lines []string) {
 	}
 	for _, d := range after.lostDomains {
 		if _, existed := before.findLostDomain(d); !existed {
-			lines = append(lines, "+ "+d.String())
+			lines = append(lines, "+ "+d.String()+after.balancerNote(d.scope))
 		}
 	}
 	return slices.Concat(lines, describeWorkerChanges(before, after), describeHoldChanges(before, after),

@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Which version of an application is live is not a setting that a restore can undo, because the
 // workers of an earlier release are usually gone. If an application has had a rollout since the backup,
@@ -21,7 +24,7 @@ func findLaterReleases(s, backup *State) (later []scope) {
 	for _, i := range s.Intents() {
 		for _, h := range i.Contexts {
 			isKnown := slices.ContainsFunc(intentCommands(backup.Intent(i.Route)), func(c Command) bool { return c.Context == h.Path && c.isByRollout() })
-			app := scope{path: h.Path, alias: h.Alias}
+			app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(s.balancerOf(i.Route), backup.balancerOf(i.Route))}
 			if h.Hold.IsByRollout() && h.Hold.Since > backup.Time() && !isKnown && !slices.Contains(later, app) {
 				later = append(later, app)
 			}
@@ -35,13 +38,14 @@ func (c *Command) isByRollout() bool { return Hold{By: c.By, Reason: c.Reason}.h
 // hasLaterRelease reports whether an application has had a rollout since the backup.
 func (r *restorePlanner) hasLaterRelease(app scope) bool {
 	return slices.ContainsFunc(r.laterReleases, func(later scope) bool {
-		return later.path == app.path && (later.alias == "" || app.alias == "" || sameAlias(later.alias, app.alias))
+		return later.mayHaveName(app.path, app.alias) && !r.state.separates(later.balancer, app.balancer)
 	})
 }
 
 // isOfLaterRelease reports whether c sets a rollout drain on an application with a later release.
 func (r *restorePlanner) isOfLaterRelease(c Command) bool {
-	return c.isByRollout() && r.hasLaterRelease(scope{path: c.Context, alias: c.Alias})
+	balancer := cmp.Or(r.original.balancerOf(c.Route), r.backup.balancerOf(c.Route))
+	return c.isByRollout() && r.hasLaterRelease(scope{path: c.Context, alias: c.Alias, balancer: balancer})
 }
 
 // wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
@@ -87,14 +91,17 @@ func (r *restorePlanner) restoreRollouts() {
 // restoreLostDomains adds the lost domains that the state lacks.
 func (r *restorePlanner) restoreLostDomains() {
 	for _, d := range r.backup.lostDomains {
-		switch _, exists := r.state.findLostDomain(d); {
+		what := d.String() + r.backup.balancerNote(d.scope)
+		switch at, exists := r.state.findLostDomain(d); {
+		case exists && r.state.lostDomains[at].balancer != d.balancer:
+			r.skipIf(what, "a losing domain in several balancers is new: "+finalizeAdvice)
 		case exists:
 		case r.hasLaterRelease(d.scope):
 			if r.state.Schema() >= derivedSchema { // earlier versions report the drain of each worker
-				r.skipIf(d.String(), laterRelease)
+				r.skipIf(what, laterRelease)
 			}
 		default:
-			r.skipIf(d.String(), r.add(Command{Op: opLostDomain, payload: d}))
+			r.skipIf(what, r.add(Command{Op: opLostDomain, payload: d}))
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,7 +89,7 @@ const sitesSchema = 6
 // maxRollouts is the maximum number of unfinished rollouts.
 const maxRollouts = 100
 
-// Rollouts returns the unfinished rollouts, sorted by path and alias. The caller must not modify them.
+// Rollouts returns the unfinished rollouts, sorted by path, alias and balancer. The caller must not modify them.
 // Successive states return the same slice as long as the rollouts do not change.
 func (s *State) Rollouts() []*Rollout { return s.rollouts }
 
@@ -105,7 +104,7 @@ func (s *State) Rollout(p Path) *Rollout {
 
 // RolloutsAt returns the part of Rollouts that has the path p.
 func (s *State) RolloutsAt(p Path) []*Rollout {
-	first, _ := s.findRollout(p, "")
+	first, _ := s.findRollout(scope{path: p})
 	end := first
 	for end < len(s.rollouts) && s.rollouts[end].Path == p {
 		end++
@@ -134,18 +133,16 @@ func (s *State) RolloutOn(n *Node, aliases []string, p Path) *Rollout {
 	return nil
 }
 
-func (s *State) findRollout(p Path, alias string) (int, bool) {
-	return slices.BinarySearchFunc(s.rollouts, p, func(r *Rollout, p Path) int {
-		return cmp.Or(cmp.Compare(r.Path, p), cmp.Compare(r.Alias, alias))
-	})
+func (s *State) findRollout(app scope) (int, bool) {
+	return slices.BinarySearchFunc(s.rollouts, app, func(r *Rollout, app scope) int { return s.compareKeys(r.scope(), app) })
 }
 
 // describeRollout names a rollout of s, with its alias if the path is ambiguous.
 func (s *State) describeRollout(r *Rollout) string {
 	if len(s.RolloutsAt(r.Path)) > 1 {
-		return "rollout of " + r.Alias + string(r.Path)
+		return "rollout of " + r.Alias + string(r.Path) + s.balancerNote(r.scope())
 	}
-	return "rollout of " + string(r.Path)
+	return "rollout of " + string(r.Path) + s.balancerNote(r.scope())
 }
 
 // rivalsOf returns the rollouts that cannot exist beside r, because they concern the same application.

@@ -11,6 +11,13 @@ type scope struct {
 
 func (r *Rollout) scope() scope { return scope{r.Path, r.Alias, r.Balancer, r.Unnamed} }
 
+func (r *Roll) scope() scope { return scope{path: r.Path, alias: r.Alias, balancer: r.Balancer} }
+
+// mayHaveName reports whether the scope has the path, and the alias unless either has none.
+func (a scope) mayHaveName(p Path, alias string) bool {
+	return a.path == p && (a.alias == "" || alias == "" || sameAlias(a.alias, alias))
+}
+
 // covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
 func (a scope) covers(balancer string, aliases []string) bool {
 	if a.unnamed && len(siteNames(aliases, "", "", nil)) > 0 {
@@ -48,7 +55,7 @@ func (a scope) contextOn(n *Node) *Context {
 
 // isSameApplication reports whether two scopes concern the same application.
 func (s *State) isSameApplication(a, b scope) bool {
-	if a.path != b.path {
+	if a.path != b.path || s.separates(a.balancer, b.balancer) {
 		return false
 	}
 	isSame := s.Schema() < sitesSchema || a.coversAllHosts() || b.coversAllHosts() || sameAlias(a.alias, b.alias)

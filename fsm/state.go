@@ -32,7 +32,7 @@ type State struct {
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	outages          outageList                    // sorted by path
 	rollouts         []*Rollout                    // sorted by path
-	lostDomains      []*lostDomain                 // sorted by path, domain and alias
+	lostDomains      []*lostDomain                 // sorted by path, domain, alias and balancer
 	rolls            []*Roll                       // sorted by path and alias
 	tokens           []*Token                      // sorted by name
 	acme             acmeRecords                   // the ACME account and certificates
@@ -61,6 +61,8 @@ type State struct {
 	lastHost  *hostAddition // see HostsAddedSince
 
 	masks *maskIndex // see nodeMasks; shared with other states, and never modified
+
+	previewsBalancers bool // set only in the temporary copy of previewBalancers
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.

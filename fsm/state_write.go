@@ -188,13 +188,13 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
-// putRollout stores r in place of the rollout with the same path and alias.
+// putRollout stores r in place of the rollout with the same key.
 func (s *State) putRollout(r *Rollout) { s.replaceRollout(r, true) }
 
 func (s *State) dropRollout(r *Rollout) { s.replaceRollout(r, false) }
 
 func (s *State) replaceRollout(r *Rollout, keep bool) {
-	at, had := s.findRollout(r.Path, r.Alias)
+	at, had := s.findRollout(r.scope())
 	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(r.Path), (*Rollout).write, r, keep)
 }
 
@@ -210,7 +210,7 @@ func (s *State) putRoll(r *Roll)  { s.replaceRoll(r, true) }
 func (s *State) dropRoll(r *Roll) { s.replaceRoll(r, false) }
 
 func (s *State) replaceRoll(r *Roll, keep bool) {
-	at, had := s.findRoll(r.Path, r.Alias)
+	at, had := s.findRoll(r.scope())
 	s.rolls = replaceRecord(s, s.rolls, at, had, kindRoll, string(r.Path), (*Roll).write, r, keep)
 }
 

@@ -40,7 +40,8 @@ type actionDialog struct {
 	Member  replicaTarget
 	Address string // the floating IP address to move to Replica
 
-	Rollout *admin.Rollout // nil if the application has none
+	Rollout     *admin.Rollout // nil if the application has none
+	IsAmbiguous bool           // several rollouts match
 }
 
 // actions describes each valid value of the "do" parameter.
@@ -212,7 +213,7 @@ func (a *actionDialog) Command() [3]string {
 	}
 	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(operand)...).
 		Flag("--to", to).Flag("--context", context).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
-		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
+		Flag("--balancer", a.Fields.Get("balancer")).Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
 	before, flags, after := c.Parts()
 	return [3]string{before, flags, after}
 }

@@ -135,8 +135,8 @@ document.addEventListener('click', e => {
     e.preventDefault()
     openDialog(link.href)
   } else if (button?.dataset.act) {
-    const { act, worker, context, alias, replica, address } = button.dataset
-    const about = Object.entries({ do: act, worker, context, alias, replica, address }).filter(([, value]) => value)
+    const { act, worker, context, alias, balancer, replica, address } = button.dataset
+    const about = Object.entries({ do: act, worker, context, alias, balancer, replica, address }).filter(([, value]) => value)
     openDialog('/act?' + new URLSearchParams(about))
   } else if (button && 'copy' in button.dataset) {
     const code = button.parentElement.querySelector('code')

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -33,12 +32,24 @@ func (a *actionDialog) RolloutAction() string {
 
 // setRolloutStage determines the stage of an action on a rollout.
 func (a *actionDialog) setRolloutStage(s admin.Status) {
-	atPath := slices.DeleteFunc(slices.Clone(s.Rollouts), func(r admin.Rollout) bool { return r.Context != a.Context })
-	if i := slices.IndexFunc(s.Rollouts, func(r admin.Rollout) bool { return r.Name() == a.Context }); i >= 0 {
-		a.Rollout = &s.Rollouts[i]
-	} else if len(atPath) == 1 {
-		a.Rollout = &atPath[0]
+	balancer := a.Fields.Get("balancer")
+	var named, atPath []*admin.Rollout
+	for i := range s.Rollouts {
+		switch r := &s.Rollouts[i]; {
+		case balancer != "" && !strings.EqualFold(balancer, r.Balancer):
+		case r.Name() == a.Context:
+			named = append(named, r)
+		case r.Context == a.Context:
+			atPath = append(atPath, r)
+		}
 	}
+	if named == nil {
+		named = atPath
+	}
+	if len(named) == 1 {
+		a.Rollout = named[0]
+	}
+	a.IsAmbiguous = len(named) > 1
 	a.Stage, a.Leaderless = "ask", s.Cluster.Leader == ""
 	if a.Done || a.Rollout == nil && a.Do != "rollout-start" {
 		a.Stage = "done"

@@ -26,7 +26,7 @@ Without a subcommand, it lists the rollouts.`,
   quorate rollout rollback /shop
   quorate rollout finish /shop`,
 		Args: unknownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return g.showRollouts(cmd.Context(), nil, false) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return g.showRollouts(cmd.Context(), nil, "", false) },
 	}
 	g.addClientFlags(c)
 	c.AddCommand(rolloutStartCommand(g), rolloutStatusCommand(g),
@@ -123,6 +123,7 @@ func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionReq
 			return g.printResult(raw, "%s", describeRollout(r))
 		},
 	}
+	c.Flags().StringVar(&q.Balancer, "balancer", "", "balancer `NAME`, if several have a rollout of the application")
 	c.Flags().StringVar(&q.Reason, "reason", "", "`TEXT` to record in the history")
 	if action == "resume" {
 		c.Flags().BoolVar(&q.SkipJudgement, "skip-judgement", false, "continue even if the new version seems to harm its users")

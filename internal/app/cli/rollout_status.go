@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,6 +24,7 @@ import (
 
 func rolloutStatusCommand(g *globals) *cobra.Command {
 	var wait bool
+	var balancer string
 	c := &cobra.Command{
 		Use:   "status [APPLICATION]",
 		Short: "Show the rollouts with their figures",
@@ -32,34 +35,36 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 			if wait && len(args) == 0 {
 				return usageError{errors.New("--wait requires an APPLICATION")}
 			}
-			return g.showRollouts(cmd.Context(), args, wait)
+			return g.showRollouts(cmd.Context(), args, balancer, wait)
 		},
 	}
 	c.Flags().BoolVar(&wait, "wait", false, "wait for the result, as quorate rollout start does")
+	c.Flags().StringVar(&balancer, "balancer", "", "only the rollouts in the balancer `NAME`")
 	g.addClientFlags(c)
 	return c
 }
 
-// showRollouts prints all rollouts, or those that the selector in args matches. With wait, it follows the only one.
-func (g *globals) showRollouts(ctx context.Context, args []string, wait bool) error {
+// showRollouts prints all rollouts, or those that the selector in args and the balancer match. With wait, it follows the only one.
+func (g *globals) showRollouts(ctx context.Context, args []string, balancer string, wait bool) error {
 	list, err := g.rolloutsAt(ctx, strings.Join(args, ""))
+	list = slices.DeleteFunc(list, func(r admin.Rollout) bool { return balancer != "" && !strings.EqualFold(balancer, r.Balancer) })
 	switch {
 	case err != nil:
 		return err
 	case len(list) == 0 && len(args) > 0:
-		return fmt.Errorf("rollout status: no rollout of %q", args[0])
+		return fmt.Errorf("rollout status: no rollout of %s", appid.InBalancer(strconv.Quote(args[0]), balancer))
 	case wait && len(list) > 1:
-		ambiguous := &appid.AmbiguousError{Selector: appid.Parse(args[0])}
+		var choices []string
 		for i := range list {
-			ambiguous.Candidates = append(ambiguous.Candidates, appid.Parse(list[i].Name()))
+			choices = append(choices, appid.Choice(list[i].Name(), list[i].Qualifier))
 		}
-		return usageError{ambiguous}
+		return usageError{appid.Ambiguous(appid.Parse(args[0]), choices)}
 	case wait:
 		return g.followRollout(ctx, &list[0])
 	case g.output == "json":
 		return g.printJSON(admin.Rollouts{Rollouts: list})
 	case len(list) == 0:
-		fmt.Fprintln(g.stdout, "There are no rollouts.")
+		fmt.Fprintln(g.stdout, appid.InBalancer("There are no rollouts", balancer)+".")
 	}
 	for i := range list {
 		fmt.Fprintln(g.stdout, describeRollout(&list[i]))
@@ -80,10 +85,19 @@ func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Roll
 	if id.Host == "" || len(atPath) == 0 {
 		return atPath, err
 	}
-	return rolloutsOfHost(atPath, id.Host, g.knownWorkers(ctx)), nil
+	byBalancer := map[string][]admin.Rollout{}
+	for _, r := range atPath {
+		byBalancer[r.Balancer] = append(byBalancer[r.Balancer], r)
+	}
+	var found []admin.Rollout
+	workers := g.knownWorkers(ctx)
+	for _, balancer := range slices.Sorted(maps.Keys(byBalancer)) {
+		found = append(found, rolloutsOfHost(byBalancer[balancer], id.Host, workers)...)
+	}
+	return found, nil
 }
 
-// rolloutsOfHost returns those of the rollouts at one path that belong to the application with a host
+// rolloutsOfHost returns those of the rollouts at one path of one balancer that belong to the application with a host
 // name. It follows appid.SelectRollouts, which the actions on a rollout use.
 func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []admin.Rollout {
 	if i := slices.IndexFunc(all, func(r admin.Rollout) bool { return r.Alias == host }); i >= 0 {
@@ -102,9 +116,12 @@ func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []
 	})
 }
 
+// rolloutTitle names the application of a rollout in messages.
+func rolloutTitle(r *admin.Rollout) string { return appid.InBalancer(r.Alias+r.Context, r.Qualifier) }
+
 // rolloutLine describes a rollout in one line.
 func rolloutLine(r *admin.Rollout) string {
-	return "Rollout of " + r.Alias + r.Context + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Substitution(), r.Waiting, otherDoubt(r)), "; ") + "."
+	return "Rollout of " + rolloutTitle(r) + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Substitution(), r.Waiting, otherDoubt(r)), "; ") + "."
 }
 
 // otherDoubt returns the doubt about the new version, unless that is what the rollout is waiting for.
@@ -119,10 +136,10 @@ func otherDoubt(r *admin.Rollout) string {
 func printRollLines(w io.Writer, list []admin.Roll) {
 	for i := range list {
 		r := &list[i]
-		fmt.Fprintf(w, "Rolling deployment of %s, last progress at %s: %s.\n", r.ID(), textfmt.Time(r.Since, time.Local), r.Progress())
+		fmt.Fprintf(w, "Rolling deployment of %s, last progress at %s: %s.\n", appid.InBalancer(r.ID().String(), r.Qualifier), textfmt.Time(r.Since, time.Local), r.Progress())
 		if r.Failure != "" {
 			fmt.Fprintf(w, "To continue, repeat its command with --resume. To go back, use --start-over with the previous version. To give up: %s\n",
-				textfmt.Command("quorate", "workers", "roll").Flag("--context", r.ID().String()).Switch("--abandon", true))
+				textfmt.Command("quorate", "workers", "roll").Flag("--context", r.ID().String()).Flag("--balancer", r.Qualifier).Switch("--abandon", true))
 		}
 	}
 }
@@ -138,13 +155,13 @@ func describeRollout(r *admin.Rollout) string {
 	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
 	if r.State == "finished" {
 		if len(r.Old.Workers)+len(r.New.Workers) == 0 {
-			return fmt.Sprintf("Rollout of %s finished.", r.Alias+r.Context)
+			return fmt.Sprintf("Rollout of %s finished.", rolloutTitle(r))
 		}
 		losers := r.Old
 		if r.Percent == 0 {
 			losers = r.New
 		}
-		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", r.Alias+r.Context, workers(losers))
+		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", rolloutTitle(r), workers(losers))
 	}
 	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}
 	if r.Deadline != nil {
@@ -175,7 +192,7 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 		if r.Progress() != printed {
 			p.End()
 			printed = r.Progress()
-			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", r.Alias+r.Context, printed)
+			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", rolloutTitle(r), printed)
 		}
 		if r.Doubt != "" && otherDoubt(r) == "" && !hasAdvised {
 			p.End()
@@ -183,7 +200,7 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 			fmt.Fprintf(g.stderr, "The new version is in doubt: %s.\n%s\n", r.Doubt, rolloutCommands(r))
 		}
 		if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil {
-			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Name()).Switch("--wait", true)))
+			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Name()).Flag("--balancer", r.Qualifier).Switch("--wait", true)))
 		}
 		list, err := g.rolloutsAt(ctx, r.Context)
 		list = slices.DeleteFunc(list, func(other admin.Rollout) bool { return other.ID != r.ID })
@@ -217,7 +234,7 @@ func (g *globals) reportEndedRollout(ctx context.Context, r *admin.Rollout) erro
 		return err
 	}
 	if !hasWon(r, list) {
-		return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Alias+r.Context), "Run `quorate events` to see the result")
+		return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", rolloutTitle(r)), "Run `quorate events` to see the result")
 	}
 	r.State, r.Percent, r.Waiting, r.Doubt = "finished", 100, "", ""
 	raw, _ := json.Marshal(r)
@@ -232,7 +249,7 @@ func hasWon(r *admin.Rollout, list admin.Workers) (won bool) {
 			return id.Selects(c.Aliases, fsm.Path(c.Path)) && c.Effective == fsm.Enabled.String()
 		})
 		switch {
-		case !accepts:
+		case !accepts || w.Balancer != r.Balancer:
 		case slices.Contains(r.Old.Workers, w.Route):
 			return false
 		default:

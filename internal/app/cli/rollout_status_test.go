@@ -72,7 +72,7 @@ func TestRolloutStatusReportsErrorsAndAmbiguity(t *testing.T) {
 	})
 	sites := []admin.Rollout{{Context: "/", Alias: "a.example", Application: "a.example/"}, {Context: "/", Alias: "b.example", Application: "b.example/"}}
 	g, _ := stubs{on(admin.ListRollouts, admin.Rollouts{Rollouts: sites})}.connect()
-	wantText(t, g.showRollouts(t.Context(), []string{"/"}, true), "...specify one: a.example/, b.example/")
+	wantText(t, g.showRollouts(t.Context(), []string{"/"}, "", true), "...specify one: a.example/, b.example/")
 	if got := rolloutsOfHost(sites, "b.example", nil); len(got) != 1 || got[0].Alias != "b.example" {
 		t.Errorf("without workers, b.example has the rollouts %+v", got)
 	}

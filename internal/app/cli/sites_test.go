@@ -47,7 +47,7 @@ func TestSitesAtOnePathHaveSeparateRollouts(t *testing.T) {
 	runAgainst(s, "rollout start git.example/ --alias sso.example --to-workers git-2"+flags).want(t, 2, "specify only one")
 	runAgainst(s, "rollout start git.example/ --to-workers git-2"+flags).want(t, 0, "Old version (git-1)", "promote git.example/")
 	runAgainst(s, "rollout start / --alias sso.example --to-workers sso-2"+flags).want(t, 0, "Old version (sso-1)")
-	wantMetric(t, s, `quorate_rollout_percent{context="/",host="sso.example",state="running"} 0`)
+	wantMetric(t, s, `quorate_rollout_percent{balancer="mycluster",context="/",host="sso.example",state="running"} 0`)
 
 	runAgainst(s, "rollout promote /").want(t, 2, "specify one: git.example/, sso.example/")
 	runAgainst(s, "rollout status / --wait").want(t, 2, "specify one")

@@ -63,6 +63,7 @@ sessions, --idle 0s moves the users instead of waiting for them.`,
 	}
 	f := c.Flags()
 	f.StringVar(&r.selector, "context", "", "the `APPLICATION`, such as /shop or shop.example/")
+	f.StringVar(&r.Balancer, "balancer", "", "balancer `NAME`, if several have the application")
 	f.StringVar(&r.Domain, "domain", "", "only the workers of the domain `NAME`")
 	f.StringSliceVar(&r.Options.Workers, "worker", nil, "only the workers with these `NAMES`")
 	f.IntVar(&r.Parallel, "parallel", 1, "take up to `N` workers at a time")
@@ -106,6 +107,8 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 		return errors.New("--settle, --observe, --deadline and --command-timeout must not be negative")
 	case cmd.Flags().Changed("domain") && r.Domain == "" || cmd.Flags().Changed("worker") && len(r.Options.Workers) == 0:
 		return errors.New("--domain and --worker must not be empty")
+	case cmd.Flags().Changed("balancer") && r.Balancer == "":
+		return errors.New("--balancer must not be empty")
 	}
 	for _, path := range r.Expendable {
 		if !strings.HasPrefix(path, "/") {
@@ -158,14 +161,14 @@ func (r *roller) run(ctx context.Context, in roll.Invocation) error {
 			return err
 		}
 		raw, _ := json.Marshal(map[string][]string{"workers": names})
-		return r.g.printResult(append(raw, '\n'), "Dry run. %s would be deployed to %s.", r.Application, strings.Join(names, ", "))
+		return r.g.printResult(append(raw, '\n'), "Dry run. %s would be deployed to %s.", r.title(d), strings.Join(names, ", "))
 	}
 	began := time.Now()
 	result, err := d.Run(ctx)
 	if err != nil {
 		return err
 	}
-	r.Printf("Deployed %s to %s in %s.", r.Application, textfmt.Plural(result.Updated, "worker", "workers"), textfmt.Duration(time.Since(began)))
+	r.Printf("Deployed %s to %s in %s.", r.title(d), textfmt.Plural(result.Updated, "worker", "workers"), textfmt.Duration(time.Since(began)))
 	switch {
 	case r.SkipJudgement:
 		r.Printf("The new version was not judged (--skip-judgement).")
@@ -178,13 +181,18 @@ func (r *roller) run(ctx context.Context, in roll.Invocation) error {
 	return nil
 }
 
+// title names the application in messages.
+func (r *roller) title(d *roll.Deployment) string {
+	return appid.InBalancer(r.Application.String(), d.Balancer)
+}
+
 func (r *roller) abandonRun(ctx context.Context, d *roll.Deployment) error {
 	withdrawn, advice, err := d.Abandon(ctx)
 	if err != nil {
 		return err
 	}
 	raw, _ := json.Marshal(map[string][]string{"workers": append([]string{}, withdrawn...)})
-	message := "The rolling deployment of " + r.Application.String() + " is abandoned."
+	message := "The rolling deployment of " + r.title(d) + " is abandoned."
 	if withdrawn != nil {
 		message += " Still out of service, with a harmful or unknown version: " + strings.Join(withdrawn, ", ") + ".\n" + strings.TrimSpace(advice)
 	}

@@ -77,9 +77,10 @@ func overLimitProblems(a *analysis) (problems []admin.Problem) {
 func rolloutProblems(a *analysis) (list []admin.Problem) {
 	for _, r := range a.State.Rollouts() {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
-			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.OfRollout(a.State, r), r.Target())
+			name, qualifier := appid.OfRollout(a.State, r).String(), appid.RolloutQualifier(a.State, r)
+			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.InBalancer(name, qualifier), r.Target())
 			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
-				Host: appid.MainOf(r.Alias), Application: appid.OfRollout(a.State, r).String(), Summary: summary, Detail: summary + ": " + r.Reason})
+				Host: appid.MainOf(r.Alias), Application: name, Qualifier: qualifier, Summary: summary, Detail: summary + ": " + r.Reason})
 		}
 	}
 	return list
@@ -92,19 +93,19 @@ const lastingDoubt = time.Minute
 func doubtProblems(a *analysis) (list []admin.Problem) {
 	add := func(p admin.Problem, doubt string) {
 		if !p.Since.IsZero() && a.Now.Sub(p.Since) >= lastingDoubt {
-			p.Host, p.Summary = appid.MainOf(p.Alias), "the new version of "+p.Application+" is in doubt"
+			p.Host, p.Summary = appid.MainOf(p.Alias), "the new version of "+appid.InBalancer(p.Application, p.Qualifier)+" is in doubt"
 			p.Detail = p.Summary + ": " + doubt
 			list = append(list, p)
 		}
 	}
 	for _, r := range a.Rollouts {
 		if r.Step > 0 {
-			add(admin.Problem{Code: problem.RolloutInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.Name()}, r.Doubt)
+			add(admin.Problem{Code: problem.RolloutInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.Name(), Qualifier: r.Qualifier}, r.Doubt)
 		}
 	}
 	for _, r := range a.Rolls {
 		if !r.SkipJudgement {
-			add(admin.Problem{Code: problem.RollInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.ID().String()}, r.Doubt)
+			add(admin.Problem{Code: problem.RollInDoubt, Since: r.DoubtSince, Context: r.Context, Alias: r.Alias, Application: r.ID().String(), Qualifier: r.Qualifier}, r.Doubt)
 		}
 	}
 	return list

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -247,10 +248,11 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 // rolloutChanges lists the rollouts that started, changed or were finished between two states.
 func rolloutChanges(a, b *fsm.State) (list []Change) {
 	add := func(r *fsm.Rollout, detail string) {
+		detail = appid.InBalancer(detail, appid.RolloutQualifier(b, r))
 		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: strings.Join(textfmt.NonEmpty("rollout", r.Alias, detail), " "), ops: []string{fsm.EventRollout}})
 	}
 	for _, r := range a.Rollouts() {
-		hasSuccessor := slices.ContainsFunc(b.RolloutsAt(r.Path), func(next *fsm.Rollout) bool { return next.Alias == r.Alias })
+		hasSuccessor := slices.ContainsFunc(b.RolloutsAt(r.Path), func(next *fsm.Rollout) bool { return next.Alias == r.Alias && next.Balancer == r.Balancer })
 		if !hasSuccessor {
 			add(r, "to "+r.Target()+" finished")
 		}
@@ -268,22 +270,33 @@ func rolloutChanges(a, b *fsm.State) (list []Change) {
 // rollChanges lists the rolling deployments that started, made progress or ended between two states.
 func rollChanges(a, b *fsm.State) (list []Change) {
 	add := func(r *fsm.Roll, detail string) {
+		detail = appid.InBalancer(detail, appid.Qualifier(b, appid.ID{Host: r.Alias, Path: r.Path}, r.Balancer))
 		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: strings.Join(textfmt.NonEmpty("rolling deployment", r.Alias, detail), " "), ops: []string{fsm.EventRoll}})
 	}
 	describe := func(r *fsm.Roll) string { return strings.Join(textfmt.NonEmpty(r.String(), r.Failure), ", stopped: ") }
 	for _, r := range a.Rolls() {
-		if b.Roll(r.Path, r.Alias) == nil {
+		if findRoll(b, r) == nil {
 			add(r, "ended")
 		}
 	}
 	for _, r := range b.Rolls() {
-		if old := a.Roll(r.Path, r.Alias); old == nil {
+		if old := findRoll(a, r); old == nil {
 			add(r, describe(r))
 		} else if describe(old) != describe(r) {
 			add(r, describe(old)+" -> "+describe(r))
 		}
 	}
 	return list
+}
+
+// findRoll returns the rolling deployment of s for the application of r, or nil. An upgrade adds the balancer to a run.
+func findRoll(s *fsm.State, r *fsm.Roll) *fsm.Roll {
+	for _, other := range s.Rolls() {
+		if other.Path == r.Path && other.Alias == r.Alias && (other.Balancer == r.Balancer || other.Run == r.Run) {
+			return other
+		}
+	}
+	return nil
 }
 
 // tokensOnlyIn lists the tokens of a that b lacks.

@@ -17,7 +17,7 @@ type Invocation struct {
 }
 
 // DerivedFlags are the names of the flags that the advice derives from the Options.
-var DerivedFlags = []string{"context", "domain", "worker", "only-context", "skip-judgement", "resume", "start-over"}
+var DerivedFlags = []string{"context", "balancer", "domain", "worker", "only-context", "skip-judgement", "resume", "start-over"}
 
 // command returns a quorate command for the operator's cluster.
 func (d *Deployment) command(words ...string) textfmt.CommandLine {
@@ -27,7 +27,7 @@ func (d *Deployment) command(words ...string) textfmt.CommandLine {
 // rollCommand returns the operator's command, with the given flags instead of --resume or --start-over.
 func (d *Deployment) rollCommand(flags ...string) textfmt.CommandLine {
 	words := slices.Concat([]string{"workers", "roll", "--context", d.Application.String()}, flags, d.Invocation.Flags)
-	return d.command(words...).Flag("--domain", d.Domain).Flag("--worker", strings.Join(d.Workers, ",")).
+	return d.command(words...).Flag("--balancer", d.Balancer).Flag("--domain", d.Domain).Flag("--worker", strings.Join(d.Workers, ",")).
 		Switch("--only-context", d.OnlyContext).Switch("--skip-judgement", d.SkipJudgement).Operands(d.Invocation.Script...).Separated()
 }
 
@@ -37,7 +37,7 @@ func (d *Deployment) repeatCommand() textfmt.CommandLine {
 }
 
 func (d *Deployment) abandonCommand() textfmt.CommandLine {
-	return d.command("workers", "roll", "--context", d.Application.String(), "--abandon")
+	return d.command("workers", "roll", "--context", d.Application.String(), "--abandon").Flag("--balancer", d.Balancer)
 }
 
 func (d *Deployment) releaseCommand(w *worker) textfmt.CommandLine {
@@ -87,11 +87,13 @@ func (d *Deployment) offerRemedy(failure error) string {
 	if !ok {
 		return ""
 	}
-	finish := d.command("rollout", "finish").Operands(e.rollout.Name())
-	if e.rollout.State == "complete" {
-		return offer("First finish the rollout", finish)
+	command := func(action string) textfmt.CommandLine {
+		return d.command("rollout", action).Operands(e.rollout.Name()).Flag("--balancer", e.rollout.Qualifier)
 	}
-	return offer("First cancel the rollout", d.command("rollout", "rollback").Operands(e.rollout.Name()), finish)
+	if e.rollout.State == "complete" {
+		return offer("First finish the rollout", command("finish"))
+	}
+	return offer("First cancel the rollout", command("rollback"), command("finish"))
 }
 
 // advice describes the state of the workers after a failure, and how to continue or revert.

@@ -14,6 +14,7 @@ import (
 // Options are the settings of a deployment.
 type Options struct {
 	Application appid.ID
+	Balancer    string   // required if several have the application, unless the other options select one
 	Domain      string   // if set, only the workers of this domain take part
 	Workers     []string // if set, only these take part
 	Parallel    int

@@ -25,6 +25,7 @@ type Deployment struct {
 	isRecorded bool        // the cluster stores the progress
 	earlier    *admin.Roll // the record that this run replaces, or nil
 	workers    map[string]*worker
+	balancers  []string          // those whose workers take part; see selectBalancers
 	hosts      map[string]bool   // see isOfSameSite
 	shortage   string            // the result of findShortage at the last poll
 	verdict    admin.RollVerdict // the latest judgement

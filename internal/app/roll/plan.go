@@ -85,12 +85,14 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 	for _, name := range d.Workers {
 		wasSelected := d.takesOver() && d.findRecorded(name) != nil // resumeRecord has warned if it is absent
 		if d.workers[name] == nil && !wasSelected {
-			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, d.Application)
+			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, d.title())
 		}
 	}
 	switch {
 	case len(d.workers) == 0 && d.Domain != "":
-		return nil, fmt.Errorf("no worker in the domain %q has %s", d.Domain, d.Application)
+		return nil, fmt.Errorf("no worker in the domain %q has %s", d.Domain, d.title())
+	case len(d.workers) == 0 && d.Balancer != "":
+		return nil, fmt.Errorf("%w in the balancer %q; %s", ErrNoWorker, d.Balancer, admin.ThereAre("no balancer has it", d.balancersWithApplication(s)))
 	case len(d.workers) == 0:
 		return nil, ErrNoWorker
 	}
@@ -109,7 +111,7 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *admin.Worker) bool {
 		return d.Domain != "" && w.Domain != d.Domain || d.Workers != nil && !slices.Contains(d.Workers, w.Route)
 	})
-	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isOfSameSite(w) })
+	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
 	if d.Application.Host != "" || !s.AnyHost {
 		var err error

@@ -52,7 +52,10 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 	if err != nil {
 		return err
 	}
-	d.isRecorded, d.earlier = list.Recorded, d.findRecord(list.Rolls, s)
+	d.isRecorded = list.Recorded
+	if err := d.selectBalancers(s, list.Rolls, d.takesOver()); err != nil {
+		return err
+	}
 	next, wasOnlyContext := d.loadMarkers(s, holds)
 	if d.earlier != nil {
 		d.loadHolds(holds)
@@ -82,17 +85,6 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 			offer("To update all workers", d.rollCommand()))
 	}
 	return d.resumeMarkers(s, next)
-}
-
-// findRecord returns the record of the application, or nil.
-func (d *Deployment) findRecord(list []admin.Roll, s *snapshot) *admin.Roll {
-	for i := range list {
-		r := &list[i]
-		if slices.ContainsFunc(r.Workers, func(w admin.RollWorker) bool { return d.isSameApplication(r.ID(), w.Route, s) }) {
-			return r
-		}
-	}
-	return nil
 }
 
 // findRecorded returns a worker of the recorded run, or nil.
@@ -189,7 +181,7 @@ func (d *Deployment) loadMarkers(s *snapshot, holds []admin.Intent) (next []stri
 		var application, successor string
 		w := &worker{RollWorker: admin.RollWorker{Route: h.Route, Stage: admin.RollUpdating}, reason: h.Hold.Reason}
 		_, err := fmt.Sscanf(h.Hold.Reason, markerFormat, &application, new(int64), &w.Host, &w.Port, &successor)
-		if err != nil || !d.isSameApplication(appid.Parse(application), h.Route, s) {
+		if err != nil || !d.isInBalancer(s.byName[h.Route]) || !d.isSameApplication(appid.Parse(application), h.Route, s) {
 			continue
 		}
 		isOnlyContext = h.Context != ""
@@ -284,9 +276,12 @@ func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, advice st
 	if err != nil {
 		return nil, "", err
 	}
-	d.workers, d.earlier = map[string]*worker{}, d.findRecord(list.Rolls, s)
+	d.workers = map[string]*worker{}
+	if err := d.selectBalancers(s, list.Rolls, true); err != nil {
+		return nil, "", err
+	}
 	if d.earlier == nil {
-		return nil, "", errors.New("--abandon: there is no record of a run for " + d.Application.String())
+		return nil, "", errors.New("--abandon: there is no record of a run for " + d.title())
 	}
 	d.isRecorded, d.Application, d.run, d.OnlyContext = true, d.earlier.ID(), d.earlier.Run, d.earlier.OnlyContext
 	d.loadHolds(holds)

@@ -19,7 +19,7 @@ func (s *Server) newRolloutController() *rollout.Controller {
 		Log:     s.log,
 		Propose: func(ctx context.Context, c fsm.Command) error {
 			return s.replica.WhileLeader(ctx, func(ctx context.Context) error {
-				c.Origin, c.Replica, c.Source = fsm.FromSystem, s.cfg.Replica.Name, "system"
+				c.Replica, c.Source = s.cfg.Replica.Name, "system"
 				res, _, err := s.replica.Propose(ctx, c)
 				if err == nil && res.Code != fsm.OK {
 					return errors.New(res.Mess)
@@ -54,5 +54,5 @@ func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) admin.Rollout {
 
 // describeRoll describes a rolling deployment, with the judgement of its updated workers.
 func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
-	return stateview.RollOf(r, s.rollouts.Verdict(r))
+	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
 }

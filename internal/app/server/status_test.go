@@ -32,7 +32,7 @@ func TestStatusAndMetricsDescribeApplications(t *testing.T) {
 	s.Get(t, "/private/", "Authorization: Basic YTpi")
 	s.Get(t, "/files/a")
 	for _, series := range []string{
-		`quorate_rollout_percent{context="/shop"`,
+		`quorate_rollout_percent{balancer="mycluster",context="/shop"`,
 		fmt.Sprintf("quorate_problems{code=%q} 1", problem.AuthFailing),
 		fmt.Sprintf("quorate_problems{code=%q} 1", problem.RootUnusable),
 	} {

@@ -27,12 +27,12 @@ func TestRolloutReportsItsActualShare(t *testing.T) {
 
 func TestRollListsItsWorkersByVersion(t *testing.T) {
 	r := &fsm.Roll{Workers: []fsm.RollWorker{{Route: "w10", Stage: fsm.RollUpdated}, {Route: "w2", Stage: fsm.RollUpdated}, {Route: "w3", Stage: fsm.RollUpdating}, {Route: "w4"}}}
-	got := RollOf(r, &rollout.Verdict{Doubt: "slow", New: errorrate.Tally{Requests: 10, Failures: 1, ClientErrors: 2, Slow: 5, Hung: 3, Diverted: 4}})
+	got := RollOf(fsm.New(), r, &rollout.Verdict{Doubt: "slow", New: errorrate.Tally{Requests: 10, Failures: 1, ClientErrors: 2, Slow: 5, Hung: 3, Diverted: 4}})
 	const figures = "1 of 10 requests failed (10.0%), 2 got 4xx, 2 slow, 3 hung, 4 more went to the old version"
 	if !got.Judged || got.Doubt != "slow" || got.New.String() != figures || !slices.Equal(got.New.Workers, []string{"w2", "w10"}) || !slices.Equal(got.Old.Workers, []string{"w4"}) {
 		t.Errorf("got %+v", got)
 	}
-	if RollOf(r, nil).Judged {
+	if RollOf(fsm.New(), r, nil).Judged {
 		t.Error("a record alone counts as judged")
 	}
 }

@@ -39,7 +39,7 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 		RolloutPlan: admin.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
 			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},
 		New: versionOf(progress.New), Old: versionOf(progress.Old), Waiting: progress.Waiting, Doubt: cmp.Or(progress.Harm, progress.Doubt),
-		DoubtSince: progress.DoubtSince.UTC(), SkipJudgement: r.SkipsJudgement,
+		DoubtSince: progress.DoubtSince.UTC(), SkipJudgement: r.SkipsJudgement, Qualifier: appid.RolloutQualifier(s, r),
 	}
 	if r.State == fsm.RolloutRolledBack || out.Doubt != "" {
 		out.Overrule = overrulingCommand(s, r).String()
@@ -77,8 +77,9 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 
 // overrulingCommand returns the command that continues a rollout that is in doubt or has been rolled back.
 func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
+	qualifier := appid.RolloutQualifier(s, r)
 	command := func(action string) textfmt.CommandLine {
-		return textfmt.Command("quorate", "rollout", action).Operands(appid.OfRollout(s, r).String())
+		return textfmt.Command("quorate", "rollout", action).Operands(appid.OfRollout(s, r).String()).Flag("--balancer", qualifier)
 	}
 	canSkip := s.NotYet(&fsm.Command{Op: fsm.OpRollout, Rollout: &fsm.Rollout{SkipsJudgement: true}}) == ""
 	switch {
@@ -91,7 +92,7 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	if r.Domain == "" {
 		start = start.Flag("--to-workers", commaList(r.NewWorkers))
 	}
-	if len(s.Balancers()) > 1 {
+	if qualifier == "" && len(s.Balancers()) > 1 {
 		start = start.Flag("--balancer", r.Balancer)
 	}
 	if p.HoldOnFailure {

@@ -7,23 +7,29 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/rollout"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // RollsOf lists the rolling deployments of a state, which has no judgement of them.
 func RollsOf(s *fsm.State) (list []admin.Roll) {
 	for _, r := range s.Rolls() {
-		list = append(list, RollOf(r, nil))
+		list = append(list, RollOf(s, r, nil))
 	}
 	return list
 }
 
-// RollOf describes a rolling deployment with a judgement, which can be nil.
-func RollOf(r *fsm.Roll, v *rollout.Verdict) admin.Roll {
+// RollOf describes a rolling deployment of s with a judgement, which can be nil.
+func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 	out := admin.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []admin.RollWorker{}, RollPlan: admin.RollPlan{
 		RollKey: admin.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
 		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
 	}}
+	out.Balancer = r.Balancer
+	if names := s.BalancersOf(r); r.Balancer == "" && len(names) == 1 { // the record has none before schema version 8
+		out.Balancer = names[0]
+	}
+	out.Qualifier = appid.Qualifier(s, out.ID(), out.Balancer)
 	out.Judged = v != nil
 	if v == nil {
 		v = new(rollout.Verdict)

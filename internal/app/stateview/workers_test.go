@@ -63,7 +63,7 @@ func TestWorkerListIncludesDeploymentsShortagesAndVacantHosts(t *testing.T) {
 	s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpEnable, Route: "blue", Aliases: []string{"a.example"}, Contexts: []fsm.Path{"/shop"}})
 	got := WorkersOf(route.Compile(s, route.Options{}), 7, time.Unix(1, 0))
 	wantEqual(t, "rollouts", got.Rollouts, []admin.Rollout{RolloutOf(s, s.Rollout("/shop"), rollout.Progress{})})
-	wantEqual(t, "rolls", got.Rolls, []admin.Roll{RollOf(s.Roll("/wiki", ""), nil)})
+	wantEqual(t, "rolls", got.Rolls, []admin.Roll{RollOf(s, s.Roll("/wiki", ""), nil)})
 	wantEqual(t, "vacant hosts", got.VacantHosts, []string{"old.example"})
 	wantEqual(t, "shortages", got.Shortages, []admin.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}})
 	wantEqual(t, "green", got.Workers[1].Why, "a rollout gives the worker's version no new sessions")

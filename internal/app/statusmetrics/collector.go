@@ -110,10 +110,11 @@ func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
 }
 
 var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version's share of new sessions in each rollout, by state: running, paused, complete or rolled_back.",
-	[]string{"context", "host", "state"}, nil)
+	[]string{"context", "host", "balancer", "state"}, nil)
 
 func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
 	for _, r := range rollouts {
-		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Share()), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"), r.State)
+		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Share()), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"),
+			strings.ToValidUTF8(r.Balancer, "?"), r.State)
 	}
 }

@@ -39,9 +39,9 @@ func TestOutageSeriesAreBounded(t *testing.T) {
 func TestProblemsAndRolloutsAreExportedByApplication(t *testing.T) {
 	got := metrictest.Series(t, func(ch chan<- prometheus.Metric) {
 		collectApplicationProblems(ch, map[string][]appid.ID{"failing": {{Host: "a", Path: "/shop"}, {Path: "/\xff"}}})
-		collectRollouts(ch, []admin.Rollout{{Context: "/shop", Alias: "a", State: "paused", Percent: 25}})
+		collectRollouts(ch, []admin.Rollout{{Context: "/shop", Alias: "a", Balancer: "staging", State: "paused", Percent: 25}})
 	})
-	wantEqual(t, got, []string{"quorate_application_problems failing /shop a 1", "quorate_rollout_percent /shop a paused 25"})
+	wantEqual(t, got, []string{"quorate_application_problems failing /shop a 1", "quorate_rollout_percent staging /shop a paused 25"})
 }
 
 func TestAffectedApplicationIsExportedWithoutAProblem(t *testing.T) {

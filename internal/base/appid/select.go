@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // A Deployment is one virtual host of a worker that has the context path in question.
@@ -60,10 +59,7 @@ type AmbiguousError struct {
 	Candidates []ID // a selector for each application
 }
 
-func (e *AmbiguousError) Error() string {
-	const limit = 10
-	return e.Selector.String() + " matches several applications, so specify one: " + textfmt.Some(Strings(e.Candidates), limit)
-}
+func (e *AmbiguousError) Error() string { return Ambiguous(e.Selector, Strings(e.Candidates)).Error() }
 
 // Strings formats a list of IDs.
 func Strings(ids []ID) []string {

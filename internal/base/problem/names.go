@@ -19,6 +19,8 @@ type Names struct {
 
 	// Application replaces Context as PATH. It selects one site, so that commands leave the others alone.
 	Application string
+	// Qualifier is the balancer that the `quorate rollout` commands select, or "".
+	Qualifier string
 
 	// HeldWorker and HeldContext identify the drain or hold that `quorate release` would end.
 	HeldWorker, HeldContext string
@@ -61,6 +63,9 @@ func (n Names) fillCommand(words []string) string {
 		default:
 			command = command.Operands(value)
 		}
+	}
+	if slices.Contains(words[:firstArgument], "rollout") {
+		command = command.Flag("--balancer", n.Qualifier)
 	}
 	return strings.Join(textfmt.NonEmpty(command.String(), flag), " ")
 }

@@ -77,7 +77,7 @@ func (w rollCluster) Change(_ context.Context, change roll.Change) (err error) {
 func (w rollCluster) Rolls(context.Context) (admin.Rolls, error) {
 	list := admin.Rolls{Recorded: true}
 	for _, r := range w.state().Rolls() {
-		list.Rolls = append(list.Rolls, stateview.RollOf(r, w.controller.Verdict(r)))
+		list.Rolls = append(list.Rolls, stateview.RollOf(w.controller.State(), r, w.controller.Verdict(r)))
 	}
 	return list, nil
 }

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// newStagedAPI returns a server whose balancers prod and stage have /cart on a blue and a green worker each.
+func newStagedAPI(t *testing.T, schema uint16) *testAPI {
+	f := newClusterAt(t, schema)
+	for _, balancer := range []string{"prod", "stage"} {
+		for _, domain := range []string{"blue", "green"} {
+			route := fsm.JVMRoute(balancer + "-" + domain)
+			f.mustApply(t, fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Balancer: balancer, Domain: domain, Type: "http", Host: string(route), Port: 8080}})
+			f.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/cart"}})
+			f.mustApply(t, fsm.Command{Op: fsm.OpStatus, Route: route, Load: 100})
+		}
+	}
+	return f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } })
+}
+
+func TestRolloutLeavesAnotherBalancerAloneBeforeFinalization(t *testing.T) {
+	a := newStagedAPI(t, 7)
+	act := func(action, fields string) reply {
+		return a.call("POST /api/v1/rollouts/"+action, `{"context": "/cart"`+fields+`}`)
+	}
+	act("start", `, "balancer": "prod", "to_workers": ["prod-green"]`).wantStatus(200)
+	act("rollback", "").wantStatus(200)
+	wantContains(t, act("start", `, "balancer": "stage", "to": "green"`).wantRejected(409, "").Detail, "quorate upgrade finalize")
+	act("finish", "").wantStatus(200)
+
+	act("start", `, "balancer": "stage", "to": "green"`).wantStatus(200)
+	act("rollback", "").wantStatus(200)
+	wantContains(t, act("finish", "").wantRejected(409, "").Detail, "quorate upgrade finalize")
+	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Version: 8})
+	act("finish", "").wantStatus(200)
+	for _, route := range []fsm.JVMRoute{"prod-green", "stage-green"} {
+		wantEqual(t, string(route)+" has lost", a.cluster.state().Node(route).Context("", "/cart").Hold.IsByRollout(), true)
+	}
+}
+
+func TestRollRecordIsForOneBalancer(t *testing.T) {
+	for schema, besideAnother := range map[uint16]int{7: 409, 8: 200} {
+		a := newStagedAPI(t, schema)
+		start := func(run int, balancer, first, second string) reply {
+			const worker = `{"route": %q, "host": "h", "port": 80, "stage": "pending"}`
+			return a.call("POST /api/v1/rolls/start", fmt.Sprintf(`{"context": "/cart", "run": %d, "balancer": %q, "workers": [`+worker+`,`+worker+`]}`, run, balancer, first, second))
+		}
+		start(1, "", "prod-blue", "stage-blue").wantRejected(400, "balancer")
+		start(1, "prod", "stage-blue", "stage-green").wantRejected(400, "balancer")
+		start(1, "stage", "stage-blue", "stage-green").wantStatus(200)
+		start(2, "", "prod-blue", "prod-green").wantStatus(besideAnother)
+	}
+}
