@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
 )
 
 // newStagedAPI returns a server whose balancers prod and stage have /cart on a blue and a green worker each.
@@ -53,4 +54,11 @@ func TestRollRecordIsForOneBalancer(t *testing.T) {
 		start(1, "stage", "stage-blue", "stage-green").wantStatus(200)
 		start(2, "", "prod-blue", "prod-green").wantStatus(besideAnother)
 	}
+}
+
+func TestAdviceOnARolloutNamesItsBalancer(t *testing.T) {
+	status := Status{}
+	status.Cluster.Leader = "lb1"
+	advice := status.Advice(Problem{Code: problem.RolledBack, Context: "/cart", Qualifier: "stage"})
+	wantContains(t, advice, "`quorate rollout finish /cart --balancer stage`")
 }

@@ -24,3 +24,14 @@ func TestPathSelectsItsOnlyRollout(t *testing.T) {
 	a.setRolloutStage(s)
 	wantEqual(t, "rollout", a.Rollout, &s.Rollouts[1])
 }
+
+func TestBalancerSelectsItsRollout(t *testing.T) {
+	status := sampleStatus()
+	for _, balancer := range []string{"prod", "stage"} {
+		status.Rollouts = append(status.Rollouts, admin.Rollout{Context: "/shop", Balancer: balancer, Qualifier: balancer, Target: balancer + "-2", State: "running"})
+	}
+	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return status } }).URL
+	assertPageContains(t, url+"/rollouts", "(balancer <bdi>stage</bdi>)", "quorate rollout rollback /shop --balancer stage", `data-balancer="stage"`)
+	assertPageContains(t, url+"/act?do=rollout-pause&context=/shop&balancer=stage", "to stage-2", `name="balancer" value="stage"`, "--balancer stage")
+	assertPageContains(t, url+"/act?do=rollout-pause&context=/shop", "Several rollouts match")
+}

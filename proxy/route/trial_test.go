@@ -606,3 +606,13 @@ func TestExplainNamesHowASessionWithoutAWorkerGetsItsVersion(t *testing.T) {
 		t.Errorf("a session ID is explained as:\n%s", steps)
 	}
 }
+
+func TestBalancersHaveSeparateVersionCookiesFromSchema8(t *testing.T) {
+	for schema, wantSame := range map[uint16]bool{7: true, 8: false} {
+		prod := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "prod"}, schema)
+		stage := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "stage"}, schema)
+		if (prod.cookie == stage.cookie) != wantSame {
+			t.Errorf("schema %d: the cookies are %s and %s", schema, prod.cookie, stage.cookie)
+		}
+	}
+}
