@@ -138,6 +138,7 @@ type Problem struct {
 	Cause       string `json:"cause,omitempty"`       // the [cause](problems.md), if the code has several and it is known
 
 	Worker string `json:"worker,omitempty"` // the worker, if the problem concerns only one
+	Remedy string `json:"remedy,omitempty"` // the advice in Markdown, if it is more specific than that for the code
 }
 
 // Brief describes the problem in a clause for a headline.
@@ -146,6 +147,9 @@ func (p Problem) Brief() string { return cmp.Or(p.Summary, strings.TrimSpace(p.R
 // Advice returns the remedy for one of the problems of s, in Markdown. Its commands name the replica,
 // worker and application as far as s knows them. Without a leader, it omits steps that require one.
 func (s *Status) Advice(p Problem) string {
+	if p.Remedy != "" && s.Cluster.Leader != "" {
+		return p.Remedy
+	}
 	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: cmp.Or(p.Host, p.Alias), Application: p.Application, Qualifier: p.Qualifier}
 	if appid.IsSiteName(p.Alias) {
 		names.Alias = p.Alias

@@ -33,6 +33,7 @@ var detectors = []detector{
 	localFailureProblems,
 	healthProblems,
 	rolloutProblems,
+	sinceFirstSeen(exposureProblems),
 	doubtProblems,
 	overloadProblems,
 	failingProblems, // after the problems that can name its cause

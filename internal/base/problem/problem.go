@@ -54,6 +54,7 @@ const (
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
 	RolledBack         = "rollout_rolled_back"
+	VersionExposed     = "version_exposed"
 	RolloutInDoubt     = "rollout_in_doubt"
 	RollInDoubt        = "roll_in_doubt"
 	OtherCluster       = "other_cluster"
@@ -240,6 +241,9 @@ var kinds = []Kind{
 		"quorate has rolled back a rollout, because the new version harmed its users, lost its workers or missed its deadline. New sessions go to the old version.",
 		"Run `quorate rollout status` for the figures and the command that overrules the rollback, and read the application's log on the new version's workers.",
 		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
+	{VersionExposed, Warning, noEffect,
+		"New visitors can reach a version that a rollout has withheld, rolled back or replaced. Its workers still start sessions in another application, usually `/`, whose cookie selects the worker for both.",
+		"Drain the other application on those workers, or give one of the applications another cookie name. While the cluster has a leader, `quorate status` prints the command.", "", "deploying.md#roll-back"},
 	{RolloutInDoubt, Warning, noEffect,
 		"The new version of a rollout has been in doubt for a minute. It keeps its share of new sessions, and the rollout does not advance.",
 		"Run `quorate rollout status` for the figures.",

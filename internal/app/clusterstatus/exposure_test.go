@@ -1,0 +1,140 @@
+package clusterstatus
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy"
+)
+
+// stickyWorker is like worker, but registers the session settings of a Tomcat. The domain is the name up to a dash.
+func (s scenario) stickyWorker(name fsm.JVMRoute, balancer, aliases string, paths ...fsm.Path) scenario {
+	next := s.worker(name, balancer, aliases, paths...)
+	c := next[len(s)].Config
+	c.Sticky, c.Cookie, c.PathParam = true, "JSESSIONID", "jsessionid"
+	c.Domain, _, _ = strings.Cut(string(name), "-")
+	return next
+}
+
+// rollOut starts a rollout to green in the balancer prod, and continues with the actions.
+func (s scenario) rollOut(t testing.TB, path fsm.Path, actions ...fsm.RolloutAction) scenario {
+	r := fsm.Rollout{Path: path, Alias: "a.example", Balancer: "prod", Domain: "green", Plan: fsm.RolloutPlan{Steps: []int{50, 100}}}
+	s = s.then(r.Command(fsm.RolloutStart, fsm.Figures{}))
+	for _, action := range actions {
+		s = s.then(s.state(t).Rollout(path).Command(action, fsm.Figures{}))
+	}
+	return s
+}
+
+func blueAndGreen(paths ...fsm.Path) scenario {
+	return scenario{}.stickyWorker("blue", "prod", "a.example", paths...).stickyWorker("green", "prod", "a.example", paths...)
+}
+
+func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
+	const promote, rollBack, finish = fsm.RolloutPromote, fsm.RolloutRollBack, fsm.RolloutFinish
+	const (
+		drainGreen = "`quorate drain green --context a.example/ --keep 1 --no-wait`"
+		drainBlue  = "`quorate drain blue --context a.example/ --keep 1 --no-wait`"
+		holdGreen  = "`quorate hold green --context a.example/billing`"
+	)
+	declare := func(list ...fsm.Application) func(*fsm.Settings) {
+		return func(s *fsm.Settings) { s.Applications = list }
+	}
+	both := blueAndGreen("/", "/billing")
+	lost := both.rollOut(t, "/billing", promote, rollBack)
+	siblings := blueAndGreen("/bill", "/billing").rollOut(t, "/billing")
+	onlyGreenRoot := lost.operator(fsm.OpDrain, "blue", "/")
+	for _, c := range []struct {
+		name string
+		scenario
+		want string // a part of the advice, or "" if there is no problem
+	}{
+		{"withheld", both.rollOut(t, "/billing"), drainGreen},
+		{"rolled back", lost, drainGreen},
+		{"rolled back and finished", both.rollOut(t, "/billing", promote, rollBack, finish), drainGreen},
+		{"at 100%", both.rollOut(t, "/billing", promote, promote), drainBlue},
+		{"finished, and drained again", both.rollOut(t, "/billing", promote, promote, finish).operator(fsm.OpDrain, "blue", "/billing"), drainBlue},
+		{"equal domain in staging", lost.stickyWorker("green-2", "staging", "a.example", "/", "/billing"), drainGreen},
+		{"equal domain of another site", lost.stickyWorker("green-2", "prod", "b.example", "/", "/billing"), drainGreen},
+		{"nested path", blueAndGreen("/a", "/a/b").rollOut(t, "/a/b"), "drain green --context a.example/a "},
+		{"common affinity cookie", siblings.settings(declare(fsm.Application{Context: "/bill", SessionCookie: "R"}, fsm.Application{Context: "/billing", SessionCookie: "R"})),
+			"drain green --context a.example/bill "},
+
+		{"last worker of the root", onlyGreenRoot, holdGreen},
+		{"staging is no substitute", onlyGreenRoot.stickyWorker("other", "staging", "a.example", "/"), holdGreen},
+		{"another site is no substitute", onlyGreenRoot.stickyWorker("other", "prod", "b.example", "/"), holdGreen},
+		{"last worker of both", lost.down("blue"), "start or release one"},
+		{"withheld on the last worker of the root", both.rollOut(t, "/billing").operator(fsm.OpDrain, "blue", "/"), "start or release one"},
+
+		{"no rollout", both.operator(fsm.OpDrain, "green", "/billing"), ""},
+		{"both versions in service", both.rollOut(t, "/billing", promote), ""},
+		{"held", lost.operator(fsm.OpHold, "green", "/billing"), ""},
+		{"stopped", lost.app(fsm.OpStop, "green", "a.example", "/billing"), ""},
+		{"root drained", lost.operator(fsm.OpDrain, "green", "/"), ""},
+		{"worker drained", lost.operator(fsm.OpDrain, "green", ""), ""},
+		{"both applications at 100%", both.rollOut(t, "/billing", promote, promote).rollOut(t, "/", promote, promote), ""},
+		{"rollout of the root", both.rollOut(t, "/"), ""},
+		{"sibling path", siblings, ""},
+		{"root of another site", siblings.app(fsm.OpEnable, "green", "b.example", "/"), ""},
+		{"own cookie name", lost.settings(declare(fsm.Application{Context: "/billing", RouteCookie: "BILLING"})), ""},
+		{"not sticky", lost.settings(func(s *fsm.Settings) { s.Affinity.Sticky = new(false) }), ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a := analyze(inputOf(c.state(t)))
+			got := exposureProblems(a)
+			if c.want == "" {
+				wantEqual(t, "problems", got, nil)
+				return
+			}
+			if len(got) != 1 {
+				t.Fatalf("got %v", got)
+			}
+			advice := a.status.Advice(got[0])
+			if !strings.Contains(advice, c.want) || strings.Contains(advice, "--context") != strings.Contains(c.want, "--context") {
+				t.Errorf("got %q, want %q", advice, c.want)
+			}
+		})
+	}
+}
+
+func TestExposureIsNotMovedToAWorkerWithAnotherOne(t *testing.T) {
+	s := blueAndGreen("/", "/a", "/b").rollOut(t, "/a").rollOut(t, "/b", fsm.RolloutPromote, fsm.RolloutPromote).state(t)
+	for _, r := range s.Rollouts() {
+		got := RolloutWarnings(s, proxy.TableOf(s), r)
+		if len(got) != 1 || !strings.Contains(got[0], "a.example"+string(r.Path)) || strings.Contains(got[0], "quorate drain") {
+			t.Errorf("%s: %q", r.Path, got)
+		}
+	}
+}
+
+func TestExposureIsOnlyANoticeDuringAnUpgradeAndNeverUnhealthy(t *testing.T) {
+	for schema, isProblem := range map[uint16]bool{7: false, 8: true} {
+		formed := scenario{{Op: fsm.OpSchema, Version: schema}, {Op: fsm.OpForm, ClusterID: "ours"}}
+		commands := append(formed, blueAndGreen("/", "/billing").rollOut(t, "/billing")...)
+		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Time: 3000, Commands: commands})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := Build(inputOf(state))
+		isNotice := slices.ContainsFunc(s.Notices, func(text string) bool { return strings.Contains(text, "quorate drain green") })
+		if (len(s.Problems) > 0) != isProblem || isNotice == isProblem || !s.Cluster.Healthy {
+			t.Errorf("schema %d: problems %v, notices %q, healthy %v", schema, s.Problems, s.Notices, s.Cluster.Healthy)
+		}
+	}
+}
+
+func BenchmarkExposuresOf2000Workers(b *testing.B) {
+	all := scenario{}.settings(func(s *fsm.Settings) { s.MaxWorkers = 2000 })
+	for i := range 1000 {
+		for _, domain := range []string{"blue-", "green-"} {
+			all = all.stickyWorker(fsm.JVMRoute(fmt.Sprint(domain, i)), "prod", "a.example", "/", "/a", "/b", "/c", "/billing")
+		}
+	}
+	a := analyze(inputOf(all.rollOut(b, "/billing").state(b)))
+	for b.Loop() {
+		exposureProblems(a)
+	}
+}

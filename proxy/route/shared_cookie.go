@@ -1,0 +1,39 @@
+package route
+
+import (
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// SharesCookie reports whether a session that starts in the context at from also binds its client to the
+// context at to, on the same virtual host of a worker. An application's own cookie is assumed to have the
+// path of its context, as in the servlet specification.
+func (t *Table) SharesCookie(r fsm.JVMRoute, vhost int, from, to fsm.Path) bool {
+	w, isKnown := t.nodes.get(string(r))
+	if !isKnown || w.balancer == nil {
+		return false
+	}
+	setter, reader := w.policyAt(vhost, from), w.policyAt(vhost, to)
+	if setter == nil || reader == nil || !reader.Sticky {
+		return false
+	}
+	if setter.OwnCookie != "" {
+		return setter.OwnCookie == reader.OwnCookie // an affinity cookie covers all paths of the worker
+	}
+	encloses := from == "/" || strings.HasPrefix(string(to), string(from)+"/")
+	return encloses && setter.Cookie == reader.Cookie
+}
+
+// policyAt returns the policy of one of the worker's contexts, or nil if there is no such context.
+func (w *worker) policyAt(vhost int, path fsm.Path) *Policy {
+	x := w.entryOf(vhost, path)
+	if x == nil {
+		return nil
+	}
+	p := x.context.applicationPolicy(w.balancer.Policy())
+	if p.withoutOwnCookie != nil && w.cookie == "" {
+		return p.withoutOwnCookie
+	}
+	return p
+}
