@@ -48,6 +48,9 @@ type Rollout struct {
 	SkipJudgement bool      `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it
 	Overrule      string    `json:"overrule,omitempty"`       // the command that continues despite a doubt or a rollback
 
+	OtherApplications []string `json:"other_applications,omitempty"` // the applications of the new version's workers that the rollout does not cover
+	Warnings          []string `json:"warnings,omitempty"`           // how new visitors [bypass the rollout](problems.md#version_exposed), with the remedies in Markdown; not in the status
+
 	New RolloutVersion `json:"new"` // the new version
 	Old RolloutVersion `json:"old"` // the old version
 }

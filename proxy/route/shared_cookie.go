@@ -22,7 +22,7 @@ func (t *Table) SharesCookie(r fsm.JVMRoute, vhost int, from, to fsm.Path) bool 
 		return setter.OwnCookie == reader.OwnCookie // an affinity cookie covers all paths of the worker
 	}
 	encloses := from == "/" || strings.HasPrefix(string(to), string(from)+"/")
-	return encloses && setter.Cookie == reader.Cookie
+	return encloses && w.sessionCookie(setter) == w.sessionCookie(reader)
 }
 
 // policyAt returns the policy of one of the worker's contexts, or nil if there is no such context.
@@ -36,4 +36,12 @@ func (w *worker) policyAt(vhost int, path fsm.Path) *Policy {
 		return p.withoutOwnCookie
 	}
 	return p
+}
+
+// sessionCookie returns the name under which the worker starts sessions in a context with the policy p.
+func (w *worker) sessionCookie(p *Policy) string {
+	if p.isCookieDeclared {
+		return p.Cookie
+	}
+	return w.names.Value().cookie
 }

@@ -161,7 +161,8 @@ func describeRollout(r *admin.Rollout) string {
 		if r.Percent == 0 {
 			losers = r.New
 		}
-		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", rolloutTitle(r), workers(losers))
+		line := fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", rolloutTitle(r), workers(losers))
+		return strings.Join(append([]string{line}, r.Warnings...), "\n")
 	}
 	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}
 	if r.Deadline != nil {
@@ -170,7 +171,16 @@ func describeRollout(r *admin.Rollout) string {
 	if r.State == "rolled_back" {
 		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "))
 	}
+	lines = append(lines, sharedWorkerLines(r)...)
 	return strings.Join(append(lines, rolloutCommands(r)), "\n")
+}
+
+// sharedWorkerLines describes the other applications of a rollout's workers, and their effect on it.
+func sharedWorkerLines(r *admin.Rollout) (lines []string) {
+	if len(r.OtherApplications) > 0 {
+		lines = append(lines, "  Also on the new workers, but not part of this rollout: "+textfmt.Some(r.OtherApplications, 10))
+	}
+	return append(lines, r.Warnings...)
 }
 
 // rolloutCommands returns a line for each command that continues or reverts the rollout.
@@ -188,11 +198,19 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	hasAdvised := false
+	isShown := map[string]bool{}
 	for printed := ""; r.State == "running" || r.State == "paused"; {
 		if r.Progress() != printed {
 			p.End()
 			printed = r.Progress()
 			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", rolloutTitle(r), printed)
+		}
+		for _, line := range sharedWorkerLines(r) {
+			if !isShown[line] {
+				p.End()
+				isShown[line] = true
+				fmt.Fprintln(g.stderr, line)
+			}
 		}
 		if r.Doubt != "" && otherDoubt(r) == "" && !hasAdvised {
 			p.End()

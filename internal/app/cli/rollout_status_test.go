@@ -108,3 +108,21 @@ func TestFollowingARolloutIgnoresItsSuccessor(t *testing.T) {
 		wantText(t, output, "Rollout of /shop: paused ...\nlb1: refused\nRollout of /shop finished. The application stays out of service on old.\n")
 	})
 }
+
+func TestRolloutShowsOtherApplicationsAndWarningsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := admin.Rollout{Context: "/shop", State: "running", New: admin.RolloutVersion{Workers: []string{"new"}},
+			OtherApplications: []string{"/"}, Warnings: []string{"Warning: exposed."}}
+		const want = "not part of this rollout: /\nWarning: exposed.\n"
+		list := admin.Rollouts{Rollouts: []admin.Rollout{r}}
+		g, output := stubs{on(admin.ListRollouts, list, list, "{}"), on(admin.ListWorkers, 503)}.connect()
+		wantText(t, g.followRollout(t.Context(), &admin.Rollout{Context: "/shop", State: "running"}), "lb1: refused")
+		for _, text := range []string{output.String(), describeRollout(&r)} {
+			if strings.Count(text, want) != 1 {
+				t.Errorf("got %q, want %q once", text, want)
+			}
+		}
+		r.State = "finished"
+		wantText(t, describeRollout(&r), "...out of service on new.\nWarning: exposed.")
+	})
+}

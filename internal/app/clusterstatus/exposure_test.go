@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -108,6 +109,12 @@ func TestExposureIsNotMovedToAWorkerWithAnotherOne(t *testing.T) {
 			t.Errorf("%s: %q", r.Path, got)
 		}
 	}
+}
+
+func TestRolloutListsTheOtherApplicationsOfOnlyItsNewWorkers(t *testing.T) {
+	s := blueAndGreen("/", "/billing").app(fsm.OpEnable, "blue", "a.example", "/old").app(fsm.OpEnable, "green", "b.example", "/billing").
+		stickyWorker("green-2", "staging", "a.example", "/billing", "/test").rollOut(t, "/billing").state(t)
+	wantEqual(t, "applications", stateview.RolloutsOf(s)[0].OtherApplications, []string{"a.example/", "b.example/billing"})
 }
 
 func TestExposureIsOnlyANoticeDuringAnUpgradeAndNeverUnhealthy(t *testing.T) {

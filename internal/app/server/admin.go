@@ -37,7 +37,7 @@ func (s *Server) openAdmin() error {
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
 		Failed:           s.workers.failedFor,
-		Rollout:          s.describeRollout,
+		Rollout:          s.describeRolloutWithWarnings,
 		Roll:             s.describeRoll,
 		Readiness:        s.workers.readiness,
 		ReadinessOf:      s.workers.readinessOf,

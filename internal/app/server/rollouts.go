@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/errorrate"
@@ -50,6 +51,13 @@ func (s *Server) observeRollouts() rollout.Observation {
 // describeRollout describes a rollout of st, with the figures of its current step.
 func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) admin.Rollout {
 	return stateview.RolloutOf(st, r, s.rollouts.Progress(r))
+}
+
+// describeRolloutWithWarnings adds what the status reports as problems.
+func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) admin.Rollout {
+	out := s.describeRollout(st, r)
+	out.Warnings = clusterstatus.RolloutWarnings(st, s.proxy.Table(), r)
+	return out
 }
 
 // describeRoll describes a rolling deployment, with the judgement of its updated workers.

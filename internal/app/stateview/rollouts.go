@@ -3,6 +3,7 @@ package stateview
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 			out.Old.Workers = append(out.Old.Workers, string(n.Route))
 		}
 	}
+	out.OtherApplications = otherApplications(s, r)
 	slices.SortFunc(out.New.Workers, textfmt.Natural)
 	slices.SortFunc(out.Old.Workers, textfmt.Natural)
 	if r.Deadline != 0 && r.IsAnalyzed() {
@@ -115,4 +117,26 @@ func versionOf(t errorrate.Tally) admin.RolloutVersion {
 	round := func(n float64) int64 { return int64(math.Round(n)) }
 	return admin.RolloutVersion{Workers: []string{}, Requests: round(t.Requests), Failures: round(t.Failures),
 		ClientErrors: round(t.ClientErrors), Slow: round(t.Slow), Hung: round(t.Hung), Diverted: round(t.Diverted)}
+}
+
+// otherApplications lists the applications that the workers of the new version have beside that of r.
+func otherApplications(s *fsm.State, r *fsm.Rollout) []string {
+	others := map[appid.ID]bool{}
+	for _, n := range LiveNodes(s) {
+		if r.VersionOf(n) != fsm.NewVersion || r.ContextOn(n) == nil {
+			continue
+		}
+		for _, v := range n.VHosts {
+			host := appid.MainHost(s, v.Aliases, n.Route, n.Config.Host)
+			for _, c := range v.Contexts {
+				if c.Path != r.Path || !r.Covers(n.Config.Balancer, v.Aliases) {
+					others[appid.ID{Host: host, Path: c.Path}] = true
+				}
+			}
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	return appid.Strings(slices.SortedFunc(maps.Keys(others), appid.ID.Compare))
 }
