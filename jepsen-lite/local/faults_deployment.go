@@ -33,6 +33,8 @@ var deploymentFaults = []Fault{
 		inject: (*localRunner).rollOutBadRelease, unsupported: requireOneVersion},
 	{Name: "next-release", Text: "a version loses a rollout, and keeps running through a restore, a leader's crash and the next rollout to its domain",
 		inject: (*localRunner).releaseTwice, unsupported: requireOneVersion},
+	{Name: "neighbors", Text: "staging and production deploy at once, beside applications with the same domains or another cookie name, and the leader is killed",
+		inject: (*localRunner).deployBesideNeighbors, unsupported: func(c Config) error { return cmp.Or(requireOneVersion(c), requireFeature(feature.Staging)(c)) }},
 }
 
 func requireShell() error {
@@ -94,7 +96,7 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 		_, err = l.killLeader(ctx)
 	}
 	l.inspect(ctx, w)
-	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.insist(ctx, l.rng, intentOrder("release", w.Name, feature.Shop)))
 }
 
 func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {

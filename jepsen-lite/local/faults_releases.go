@@ -34,7 +34,7 @@ type newsSite struct {
 func (l *localRunner) withNewsSite(ctx context.Context, names []string, f func(newsSite) error) (err error) {
 	defer l.pauseOperator(ctx)()
 	s := newsSite{l, map[string]*worker{}}
-	defer func() { err = errors.Join(err, s.remove(ctx)) }()
+	defer func() { err = errors.Join(err, l.removePortals(ctx, slices.Collect(maps.Values(s.running)))) }()
 	if err := s.deploy(ctx, goodVersion, names...); err != nil {
 		return err
 	}
@@ -65,15 +65,6 @@ func (s newsSite) deploy(ctx context.Context, v version, names ...string) error 
 		}
 	}
 	return nil
-}
-
-// remove returns the losing versions to service, so that the cluster forgets them, and stops the workers.
-func (s newsSite) remove(ctx context.Context) (err error) {
-	workers := slices.Collect(maps.Values(s.running))
-	for _, w := range workers {
-		err = errors.Join(err, s.insist(ctx, s.rng, intentOrder("release", w.Name, newsPath)))
-	}
-	return errors.Join(err, s.removePortals(ctx, workers))
 }
 
 var finishNewsRollout = order{"finish " + newsApp, admin.FinishRollout.Request(admin.RolloutActionRequest{Context: newsApp})}
@@ -235,7 +226,7 @@ func (s newsSite) expectServer(ctx context.Context, want string) error {
 	}
 	for _, r := range s.cluster.Running() {
 		for range 2 * len(s.running) {
-			o := s.requestSite(ctx, r, newsHost, newsPath)
+			o := s.requestSite(ctx, r, newsHost, newsPath, "")
 			o.Kind, o.Want = history.RunningSite, want
 			s.record.Add(o)
 		}

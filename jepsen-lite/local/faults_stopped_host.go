@@ -60,18 +60,21 @@ func (l *localRunner) awaitCaughtUp(ctx context.Context) error {
 // Unlike a survey, it does not retry, because a single forwarded request is a leak.
 func (l *localRunner) visitStoppedSite(ctx context.Context) {
 	for _, r := range l.cluster.Running() {
-		o := l.requestSite(ctx, r, stoppedSite.Host, feature.Shop)
+		o := l.requestSite(ctx, r, stoppedSite.Host, feature.Shop, "")
 		o.Kind = history.StoppedSite
 		l.record.Add(o)
 	}
 }
 
-// requestSite sends one request without a session, and returns an operation without a kind.
-func (l *localRunner) requestSite(ctx context.Context, r *localcluster.Replica, host, app string) history.Operation {
+// requestSite sends one request with an optional cookie, and returns an operation without a kind.
+func (l *localRunner) requestSite(ctx context.Context, r *localcluster.Replica, host, app, cookie string) history.Operation {
 	o := history.Operation{Who: "visitor", What: "GET " + host + app + "/", Via: r.Name, Began: time.Now(), Outcome: history.OK}
+	if cookie != "" {
+		o.What += " with " + cookie
+	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	response, err := l.visit(ctx, oneTimeClient, r, host, app+"/", "")
+	response, err := l.visit(ctx, oneTimeClient, r, host, app+"/", cookie)
 	if err != nil {
 		o.Outcome, o.Note = history.Unknown, err.Error()
 	}

@@ -102,9 +102,10 @@ func (l *localRunner) startPortals(ctx context.Context) (workers []*worker, err 
 	return workers, l.awaitRoutable(ctx, workers...)
 }
 
-// removePortals ends the drains that the rollouts have left, and shuts the workers down.
+// removePortals ends the drains that the rollouts and the operator have left, and shuts the workers down.
 func (l *localRunner) removePortals(ctx context.Context, workers []*worker) (err error) {
 	for _, w := range workers {
+		err = errors.Join(err, l.insist(ctx, l.rng, intentOrder("release", w.Name, w.spec.App)))
 		leaving := time.Now()
 		err = errors.Join(err, l.insist(ctx, l.rng, intentOrder("release", w.Name, "")), w.Leave(ctx))
 		l.record.Add(history.Operation{Kind: history.Down, Who: w.Name, What: history.InOrder, Began: leaving, Ended: time.Now()})
@@ -115,7 +116,7 @@ func (l *localRunner) removePortals(ctx context.Context, workers []*worker) (err
 // visitPortal starts a session at each running replica. An empty want accepts either of the portal's workers.
 func (l *localRunner) visitPortal(ctx context.Context, p portal, want string) {
 	for _, r := range l.cluster.Running() {
-		o := l.requestSite(ctx, r, p.host, portalPath)
+		o := l.requestSite(ctx, r, p.host, portalPath, "")
 		o.Kind, o.Want = history.RunningSite, want
 		if want == "" {
 			o.Want = p.oldWorker + " " + p.newWorker

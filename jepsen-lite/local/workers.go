@@ -155,6 +155,7 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		Intercept: w.servePage,
 		Registration: func(c *client.Config) {
 			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
+			c.Node.Cookie = spec.SessionCookie
 			if w.isKnownByName {
 				c.Node.Host = workersHostName
 			}

@@ -31,6 +31,7 @@ const (
 	ApplicationSettings = "app-settings"
 	Zones               = "zones"
 	ExpectedFailures    = "expected-failures"
+	Staging             = "staging"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -111,6 +112,9 @@ var All = []Feature{
 	}, adjust: placeInZone, configure: addZones},
 	{Name: ExpectedFailures, Text: "a client keeps getting 500 on a path that a rule exempts from judgement", configure: func(s *Settings) {
 		s.rule("%s: %s, judge: false", s.oneOf("path", "path_prefix"), ExemptPath)
+	}},
+	{Name: Staging, Text: "a rule selects the staging balancer of the fault neighbors", configure: func(s *Settings) {
+		s.rule(`path_prefix: %s, when: [{cookie: staging, equals: "1"}], action: route, balancer: %s`, Billing, StagingBalancer)
 	}},
 }
 

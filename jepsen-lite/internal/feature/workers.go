@@ -12,6 +12,13 @@ const (
 // Orders is the gRPC service of the feature HTTP2Workers.
 const Orders = "/shop.v1.Orders"
 
+// With the feature Staging, requests for Billing that have StagingCookie go to StagingBalancer.
+const (
+	Billing         = "/billing"
+	StagingBalancer = "staging"
+	StagingCookie   = "staging=1"
+)
+
 // ExemptPath is a page that always responds with 500, which the feature ExpectedFailures declares.
 const ExemptPath = Solo + "/soap"
 
@@ -28,6 +35,7 @@ type Worker struct {
 	Balancer, Domain string
 	Zone             string // a static worker names it if the run has zones; any other has an address in it
 	OptIn            string // the cookie that makes a rule select Balancer, if any
+	SessionCookie    string // the cookie name that the worker registers; default JSESSIONID
 	AJP              bool
 	VaryingLoad      bool // each STATUS message changes the load factor
 	Agent            bool // `quorate agent` registers the worker
