@@ -56,6 +56,8 @@ type Command struct {
 	Rollout   *Rollout
 	Token     *Token
 
+	marks holdMarks // only for a drain, hold or release
+
 	// payload points to the data of an operation that was added after schema version 5. See payloadOf.
 	payload any
 }

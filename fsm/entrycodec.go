@@ -114,13 +114,20 @@ func (e *Entry) read(r *reader) {
 }
 
 func (c *Command) write(w *writer) {
-	// The optional last element is the payload if the operation has one, and the page otherwise.
+	// The optional elements are the payload if the operation has one, and otherwise the page and the marks.
 	payload := c.Op.definition().payload
-	more := c.Page != ""
-	if payload != nil {
-		more = payload.isSetIn(c)
+	optional := 0
+	switch {
+	case payload != nil:
+		if payload.isSetIn(c) {
+			optional = 1
+		}
+	case c.marks != (holdMarks{}):
+		optional = 2
+	case c.Page != "":
+		optional = 1
 	}
-	w.arrayWithOptional(20, more)
+	w.array(20 + optional)
 	w.id(c.ID)
 	w.int(int64(c.Origin))
 	w.str(c.Replica)
@@ -150,15 +157,18 @@ func (c *Command) write(w *writer) {
 	w.int(int64(c.Version))
 	w.str(c.ReplicaID)
 	switch {
-	case more && payload != nil:
+	case optional > 0 && payload != nil:
 		payload.write(w, c)
-	case more:
+	case optional > 0:
 		w.str(c.Page)
+	}
+	if optional > 1 {
+		c.marks.write(w)
 	}
 }
 
 func (c *Command) read(r *reader) {
-	more := r.arrayWithOptional(20)
+	optional := r.arrayWithUpTo(20, 2)
 	r.bytes(c.ID[:])
 	c.Origin = Origin(r.boundedInt(255))
 	c.Replica = r.internedStr()
@@ -187,10 +197,13 @@ func (c *Command) read(r *reader) {
 	c.ReplicaID = r.str()
 	payload := c.Op.definition().payload
 	switch {
-	case more && payload != nil:
+	case optional > 0 && payload != nil:
 		*c = payload.read(r, *c)
-	case more:
+	case optional > 0:
 		c.Page = r.str()
+	}
+	if optional > 1 {
+		c.marks.read(r)
 	}
 }
 

@@ -111,11 +111,9 @@ func (n *Node) hasHeldContext() bool {
 // LosingAliases returns an alias, which can be "", for each application at p in a balancer whose version on a
 // worker has lost a rollout. The worker can have been removed recently.
 func (s *State) LosingAliases(route JVMRoute, balancer string, p Path) (aliases []string) {
-	if i := s.Intent(route); i != nil {
-		for _, h := range i.Contexts {
-			if h.Path == p && h.Hold.IsByRollout() {
-				aliases = append(aliases, h.Alias)
-			}
+	for _, h := range s.Intent(route).rolloutHolds() {
+		if h.Path == p {
+			aliases = append(aliases, h.Alias)
 		}
 	}
 	domain, isKnown := s.domainOf(route)
@@ -162,17 +160,13 @@ func (t applier) withdrawLosers(r *Rollout, hasEnded bool) {
 // dropRolloutHolds deletes the holds of rollouts that are obsolete from a worker's Intent. The caller updates the node.
 func (s *State) dropRolloutHolds(route JVMRoute, r *Result, isObsolete func(ContextHold) bool) {
 	i := s.copyIntent(route)
-	var kept []ContextHold
-	for _, h := range i.Contexts {
-		switch {
-		case !h.Hold.IsByRollout() || !isObsolete(h):
-			kept = append(kept, h)
-		case h.Hold.Mode == HoldAll: // an operator may have turned the drain into this hold
+	ended, hasChanged := i.endRolloutHolds(isObsolete)
+	for _, h := range ended {
+		if h.Hold.Mode == HoldAll { // an operator may have turned the drain into this hold
 			r.Events = append(r.Events, Event{Op: EventRelease, Route: route, Alias: h.Alias, Context: h.Path, Detail: "its domain now decides whether it serves"})
 		}
 	}
-	if len(kept) < len(i.Contexts) {
-		i.Contexts = kept
+	if hasChanged {
 		s.replaceIntent(i)
 	}
 }
@@ -194,6 +188,8 @@ func (s *State) holdByName(n *Node, d *lostDomain) {
 	if n.Removed == 0 && slices.Contains(s.lostDomainsOn(n, "", d.path), d) {
 		i := s.copyIntent(n.Route)
 		i.addDerivedHold(n, d)
+		at, _ := i.find(d.holdAlias(n), d.path)
+		i.Contexts[at].Hold = s.withHiddenLoss(i.Contexts[at].Hold, loss{d.defeat, d.since})
 		s.putIntent(i)
 	}
 }

@@ -29,7 +29,8 @@ type Hold struct {
 	Since  int64 // leader time, Unix ms
 	All    bool  // set if the hold comes from an AppHold
 
-	owner holdOwner
+	owner  holdOwner
+	hidden loss // set if an operator's hold has the place of a rollout's
 }
 
 // A holdOwner tells who can end a Hold: only an operator who names its target, or also a rollout or the
@@ -40,7 +41,7 @@ const (
 	ownerUnrecorded holdOwner = iota // the hold is from before schema version 7
 	ownerOperator
 	ownerRollout
-	ownerZone // an operator has set it on all workers of a zone
+	ownerZone // an operator has set it on all workers of a zone, or may have before schema version 8
 )
 
 // A Node is a worker with its virtual hosts and contexts. It is immutable: every change creates a

@@ -118,6 +118,7 @@ func (t applier) applyHold() {
 	if slot.IsByRollout() && !t.isRestoring() && (t.Schema() >= versionsSchema || isOnlyWaiting) {
 		want.By, want.Reason, want.owner = slot.By, slot.Reason, slot.owner
 	}
+	want.hidden = t.hiddenLossAfter(*slot)
 	want = t.mergeZoneHold(*slot, want)
 	if *slot == want {
 		return
@@ -200,7 +201,7 @@ func (t applier) applyRelease() {
 // worker, sorted by path. Unlike EffectiveIntent, it includes those that an operator's own hold hides.
 func (s *State) LosingHolds(route JVMRoute) []ContextHold {
 	i := s.copyIntent(route)
-	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool { return !h.Hold.IsByRollout() })
+	i.Contexts = i.rolloutHolds()
 	return s.withDerivedHolds(i).Contexts
 }
 

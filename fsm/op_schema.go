@@ -61,6 +61,9 @@ func (t applier) applySchema() {
 	if was < derivedSchema && c.Schema >= derivedSchema {
 		t.convertRolloutHolds()
 	}
+	if was < zoneHoldsSchema && c.Schema >= zoneHoldsSchema {
+		t.convertWorkerHolds()
+	}
 	if was < balancersSchema && c.Schema >= balancersSchema {
 		t.convertRolls()
 	}

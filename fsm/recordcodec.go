@@ -28,6 +28,8 @@ func (h *Hold) write(w *writer) {
 	}
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case h.hidden != (loss{}):
+		optional = 3
 	case h.owner != ownerUnrecorded:
 		optional = 2
 	case h.All:
@@ -44,13 +46,16 @@ func (h *Hold) write(w *writer) {
 	if optional > 1 {
 		w.int(int64(h.owner))
 	}
+	if optional > 2 {
+		h.hidden.write(w)
+	}
 }
 
 func (h *Hold) read(r *reader) {
 	if r.skipNil() {
 		return
 	}
-	optional := r.arrayWithUpTo(4, 2)
+	optional := r.arrayWithUpTo(4, 3)
 	h.Mode = HoldMode(r.boundedInt(int64(HoldAll)))
 	h.By = r.str()
 	h.Reason = r.str()
@@ -59,6 +64,23 @@ func (h *Hold) read(r *reader) {
 	if optional > 1 {
 		h.owner = holdOwner(r.boundedInt(int64(ownerZone)))
 	}
+	if optional > 2 {
+		h.hidden.read(r)
+	}
+}
+
+func (l *loss) write(w *writer) {
+	w.array(3)
+	w.bool(l.isRollback)
+	w.int(int64(l.mode))
+	w.int(l.since)
+}
+
+func (l *loss) read(r *reader) {
+	r.array(3)
+	l.isRollback = r.bool()
+	l.mode = HoldMode(r.boundedInt(int64(HoldAll)))
+	l.since = r.int()
 }
 
 const nodeConfigFields = 18 // without the optional ones

@@ -28,6 +28,23 @@ func intentCommands(i *Intent) (cmds []Command) {
 	return cmds
 }
 
+// restorableCommands is like intentCommands for an Intent of source, but with the marks that a restore can set.
+func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command {
+	return mapSlice(intentCommands(i), func(c Command) Command {
+		switch {
+		case r.state.Schema() < holdMarksSchema:
+			c.marks = holdMarks{}
+		case source.Schema() < zoneHoldsSchema && c.Context == "" && c.Op != OpWeight:
+			// The origin is unknown, as in convertWorkerHolds, unless the worker now has this hold as its own.
+			isSame := func(own Command) bool { return own.Context == "" && sameHold(&c, &own) }
+			c.marks.isForZone = !slices.ContainsFunc(intentCommands(r.original.Intent(c.Route)), isSame)
+		case r.hidesLaterRelease(c):
+			c.marks.hidden = defeat{}
+		}
+		return c
+	})
+}
+
 // appHoldCommands returns the commands that recreate the application holds of s.
 func (s *State) appHoldCommands() (cmds []Command) {
 	for _, h := range s.AppHolds() {
@@ -42,9 +59,7 @@ func (h Hold) toCommand(c Command) Command {
 	if h.Mode == HoldAll {
 		c.Op = OpHold
 	}
-	if h.owner == ownerZone {
-		c.SetForZone()
-	}
+	c.marks = holdMarks{isForZone: h.owner == ownerZone, hidden: h.hidden.defeat}
 	return c
 }
 
@@ -83,7 +98,7 @@ func sameHold(a, b *Command) bool {
 	if a.Op == OpWeight && a.WeightPercent() != b.WeightPercent() {
 		return false
 	}
-	return a.Op == b.Op && a.By == b.By && a.Reason == b.Reason && a.Page == b.Page
+	return a.Op == b.Op && a.By == b.By && a.Reason == b.Reason && a.Page == b.Page && a.marks == b.marks
 }
 
 // endHolds ends the holds and weights that are not wanted, and returns the commands for those that
@@ -184,7 +199,7 @@ func (r *restorePlanner) holdAbsentContext(hold Command) (rejection string) {
 // accepted can be missing too, because the number of absent workers with an Intent is limited.
 func (r *restorePlanner) skipMissingIntents() {
 	for _, i := range r.backup.Intents() {
-		_, missing := diffHolds(intentCommands(r.state.Intent(i.Route)), intentCommands(i))
+		_, missing := diffHolds(r.restorableCommands(r.state, r.state.Intent(i.Route)), r.restorableCommands(r.backup, i))
 		why, _ := r.holdErrors.get(string(i.Route))
 		for _, c := range missing {
 			if r.isOfLaterRelease(c) {

@@ -22,10 +22,10 @@ func findLaterReleases(s, backup *State) (later []scope) {
 		}
 	}
 	for _, i := range s.Intents() {
-		for _, h := range i.Contexts {
-			isKnown := slices.ContainsFunc(intentCommands(backup.Intent(i.Route)), func(c Command) bool { return c.Context == h.Path && c.isByRollout() })
+		for _, h := range i.rolloutHolds() {
+			isKnown := slices.ContainsFunc(backup.Intent(i.Route).rolloutHolds(), func(known ContextHold) bool { return known.Path == h.Path })
 			app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(s.balancerOf(i.Route), backup.balancerOf(i.Route))}
-			if h.Hold.IsByRollout() && h.Hold.Since > backup.Time() && !isKnown && !slices.Contains(later, app) {
+			if h.Hold.Since > backup.Time() && !isKnown && !slices.Contains(later, app) {
 				later = append(later, app)
 			}
 		}
@@ -48,17 +48,34 @@ func (r *restorePlanner) isOfLaterRelease(c Command) bool {
 	return c.isByRollout() && r.hasLaterRelease(scope{path: c.Context, alias: c.Alias, balancer: balancer})
 }
 
+// hidesLaterRelease reports whether the hold that c sets hides a rollout drain of an application with a later release.
+func (r *restorePlanner) hidesLaterRelease(c Command) bool {
+	return c.marks.hidden.mode != HoldNone && r.isOfLaterRelease(c.hiddenCommand())
+}
+
+// hiddenCommand returns the command that sets the rollout drain that the hold of c hides.
+func (c *Command) hiddenCommand() Command { return c.marks.hidden.hold(0).toCommand(*c) }
+
 // wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
 func (r *restorePlanner) wantedIntent(route JVMRoute) []Command {
 	stored := r.backup.Intent(route)
 	if r.state.Schema() < derivedSchema {
 		stored = r.backup.EffectiveIntent(route)
 	}
-	want := slices.DeleteFunc(intentCommands(stored), r.isOfLaterRelease)
+	want := slices.DeleteFunc(r.restorableCommands(r.backup, stored), r.isOfLaterRelease)
 	for _, c := range intentCommands(r.original.Intent(route)) {
 		hasSameTarget := func(other Command) bool { return other.Context == c.Context && other.Alias == c.Alias }
-		if r.isOfLaterRelease(c) {
+		switch at := slices.IndexFunc(want, hasSameTarget); {
+		case r.isOfLaterRelease(c):
 			want = append(slices.DeleteFunc(want, hasSameTarget), c)
+		case !r.hidesLaterRelease(c):
+		case at < 0:
+			want = append(want, c.hiddenCommand())
+		default:
+			want[at].marks.hidden = c.marks.hidden
+			if c.marks.hidden.mode == HoldAll {
+				want[at].Op = OpHold
+			}
 		}
 	}
 	return want

@@ -79,14 +79,19 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	if !ok {
 		i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})
 	}
-	if h := &i.Contexts[at].Hold; h.Mode < how.mode {
+	h := &i.Contexts[at].Hold
+	old := *h
+	*h = t.withHiddenLoss(old, loss{how, want.Since})
+	if h.Mode < how.mode {
 		if t.Schema() < derivedSchema {
 			want.owner = ownerUnrecorded
 		} else if h.Mode != HoldNone { // an operator's drain must not end with the next rollout
-			want.By, want.Reason, want.owner = h.By, h.Reason, h.owner
+			want.By, want.Reason, want.owner, want.hidden = h.By, h.Reason, h.owner, h.hidden
 		}
 		*h = want
 		t.saveIntent(i, n)
+	} else if *h != old {
+		t.storeIntent(i, n)
 	}
 }
 
@@ -137,15 +142,16 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	}
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
 	i := t.cloneIntent()
-	before := len(i.Contexts)
-	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-		if h.Path != r.Path || !h.Hold.IsByRollout() {
+	ended, hasChanged := i.endRolloutHolds(func(h ContextHold) bool {
+		if h.Path != r.Path {
 			return false
 		}
 		// An earlier rollout can have named the application by another of its aliases.
 		return sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed
 	})
-	if len(i.Contexts) < before {
+	if ended != nil {
 		t.saveIntent(i, n)
+	} else if hasChanged {
+		t.storeIntent(i, n)
 	}
 }

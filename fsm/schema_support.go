@@ -35,6 +35,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the page of an application is new: " + upgradeAdvice
 	case isTooNew:
 		return op.tooNew
+	case c.marks != (holdMarks{}) && version < holdMarksSchema:
+		return "the origin of a drain or hold is new: " + upgradeAdvice
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
 	case c.Rollout != nil && c.Rollout.Unnamed && version < sitesSchema:

@@ -7,11 +7,21 @@ package fsm
 const zoneHoldsSchema = 8
 
 // SetForZone marks c, the drain, hold or release of a whole worker, as part of the maintenance of its zone.
-// Schema versions before 8 ignore the mark.
-func (c *Command) SetForZone() { c.Whole = true }
+// The mark requires schema version 8.
+func (c *Command) SetForZone() { c.marks.isForZone = true }
 
-func (t applier) isForZone() bool {
-	return t.Schema() >= zoneHoldsSchema && t.c.Whole && t.c.Context == ""
+func (t applier) isForZone() bool { return t.c.marks.isForZone && t.c.Context == "" }
+
+// convertWorkerHolds lets the release of a zone end the holds of whole workers from earlier schema versions,
+// as it did in those versions. Any of them can have been set for a zone.
+func (t applier) convertWorkerHolds() {
+	for _, old := range t.Intents() {
+		if old.Hold.Mode != HoldNone {
+			i := t.copyIntent(old.Route)
+			i.Hold.owner = ownerZone
+			t.storeIntent(i, t.registeredNode(i.Route))
+		}
+	}
 }
 
 // mergeZoneHold returns the hold that results if the command sets want in place of old.

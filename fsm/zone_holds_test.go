@@ -25,16 +25,53 @@ func TestReleaseOfAZoneEndsOnlyItsOwnHoldsFromSchema8(t *testing.T) {
 		"a later hold":              {[]Command{forZone(drain), hold}, HoldAll},
 		"a later reason":            {[]Command{forZone(drain), repair}, HoldDrain},
 	} {
-		for schema, want := range map[uint16]HoldMode{7: HoldNone, 8: c.want} {
-			held := mustAccept(t, deployment(t, schema, "blue1"), c.commands...)
-			for _, s := range []*State{held, restoreFrom(t, raisedState(t, schema), held)} {
-				if got := mustAccept(t, s, forZone(release)).Node("blue1").Hold; got.Mode != want {
-					t.Errorf("%s, schema %d: %+v remains, want %s", name, schema, got, want)
-				}
-				if got := mustAccept(t, s, release).Node("blue1").Hold; got.Mode != HoldNone {
-					t.Errorf("%s, schema %d: %+v outlasts a release by name", name, schema, got)
-				}
+		held := mustAccept(t, deployment(t, 8, "blue1"), c.commands...)
+		for _, s := range []*State{held, restoreFrom(t, raisedState(t, 8), held)} {
+			if got := mustAccept(t, s, forZone(release)).Node("blue1").Hold; got.Mode != c.want {
+				t.Errorf("%s: %+v remains, want %s", name, got, c.want)
+			}
+			if got := mustAccept(t, s, release).Node("blue1").Hold; got.Mode != HoldNone {
+				t.Errorf("%s: %+v outlasts a release by name", name, got)
 			}
 		}
+	}
+}
+
+func TestZoneMarkRequiresSchema8(t *testing.T) {
+	drain := forZone(Command{Op: OpDrain, Origin: FromOperator, Route: "blue1"})
+	for schema, want := range map[uint16]bool{7: false, 8: true} {
+		if why := raisedState(t, schema).NotYet(&drain); (why == "") != want {
+			t.Errorf("schema %d: %q", schema, why)
+		}
+	}
+}
+
+func TestOriginOfAHoldThroughUpgradeAndRestore(t *testing.T) {
+	drain := Command{Op: OpDrain, Origin: FromOperator, Route: "blue1"}
+	whole := drain
+	whole.Whole = true
+	after := func(schema uint16, c Command) *State { return mustAccept(t, deployment(t, schema, "blue1"), c) }
+	raise := func(s *State, to uint16) *State { return mustAccept(t, s, Command{Op: OpSchema, Version: to}) }
+	own, zone := after(8, drain), after(8, forZone(drain))
+	for name, c := range map[string]struct {
+		state *State
+		want  HoldMode
+	}{
+		"Whole is no mark":         {after(8, whole), HoldDrain},
+		"from schema 6":            {raise(after(6, drain), 8), HoldNone},
+		"from schema 7":            {raise(after(7, drain), 8), HoldNone},
+		"backup of schema 7":       {restoreFrom(t, raisedState(t, 8), after(7, drain)), HoldNone},
+		"a known origin stays":     {restoreFrom(t, own, after(7, drain)), HoldDrain},
+		"restore in schema 7":      {raise(restoreFrom(t, raisedState(t, 7), zone), 8), HoldNone},
+		"restore adds the mark":    {restoreFrom(t, own, zone), HoldNone},
+		"restore removes the mark": {restoreFrom(t, zone, own), HoldDrain},
+	} {
+		s := mustAccept(t, c.state, forZone(Command{Op: OpRelease, Origin: FromOperator, Route: "blue1"}))
+		if got := s.Node("blue1").Hold; got.Mode != c.want {
+			t.Errorf("%s: %+v remains, want %s", name, got, c.want)
+		}
+	}
+	if got := raise(after(6, drain), 7).Node("blue1").Hold; got.owner == ownerZone {
+		t.Errorf("schema 7 has converted %+v", got)
 	}
 }
