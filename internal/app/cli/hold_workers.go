@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -27,6 +28,10 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	if err != nil {
 		return nil, err
 	}
+	var names []string
+	if orAway {
+		names = i.selectAway(g, list.Away) // its warning also applies if the balancer has no registered worker
+	}
 	list.Workers, err = i.group.limitToBalancer(list.Workers)
 	if err != nil {
 		return nil, err
@@ -37,7 +42,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 			return nil, err
 		}
 	}
-	var names, groups []string
+	var groups []string
 	serving := workersOf(list.Workers, i.application())
 	if err := i.checkOneBalancer(g, list.Workers, serving); err != nil {
 		return nil, err
@@ -50,9 +55,6 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 				names = append(names, w.Route)
 			}
 		}
-	}
-	if orAway {
-		names = append(names, i.selectAway(g, list.Away)...)
 	}
 	if names == nil && i.Path != "" && len(serving) == 0 {
 		return nil, checkApplicationExists(list.Workers, i.application())
@@ -182,7 +184,7 @@ func (i *holdTarget) selectAway(g *globals, away []admin.Away) (names []string) 
 		missing, unknown, names = "balancer", append(unknown, names...), nil
 	}
 	if unknown != nil {
-		g.printWarning("not released, because they are not registered and have no known " + missing + ": " + textfmt.Some(slices.Compact(unknown), 10) +
+		g.printWarning("not released, because they are not registered and have no known " + missing + ": " + strings.Join(slices.Compact(unknown), ", ") +
 			". Release them by name, or repeat the command when they have registered")
 	}
 	return names

@@ -115,11 +115,31 @@ func TestReleaseOfAWorkerKeepsItsLosingVersionOut(t *testing.T) {
 
 func TestOperatorsDrainDoesNotHideALosingVersionFromARelease(t *testing.T) {
 	t.Parallel()
-	v := startTwoVersions(t)
-	v.switchTo("--to green")
-	v.do("drain old --context /shop --no-wait", "rollout finish /shop")
-	runAgainst(v.Server, "release old").want(t, 0, "/shop stays out of service")
-	wantHolds(t, v.Server, "", "old/shop")
+	for _, target := range rolloutTargets {
+		v := startTwoVersions(t)
+		v.switchTo(target)
+		v.do("drain old --context /shop --no-wait", "rollout finish /shop")
+		runAgainst(v.Server, "release old").want(t, 0, "/shop stays out of service: replaced")
+		wantHolds(t, v.Server, "", "old/shop")
+		v.do("release old => to service:")
+		wantHolds(t, v.Server, "")
+	}
+}
+
+func TestReleaseInABalancerNamesTheWorkersThatAreNotRegistered(t *testing.T) {
+	t.Parallel()
+	const release = "release --domain blue --balancer staging"
+	s := servertest.Start(t)
+	var stops []func()
+	for _, name := range []string{"s1", "s2"} {
+		stops = append(stops, s.AddWorker(t, servertest.Worker{Name: name, Balancer: "staging", Domain: "blue", Contexts: []string{"/shop"}}))
+	}
+	runAgainst(s, "hold --domain blue").want(t, 0)
+	stops[0]()
+	runAgainst(s, release).want(t, 0, "s2 released", "no known balancer: s1. Release them by name")
+	stops[1]()
+	runAgainst(s, release).want(t, 1, "no known balancer: s1. Release them by name")
+	wantHolds(t, s, "", "s1")
 }
 
 func TestReleaseOfAWorkerEndsTheHoldOfAnotherSiteAtTheLosingPath(t *testing.T) {
