@@ -93,22 +93,27 @@ func (u *nameUse) policy(base *Policy) *Policy {
 func (e *selection) chooseAmongNames(f *Request) {
 	e.basePolicy = e.policy
 	start := *e
-	isFirst, hasAssumedNames := true, false
+	searched := make([]sessionNames, 0, 8) // hundreds of host groups can have the same names
 	for i := range start.hostGroups {
 		p := &start.hostGroups[i]
 		if !start.filter.admits(p) {
 			continue
 		}
 		for j := range p.names {
+			u := &p.names[j]
+			if slices.Contains(searched, u.sessionNames) {
+				continue
+			}
 			x := start
-			x.usePolicy(f, p.names[j].policy(start.policy))
+			x.usePolicy(f, u.policy(start.policy))
 			x.chooseID(f)
-			if isFirst || x.hasBetterSession(e) {
+			if len(searched) == 0 || x.hasBetterSession(e) {
 				*e = x
 			}
-			isFirst, hasAssumedNames = false, hasAssumedNames || p.names[j].isAssumed
+			searched = append(searched, u.sessionNames)
 		}
 	}
+	hasAssumedNames := slices.ContainsFunc(searched, func(n sessionNames) bool { return n.isAssumed })
 	if hasAssumedNames && e.kind != sessionSticky {
 		start.chooseID(f)
 		if start.kind > e.kind {
