@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -51,12 +52,18 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 		if r.awaited.Path != "" && !r.awaited.application().Selects(c.Aliases, fsm.Path(c.Path)) {
 			continue
 		}
-		target := holdTarget{worker: now.Route, Path: c.Path}
-		isKept := c.Hold != nil && (r.WorkerOnly || target.isAmong(now.Losing))
+		isKept := c.Hold != nil && (r.WorkerOnly || isLosingContext(&c, now.Losing))
 		if !isKept || c.Obstacles&(eligibility.Down|eligibility.Unreachable|eligibility.Silent) != 0 {
 			return false
 		}
 		isRegistered = true
 	}
 	return isRegistered
+}
+
+// isLosingContext reports whether c is one of its worker's losing versions, and not another site at the same path.
+func isLosingContext(c *admin.Context, losing []admin.LosingVersion) bool {
+	return slices.ContainsFunc(losing, func(v admin.LosingVersion) bool {
+		return appid.ID{Host: v.Alias, Path: fsm.Path(v.Context)}.Selects(c.Aliases, fsm.Path(c.Path))
+	})
 }
