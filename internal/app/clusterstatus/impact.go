@@ -132,6 +132,9 @@ func (a availability) serviceAt(least grade) service {
 		if u.Secondary && !hasSiteName(x.state, &u) {
 			continue
 		}
+		// The other names of a misrouted application are sampled only while some application is unavailable.
+		// That must not rename its gap, which would then seem to be new.
+		u.Partial = u.Partial || u.Misrouted
 		for _, d := range u.Deployments {
 			x.unserved[gap{nameIn(&u, d.Context.ID()), d.Node.Route, u.Secondary}] = d
 		}

@@ -99,3 +99,12 @@ func TestImpactOfMaintenanceAndRemoval(t *testing.T) {
 		wantEqual(t, name, fmt.Sprint(in.Impact(in.State, c.after.state(t))), c.want)
 	}
 }
+
+func TestImpactOmitsANameThatARuleAlreadyMisroutes(t *testing.T) {
+	before := scenario{}.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example,test.b.example", "/").
+		worker("w3", "green", "test.a.example", "/").worker("w4", "blue", "a.example", "/shop").
+		rules(fsm.Rule{Hosts: []string{"test.a.example", "test.b.example"}, Action: "route", Balancer: "green"})
+	in, drained := inputOf(before.state(t)), before.operator(fsm.OpDrain, "w4", "").state(t)
+	wantEqual(t, "drain", fmt.Sprint(in.Impact(in.State, drained)), "[a.example/shop]")
+	wantEqual(t, "release", fmt.Sprint(in.Impact(drained, in.State)), "[]")
+}
