@@ -192,8 +192,8 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and allo
 	.ci/install check
 	$(CHECK) -run '^TestCheck' -skip '$(GRPC)|$(LATENCY)' $(E2E) ./raftnode
 
-check-deployments: ## Run every combination of deployment method, version and conditions in virtual time
-	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix
+check-deployments: ## Run every combination of deployment method, version and conditions, and 20,000 random companies
+	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix ./internal/testutil/company
 
 check-latency:  ## Test that slow clients, faulty workers and overload delay no others (needs an idle machine)
 	.ci/install check

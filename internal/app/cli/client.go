@@ -66,6 +66,9 @@ func (g *globals) newClient() (*apiClient, error) {
 		Timeout:   10 * time.Second,
 		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
 	}
+	if g.transport != nil {
+		c.http.Transport = g.transport
+	}
 	return c, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -32,6 +33,8 @@ type globals struct {
 
 	noVerify bool       // --no-verify of `quorate health` and `quorate compare`
 	client   *apiClient // set before a command with addClientFlags runs
+
+	transport http.RoundTripper // if set, replaces that of the client
 }
 
 // addConfigFlags adds the flags of commands that read a configuration.

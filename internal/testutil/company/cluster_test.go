@@ -1,0 +1,183 @@
+package company
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/netip"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/cli"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/rollout"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// A cluster is the product: one replica without Raft, whose admin API listens on loopback. It handles one
+// command at a time.
+type cluster struct {
+	t         *testing.T
+	address   string
+	transport http.Transport
+
+	now     time.Time
+	table   *route.Table
+	updater route.Updater
+}
+
+func startCluster(t *testing.T) *cluster {
+	t.Setenv("QUORATE_TOKEN_FILE", "")
+	c := &cluster{t: t}
+	server, err := admin.Open(c.adminConfig())
+	c.must(err)
+	c.address = server.Addr().String()
+	var running sync.WaitGroup
+	running.Go(func() { server.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	t.Cleanup(c.transport.CloseIdleConnections)
+	return c
+}
+
+func (c *cluster) must(err error) {
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// reset replaces the state with that of a new cluster.
+func (c *cluster) reset(l layout) {
+	c.now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	c.table, c.updater = route.Compile(fsm.New(), route.Options{}), route.Updater{}
+	schema := fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}
+	if l.isUpgrading {
+		schema.Version--
+	}
+	c.mustApply(schema)
+	c.mustApply(fsm.Command{Op: fsm.OpSettings, Settings: l.settings()})
+}
+
+func (c *cluster) state() *fsm.State { return c.table.State() }
+
+// apply commits one entry, and updates the table incrementally.
+func (c *cluster) apply(commands ...fsm.Command) ([]fsm.Result, error) {
+	c.now = c.now.Add(100 * time.Millisecond)
+	state, results, err := fsm.Apply(c.state(), fsm.Entry{Schema: c.state().Schema(), Time: c.now.UnixMilli(), Commands: commands})
+	if err == nil {
+		c.table, _ = c.updater.Apply(c.table, state, results)
+	}
+	return results, err
+}
+
+func (c *cluster) mustApply(commands ...fsm.Command) {
+	results, err := c.apply(commands...)
+	c.must(err)
+	for i, r := range results {
+		if r.Code != fsm.OK {
+			c.t.Fatalf("%s of %q: %s", commands[i].Op, commands[i].Route, r.Mess)
+		}
+	}
+}
+
+// send applies the messages of a worker.
+func (c *cluster) send(worker string, messages ...fsm.Command) {
+	for i := range messages {
+		messages[i].Origin, messages[i].Route = fsm.FromWorker, fsm.JVMRoute(worker)
+	}
+	c.mustApply(messages...)
+}
+
+// snapshot returns the state as it is read from a snapshot or a backup.
+func (c *cluster) snapshot() *fsm.State {
+	var file bytes.Buffer
+	c.must(c.state().WriteSnapshot(&file))
+	state, err := fsm.ReadSnapshot(&file)
+	c.must(err)
+	return state
+}
+
+// run runs a command line. The word SCRIPT stands for a program that exists.
+func (c *cluster) run(line string) (string, error) {
+	line, hasScript := strings.CutSuffix(line, " -- SCRIPT")
+	args := append(strings.Fields(line), "--addr", c.address)
+	if hasScript {
+		args = append(args, "--", os.Args[0])
+	}
+	var output strings.Builder
+	err := cli.RunTrafficCommand(c.t.Context(), &c.transport, args, &output)
+	return output.String(), err
+}
+
+func (c *cluster) view() clusterstatus.View {
+	report := raftnode.Report{Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}
+	self := raftnode.Member{ID: "lb1", Name: "lb1", Self: true, Voter: true, Reachable: true, Report: report}
+	return clusterstatus.View{Now: c.now, Table: c.table, Members: []raftnode.Member{self}}
+}
+
+func (c *cluster) adminConfig() admin.Config {
+	return admin.Config{
+		Address: "127.0.0.1:0",
+		Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
+		Status:  c.status,
+		Workers: func() admin.Workers {
+			list, _ := c.view().Workers(raftnode.Applied{State: c.state()}, nil)
+			return list
+		},
+		Settings: func(string) (admin.SharedKeys, error) {
+			return admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
+		},
+		Impact:      func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
+		Rollout:     func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
+		Roll:        func(r *fsm.Roll) admin.Roll { return stateview.RollOf(c.state(), r, nil) },
+		ReadinessOf: c.readiness,
+		Readiness: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) admin.Readiness {
+			return c.readiness(ctx, r, appid.ID{Path: p}, ifReleased)
+		},
+		Operate: admin.Operations{
+			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
+			Propose: c.propose,
+			Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
+				return admin.Drain{Route: string(r), Context: string(p), Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
+			},
+		},
+	}
+}
+
+func (c *cluster) propose(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
+	if why := c.state().NotYet(&command); why != "" {
+		return fsm.Result{}, 0, &admin.Refused{Detail: why}
+	}
+	results, err := c.apply(command)
+	if err != nil {
+		return fsm.Result{}, 0, err
+	}
+	return results[0], 1, nil
+}
+
+// status returns the parts of the status on which the commands act.
+func (c *cluster) status() (s admin.Status) {
+	s.Cluster.Schema = c.state().Schema()
+	for _, i := range c.state().EffectiveIntents() {
+		for _, h := range append(i.Contexts, fsm.ContextHold{Hold: i.Hold}) {
+			if hold := stateview.HoldOf(h.Hold); hold != nil {
+				s.Workers.Holds = append(s.Workers.Holds, admin.Intent{Route: string(i.Route), Context: string(h.Path), Alias: h.Alias, Hold: *hold})
+			}
+		}
+	}
+	return s
+}
+
+func (c *cluster) readiness(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
+	if _, why := c.table.UnreadyOf(r, id, ifReleased); why != "" {
+		return admin.Readiness{Waiting: map[string]string{"lb1": why}}
+	}
+	return admin.Readiness{Ready: true}
+}

@@ -1,0 +1,19 @@
+//go:build check
+
+package company
+
+import "testing"
+
+var exceptions = []exception{
+	sharedWorkerCookie, samePathUndeployed, unseenUndeployment, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
+	loserWithOtherSite, repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName, needsFinalization,
+}
+
+func TestCheckManyCompanies(t *testing.T) {
+	counts := runScenarios(t, 20_000)
+	for _, e := range exceptions {
+		if counts["exception: "+string(e)] == 0 {
+			t.Errorf("the exception %q never applies, so delete it", e)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package company
+
+import "slices"
+
+// An exception is a situation in which the model accepts more than one result. Each is a limitation of the product.
+type exception string
+
+const (
+	// A request does not show a cookie's path. The cookie of a worker that has both applications therefore
+	// selects that worker, unless the application is held there.
+	sharedWorkerCookie exception = "the cookie of a shared worker"
+	// A replica remembers the paths that a worker has undeployed, but not their hosts. The worker's cookie can
+	// then count as a session of another site at that path.
+	samePathUndeployed exception = "the cookie of a worker that has undeployed the same path of another site"
+	// A replica that starts after an undeployment cannot tell to which application the worker's cookie belongs.
+	unseenUndeployment exception = "a cookie from before an undeployment that the replica has not seen"
+	// A rollout cannot drain a worker that it has never seen, unless it has seen another of its domain. One to a
+	// domain also releases the absent losers of earlier rollouts, even those of another balancer that has no worker left.
+	absentDuringRollout exception = "a worker that is absent during a rollout"
+	// A rollout to a list does not drain a loser that has undeployed the application, but has its path for another site.
+	loserWithOtherSite exception = "an undeployed loser that has another site at the same path"
+	// A context stores one drain or hold. If an operator has set it, either mode can apply after a loss by name.
+	// Until an upgrade is finalized, that loss is not recorded at all.
+	lossBehindOwnDrain exception = "a loss by name where an operator has already drained the context"
+	// Releasing a worker keeps an operator's drain of a losing version, so that it outlasts the next rollout.
+	ownDrainOfLoser exception = "an operator's drain of a losing version, after a release of the worker"
+	// A version that loses once with a drain and once with a hold stays out of service in either mode.
+	repeatedLoss exception = "two losses with different modes"
+	// A release can miss a worker that is absent. The release of a losing version also opens its domain to such workers.
+	absentDuringRelease exception = "a worker that is absent during a release"
+	// A restore recognizes a later rollout only by a version that has newly lost it, and has not been released.
+	untracedRollout exception = "a restore after a rollout that has left no new loser"
+	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
+	maintenanceOfOneName exception = "the maintenance of one of several host names"
+	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
+	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
+	needsFinalization exception = "an upgrade that is not finalized"
+)
+
+func (w *world) except(e exception) { w.counts["exception: "+string(e)]++ }
+
+// allow extends a restriction by a second possible result.
+func (w *world) allow(e exception, r *restriction, other restriction) {
+	if wider := r.or(other); wider != *r {
+		*r = wider
+		w.except(e)
+	}
+}
+
+// allowHiddenLoss is called when the loss of x no longer follows from its domain.
+func (w *world) allowHiddenLoss(x *instance) {
+	if x.own.most > inService && x.loss.most > inService {
+		w.allow(lossBehindOwnDrain, &x.own, x.own.and(x.loss))
+		w.allow(lossBehindOwnDrain, &x.loss, exactly(drained))
+		if w.isUpgrading {
+			w.allow(lossBehindOwnDrain, &x.loss, exactly(inService))
+		}
+	}
+}
+
+// confusionOf returns why a replica can mistake a neighbor's cookie for a session of a, or "".
+func confusionOf(a *application, cookies jar) exception {
+	for _, c := range cookies {
+		if c.issuer == nil || c.issuer.app == a || !c.isSentTo(a) {
+			continue
+		}
+		n := c.issuer.worker
+		for _, x := range n.instances {
+			switch {
+			case x.app != a && x.app.path == a.path && x.wasUndeployed:
+				return samePathUndeployed
+			case x.isUnseen && !x.isDeployed && (x.app == a || x == c.issuer):
+				return unseenUndeployment
+			}
+		}
+	}
+	return ""
+}
+
+// allowReleaseOfAbsentLosers is called when a rollout of a to a domain has succeeded.
+func (w *world) allowReleaseOfAbsentLosers(a *application) {
+	affected := a.instances
+	if twin := w.twinOf(a); twin != nil && !twin.isDeployed() {
+		affected = slices.Concat(affected, twin.instances)
+	}
+	for _, x := range affected {
+		if !x.worker.isRunning {
+			w.allow(absentDuringRollout, &x.loss, x.app.lostDomains[x.worker.domain])
+		}
+	}
+}
+
+// allowExpiryOfLosers is called when a cluster with the previous schema forgets its absent workers.
+func (w *world) allowExpiryOfLosers() {
+	for _, n := range w.workers {
+		for _, x := range n.instances {
+			if twin := w.twinOf(x.app); !n.isRunning && twin != nil && twin.lostDomains[n.domain].most > inService {
+				w.allow(needsFinalization, &x.loss, x.app.lostDomains[n.domain])
+			}
+		}
+	}
+}

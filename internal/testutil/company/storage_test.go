@@ -1,0 +1,116 @@
+package company
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// restartReplica reads a snapshot, and compiles a new table. No visitor may notice.
+func (w *world) restartReplica(*instance, options) {
+	w.note("the replica restarts from a snapshot")
+	w.cluster.table, w.cluster.updater = route.Compile(w.cluster.snapshot(), route.Options{}), route.Updater{}
+	for _, a := range w.apps {
+		for _, x := range a.instances {
+			x.isUnseen = !x.isDeployed
+		}
+	}
+}
+
+// wait lets the cluster forget the workers that have stopped. Their visitors close their browsers.
+func (w *world) wait(*instance, options) {
+	w.note("ten minutes pass")
+	w.browsers = slices.DeleteFunc(w.browsers, func(s session) bool { return !s.on.worker.isRunning })
+	if w.isUpgrading {
+		w.allowExpiryOfLosers()
+	}
+	for range 2 { // the record of a worker expires first, and then its domain
+		w.cluster.now = w.cluster.now.Add(5*time.Minute + time.Second)
+		w.cluster.mustApply(fsm.Command{Op: fsm.OpTick})
+	}
+}
+
+func (w *world) finalize(*instance, options) {
+	if w.isUpgrading {
+		w.note("quorate upgrade finalize")
+		w.cluster.mustApply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+		w.isUpgrading = false
+		for _, n := range w.workers { // any earlier drain or hold can have been set for the zone
+			n.own, n.byZone = exactly(inService), n.own
+		}
+	}
+}
+
+// A backup holds the state, and copies of the model at that time.
+type backup struct {
+	state     *fsm.State
+	apps      map[*application]application
+	workers   map[*worker]orders
+	instances map[*instance]instance
+}
+
+func (w *world) takeBackup(*instance, options) {
+	w.note("quorate backup state.qb")
+	w.backup = &backup{w.cluster.snapshot(), map[*application]application{}, map[*worker]orders{}, map[*instance]instance{}}
+	for _, a := range w.apps {
+		saved := *a
+		saved.lostDomains = maps.Clone(a.lostDomains)
+		w.backup.apps[a] = saved
+		for _, x := range a.instances {
+			w.backup.instances[x], w.backup.workers[x.worker] = *x, x.worker.orders
+		}
+	}
+}
+
+// restore follows the table in backup.md.
+func (w *world) restore(*instance, options) {
+	if w.backup == nil {
+		return
+	}
+	w.note("quorate restore state.qb")
+	plan := w.cluster.state().PlanRestore(w.backup.state, func(r fsm.JVMRoute) bool {
+		return slices.ContainsFunc(w.workers, func(n *worker) bool { return n.isRunning && n.name == string(r) })
+	})
+	for _, entry := range fsm.Parts(plan.Commands) {
+		w.cluster.mustApply(entry...)
+	}
+	for _, n := range w.workers {
+		n.orders = w.backup.workers[n]
+		if w.backup.state.Schema() < w.cluster.state().Schema() { // the origin of its drains and holds is unknown
+			n.byZone = n.own
+			w.allow(needsFinalization, &n.own, exactly(inService))
+		}
+		if record := w.cluster.state().Node(fsm.JVMRoute(n.name)); !n.isRunning && record != nil && record.Removed == 0 {
+			w.unregister(n) // stands for the automatic removal
+		}
+	}
+	for _, a := range w.apps {
+		w.restoreApplication(a)
+	}
+	w.backup = nil
+}
+
+func (w *world) restoreApplication(a *application) {
+	saved := w.backup.apps[a]
+	a.maintenance = saved.maintenance
+	for _, x := range a.instances {
+		x.own = w.backup.instances[x].own
+	}
+	if a.transitions > saved.transitions { // the result of a later rollout stays
+		if a.revivals > saved.revivals || (a.defeats == saved.defeats && a.canary == nil) {
+			w.except(untracedRollout)
+			a.isUnknown = true
+		}
+		return
+	}
+	a.lostDomains = saved.lostDomains
+	for _, x := range a.instances {
+		x.loss = a.lostDomains[x.worker.domain]
+		if old, existed := w.backup.instances[x]; existed {
+			x.loss = old.loss
+		}
+	}
+}
