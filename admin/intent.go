@@ -120,6 +120,9 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	result := s.drained(c.request.Context(), route, q)
 	if op == fsm.OpRelease && route != "" {
 		result.setLosingVersions(c.state, route, commands)
+		if q.Context == "" {
+			result.Shields = s.shields(c.state, route)
+		}
 	}
 	return result, nil
 }
@@ -147,7 +150,7 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		}
 		c.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
 	case q.Context == "" && !q.WorkerOnly && !q.ForZone:
-		return workerCommands(st, route, op)
+		return s.workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}
 }

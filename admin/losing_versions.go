@@ -16,6 +16,22 @@ type LosingVersion struct {
 	Command string `json:"command"`         // the command that returns it to service
 }
 
+// Shield is the drain or hold of an application whose [session cookie](deploying.md#workers-with-several-applications)
+// would lead new visitors to a losing version on the same worker. The release of the whole worker keeps it.
+type Shield struct {
+	Context string `json:"context"`         // the context path
+	Alias   string `json:"alias,omitempty"` // the host name to which the drain or hold is restricted
+	Losing  string `json:"losing"`          // the context path of the losing version
+	Command string `json:"command"`         // the command that ends the drain or hold
+}
+
+func (s *Server) shields(st *fsm.State, r fsm.JVMRoute) []Shield {
+	if s.cfg.Shields == nil {
+		return nil
+	}
+	return s.cfg.Shields(st, r)
+}
+
 // losingVersions returns the losing versions of a worker. Its domain counts only while it is registered.
 func losingVersions(st *fsm.State, r fsm.JVMRoute) (list []LosingVersion) {
 	for _, h := range st.LosingHolds(r) {
@@ -40,16 +56,17 @@ func (d *Drain) setLosingVersions(st *fsm.State, r fsm.JVMRoute, releases []fsm.
 }
 
 // contextReleases returns the commands that end the drains and holds of a worker's applications. It omits
-// each command that would return a losing version to service.
-func contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
-	losing := st.LosingHolds(r)
+// each command that would return a losing version to service, or end its shield.
+func (s *Server) contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
+	losing, shields := st.LosingHolds(r), s.shields(st, r)
 	keepsLosersOut := func(c fsm.Command) bool {
 		after, result := fsm.Preview(st, c)
-		return result.Code == fsm.OK && slices.Equal(after.LosingHolds(r), losing)
+		return result.Code == fsm.OK && slices.Equal(after.LosingHolds(r), losing) && slices.Equal(s.shields(after, r), shields)
 	}
 	for _, h := range st.EffectiveIntent(r).Contexts { // sorted by path
 		release := fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: r, Context: h.Path}
-		if slices.ContainsFunc(losing, func(l fsm.ContextHold) bool { return l.Path == h.Path }) {
+		hasShield := slices.ContainsFunc(shields, func(x Shield) bool { return x.Context == string(h.Path) })
+		if hasShield || slices.ContainsFunc(losing, func(l fsm.ContextHold) bool { return l.Path == h.Path }) {
 			release.Alias = h.Alias // it can be the hold of another site
 			if h.Hold.IsByRollout() || !keepsLosersOut(release) {
 				continue

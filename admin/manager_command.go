@@ -55,7 +55,7 @@ func (m *manager) execute(ctx context.Context, who string, q query) *managerErro
 	if err != nil {
 		return memError("%v", err)
 	}
-	commands, refused := planCommands(st, q)
+	commands, refused := m.s.planCommands(st, q)
 	if refused != nil {
 		return refused
 	}
@@ -96,7 +96,7 @@ var operations = map[string]fsm.Op{
 }
 
 // planCommands translates a query into commands. It has no side effects.
-func planCommands(st *fsm.State, q query) ([]fsm.Command, *managerError) {
+func (s *Server) planCommands(st *fsm.State, q query) ([]fsm.Command, *managerError) {
 	op, ok := operations[q.command()]
 	if !ok {
 		return nil, syntaxError("Command %q is not supported", q.command())
@@ -107,9 +107,9 @@ func planCommands(st *fsm.State, q query) ([]fsm.Command, *managerError) {
 		if refused != nil {
 			return nil, refused
 		}
-		return workerCommands(st, n.Route, op), nil
+		return s.workerCommands(st, n.Route, op), nil
 	case "DOMAIN":
-		return domainCommands(st, q, op)
+		return s.domainCommands(st, q, op)
 	}
 	return contextCommands(st, q, op)
 }
@@ -131,7 +131,7 @@ func queriedNode(st *fsm.State, q query) (*fsm.Node, *managerError) {
 
 // domainCommands returns the commands for every node of an LBGroup. An empty name selects the nodes
 // without an LBGroup.
-func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
+func (s *Server) domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerError) {
 	name, given := q["domain"]
 	switch {
 	case !given:
@@ -142,7 +142,7 @@ func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerE
 	var out []fsm.Command
 	for _, n := range st.Nodes() {
 		if n.Removed == 0 && n.Config.Domain == name {
-			out = append(out, workerCommands(st, n.Route, op)...)
+			out = append(out, s.workerCommands(st, n.Route, op)...)
 		}
 	}
 	if out == nil {
@@ -152,13 +152,13 @@ func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerE
 }
 
 // workerCommands returns the commands that apply op to an entire worker. A release also releases the
-// worker's contexts, as enabling a node does in httpd, except for versions that have lost a rollout.
-func workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
+// worker's contexts, as enabling a node does in httpd, except for versions that have lost a rollout and their shields.
+func (s *Server) workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	if op != fsm.OpRelease {
 		return out
 	}
-	return append(out, contextReleases(st, r)...)
+	return append(out, s.contextReleases(st, r)...)
 }
 
 // contextCommands returns the commands for contexts of one virtual host.

@@ -84,7 +84,7 @@ func TestManagerLooksUpNamesOfTheMaximumLength(t *testing.T) {
 		{"range": "DOMAIN", "domain": ""}, // only app-3 had no domain
 	} {
 		q["cmd"] = "STOP-APP"
-		if _, err := planCommands(f.state(), q); err == nil || err.kind != "MEM" {
+		if _, err := new(Server).planCommands(f.state(), q); err == nil || err.kind != "MEM" {
 			t.Errorf("%.20q: %v, want a MEM error", q, err)
 		}
 	}

@@ -135,7 +135,7 @@ func FuzzManagerQuery(f *testing.F) {
 					t.Fatalf("%q keeps the name %q", raw, name)
 				}
 			}
-			planCommands(fsm.New(), q)
+			new(Server).planCommands(fsm.New(), q)
 		}
 		q, err := parseQuery(m.linkTo("JVMRoute", value, "Context", value)[1:])
 		if err != nil || q["nonce"] != "N" || q["jvmroute"] != value || q["context"] != value || len(q) != 3 {

@@ -81,6 +81,10 @@ type Config struct {
 	// CheckKeep, which can be nil, returns why a drain or hold would leave an application with fewer than keep
 	// workers, or "". The other workers count as drained too.
 	CheckKeep func(c *fsm.Command, keep int, others []string) string
+	// Shields, which can be nil, returns the drains and holds that keep visitors from a worker's losing versions.
+	Shields func(*fsm.State, fsm.JVMRoute) []Shield
+	// Responds, which can be nil, probes a worker from this replica.
+	Responds func(context.Context, fsm.JVMRoute) bool
 
 	// Failed returns the workers that a command must not count as available, although the state says that they
 	// are. Rollout describes a rollout of a state. Readiness asks all replicas whether a worker can accept new

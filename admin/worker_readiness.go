@@ -2,10 +2,13 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 )
 
@@ -17,11 +20,19 @@ type Readiness struct {
 	Waiting map[string]string `json:"waiting"` // the reason of each replica that cannot use the worker, by replica name
 	Silent  []string          `json:"silent"`  // the replicas that did not respond
 
-	Losing []LosingVersion `json:"losing,omitempty"` // the worker's versions that stay out of service
+	Losing  []LosingVersion `json:"losing,omitempty"`  // the worker's versions that stay out of service
+	Shields []Shield        `json:"shields,omitempty"` // the drains and holds that stay in effect for these versions
+
+	// Responds is the result of a new probe by this replica. It is present if the worker is not ready, and
+	// only its applications have drains or holds.
+	Responds *bool `json:"responds,omitempty"`
 }
 
-// Why returns the first reason in Waiting, with the replicas that give it.
+// Why returns the first reason in Waiting, with the replicas that give it. A failed probe takes precedence.
 func (r *Readiness) Why() string {
+	if r.Responds != nil && !*r.Responds {
+		return "cannot be reached: it does not respond to a probe"
+	}
 	names := slices.Sorted(maps.Keys(r.Waiting))
 	if len(names) == 0 {
 		return ""
@@ -53,6 +64,21 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	} else {
 		result = s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased)
 	}
-	result.Losing = losingVersions(state, route)
+	result.Losing, result.Shields = losingVersions(state, route), s.shields(state, route)
+	if !result.Ready && !q.IfReleased && s.cfg.Responds != nil && hasOnlyContextHolds(state.Node(route)) {
+		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)
+		defer cancel()
+		result.Responds = new(s.cfg.Responds(ctx, route))
+	}
 	return result, nil
+}
+
+// probeTimeout keeps a frozen worker from delaying the response until the client gives up.
+const probeTimeout = 3 * time.Second
+
+// hasOnlyContextHolds reports whether a worker, which can be nil, is released but has a drained or held application.
+func hasOnlyContextHolds(n *fsm.Node) bool {
+	isHeld := func(c fsm.Context) bool { return c.Hold.Mode != fsm.HoldNone }
+	hasHeld := func(v fsm.VHost) bool { return slices.ContainsFunc(v.Contexts, isHeld) }
+	return n != nil && n.Hold.Mode == fsm.HoldNone && slices.ContainsFunc(n.VHosts, hasHeld)
 }

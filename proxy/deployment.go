@@ -86,3 +86,8 @@ func (p *Proxy) UnreadyOf(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifRe
 	}
 	return ""
 }
+
+// Responds probes a worker now, even if its applications are out of service.
+func (p *Proxy) Responds(ctx context.Context, r fsm.JVMRoute) bool {
+	return p.checkWith(ctx, r, (*health.Worker).CheckResponse) == nil
+}

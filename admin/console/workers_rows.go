@@ -173,3 +173,14 @@ func (r *workerRow) Where() string {
 	slices.SortFunc(list, textfmt.Natural)
 	return strings.Join(list, ", ")
 }
+
+// Losses describes the worker's versions that have lost a rollout, or returns "".
+func (r *workerRow) Losses() string {
+	var list []string
+	for _, c := range r.Contexts {
+		if c.Hold != nil && c.Hold.ByRollout {
+			list = append(list, c.Host+c.Path+" was "+c.Hold.Reason)
+		}
+	}
+	return textfmt.Some(list, 3)
+}

@@ -1,12 +1,13 @@
 package route
 
 import (
-	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
@@ -52,8 +53,30 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 			}
 		}
 	}
+	if ready == nil && path == "" {
+		return nil, t.whyNoApplication(record)
+	}
 	if ready == nil {
-		return nil, "has not registered " + cmp.Or(id.Host+string(path), "an application")
+		return nil, "has not registered " + id.Host + string(path)
 	}
 	return ready, ""
+}
+
+// whyNoApplication returns why a worker has no application in service. It names a losing version first.
+func (t *Table) whyNoApplication(n *fsm.Node) string {
+	for _, h := range t.state.LosingHolds(n.Route) {
+		if n.Context(h.Alias, h.Path) != nil {
+			name := h.Alias + string(h.Path)
+			release := textfmt.Command("quorate", "release").Operands(string(n.Route)).Flag("--context", name)
+			return fmt.Sprintf("%s stays out of service (%s): omit --wait, or return that version to service with `%s`", name, h.Hold.Reason, release)
+		}
+	}
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			if c.Hold.Mode != fsm.HoldNone {
+				return "all its applications are drained or held; see `quorate workers`"
+			}
+		}
+	}
+	return "has not registered an application"
 }

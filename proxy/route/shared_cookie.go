@@ -1,9 +1,8 @@
 package route
 
 import (
-	"strings"
-
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // SharesCookie reports whether a session that starts in the context at from also binds its client to the
@@ -21,8 +20,7 @@ func (t *Table) SharesCookie(r fsm.JVMRoute, vhost int, from, to fsm.Path) bool 
 	if setter.OwnCookie != "" {
 		return setter.OwnCookie == reader.OwnCookie // an affinity cookie covers all paths of the worker
 	}
-	encloses := from == "/" || strings.HasPrefix(string(to), string(from)+"/")
-	return encloses && w.sessionCookie(setter) == w.sessionCookie(reader)
+	return appid.Encloses(from, to) && w.sessionCookie(setter) == w.sessionCookie(reader)
 }
 
 // policyAt returns the policy of one of the worker's contexts, or nil if there is no such context.

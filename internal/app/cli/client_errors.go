@@ -58,6 +58,8 @@ func (c *apiClient) statusError(request endpoint.Request, status int, body []byt
 	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, request.Target, status, http.StatusText(status)), hintAdminPort)
 }
 
+const hintOlderReplica = "That replica probably runs an older version of quorate than this command"
+
 func (c *apiClient) hintFor(e *endpoint.Error) string {
 	switch e.Code {
 	case endpoint.Unauthorized:
@@ -68,7 +70,10 @@ func (c *apiClient) hintFor(e *endpoint.Error) string {
 	case endpoint.TokenUnverified:
 		return "Try again when `quorate health` succeeds, or use a token from admin.tokens_file"
 	case endpoint.UnknownEndpoint, endpoint.UnknownParameter:
-		return "That replica probably runs an older version of quorate than this command"
+		return hintOlderReplica
+	}
+	if e.Field != "" && e.Detail == fmt.Sprintf("unknown field %q", e.Field) { // this error has no code of its own
+		return hintOlderReplica + ". Upgrade it, or select an upgraded replica with --addr"
 	}
 	return e.Hint
 }

@@ -158,6 +158,9 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
+	if h := d.Hold; op != releaseIntent && h != nil && (h.ByRollout || isUnmarkedLoss(h)) {
+		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
+	}
 	return raw, d, nil
 }
 

@@ -41,7 +41,8 @@ drains and holds of whole workers that were set with --zone.
 
 With --wait, the command returns when the worker accepts new sessions on every
 replica and has passed its health checks. After --timeout it exits with 1.
-A version that stays out of service only has to be registered.`,
+A version that stays out of service only has to be registered, on a worker
+that responds to a probe.`,
 		Example: `  quorate release app-3 app-4 --wait-for /shop
   quorate release --domain blue --context /shop
   quorate release --zone dc1 --wait
@@ -97,17 +98,18 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 
 // A releasedWorker is the response to the release of one worker, or of an application on all workers.
 type releasedWorker struct {
-	name   string
-	raw    []byte
-	losing []admin.LosingVersion
+	name string
+	raw  []byte
+	kept keptHolds
 }
 
 // releaseEach releases the workers until the first error. The result omits those whose own hold outlasts the
 // release of their zone. With --wait, an unknown worker may still be starting, and is no error.
 func (r *releaser) releaseEach(ctx context.Context, workers []string) (released []releasedWorker, err error) {
 	var kept []string
+	status, _, _ := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{}) // only an older replica needs it
 	for _, r.worker = range workers {
-		raw, now, err := r.send(ctx, r.g, releaseIntent)
+		raw, now, err := r.sendRelease(ctx, &status)
 		switch {
 		case r.wait && statusCodeOf(err) == http.StatusNotFound:
 			r.g.printWarning(err.Error() + "; waiting for it to register")
@@ -121,7 +123,7 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 		for _, v := range now.Returned {
 			r.g.printWarning(fmt.Sprintf("this releases %s%s of %s, a version that was %s", v.Alias, v.Context, r.worker, v.Reason))
 		}
-		released = append(released, releasedWorker{r.worker, raw, now.Losing})
+		released = append(released, releasedWorker{r.worker, raw, keptHolds{now.Losing, now.Shields}})
 	}
 	if kept == nil {
 		return released, nil
@@ -147,8 +149,8 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 		r.worker = w.name
 		earlier, kept := r.holdsIn(&before), ""
 		if r.Path == "" {
-			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.isAmong(w.losing) })
-			kept = describeLosing(w.losing)
+			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.worker != "" && w.kept.has(x.Path) })
+			kept = w.kept.describe()
 		}
 		done, more := r.describeRelease(earlier, listErr == nil && kept == "")
 		if err := r.g.printResult(w.raw, "%s %s: %s.%s%s", r, done, r.describeService(after), more, kept); err != nil {
@@ -158,15 +160,24 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 	return releaseErr
 }
 
-// isAmong reports whether the target is a worker's application at the path of one of its losing versions.
-func (i *holdTarget) isAmong(losing []admin.LosingVersion) bool {
-	return i.worker != "" && slices.ContainsFunc(losing, func(v admin.LosingVersion) bool { return v.Context == i.Path })
+// keptHolds are the drains and holds that outlast the release of a whole worker.
+type keptHolds struct {
+	losing  []admin.LosingVersion
+	shields []admin.Shield
 }
 
-// describeLosing returns further lines with the versions that stay out of service, and their way back.
-func describeLosing(losing []admin.LosingVersion) (lines string) {
-	for _, v := range losing {
+func (k keptHolds) has(path string) bool {
+	return slices.ContainsFunc(k.losing, func(v admin.LosingVersion) bool { return v.Context == path }) ||
+		slices.ContainsFunc(k.shields, func(s admin.Shield) bool { return s.Context == path })
+}
+
+// describe returns further lines with the applications that stay out of service, and their way back.
+func (k keptHolds) describe() (lines string) {
+	for _, v := range k.losing {
 		lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
+	}
+	for _, s := range k.shields {
+		lines += fmt.Sprintf("\n%s%s stays out of service: its new visitors could reach the losing version of %s.\nTo release it anyway: %s", s.Alias, s.Context, s.Losing, s.Command)
 	}
 	return lines
 }

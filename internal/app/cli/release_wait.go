@@ -19,12 +19,22 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		return err
 	}
 	wait := readinessWait{g: r.g, path: r.awaited.Path, aliases: map[string]string{}, timeout: r.timeout}
+	atRelease := map[string]keptHolds{}
+	keptOn := func(now *admin.Readiness) keptHolds {
+		if now.Losing == nil && now.Shields == nil { // an older replica reports neither
+			return atRelease[now.Route]
+		}
+		return keptHolds{now.Losing, now.Shields}
+	}
 	if r.Path == "" {
-		wait.staysOut = r.staysOut
+		wait.staysOut = func(now *admin.Readiness, workers []admin.Worker) bool {
+			return r.staysOut(now, keptOn(now), workers) && r.responds(ctx, now)
+		}
 	}
 	var names []string
 	for _, w := range released {
 		names = append(names, w.name)
+		atRelease[w.name] = w.kept
 		wait.aliases[w.name] = r.awaited.Alias
 	}
 	began := time.Now()
@@ -36,13 +46,13 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		} else if !now.Ready {
 			result = "is released, but all its applications are still held or draining"
 		}
-		return r.g.printResult(raw, "%s %s.%s", r, result, describeLosing(now.Losing))
+		return r.g.printResult(raw, "%s %s.%s", r, result, keptOn(now).describe())
 	})
 }
 
 // staysOut reports whether a worker is back, and the release has kept all awaited applications out of service.
 // They will accept no new sessions, however long the command waits.
-func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
+func (r *releaser) staysOut(now *admin.Readiness, kept keptHolds, workers []admin.Worker) bool {
 	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == now.Route })
 	if at < 0 || workers[at].Hold != nil {
 		return false
@@ -52,7 +62,7 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 		if r.awaited.Path != "" && !r.awaited.application().Selects(c.Aliases, fsm.Path(c.Path)) {
 			continue
 		}
-		isKept := c.Hold != nil && (r.WorkerOnly || isLosingContext(&c, now.Losing))
+		isKept := c.Hold != nil && (r.WorkerOnly || kept.covers(&c) || isUnmarkedLoss(c.Hold))
 		if !isKept || c.Obstacles&(eligibility.Down|eligibility.Unreachable|eligibility.Silent) != 0 {
 			return false
 		}
@@ -61,9 +71,21 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 	return isRegistered
 }
 
-// isLosingContext reports whether c is one of its worker's losing versions, and not another site at the same path.
-func isLosingContext(c *admin.Context, losing []admin.LosingVersion) bool {
-	return slices.ContainsFunc(losing, func(v admin.LosingVersion) bool {
-		return appid.ID{Host: v.Alias, Path: fsm.Path(v.Context)}.Selects(c.Aliases, fsm.Path(c.Path))
-	})
+// covers reports whether one of the holds applies to c, and not to another site at the same path.
+func (k keptHolds) covers(c *admin.Context) bool {
+	selects := func(alias, path string) bool {
+		return appid.ID{Host: alias, Path: fsm.Path(path)}.Selects(c.Aliases, fsm.Path(c.Path))
+	}
+	return slices.ContainsFunc(k.losing, func(v admin.LosingVersion) bool { return selects(v.Alias, v.Context) }) ||
+		slices.ContainsFunc(k.shields, func(s admin.Shield) bool { return selects(s.Alias, s.Context) })
+}
+
+// responds reports whether a worker that is not ready has just passed a probe. An older replica probes it only
+// if its drains are disregarded.
+func (r *releaser) responds(ctx context.Context, now *admin.Readiness) bool {
+	if now.Responds != nil {
+		return *now.Responds
+	}
+	probed, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: now.Route, IfReleased: true})
+	return err == nil && probed.Ready
 }

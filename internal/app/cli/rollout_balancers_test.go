@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"net/http"
 	"testing"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
@@ -54,4 +56,17 @@ func TestBalancersHaveSeparateRolls(t *testing.T) {
 	runAgainst(s, roll+"--abandon").want(t, 2, choices)
 	runAgainst(s, roll+"--abandon --balancer stage").want(t, 0, "unknown version: stage-blue.")
 	runAgainst(s, roll+"--resume --dry-run", "--", "true").want(t, 0, "deployed to prod-blue, prod-green.")
+}
+
+func TestRolloutStatusRejectsAnUnknownBalancer(t *testing.T) {
+	s := startTwoBalancers(t, "localhost")
+	runAgainst(s, "rollout status --balancer stag").want(t, 1, "prod, stage")
+	runAgainst(s, "rollout status --balancer Stage").want(t, 0, "no rollouts")
+}
+
+func TestBalancerOnAnOlderReplicaSuggestsAnUpgrade(t *testing.T) {
+	reject := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"detail": "unknown field \"balancer\"", "field": "balancer"}`, http.StatusBadRequest)
+	})
+	runOffline("rollout pause /shop --balancer stage --addr "+stubs{on(admin.PauseRollout, reject)}.start(t)).want(t, 2, "older version")
 }

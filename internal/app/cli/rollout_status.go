@@ -48,6 +48,9 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 func (g *globals) showRollouts(ctx context.Context, args []string, balancer string, wait bool) error {
 	list, err := g.rolloutsAt(ctx, strings.Join(args, ""))
 	list = slices.DeleteFunc(list, func(r admin.Rollout) bool { return balancer != "" && !strings.EqualFold(balancer, r.Balancer) })
+	if err == nil && len(list) == 0 && balancer != "" {
+		err = g.checkBalancerExists(ctx, balancer)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -70,6 +73,16 @@ func (g *globals) showRollouts(ctx context.Context, args []string, balancer stri
 		fmt.Fprintln(g.stdout, describeRollout(&list[i]))
 	}
 	return nil
+}
+
+// checkBalancerExists returns an error if no worker is in the balancer.
+func (g *globals) checkBalancerExists(ctx context.Context, balancer string) error {
+	list, err := g.client.workers(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = workerGroup{balancer: balancer}.limitToBalancer(list.Workers)
+	return err
 }
 
 // rolloutsAt returns the rollouts that a selector matches, or all rollouts if it is "".

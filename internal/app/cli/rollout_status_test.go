@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
 func TestRolloutStatusListsAllSitesAtAPath(t *testing.T) {
@@ -125,4 +126,23 @@ func TestRolloutShowsOtherApplicationsAndWarningsOnce(t *testing.T) {
 		r.State = "finished"
 		wantText(t, describeRollout(&r), "...out of service on new.\nWarning: exposed.")
 	})
+}
+
+func TestRolloutStatusExplainsWhyACanaryGetsNoVisitors(t *testing.T) {
+	v := twoVersions{Server: servertest.Start(t), t: t}
+	for _, name := range []string{"blue", "green"} {
+		v.AddWorker(t, servertest.Worker{Name: name, Domain: name, Contexts: []string{"/", "/shop"}})
+	}
+	v.do("rollout start /shop --to green --manual --no-wait", "rollout promote /shop")
+	for cause, remedy := range map[string]string{
+		"drain green --context / --no-wait": "release green --context /",
+		"workers weight green 0%":           "workers weight green 100%",
+	} {
+		v.do(cause)
+		runAgainst(v.Server, "rollout status").want(t, 0, "`quorate "+remedy+"`")
+		v.do(remedy)
+		if got := runAgainst(v.Server, "rollout status").stdout; strings.Contains(got, "Warning") {
+			t.Errorf("after %s: %s", remedy, got)
+		}
+	}
 }

@@ -108,7 +108,11 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 			return q.Code == p.Code && (q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause || s.Advice(q) == advice)
 		}
 		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
-			printAdvice(w, advice)
+			if p.Remedy != "" {
+				fmt.Fprintln(w, indentAdvice(advice)) // the backticks separate its commands from the words that follow
+			} else {
+				printAdvice(w, advice)
+			}
 		}
 		if p.Code == problem.ApplicationFailing {
 			sources.print(w, p.Host, p.Context)
@@ -173,9 +177,12 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 // printAdvice prints a remedy, given in Markdown, as plain text. It does not break a command into lines.
 func printAdvice(w io.Writer, advice string) {
 	if advice != "" {
-		text := strings.Join(textfmt.Wrap(advice, 78), "\n  ")
-		fmt.Fprintln(w, "  "+strings.ReplaceAll(text, "`", ""))
+		fmt.Fprintln(w, strings.ReplaceAll(indentAdvice(advice), "`", ""))
 	}
+}
+
+func indentAdvice(advice string) string {
+	return "  " + strings.Join(textfmt.Wrap(advice, 78), "\n  ")
 }
 
 // printTruncatedList prints the first five entries of a list about workers, and refers to `quorate

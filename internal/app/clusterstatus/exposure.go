@@ -53,12 +53,9 @@ func (e exposures) sorted() []exposure {
 // findExposures returns the exposures on some workers of s. The table supplies their cookies and their health.
 func findExposures(s *fsm.State, t *route.Table, workers []*fsm.Node) exposures {
 	found := exposures{}
-	for _, n := range workers {
-		for i := range n.VHosts {
-			h := workerHost{n, &n.VHosts[i]}
-			for _, x := range h.exposures(s, t) {
-				found[x] = append(found[x], h)
-			}
+	for _, h := range hostsOf(workers) {
+		for _, x := range h.exposures(s, t) {
+			found[x] = append(found[x], h)
 		}
 	}
 	return found
@@ -134,4 +131,71 @@ func (x exposure) hasSafeWorker(s *fsm.State, t *route.Table, path fsm.Path) boo
 		}
 	}
 	return false
+}
+
+func hostsOf(workers []*fsm.Node) (hosts []workerHost) {
+	for _, n := range workers {
+		for i := range n.VHosts {
+			hosts = append(hosts, workerHost{n, &n.VHosts[i]})
+		}
+	}
+	return hosts
+}
+
+// findDrainedEntrances returns the workers on which only an operator's drain of an entrance keeps its visitors from
+// a version that should get them. It omits drains that prevent an exposure. The keys have no version.
+func findDrainedEntrances(s *fsm.State, t *route.Table, workers []*fsm.Node) exposures {
+	found := exposures{}
+	for _, h := range hostsOf(workers) {
+		for _, entrance := range h.vhost.Contexts {
+			if !h.isOnlyDrained(s, t, &entrance) {
+				continue
+			}
+			behind := h.contextsBehind(t, entrance.Path)
+			if slices.ContainsFunc(behind, func(c *fsm.Context) bool { return h.whyClosed(s, c) != "" && c.Hold.Mode != fsm.HoldAll }) {
+				continue
+			}
+			for _, c := range behind {
+				if h.startsSessions(s, t, c) {
+					x := exposure{balancer: h.node.Config.Balancer, application: appid.ID{Host: h.site(s), Path: c.Path}, entrance: entrance.Path}
+					found[x] = append(found[x], h)
+				}
+			}
+		}
+	}
+	return found
+}
+
+// isOnlyDrained reports whether a context of h would start sessions without an operator's drain on this worker.
+func (h workerHost) isOnlyDrained(s *fsm.State, t *route.Table, c *fsm.Context) bool {
+	if c.Hold.Mode != fsm.HoldDrain || c.Hold.All || h.hasLost(s, c) {
+		return false
+	}
+	released := *c
+	released.Hold = fsm.Hold{}
+	return h.startsSessions(s, t, &released)
+}
+
+// contextsBehind returns the other contexts of h that get the session cookie of an entrance.
+func (h workerHost) contextsBehind(t *route.Table, entrance fsm.Path) (list []*fsm.Context) {
+	for i, c := range h.vhost.Contexts {
+		if c.Path != entrance && t.SharesCookie(h.node.Route, h.vhost.ID, entrance, c.Path) {
+			list = append(list, &h.vhost.Contexts[i])
+		}
+	}
+	return list
+}
+
+// rolloutThatNeeds returns a rollout whose rollback would lead visitors through an entrance of the hosts, or nil.
+func rolloutThatNeeds(s *fsm.State, t *route.Table, hosts []workerHost, entrance fsm.Path) *fsm.Rollout {
+	for _, h := range hosts {
+		for _, c := range h.vhost.Contexts {
+			r := s.RolloutOn(h.node, h.vhost.Aliases, c.Path)
+			isWayBack := r != nil && r.State != fsm.RolloutRolledBack && r.VersionOf(h.node) == fsm.OldVersion && h.whyClosed(s, &c) != losingVersion
+			if isWayBack && (c.Path == entrance || t.SharesCookie(h.node.Route, h.vhost.ID, entrance, c.Path)) {
+				return r
+			}
+		}
+	}
+	return nil
 }

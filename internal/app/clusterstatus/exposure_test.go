@@ -47,7 +47,7 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 	both := blueAndGreen("/", "/billing")
 	lost := both.rollOut(t, "/billing", promote, rollBack)
 	siblings := blueAndGreen("/bill", "/billing").rollOut(t, "/billing")
-	onlyGreenRoot := lost.operator(fsm.OpDrain, "blue", "/")
+	onlyGreenRoot := lost.operator(fsm.OpHold, "blue", "/")
 	for _, c := range []struct {
 		name string
 		scenario
@@ -56,7 +56,11 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		{"withheld", both.rollOut(t, "/billing"), drainGreen},
 		{"rolled back", lost, drainGreen},
 		{"rolled back and finished", both.rollOut(t, "/billing", promote, rollBack, finish), drainGreen},
-		{"at 100%", both.rollOut(t, "/billing", promote, promote), drainBlue},
+		{"at 100%", both.rollOut(t, "/billing", promote, promote), "`quorate rollout finish a.example/billing`"},
+		{"way back of another rollout", blueAndGreen("/", "/a", "/b").rollOut(t, "/a", promote, promote, finish).rollOut(t, "/b", promote),
+			"`quorate rollout finish a.example/b`, and then `quorate status` for the next step. Or, to move the existing sessions too, run `quorate hold blue --context"},
+		{"promoted behind a drain", both.rollOut(t, "/billing", promote, promote).operator(fsm.OpDrain, "green", "/"), "First run `quorate release green --context a.example/`"},
+		{"rolled back behind a drain", lost.operator(fsm.OpDrain, "blue", "/"), "First run `quorate release blue --context a.example/`"},
 		{"finished, and drained again", both.rollOut(t, "/billing", promote, promote, finish).operator(fsm.OpDrain, "blue", "/billing"), drainBlue},
 		{"equal domain in staging", lost.stickyWorker("green-2", "staging", "a.example", "/", "/billing"), drainGreen},
 		{"equal domain of another site", lost.stickyWorker("green-2", "prod", "b.example", "/", "/billing"), drainGreen},
@@ -68,7 +72,7 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		{"staging is no substitute", onlyGreenRoot.stickyWorker("other", "staging", "a.example", "/"), holdGreen},
 		{"another site is no substitute", onlyGreenRoot.stickyWorker("other", "prod", "b.example", "/"), holdGreen},
 		{"last worker of both", lost.down("blue"), "start or release one"},
-		{"withheld on the last worker of the root", both.rollOut(t, "/billing").operator(fsm.OpDrain, "blue", "/"), "start or release one"},
+		{"withheld on the last worker of the root", both.rollOut(t, "/billing").operator(fsm.OpHold, "blue", "/"), "start or release one"},
 
 		{"no rollout", both.operator(fsm.OpDrain, "green", "/billing"), ""},
 		{"both versions in service", both.rollOut(t, "/billing", promote), ""},
@@ -108,6 +112,32 @@ func TestExposureIsNotMovedToAWorkerWithAnotherOne(t *testing.T) {
 		if len(got) != 1 || !strings.Contains(got[0], "a.example"+string(r.Path)) || strings.Contains(got[0], "quorate drain") {
 			t.Errorf("%s: %q", r.Path, got)
 		}
+	}
+}
+
+func TestShieldsAreOnlyTheDrainsThatPreventAnExposure(t *testing.T) {
+	both := blueAndGreen("/", "/billing", "/other").operator(fsm.OpDrain, "green", "/").operator(fsm.OpDrain, "green", "/other")
+	lost := both.rollOut(t, "/billing", fsm.RolloutPromote, fsm.RolloutRollBack, fsm.RolloutFinish)
+	ownCookie := func(s *fsm.Settings) {
+		s.Applications = []fsm.Application{{Context: "/billing", RouteCookie: "BILLING"}}
+	}
+	for name, c := range map[string]struct {
+		scenario
+		want []string
+	}{
+		"drained loser":    {lost, []string{"/"}},
+		"stopped loser":    {lost.app(fsm.OpStop, "green", "a.example", "/billing"), []string{"/"}},
+		"undeployed loser": {lost.app(fsm.OpRemove, "green", "a.example", "/billing"), []string{"/"}},
+		"held loser":       {lost.operator(fsm.OpHold, "green", "/billing"), nil},
+		"own cookie":       {lost.settings(ownCookie), nil},
+		"no rollout":       {both.operator(fsm.OpDrain, "green", "/billing"), nil},
+	} {
+		s := c.state(t)
+		var got []string
+		for _, shield := range Shields(s, proxy.TableOf(s), "green") {
+			got = append(got, shield.Context)
+		}
+		wantEqual(t, name, got, c.want)
 	}
 }
 

@@ -36,6 +36,8 @@ func (s *Server) openAdmin() error {
 		UnservedWithout:  s.workers.unservedWithout,
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
+		Shields:          s.shields,
+		Responds:         s.proxy.Responds,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRolloutWithWarnings,
 		Roll:             s.describeRoll,

@@ -64,3 +64,8 @@ func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) admi
 func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
 	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
 }
+
+// shields implements admin.Config.Shields.
+func (s *Server) shields(st *fsm.State, r fsm.JVMRoute) []admin.Shield {
+	return clusterstatus.Shields(st, s.proxy.Table(), r)
+}

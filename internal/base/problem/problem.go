@@ -243,7 +243,7 @@ var kinds = []Kind{
 		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
 	{VersionExposed, Warning, noEffect,
 		"New visitors can reach a version that a rollout has withheld, rolled back or replaced. Its workers still start sessions in another application, usually `/`, whose cookie selects the worker for both.",
-		"Drain the other application on those workers, or give one of the applications another cookie name. While the cluster has a leader, `quorate status` prints the command.", "", "deploying.md#roll-back"},
+		"Drain the other application on those workers unless a rollback still needs them, or give one of the applications another cookie name. While the cluster has a leader, `quorate status` prints the command.", "", "deploying.md#workers-with-several-applications"},
 	{RolloutInDoubt, Warning, noEffect,
 		"The new version of a rollout has been in doubt for a minute. It keeps its share of new sessions, and the rollout does not advance.",
 		"Run `quorate rollout status` for the figures.",

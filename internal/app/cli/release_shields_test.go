@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/servertest"
+)
+
+func TestReleaseOfAWorkerKeepsTheShieldOfItsLosingVersion(t *testing.T) {
+	t.Parallel()
+	const wayBack = "To release it anyway: quorate release old --context /\n"
+	for _, target := range rolloutTargets {
+		v := &twoVersions{Server: servertest.Start(t, "shared.zones[0].name=dc1", "admin.manager.check_nonce=false"), t: t}
+		v.startOld("/", "/shop")
+		v.AddWorker(t, servertest.Worker{Name: "new", Domain: "green", Contexts: []string{"/", "/shop"}})
+		v.switchTo(target)
+		v.do("rollout finish /shop")
+		runAgainst(v.Server, "status").want(t, 0, "`quorate drain old --context / --keep 1 --no-wait`")
+		v.do("drain old --context / --no-wait", "hold old", "Enable Range=NODE&JVMRoute=old", "hold old")
+		v.stopOld()
+		runAgainst(v.Server, "release old").want(t, 0, wayBack)
+		v.startOld("/", "/shop")
+		runAgainst(v.Server, "release old --wait --timeout 20s").want(t, 0, wayBack)
+		wantHolds(t, v.Server, "", "old/", "old/shop")
+		v.do("release old => anyway:")
+		wantHolds(t, v.Server, "", "old/shop")
+	}
+}
+
+func TestWorkerWithOnlyALosingVersionIsExplained(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	v.do("rollout start /shop --to green --manual --no-wait", "rollout rollback /shop")
+	for page, want := range map[string]string{
+		"/api/v1/workers/new/ready": "omit --wait, or return that version to service with `quorate release new --context /shop`",
+		"/workers/new":              "/shop was rolled back",
+	} {
+		if body := v.Call(t, "GET "+page, "").Body; !strings.Contains(body, want) {
+			t.Errorf("%s lacks %q:\n%s", page, want, body)
+		}
+	}
+	runAgainst(v.Server, "drain new --context /shop --no-wait").want(t, 0, "Releasing it returns that losing version")
+	runAgainst(v.Server, "hold new --context /shop").want(t, 0, "Releasing it returns that losing version")
+	v.do("release new --wait --timeout 20s")
+}
+
+func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
+	w := shopWorker("w1")
+	w.Contexts[0].Hold = &admin.Hold{Mode: "drain", ByRollout: true}
+	replica := func(responds *bool, ifReleased bool) stubs {
+		now := admin.Readiness{Route: "w1", Losing: []admin.LosingVersion{{Context: "/shop"}}, Responds: responds}
+		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now, admin.Readiness{Ready: ifReleased})}
+	}
+	const released = "w1 is released...\n/shop stays out...\nTo return...\n"
+	const release = "release w1 --wait --timeout 1ns"
+	runStubbed(t, []stubbedCommand{
+		{release, replica(new(true), false), 0, released},
+		{release, replica(new(false), true), 1, "...does not respond to a probe\n"},
+		{release, replica(nil, true), 0, released},
+		{release, replica(nil, false), 1, "...not ready...\n"},
+	})
+}
+
+func TestReleaseKeepsALosingVersionOutOnAnOlderReplica(t *testing.T) {
+	var status admin.Status
+	status.Cluster.Schema = olderSchema
+	status.Workers.Holds = []admin.Intent{
+		{Route: "w1", Context: "/", Hold: admin.Hold{Mode: "drain"}},
+		{Route: "w1", Context: "/api", Hold: admin.Hold{Mode: "drain"}},
+		{Route: "w1", Context: "/shop", Hold: admin.Hold{Mode: "drain", By: "rollout", Reason: "rolled back"}},
+	}
+	var isAPIReleased atomic.Bool
+	releaseAPI := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isAPIReleased.Store(true)
+		respond(w, r, "{}")
+	})
+	replica := stubs{on(admin.GetStatus, status), listing(shopWorker("w1")), on(admin.ReleaseWorker, ifSent("worker_only", "{}"), ifSent(`"/api"`, releaseAPI), 409)}
+	runStubbed(t, []stubbedCommand{{"release w1", replica, 0, "w1 released...\n/shop stays out of service: rolled back.\nTo return...\n/ stays out of service...\nTo release...\n"}})
+	wantText(t, isAPIReleased.Load(), "true")
+}
