@@ -24,9 +24,11 @@ func Apply(s *State, e Entry) (*State, []Result, error) {
 // applyInPlace applies e by modifying s, which must not be visible to readers yet.
 func (s *State) applyInPlace(e *Entry) []Result {
 	results := make([]Result, max(1, len(e.Commands)))
-	switch back := s.Time() - e.Time; {
+	previous := s.Time()
+	switch back := previous - e.Time; {
 	case back < 0:
 		s.putTime(e.Time)
+		s.expireDepartures(previous)
 	case back >= minRewindMillis && e.Time > 0 && s.Schema() >= 2:
 		s.rewindClock(e.Time, &results[0])
 	}
@@ -124,6 +126,7 @@ func (t applier) saveNode(n *Node) {
 	n.Modified = t.Time()
 	t.startRamps(n)
 	t.rememberHostsOf(n)
+	t.recordDepartures(n)
 	t.putNode(n)
 	t.r.nodeChanged(n.Route)
 }

@@ -63,6 +63,10 @@ func (s *State) rewindClock(now int64, r *Result) {
 			s.putTombstone(&m)
 		}
 	}
+	s.editDepartures(func(_ *Departure, c DepartedContext) (DepartedContext, bool) {
+		c.Since = min(c.Since, now)
+		return c, true
+	})
 	was := s.dedupe
 	s.dedupe = dedupeWindow{}
 	for o := range was.all() {

@@ -365,6 +365,12 @@ func checkState(t testing.TB, s *State) {
 			t.Fatalf("index %s: %d and %d", name, sizes[0], sizes[1])
 		}
 	}
+	if d := &s.departures; d.byTime.size != d.byWorker.size || d.bySize.size != d.byWorker.size {
+		t.Fatalf("%d workers have departures, %d by time and %d by size", d.byWorker.size, d.byTime.size, d.bySize.size)
+	}
+	if s.Schema() >= departuresSchema && s.departures.bytes != again.departures.bytes {
+		t.Fatalf("%d bytes of departures, after a snapshot %d", s.departures.bytes, again.departures.bytes)
+	}
 	if s.Due() != again.Due() {
 		t.Fatalf("due %d, after a snapshot %d", s.Due(), again.Due())
 	}

@@ -59,6 +59,7 @@
 //	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
 //	outage_list.go           the list that holds them
+//	departure*.go            contexts that have left their workers
 //	app_holds.go, keep.go    holds on all workers; drains that must leave other workers
 //	rollout*.go, scope.go    rollouts, and the application that one concerns
 //	lost_versions*.go        the drains that follow from a domain that has lost a rollout

@@ -60,6 +60,7 @@ const (
 	kindHost       = 'h'
 	kindLostDomain = 'l'
 	kindRoll       = 'p'
+	kindDepartures = 'g'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -141,6 +142,11 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, o := range s.Outages() {
 		visit(kindOutage, "", o.write)
+	}
+	if s.Schema() >= departuresSchema {
+		for r := range s.departures.byWorker.all() {
+			visit(kindDepartures, string(r.value.worker()), r.value.write)
+		}
 	}
 	for _, r := range s.acme.list {
 		visit(kindACME, r.Host, r.write)

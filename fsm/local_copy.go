@@ -48,6 +48,7 @@ func (t applier) adoptNode(n *Node) {
 		t.updateBalancer(n.Config)
 	}
 	t.imposeHolds(n)
+	t.recordDepartures(n)
 	t.putNode(n)
 	t.r.nodeChanged(n.Route)
 	if t.RemembersHosts() {

@@ -75,6 +75,7 @@ func (s *State) validateOutage(c *Command) string {
 func (t applier) applyForget() {
 	list := slices.DeleteFunc(slices.Clone(t.OutagesAt(t.c.Context)), func(o *Outage) bool { return !o.HasAlias(t.c.Alias) })
 	t.endOutages(list, EventForgetApp, "", quoteReason(t.c.Reason))
+	t.retireDepartures(t.c.Context, list)
 }
 
 // applyOutage applies OpOutage.

@@ -50,6 +50,9 @@ func (t applier) applySchema() {
 	was, hadHosts := c.Schema, t.RemembersHosts()
 	c.Schema = t.c.Version
 	t.putCluster(c)
+	if was < departuresSchema && c.Schema >= departuresSchema {
+		t.departures = newDepartureRecords() // the earlier ones can differ between replicas
+	}
 	for _, n := range t.Nodes() {
 		t.putNode(n) // store the node again to update its digest: version 2 encodes lingering contexts differently
 	}

@@ -168,6 +168,10 @@ func (s *State) Renamed(n Names) *State {
 		c.putTombstone(&domainTombstone{n.renameRoute(m.Route), n("d", m.Domain), m.Since, n("b", m.Balancer), m.BalancerNumber,
 			m.Placement.withPseudonyms(n), m.former.withPseudonyms(n)})
 	}
+	for r := range s.departures.byWorker.all() {
+		list := r.value.withPseudonyms(n)
+		c.putDepartures(list.worker(), list)
+	}
 	for _, name := range s.Hosts() {
 		c.putHost(n.renameHost(name))
 	}

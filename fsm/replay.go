@@ -40,5 +40,8 @@ func (r *Replay) State() (*State, error) {
 		value(w)
 		err = s.readRecord(kind, w.b)
 	})
+	if s.Schema() < departuresSchema {
+		s.departures = r.next.departures // eachRecord omits them
+	}
 	return s.freeze(), err
 }

@@ -158,6 +158,10 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, readFloatingHolders, func(list *[]FloatingIP) { s.putFloatingHolders(*list) })
 	case kindOutage:
 		return decodeRecord(value, (*Outage).read, func(o *Outage) { s.putOutages(o) })
+	case kindDepartures:
+		if s.Schema() >= departuresSchema {
+			return decodeRecord(value, readDepartures, func(l *departureList) { s.putDepartures(l.worker(), *l) })
+		}
 	case kindACME:
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindRollout:

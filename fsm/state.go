@@ -31,6 +31,7 @@ type State struct {
 	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	outages          outageList                    // sorted by path
+	departures       departureRecords              // hashed from departuresSchema on
 	rollouts         []*Rollout                    // sorted by path
 	lostDomains      []*lostDomain                 // sorted by path, domain, alias and balancer
 	rolls            []*Roll                       // sorted by path and alias
@@ -126,6 +127,7 @@ func emptyState() *State {
 		tombstones:       newTree[record[domainTombstone]](),
 		barred:           newTree[record[string]](),
 		hosts:            newTree[record[string]](),
+		departures:       newDepartureRecords(),
 		lastHost:         new(hostAddition),
 		byNumber:         newTree[JVMRoute](),
 		byAddress:        newTree[JVMRoute](),
@@ -145,6 +147,7 @@ func (s *State) freeze() *State {
 	s.balancers.freeze()
 	s.intents.freeze()
 	s.tombstones.freeze()
+	s.departures.freeze()
 	s.barred.freeze()
 	s.hosts.freeze()
 	s.byNumber.freeze()

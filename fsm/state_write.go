@@ -243,6 +243,26 @@ func (s *State) dropOutages(list []*Outage) {
 	}
 }
 
+// putDepartures replaces the departures of a worker. An empty list deletes the record.
+func (s *State) putDepartures(r JVMRoute, list departureList) {
+	all, key, old := &s.departures, string(r), departureList(s.DeparturesOf(r))
+	all.bytes += list.size() - old.size()
+	all.byTime.move(key, old.latest(), list.latest())
+	if len(old) > 0 {
+		all.bySize.del(old.sizeKey())
+	}
+	if len(list) == 0 {
+		dropRecord(s, &all.byWorker, key)
+		return
+	}
+	all.bySize.put(list.sizeKey(), r)
+	next := record[departureList]{value: &list}
+	if s.Schema() >= departuresSchema {
+		next.sum = s.digest(kindDepartures, key, list.write)
+	}
+	putRecord(s, &all.byWorker, key, next)
+}
+
 func (s *State) putTombstone(m *domainTombstone) {
 	key := string(m.Route)
 	s.dropTombstone(m.Route)

@@ -192,7 +192,7 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 			// cookie, if a later entry selects d.Node.
 		case d.competesWith(w, f):
 			outdated = true
-		case len(w.entries) == 0 || d.table.recentlyHad(other, d.Path):
+		case len(w.entries) == 0 || d.table.recentlyHadPath(other, d.Context):
 			// The worker is restarting or redeploying, and must not take the session back afterwards.
 			// Its entry may still serve another application.
 			after, outdated = append(after, entry), true

@@ -127,12 +127,12 @@ func TestAffinityCookieFailoverDuringDeployment(t *testing.T) {
 	remove := fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}
 	register := fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: nodeConfig(8001)}
 	for name, c := range map[string]struct {
-		leave  []fsm.Command
-		forget bool // the replica has no memory of the removal
+		leave    []fsm.Command
+		restarts bool // the replica starts from a snapshot after the removal
 	}{
 		"redeployment":              {leave: []fsm.Command{undeploy("/shop")}},
 		"restart":                   {leave: []fsm.Command{stop, remove, register}},
-		"restart, on a new replica": {leave: []fsm.Command{undeploy("/shop", "/own")}, forget: true},
+		"restart, on a new replica": {leave: []fsm.Command{undeploy("/shop", "/own")}, restarts: true},
 	} {
 		w, s := newFixture(), fsm.DefaultSettings()
 		s.Applications = []fsm.Application{{Context: "/shop", SessionCookie: "ROUTEID"}, {Context: "/own", SessionCookie: "ROUTEID"}}
@@ -142,8 +142,8 @@ func TestAffinityCookieFailoverDuringDeployment(t *testing.T) {
 		visitWithJar(t, w, jar, "/shop")
 		w.start(t, 2, "localhost", 100, "/shop", "/other")
 		w.start(t, 3, "localhost", 100, "/own")
-		if w.apply(t, c.leave...); c.forget {
-			*w.table.removed = removedContexts{}
+		if w.apply(t, c.leave...); c.restarts {
+			w = w.fromSnapshot(t)
 		}
 		visitWithJar(t, w, jar, "/shop")
 		w.apply(t, appCommand(fsm.OpEnable, "w1", "localhost", "/shop", "/own"), statusCommand("w1", 100))

@@ -29,10 +29,10 @@ func (t *Table) FallbackBalancers() map[appid.ID]string {
 			found[appid.ID{Host: host, Path: fsm.Path(path)}] = d.Balancer.Name
 		}
 	}
+	for id := range t.departedFromGeneralBalancers() {
+		check(id.Host, string(id.Path))
+	}
 	t.paths.each(func(path string, g *pathGroup) {
-		if g.departed != nil {
-			check(*g.departed, path)
-		}
 		g.eachHostGroup(func(p *hostGroup) {
 			if len(p.enabled) == 0 && !forOtherHosts[p.balancer.Name] {
 				check(p.anyContext().ID().Host, path)
@@ -47,11 +47,21 @@ func (t *Table) FallbackBalancers() map[appid.ID]string {
 	return found
 }
 
-// noteDeparture records that the context x has left g and the given balancer, if that balancer
-// is meant for all hosts and others are not.
-func (b *builder) noteDeparture(g *pathGroup, from *Balancer, x *entry) {
-	_, isNamed := b.rules.Balancers[from.Name]
-	if len(b.rules.Balancers) > 0 && (!isNamed || from.Name == fsm.Lower(b.settings.DefaultBalancer)) {
-		g.departed = x.context.host.Load()
+// departedFromGeneralBalancers returns the applications that have left a balancer that is meant for all
+// hosts, and whose path is still in the table.
+func (t *Table) departedFromGeneralBalancers() map[appid.ID]bool {
+	departed := map[appid.ID]bool{}
+	for d := range t.state.Departures() {
+		_, isNamed := t.rules.Balancers[d.Balancer]
+		if isNamed && d.Balancer != fsm.Lower(t.settings.DefaultBalancer) {
+			continue
+		}
+		host := appid.MainHost(t.state, d.Aliases, d.Worker, d.Address)
+		for _, c := range d.Contexts {
+			if _, ok := t.paths.get(string(c.Path)); ok {
+				departed[appid.ID{Host: host, Path: c.Path}] = true
+			}
+		}
 	}
+	return departed
 }

@@ -16,7 +16,7 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, ordered: new(nodeList), byAlias: new(aliasIndex), roundRobin: new(roundRobinState), removed: new(removedContexts)}
+	t := &Table{options: o, ordered: new(nodeList), byAlias: new(aliasIndex), roundRobin: new(roundRobinState), ended: new(endedTimes)}
 	t.zones.locality = zones.NewLocality()
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
@@ -42,7 +42,6 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 	b := t.newBuilder()
 	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
-	b.removed.prune(s.Time())
 	b.trials.update(s)
 	b.updateHosts(t.state)
 	if settings || s.Settings() != t.settings {
@@ -156,10 +155,9 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.removed))
+		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.ended))
 		b.ordered = b.ordered.with(nil, next.node)
 		old = &worker{node: next.node}
-		b.removed.addMissed(n)
 	case old.node.Number != n.Number:
 		next.node = newNode(n, b.roundRobin, old.node.counters)
 		b.ordered = b.ordered.with(old.node, next.node)
@@ -330,7 +328,7 @@ func (b *builder) replaceEntries(old, next *worker) {
 		switch order := compareFirst(was, is); {
 		case order < 0:
 			b.removeEntry(old.balancer, &was[0])
-			was[0].node.counters.dropContext(was[0].id, b.state.Time())
+			was[0].node.counters.dropContext(was[0].id)
 			was = was[1:]
 		case order > 0:
 			is[0].context = is[0].node.counters.contextFor(is[0].id)
@@ -383,7 +381,6 @@ func (b *builder) removeEntry(from *Balancer, x *entry) {
 		b.customNameCount--
 	}
 	if g = g.withoutEntry(b.cow, from, x); g != nil {
-		b.noteDeparture(g, from, x)
 		b.paths.put(b.cow, path, g)
 		return
 	}

@@ -27,46 +27,58 @@ func TestDataDrivenScenarios(t *testing.T) {
 		if strings.Contains(path, "fuzz") {
 			return
 		}
-		w := newFixture()
-		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			var b strings.Builder
-			for line := range strings.Lines(d.Input) {
-				words := strings.Fields(line)
-				if len(words) == 0 {
-					continue
-				}
-				switch d.Cmd {
-				case "apply":
-					w.applyLine(t, &b, words)
-				case "route":
-					w.routeLine(t, &b, words)
-				case "why":
-					f, _ := parseRequest(t, w, words)
-					x := Explain(w.table, f)
-					for _, s := range x.Steps {
-						fmt.Fprintf(&b, "%-8s %s\n", s.Step, s.Detail)
-					}
-					fmt.Fprintln(&b, x.Outcome)
-				case "candidates":
-					f, _ := parseRequest(t, w, words)
-					x := Explain(w.table, f)
-					for _, c := range x.Candidates(w.now) {
-						fmt.Fprintf(&b, "%-4s %-8s %s\n", c.Route, c.Status, c.Why)
-					}
-				case "path":
-					printTarget(&b, d, words[0])
-				default:
-					t.Fatalf("%s: no such directive", d.Cmd)
-				}
+		runScenario(t, path, false)
+	})
+}
+
+func TestForeignSessionsAfterRestarts(t *testing.T) {
+	runScenario(t, "testdata/foreign_sessions.txt", true)
+}
+
+// runScenario runs one file. If restarts is set, the replica starts from a snapshot before each directive.
+func runScenario(t *testing.T, path string, restarts bool) {
+	w := newFixture()
+	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+		if restarts {
+			w = w.fromSnapshot(t)
+		}
+		var b strings.Builder
+		for line := range strings.Lines(d.Input) {
+			words := strings.Fields(line)
+			if len(words) == 0 {
+				continue
 			}
-			if d.Cmd == "workers" {
-				for _, n := range w.state.Nodes() {
-					status, why := w.table.Why(n.Route, w.now)
-					fmt.Fprintf(&b, "%-4s %4d  %-8s %s\n", n.Route, n.Load, status, why)
+			switch d.Cmd {
+			case "apply":
+				w.applyLine(t, &b, words)
+			case "route":
+				w.routeLine(t, &b, words)
+			case "why":
+				f, _ := parseRequest(t, w, words)
+				x := Explain(w.table, f)
+				for _, s := range x.Steps {
+					fmt.Fprintf(&b, "%-8s %s\n", s.Step, s.Detail)
 				}
+				fmt.Fprintln(&b, x.Outcome)
+			case "candidates":
+				f, _ := parseRequest(t, w, words)
+				x := Explain(w.table, f)
+				for _, c := range x.Candidates(w.now) {
+					fmt.Fprintf(&b, "%-4s %-8s %s\n", c.Route, c.Status, c.Why)
+				}
+			case "path":
+				printTarget(&b, d, words[0])
+			default:
+				t.Fatalf("%s: no such directive", d.Cmd)
 			}
-			return b.String()
-		})
+		}
+		if d.Cmd == "workers" {
+			for _, n := range w.state.Nodes() {
+				status, why := w.table.Why(n.Route, w.now)
+				fmt.Fprintf(&b, "%-4s %4d  %-8s %s\n", n.Route, n.Load, status, why)
+			}
+		}
+		return b.String()
 	})
 }
 

@@ -81,7 +81,7 @@ func TestLeastRequestsKeepsFailoverDeterministic(t *testing.T) {
 	w.start(t, 1, "localhost", 100, "/shop")
 	w.start(t, 2, "localhost", 100, "/shop")
 	w.table.Node("w1").inFlight.Add(1000)
-	idle := w.restarted(t)
+	idle := w.fromSnapshot(t).table
 	for i := range 50 {
 		f := pathRequest("/shop", fmt.Sprintf("JSESSIONID=%d.gone", i))
 		if a, b := Decide(w.table, f).Node.Route, Decide(idle, f).Node.Route; a != b {

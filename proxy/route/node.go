@@ -192,8 +192,8 @@ func (c *Context) Ended(at time.Duration) { c.ended.Store(int64(at)) }
 // requests. It outlives a registration, so requests from an earlier registration are still counted
 // after the worker registers again.
 type routeCounters struct {
-	route   fsm.JVMRoute
-	removed *removedContexts
+	route fsm.JVMRoute
+	ended *endedTimes
 
 	mu       sync.Mutex
 	contexts map[contextID]*Context
@@ -207,8 +207,8 @@ type contextID struct {
 	path  fsm.Path
 }
 
-func newRouteCounters(r fsm.JVMRoute, removed *removedContexts) *routeCounters {
-	return &routeCounters{route: r, removed: removed, contexts: make(map[contextID]*Context)}
+func newRouteCounters(r fsm.JVMRoute, ended *endedTimes) *routeCounters {
+	return &routeCounters{route: r, ended: ended, contexts: make(map[contextID]*Context)}
 }
 
 func (t *routeCounters) contextFor(p contextID) *Context {
@@ -217,7 +217,7 @@ func (t *routeCounters) contextFor(p contextID) *Context {
 	c := t.contexts[p]
 	if c == nil {
 		c = &Context{Path: p.path}
-		c.ended.Store(t.removed.endedSlot(t.route, p.path).Load())
+		c.ended.Store(t.ended.slot(t.route, p.path).Load())
 		t.contexts[p] = c
 	}
 	return c
@@ -232,9 +232,8 @@ func (t *routeCounters) addRegistration(n *Node) {
 
 func (n *Node) isIdle() bool { return n.inFlight.Load() == 0 }
 
-// dropContext deletes the counter of a removed context, unless it has in-flight requests. The now
-// argument is the leader time.
-func (t *routeCounters) dropContext(p contextID, now int64) {
+// dropContext deletes the counter of a removed context, unless it has in-flight requests.
+func (t *routeCounters) dropContext(p contextID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.contexts[p]
@@ -244,7 +243,7 @@ func (t *routeCounters) dropContext(p contextID, now int64) {
 	if c.InFlight() == 0 {
 		delete(t.contexts, p)
 	}
-	t.removed.add(t.route, c, now)
+	t.ended.add(t.route, c)
 }
 
 // activity returns the number of in-flight requests at path, or at all paths if path is empty. It

@@ -17,7 +17,6 @@ type pathGroup struct {
 	path       string
 	hostGroups []hostGroup
 	index      *hostIndex // if nil, hostGroups is the complete list
-	departed   *string    // the host name of the last application that has left; see noteDeparture
 	owner      *cowToken
 	inline     [1]hostGroup // backing array of hostGroups in the common case that there is only one
 }
@@ -74,7 +73,6 @@ func (g *pathGroup) mutable(e *cowToken) *pathGroup {
 		return g
 	}
 	c := newGroup(e, g.path)
-	c.departed = g.departed
 	c.hostGroups = append(c.hostGroups, g.hostGroups...)
 	if g.index != nil {
 		c.index = &hostIndex{exclusive: g.index.exclusive, open: g.index.open}

@@ -69,7 +69,7 @@ func (e *selection) chooseSession(f *Request) {
 
 // chooseID chooses among the session IDs with the names of e.policy. It takes the first of the highest kind.
 func (e *selection) chooseID(f *Request) {
-	e.classifySession()
+	e.classifySession(f)
 	if e.kind == sessionForeign || e.policy.OwnCookie != "" {
 		e.skipIgnoredSessions(f)
 	}
@@ -93,7 +93,7 @@ func (e *selection) skipIgnoredSessions(f *Request) {
 		e.session.discard()
 		e.sessionRoute = sessionRoute{}
 		e.readSession(f)
-		e.classifySession()
+		e.classifySession(f)
 	}
 }
 
@@ -103,7 +103,7 @@ func (e *selection) tryLaterSessions(f *Request) {
 	for e.kind != sessionSticky && x.session.next(f, x.policy) {
 		x.sessionRoute = sessionRoute{}
 		x.lookUpSession()
-		x.classifySession()
+		x.classifySession(f)
 		if x.known && x.kind > e.kind && x.kind != sessionForeign && !x.isExpiredSession(f) {
 			*e = x
 		}
@@ -124,7 +124,7 @@ const (
 )
 
 // classifySession finds the candidate and the kind of the current session ID, whose route has been looked up.
-func (e *selection) classifySession() {
+func (e *selection) classifySession(f *Request) {
 	if e.session.route == "" {
 		return
 	}
@@ -135,7 +135,7 @@ func (e *selection) classifySession() {
 		e.kind = sessionSticky
 	case e.nodeContext != nil || e.node != nil && e.hasNonEnabledContext(e.node):
 		e.kind = sessionBlocked
-	case e.table.recentlyHad(e.wantedRoute(), string(e.hostGroups[0].anyContext().Path)):
+	case e.recentlyHadApplication(f.host):
 		e.kind = sessionUndeployed
 	case e.belongsToOtherApplication():
 		e.kind = sessionForeign
@@ -158,7 +158,7 @@ func (e *selection) belongsToOtherApplication() bool {
 		// The affinity cookie has an entry for each balancer that rules publish on the host.
 		return e.session.fromAffinity || !e.servesSameURL(w)
 	}
-	return e.known && e.table.recentlyRemoved(route, anyPath)
+	return e.known && len(e.table.state.DeparturesOf(fsm.JVMRoute(route))) > 0
 }
 
 // servesSameURL reports whether w, a worker of another balancer, has the request's context path and host.

@@ -36,7 +36,7 @@ func TestShutdownKeepsSessionsInTheirZoneAndVersion(t *testing.T) {
 		"restart, then reuse": {twoIDs, func(c *zonedCluster) {
 			restart(c)
 			c.apply(appCommand(fsm.OpEnable, "dc2-1", "localhost", "/other"))
-		}, false},
+		}, true},
 	} {
 		runZoned(t, []int{2, 3}, func(c *zonedCluster) {
 			c.configure(fsm.Application{Context: "/shop", SessionCookie: "ROUTEID"})

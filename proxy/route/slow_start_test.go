@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"strings"
@@ -27,20 +26,6 @@ func (w *fixture) configureShop(t *testing.T, app fsm.Application) {
 func (w *fixture) advance(d time.Duration) {
 	time.Sleep(d)
 	w.now = time.Now().UnixMilli()
-}
-
-// restarted returns the table of a replica that starts from a snapshot of the state.
-func (w *fixture) restarted(t *testing.T) *Table {
-	t.Helper()
-	var snapshot bytes.Buffer
-	if err := w.state.WriteSnapshot(&snapshot); err != nil {
-		t.Fatal(err)
-	}
-	state, err := fsm.ReadSnapshot(&snapshot)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return Compile(state, Options{})
 }
 
 // checkShare checks the share of w2 in sequential requests for path.
@@ -79,7 +64,7 @@ func TestSlowStartRampsUp(t *testing.T) {
 				w.advance(10 * time.Second)
 				w.apply(t, statusCommand("w2", 50), statusCommand("w2", load), appCommand(fsm.OpEnable, "w2", "localhost,second", "/shop"))
 				checkShare(t, w.table, "/shop", 0.25/1.25)
-				checkShare(t, w.restarted(t), "/shop", 0.25/1.25)
+				checkShare(t, w.fromSnapshot(t).table, "/shop", 0.25/1.25)
 				x := Explain(w.table, pathRequest("/shop"))
 				if why := x.Candidates(w.now)[1].Why; !strings.HasSuffix(why, "slow start at 25%") {
 					t.Errorf("why: %q", why)
@@ -94,7 +79,7 @@ func TestSlowStartRampsUp(t *testing.T) {
 
 				w.advance(20 * time.Second)
 				checkShare(t, w.table, "/shop", 0.5/1.5)
-				checkShare(t, w.restarted(t), "/shop", 0.5/1.5)
+				checkShare(t, w.fromSnapshot(t).table, "/shop", 0.5/1.5)
 			})
 		}
 	}

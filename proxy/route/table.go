@@ -43,7 +43,7 @@ type Table struct {
 	useAlias   aliasMode
 	zones      zoneTable
 	roundRobin *roundRobinState
-	removed    *removedContexts
+	ended      *endedTimes
 	weighted   bool // a worker has a weight override
 	maxWeight  int  // the highest weight override, in percent
 

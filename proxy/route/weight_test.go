@@ -18,7 +18,7 @@ func TestWeightScalesShare(t *testing.T) {
 			w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w2"})
 			w.start(t, 2, "localhost", load, "/shop")
 
-			replica := w.restarted(t)
+			replica := w.fromSnapshot(t).table
 
 			const requests = 5000
 			var fresh, moved float64

@@ -75,6 +75,19 @@ func NormalizeAlias(name string) string {
 	return domain
 }
 
+// IsSpellingOf reports whether an alias differs from a normalized name only in case, port, trailing dots or
+// the form of a wildcard. Unlike NormalizeAlias, it allocates nothing, and converts neither IPv6 addresses
+// nor internationalized names.
+func IsSpellingOf(alias, name string) bool {
+	if strings.Count(alias, ":") == 1 {
+		alias, _, _ = strings.Cut(alias, ":")
+	}
+	if strings.HasPrefix(alias, "*.") {
+		alias = alias[1:]
+	}
+	return strings.EqualFold(strings.TrimRight(alias, "."), name)
+}
+
 // Display converts a normalized wildcard back to the "*.example.org" form.
 func Display(name string) string {
 	if strings.HasPrefix(name, ".") {

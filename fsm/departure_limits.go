@@ -1,0 +1,165 @@
+package fsm
+
+import (
+	"slices"
+)
+
+// Departures are limited by their size, which counts a fixed overhead for each part in addition to the
+// names. That also limits their number: to 131,072 contexts in all.
+const (
+	maxDepartureBytes       = 8 << 20
+	maxWorkerDepartureBytes = 2 * maxNameBytes
+	maxWorkerDepartures     = 4096 // contexts; limits the cost of one message
+
+	departureOverhead       = 256
+	departedAliasOverhead   = 16
+	departedContextOverhead = 64
+)
+
+const (
+	hourMillis      = 60 * 60_000
+	departureMillis = 24 * hourMillis // the minimum retention
+)
+
+// departureRecords holds the departures of all workers, with the indexes that their limits need.
+type departureRecords struct {
+	byWorker tree[record[departureList]]
+	byTime   timeIndex      // workers by their latest departure
+	bySize   tree[JVMRoute] // see sizeKey
+	bytes    int
+}
+
+func newDepartureRecords() departureRecords {
+	return departureRecords{byWorker: newTree[record[departureList]](), byTime: timeIndex{newTree[string]()}, bySize: newTree[JVMRoute]()}
+}
+
+func (r *departureRecords) freeze() {
+	r.byWorker.freeze()
+	r.byTime.freeze()
+	r.bySize.freeze()
+}
+
+// sizeKey sorts the largest list first, and the oldest of equally large ones.
+func (l departureList) sizeKey() string {
+	return numberKey(int64(maxDepartureBytes-l.size())) + timeKey(l.latest(), string(l.worker()))
+}
+
+func (l departureList) size() (size int) {
+	for _, d := range l {
+		size += d.sizeWithoutContexts()
+		for _, c := range d.Contexts {
+			size += c.size()
+		}
+	}
+	return size
+}
+
+func (d *Departure) sizeWithoutContexts() int {
+	size := departureOverhead + len(d.Worker) + len(d.Address) + len(d.Balancer)
+	for _, alias := range d.Aliases {
+		size += departedAliasOverhead + len(alias)
+	}
+	return size
+}
+
+func (c *DepartedContext) size() int { return departedContextOverhead + len(c.Path) }
+
+// withinLimits returns l, or its newer part if it is too large for one worker.
+func (l departureList) withinLimits() departureList {
+	for l.size() > maxWorkerDepartureBytes || l.count() > maxWorkerDepartures {
+		l = l.withoutOldest(l.count()/8 + 1) // several at once, so that few messages need to sort
+	}
+	return l
+}
+
+func (l departureList) count() (contexts int) {
+	for _, d := range l {
+		contexts += len(d.Contexts)
+	}
+	return contexts
+}
+
+// withoutOldest returns l without its n oldest contexts.
+func (l departureList) withoutOldest(n int) departureList {
+	var times []int64
+	for _, d := range l {
+		for _, c := range d.Contexts {
+			times = append(times, c.Since)
+		}
+	}
+	slices.Sort(times)
+	last := times[n-1]
+	ties := n - slices.Index(times, last)
+	return l.edited(func(_ *Departure, c DepartedContext) (DepartedContext, bool) {
+		if c.Since == last && ties > 0 {
+			ties--
+			return c, false
+		}
+		return c, c.Since >= last
+	})
+}
+
+// trimDepartures enforces the limit for all workers. It first deletes the lists that are over an hour old,
+// which few sessions need, and then the largest, so that large workers cannot displace the others.
+func (s *State) trimDepartures() {
+	for s.departures.bytes > maxDepartureBytes {
+		oldest, at := s.departures.byTime.first()
+		evicted := JVMRoute(oldest)
+		if s.Time()-at <= hourMillis {
+			evicted, _ = s.departures.bySize.firstWithPrefix("")
+		}
+		s.putDepartures(evicted, nil)
+	}
+}
+
+// expireDepartures deletes old departures if the hour has changed since the given time. They are not part
+// of Due, so they cause no entries in an idle cluster.
+func (s *State) expireDepartures(previous int64) {
+	if s.departures.bytes == 0 || previous/hourMillis == s.Time()/hourMillis {
+		return
+	}
+	retention := int64(departureMillis)
+	for i := range s.Settings().Applications {
+		retention = max(retention, s.Settings().Applications[i].SessionTimeout)
+	}
+	contested := s.pathsOfRuleBalancers()
+	s.editDepartures(func(d *Departure, c DepartedContext) (DepartedContext, bool) {
+		// Only the departure shows that another balancer receives the requests in place of this one.
+		balancers, isContested := contested.get(string(c.Path))
+		isReplaced := isContested && !slices.Contains(balancers, d.Balancer)
+		return c, isReplaced || s.Time()-c.Since < retention
+	})
+}
+
+// pathsOfRuleBalancers returns the context paths of the balancers that rules name for certain hosts. The
+// values list all balancers that have the path.
+func (s *State) pathsOfRuleBalancers() *tree[[]string] {
+	named, paths := newTree[bool](), newTree[[]string]()
+	for i := range s.Settings().Rules {
+		if r := &s.Settings().Rules[i]; r.Balancer != "" && len(r.Hosts) > 0 {
+			named.put(Lower(r.Balancer), true)
+		}
+	}
+	if named.size == 0 {
+		return &paths
+	}
+	add := func(n *Node, addsPaths bool) {
+		for _, v := range n.VHosts {
+			for _, c := range v.Contexts {
+				balancers, isListed := paths.get(string(c.Path))
+				if (isListed || addsPaths) && !slices.Contains(balancers, n.Config.Balancer) {
+					paths.put(string(c.Path), append(balancers, n.Config.Balancer))
+				}
+			}
+		}
+	}
+	for r := range s.nodes.all() {
+		if _, isNamed := named.get(r.value.Config.Balancer); isNamed {
+			add(r.value, true)
+		}
+	}
+	for r := range s.nodes.all() {
+		add(r.value, false)
+	}
+	return &paths
+}

@@ -1,0 +1,148 @@
+package fsm
+
+import "slices"
+
+// A departureList is the record of one worker's departures. Its methods never modify it.
+type departureList []*Departure
+
+func (l departureList) worker() JVMRoute { return l[0].Worker }
+
+// latest returns the time of the last departure, or 0 if l is empty.
+func (l departureList) latest() (at int64) {
+	for _, d := range l {
+		for _, c := range d.Contexts {
+			at = max(at, c.Since)
+		}
+	}
+	return at
+}
+
+func (l departureList) index(balancer string, aliases []string) int {
+	return slices.IndexFunc(l, func(d *Departure) bool { return d.isFrom(balancer, aliases) })
+}
+
+// with returns l with new departures, into which it merges the earlier ones from the same virtual hosts.
+func (l departureList) with(added departureList) departureList {
+	if len(added) == 0 {
+		return l
+	}
+	next := slices.Clone(l)
+	for _, d := range added {
+		at := l.index(d.Balancer, d.Aliases)
+		if at < 0 {
+			next = append(next, d)
+			continue
+		}
+		earlier := slices.DeleteFunc(slices.Clone(l[at].Contexts), func(c DepartedContext) bool { return d.Context(c.Path) != nil })
+		d.Contexts = append(earlier, d.Contexts...)
+		d.sortContexts()
+		next[at] = d
+	}
+	return next
+}
+
+// without returns l without the contexts that have returned to v.
+func (l departureList) without(balancer string, v *VHost) departureList {
+	at := l.index(balancer, v.Aliases)
+	if at < 0 {
+		return l
+	}
+	rest := l[at : at+1].edited(func(_ *Departure, c DepartedContext) (DepartedContext, bool) {
+		return c, v.contextStatus(c.Path) == 0
+	})
+	return slices.Concat(l[:at], rest, l[at+1:])
+}
+
+// A departureEdit returns the replacement for a context of d, and whether to keep it.
+type departureEdit func(d *Departure, c DepartedContext) (_ DepartedContext, keep bool)
+
+// edited returns the result of calling edit once for each context. It shares the unchanged departures with l.
+func (l departureList) edited(edit departureEdit) (next departureList) {
+	var contexts []DepartedContext
+	for _, d := range l {
+		contexts = slices.Grow(contexts[:0], len(d.Contexts))
+		for _, old := range d.Contexts {
+			c, keep := edit(d, old)
+			if keep {
+				contexts = append(contexts, c)
+			}
+		}
+		switch {
+		case slices.Equal(contexts, d.Contexts):
+			next = append(next, d)
+		case len(contexts) > 0:
+			changed := *d
+			changed.Contexts = slices.Clone(contexts)
+			next = append(next, &changed)
+		}
+	}
+	return next
+}
+
+func (l departureList) withPseudonyms(n Names) departureList {
+	return mapSlice(l, func(old *Departure) *Departure {
+		d := *old
+		d.Worker, d.Address = n.renameRoute(d.Worker), n.renameHost(d.Address)
+		d.Balancer, d.Aliases = n("b", d.Balancer), n.renameHosts(d.Aliases)
+		d.Contexts = mapSlice(d.Contexts, func(c DepartedContext) DepartedContext {
+			c.Path = n.renamePath(c.Path)
+			return c
+		})
+		d.sortContexts()
+		return &d
+	})
+}
+
+func (l departureList) write(w *writer) {
+	w.array(len(l))
+	for _, d := range l {
+		w.array(6)
+		w.str(string(d.Worker))
+		w.str(d.Address)
+		w.str(d.Balancer)
+		w.bool(d.Static)
+		writeStrings(w, d.Aliases)
+		w.array(len(d.Contexts))
+		for _, c := range d.Contexts {
+			w.array(4)
+			w.str(string(c.Path))
+			w.int(c.Since)
+			w.bool(c.Expired)
+			w.bool(c.Retired)
+		}
+	}
+}
+
+func readDepartures(l *departureList, r *reader) {
+	*l = readList(r, func() *Departure { return readDeparture(r) })
+	if r.err == nil && len(*l) == 0 {
+		r.err = errNotCanonical
+	}
+}
+
+func readDeparture(r *reader) *Departure {
+	d := new(Departure)
+	r.array(6)
+	d.Worker = JVMRoute(r.str())
+	d.Address = r.str()
+	d.Balancer = r.str()
+	d.Static = r.bool()
+	d.Aliases = readStrings[string](r)
+	d.Contexts = readList(r, func() DepartedContext { return readDepartedContext(r) })
+	if r.err == nil && len(d.Contexts) == 0 {
+		r.err = errNotCanonical
+	}
+	return d
+}
+
+func readDepartedContext(r *reader) (c DepartedContext) {
+	r.array(4)
+	c.Path = Path(r.str())
+	c.Since = r.int()
+	c.Expired = r.bool()
+	c.Retired = r.bool()
+	if r.err == nil && c.Since <= 0 {
+		r.err = errNotCanonical
+	}
+	return c
+}
