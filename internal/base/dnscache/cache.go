@@ -2,7 +2,7 @@
 //
 // Everything that connects to a name shares one entry, so that a worker's requests and health checks
 // always use the same addresses. The cache has no TTL: every call queries DNS, and uses the last
-// addresses only if the query fails or is late.
+// addresses only if the query fails or is late. Those of a name that no longer exists expire.
 package dnscache
 
 import (
@@ -26,17 +26,25 @@ const (
 )
 
 // System is the cache of the operating system's resolver.
-var System = New(func(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-})
+var System = newWithResolvers(net.DefaultResolver, &net.Resolver{StrictErrors: true})
+
+func newWithResolvers(lenient, strict *net.Resolver) *Cache {
+	lookupWith := func(r *net.Resolver) LookupFunc {
+		return func(ctx context.Context, host string) ([]netip.Addr, error) { return r.LookupNetIP(ctx, "ip", host) }
+	}
+	c := New(lookupWith(strict))
+	c.lenientLookup = lookupWith(lenient)
+	return c
+}
 
 // A LookupFunc queries DNS.
 type LookupFunc = func(ctx context.Context, host string) ([]netip.Addr, error)
 
 // A Cache holds the last addresses of host names. It is safe for concurrent use.
 type Cache struct {
-	lookup   LookupFunc
-	resolved atomic.Int64 // when a query last succeeded, in Unix ns
+	lookup        LookupFunc
+	lenientLookup LookupFunc   // if set, a variant of lookup that ignores partial failures; see lookUp
+	resolved      atomic.Int64 // when a query last succeeded, in Unix ns
 
 	mu        sync.Mutex
 	entries   map[string]*entry
@@ -46,6 +54,27 @@ type Cache struct {
 // New returns an empty cache.
 func New(lookup LookupFunc) *Cache {
 	return &Cache{lookup: lookup, entries: map[string]*entry{}, pruneSize: minPruneSize}
+}
+
+// lookUp queries DNS, and reports whether every part of the query succeeded.
+//
+// A lookup consists of a query for each address family and search domain. If one fails, Go's resolver
+// normally returns the result of the others, which can lack the usable address or belong to another host.
+// Some networks always fail one of them, so such a result is acceptable until a name has had a complete one.
+func (c *Cache) lookUp(ctx context.Context, host string, acceptsPartial bool) (list []netip.Addr, isComplete bool, err error) {
+	if !acceptsPartial || c.lenientLookup == nil {
+		list, err = Query(ctx, c.lookup, host)
+		return list, err == nil, err
+	}
+	// The lookups run at the same time, because each can have to wait for a timeout.
+	var lenient sync.WaitGroup
+	lenient.Go(func() { list, err = Query(ctx, c.lenientLookup, host) })
+	complete, strictErr := Query(ctx, c.lookup, host)
+	lenient.Wait()
+	if strictErr == nil {
+		return complete, true, nil
+	}
+	return list, false, err
 }
 
 func (c *Cache) entryFor(host string) *entry {
@@ -79,7 +108,7 @@ func (c *Cache) Watch(host string, update func([]netip.Addr)) (stop func()) {
 }
 
 // RecordDial records the result of connecting to a port of a host. If no port accepts connections, and DNS
-// says that the name does not exist, its addresses are forgotten, because another server may receive them.
+// says that the name does not exist, its addresses are forgotten at once, because another server may receive them.
 //
 // A name server that has lost its zone says so too, and the link can fail at the same time. It therefore also
 // takes a refusal from the host, or another name that still resolves.

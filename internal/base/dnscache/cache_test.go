@@ -126,7 +126,7 @@ func TestSilentServerLeavesTimeToConnect(t *testing.T) {
 	})
 }
 
-func TestAddressesAreForgottenOnlyIfNameAndServerAreGone(t *testing.T) {
+func TestAddressesAreForgottenAtOnceIfNameAndServerAreGone(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.server = failWith(errors.New("server misbehaving"))
 		f.want("[127.0.0.1]", 0)
@@ -216,4 +216,37 @@ func TestUnresolvedNamesAreForgottenSoon(t *testing.T) {
 			t.Errorf("the cache has %v", got)
 		}
 	})
+}
+
+func TestDeletedNameExpiresAlthoughItsAddressAcceptsConnections(t *testing.T) {
+	const never = time.Hour
+	deleted, broken, working := failWith(nil), failWith(errors.New("server misbehaving")), answer("127.0.0.2", 0)
+	for name, c := range map[string]struct {
+		own, other LookupFunc
+		want       time.Duration
+	}{
+		"a deleted name":   {deleted, working, 20 * time.Second},
+		"a lost zone":      {deleted, deleted, 10 * time.Minute},
+		"a failing server": {broken, working, never},
+	} {
+		run(t, func(f *fixture) {
+			for range 2 { // a fault that recurs has the same time again
+				began := time.Now()
+				for ; time.Since(began) < never; time.Sleep(5 * time.Second) {
+					f.RecordDial("worker", "8080", nil)
+					f.server = c.other
+					f.Resolve(f.t.Context(), "other")
+					f.server = c.own
+					if _, err := f.Resolve(f.t.Context(), "worker"); err != nil {
+						break
+					}
+				}
+				if got := time.Since(began); got != c.want {
+					t.Errorf("%s: the address was kept for %s, want %s", name, got, c.want)
+				}
+				f.server = working
+				f.want("[127.0.0.2]", 0)
+			}
+		})
+	}
 }

@@ -20,6 +20,11 @@ const (
 	queryTimeout = 10 * time.Second
 	// maxQueryWait is how long after its start a query can delay callers that could use the last addresses.
 	maxQueryWait = 250 * time.Millisecond
+
+	// deletedLifetime is how long a name that does not exist keeps its addresses while other names resolve.
+	deletedLifetime = 20 * time.Second
+	// lostZoneLifetime applies instead if no name resolves, because the name server may have lost its zone.
+	lostZoneLifetime = 10 * time.Minute
 )
 
 // An entry holds what is known about one host name.
@@ -30,7 +35,9 @@ type entry struct {
 	mu           sync.Mutex
 	addresses    []netip.Addr  // replaced rather than modified; nil if none is known
 	err          *net.DNSError // of the last query
+	isComplete   bool          // the addresses come from a lookup without a partial failure
 	failingSince time.Time
+	missingSince time.Time     // when the name was first found not to exist; zero if it has resolved since
 	queried      time.Time     // when the last query started
 	done         chan struct{} // closed when the running query ends; nil if there is none
 	watchers     []*watcher
@@ -44,7 +51,7 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 	e.mu.Lock()
 	if e.done == nil {
 		e.done, e.queried = make(chan struct{}), time.Now()
-		go e.query()
+		go e.query(e.addresses == nil || !e.isComplete)
 	}
 	done := e.done
 	var late <-chan time.Time
@@ -71,17 +78,17 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 	return e.addresses, nil
 }
 
-func (e *entry) query() {
+func (e *entry) query(acceptsPartial bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
-	addresses, err := Query(ctx, e.cache.lookup, e.host)
+	addresses, isComplete, err := e.cache.lookUp(ctx, e.host, acceptsPartial)
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	close(e.done)
 	e.done = nil
 	if err == nil {
-		e.err = nil
+		e.err, e.isComplete, e.missingSince = nil, isComplete, time.Time{}
 		e.cache.resolved.Store(time.Now().UnixNano())
 		e.setAddresses(addresses)
 		return
@@ -90,6 +97,21 @@ func (e *entry) query() {
 		e.failingSince = e.queried
 	}
 	e.err = e.asDNSError(err)
+	if e.err.IsNotFound {
+		e.recordMissing()
+	}
+}
+
+// recordMissing is called after a query has found that the name does not exist. Its addresses expire even if they
+// accept connections, because another server can have received them. e.mu must be held.
+func (e *entry) recordMissing() {
+	if e.missingSince.IsZero() {
+		e.missingSince = e.queried
+	}
+	otherResolved := time.Unix(0, e.cache.resolved.Load())
+	if otherResolved.Sub(e.missingSince) >= deletedLifetime || time.Since(e.missingSince) >= lostZoneLifetime {
+		e.setAddresses(nil)
+	}
 }
 
 // Query calls lookup without a cache. It returns an error, or a new list with at least one address and

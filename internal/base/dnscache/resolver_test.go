@@ -1,0 +1,80 @@
+package dnscache
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"golang.org/x/net/dns/dnsmessage"
+)
+
+// records holds the address for each type of query. A query of another type gets SERVFAIL.
+type records map[dnsmessage.Type]string
+
+// serve responds to one query on a stream connection (RFC 1035, section 4.2.2).
+func (r records) serve(conn net.Conn) {
+	defer conn.Close()
+	var size uint16
+	binary.Read(conn, binary.BigEndian, &size)
+	packet := make([]byte, size)
+	io.ReadFull(conn, packet)
+	var m dnsmessage.Message
+	if m.Unpack(packet) != nil {
+		return
+	}
+	m.Response, m.RecursionAvailable = true, true
+	header := dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET}
+	switch address, err := netip.ParseAddr(r[m.Questions[0].Type]); {
+	case err != nil:
+		m.RCode = dnsmessage.RCodeServerFailure
+	case address.Is4():
+		m.Answers = []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: address.As4()}}}
+	default:
+		m.Answers = []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AAAAResource{AAAA: address.As16()}}}
+	}
+	packet, _ = m.Pack()
+	conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(packet))), packet...))
+}
+
+func TestPartialFailureCountsOnceANameHasResolvedCompletely(t *testing.T) {
+	const a, aaaa = dnsmessage.TypeA, dnsmessage.TypeAAAA
+	var current records
+	dial := func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go current.serve(server)
+		return client, nil
+	}
+	c := newWithResolvers(&net.Resolver{PreferGo: true, Dial: dial}, &net.Resolver{PreferGo: true, Dial: dial, StrictErrors: true})
+	e := c.entryFor("worker.test.")
+	for _, step := range []struct {
+		name     string
+		records  records
+		want     string
+		failures int
+	}{
+		{"a network that fails AAAA queries", records{a: "127.0.0.1"}, "[127.0.0.1]", 0},
+		{"a move on that network", records{a: "127.0.0.2"}, "[127.0.0.2]", 0},
+		{"a complete result", records{a: "127.0.0.2", aaaa: "::1"}, "[127.0.0.2 ::1]", 0},
+		{"a failed A query", records{aaaa: "::1"}, "[127.0.0.2 ::1]", 1},
+		{"another failed A query", records{aaaa: "::1"}, "[127.0.0.2 ::1]", 1},
+		{"the recovery", records{a: "127.0.0.3", aaaa: "::1"}, "[127.0.0.3 ::1]", 0},
+	} {
+		current = step.records
+		e.resolve(t.Context())
+		e.mu.Lock()
+		running := e.done
+		e.mu.Unlock()
+		if running != nil { // the query is late
+			<-running
+		}
+		got := fmt.Sprint(slices.SortedFunc(slices.Values(e.addresses), netip.Addr.Compare))
+		if got != step.want || len(c.Failures()) != step.failures {
+			t.Errorf("after %s: got %s with the failures %v, want %s", step.name, got, c.Failures(), step.want)
+		}
+	}
+}
