@@ -36,7 +36,7 @@ func (p *Proxy) pruneCounters(now time.Time) {
 	applications, balancers := map[appid.ID]bool{}, map[string]bool{noBalancer: true}
 	for _, n := range table.Nodes() {
 		balancers[n.Record().Config.Balancer] = true
-		for id := range applicationsOf(table.State(), n.Record()) {
+		for id := range applicationsOn(table.State(), n.Record()) {
 			applications[id] = true
 		}
 	}

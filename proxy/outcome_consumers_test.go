@@ -19,7 +19,7 @@ func TestRunningReplicaForgetsARetiredApplication(t *testing.T) {
 	r := startProxy(t, nil)
 	id := appid.ID{Path: "/retired"}
 	r.undeployed.mu.Lock()
-	r.undeployed.byPath[id.Path] = map[string]*undeployment{id.Host: {checked: time.Now().Add(-demandPeriod)}}
+	r.undeployed.byPath[id.Path] = map[string]*demandCounter{id.Host: {checked: time.Now().Add(-demandPeriod)}}
 	r.undeployed.mu.Unlock()
 	testenv.Eventually(t, "it to be forgotten", func() bool { return !r.undeployed.has(id) })
 }

@@ -65,7 +65,7 @@ type Proxy struct {
 	goroutines *goroutines.Pool
 	parking    *parking.Lot
 
-	undeployed undeployments
+	undeployed demandCounters
 	exhaustion exhaustion
 }
 
@@ -108,7 +108,7 @@ func New(c Config) (*Proxy, error) {
 	}
 	p.requests.running = make([]runningList, p.stats.shards)
 	p.observers = p.newObservers()
-	p.undeployed = undeployments{records: map[fsm.JVMRoute]*fsm.Node{}, byPath: map[fsm.Path]map[string]*undeployment{}}
+	p.undeployed = demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{}}
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
 	p.loadClusterName()

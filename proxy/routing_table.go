@@ -48,7 +48,10 @@ func (p *Proxy) Table() *route.Table { return p.table.Load() }
 func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.publishTable(p.follower.Reset(p.table.Load(), s))
+	old := p.table.Load()
+	next, routes := p.follower.Reset(old, s)
+	p.undeployed.followSnapshot(old.State(), next.State())
+	p.publishTable(next, routes)
 	p.index.Store(index)
 }
 
@@ -87,7 +90,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	}
 	p.loadClusterName()
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
-		p.followContexts(r, t)
+		p.undeployed.followWorker(r, p.Table().State(), t.State(), p.stats)
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.auth.SetRules(t.State().Settings())

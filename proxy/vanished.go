@@ -17,7 +17,7 @@ import (
 
 // After an undeployment, an application's requests get 404, from the replica or from an application with a
 // shorter path. Only the demand tells a failed redeployment from a retirement. The replica therefore
-// remembers undeployed applications for as long as clients keep asking for them.
+// counts the requests for each application in the state's departures, for as long as clients keep sending them.
 
 const (
 	// An application is retired after a demandPeriod with fewer than minDemand requests.
@@ -25,68 +25,104 @@ const (
 	minDemand    = 10
 )
 
-// An undeployment is an application that a worker has removed. Other workers may still have it.
-type undeployment struct {
+// A demandCounter counts the requests for an application that has left a worker. Other workers may still have it.
+type demandCounter struct {
 	aliases []string
 	checked time.Time    // the start of the current demandPeriod
 	demand  atomic.Int64 // the requests since then
 }
 
-// undeployments holds the undeployments by path and host name.
-type undeployments struct {
-	records map[fsm.JVMRoute]*fsm.Node // each worker's last record; guarded by Proxy.mu
-
+// demandCounters holds the counters by path and host name.
+type demandCounters struct {
 	mu     sync.RWMutex
-	byPath map[fsm.Path]map[string]*undeployment
+	byPath map[fsm.Path]map[string]*demandCounter
 }
 
-// applicationsOf returns the aliases of each application of a worker, which can be nil.
-func applicationsOf(state *fsm.State, n *fsm.Node) map[appid.ID][]string {
-	if n == nil || n.Removed != 0 {
-		return nil
-	}
-	all := map[appid.ID][]string{}
-	for _, v := range n.VHosts {
-		host := appid.MainHost(state, v.Aliases, n.Route, n.Config.Host)
-		for _, c := range v.Contexts {
-			all[appid.ID{Host: host, Path: c.Path}] = v.Aliases
-		}
-	}
-	return all
-}
-
-// followContexts notes the applications that a worker has gained or lost with the table t. Proxy.mu must be held.
-func (p *Proxy) followContexts(r fsm.JVMRoute, t *route.Table) {
-	u, next := &p.undeployed, t.Record(r)
-	u.update(t.State(), u.records[r], next, p.stats)
-	u.records[r] = next
-	if next == nil {
-		delete(u.records, r)
-	}
-}
-
-// update follows the change of a worker's record.
-func (u *undeployments) update(state *fsm.State, old, next *fsm.Node, s *stats) {
-	if old != nil && next != nil && old.Removed == next.Removed && slices.EqualFunc(old.VHosts, next.VHosts, hasSamePaths) {
+// followWorker starts counting for the applications that have left a worker between two states, if they have
+// had users. It stops counting for those that the worker has gained.
+func (u *demandCounters) followWorker(r fsm.JVMRoute, old, next *fsm.State, s *stats) {
+	was, is := old.Node(r), next.Node(r)
+	departures, earlier := next.DeparturesOf(r), old.DeparturesOf(r)
+	if was != nil && is != nil && slices.EqualFunc(was.VHosts, is.VHosts, hasSamePaths) && slices.Equal(departures, earlier) {
 		return
 	}
-	before, after := applicationsOf(state, old), applicationsOf(state, next)
+	before, after := applicationsOn(next, was), applicationsOn(next, is)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id := range after {
-		if _, had := before[id]; !had {
+		if !before[id] {
 			delete(u.byPath[id.Path], id.Host)
 		}
 	}
-	for id, aliases := range before {
-		if _, has := after[id]; has || !s.hasHadUsers(id) {
+	isUnchanged := map[*fsm.Departure]bool{}
+	for _, d := range earlier {
+		isUnchanged[d] = true
+	}
+	for _, d := range departures {
+		if isUnchanged[d] {
 			continue
 		}
-		if u.byPath[id.Path] == nil {
-			u.byPath[id.Path] = map[string]*undeployment{}
+		for _, id := range newlyDeparted(next, d, earlier) {
+			if !after[id] && s.hasHadUsers(id) {
+				u.start(id, d.Aliases)
+			}
 		}
-		u.byPath[id.Path][id.Host] = &undeployment{aliases: aliases, checked: time.Now()}
 	}
+}
+
+// followSnapshot starts counting for the applications that have left all workers between two states. The
+// replica has missed that period, so it cannot know whether they have had users.
+func (u *demandCounters) followSnapshot(old, next *fsm.State) {
+	deployed := applicationsOn(next, next.Nodes()...)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for d := range next.Departures() {
+		for _, id := range newlyDeparted(next, d, old.DeparturesOf(d.Worker)) {
+			if !deployed[id] {
+				u.start(id, d.Aliases)
+			}
+		}
+	}
+	u.dropOutages(next)
+}
+
+// start begins the first demandPeriod of an application. u.mu must be held.
+func (u *demandCounters) start(id appid.ID, aliases []string) {
+	if u.byPath[id.Path] == nil {
+		u.byPath[id.Path] = map[string]*demandCounter{}
+	}
+	u.byPath[id.Path][id.Host] = &demandCounter{aliases: aliases, checked: time.Now()}
+}
+
+// newlyDeparted returns the applications of d that are neither retired nor among its worker's earlier departures.
+func newlyDeparted(state *fsm.State, d *fsm.Departure, earlier []*fsm.Departure) (list []appid.ID) {
+	known := new(fsm.Departure)
+	for _, e := range earlier {
+		if e.Balancer == d.Balancer && slices.Equal(e.Aliases, d.Aliases) {
+			known = e
+		}
+	}
+	host := appid.MainHost(state, d.Aliases, d.Worker, d.Address)
+	for _, c := range d.Contexts {
+		if was := known.Context(c.Path); !c.Retired && (was == nil || was.Since < c.Since) {
+			list = append(list, appid.ID{Host: host, Path: c.Path})
+		}
+	}
+	return list
+}
+
+// applicationsOn returns the applications of the given workers, which can be nil.
+func applicationsOn(state *fsm.State, nodes ...*fsm.Node) map[appid.ID]bool {
+	all := map[appid.ID]bool{}
+	for _, n := range nodes {
+		if n == nil {
+			continue
+		}
+		for _, id := range appid.On(state, n) {
+			all[id] = true
+		}
+	}
+	return all
 }
 
 func hasSamePaths(a, b fsm.VHost) bool {
@@ -101,16 +137,10 @@ func (s *stats) hasHadUsers(id appid.ID) bool {
 
 // sweep forgets the retired applications. It also forgets those that have an outage, which ends when a
 // worker returns or an operator retires the application.
-func (u *undeployments) sweep(now time.Time, state *fsm.State) {
+func (u *demandCounters) sweep(now time.Time, state *fsm.State) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for _, o := range state.Outages() {
-		if len(u.byPath[o.Path]) == 0 {
-			continue
-		}
-		maps.DeleteFunc(u.byPath[o.Path], func(_ string, x *undeployment) bool { return slices.Equal(x.aliases, o.Aliases) })
-		delete(u.byPath[o.Path], appid.MainHost(state, o.Aliases, o.Worker, ""))
-	}
+	u.dropOutages(state)
 	for path, byHost := range u.byPath {
 		for host, x := range byHost {
 			if now.Sub(x.checked) < demandPeriod {
@@ -128,14 +158,25 @@ func (u *undeployments) sweep(now time.Time, state *fsm.State) {
 	u.byPath = maputil.Shrink(u.byPath)
 }
 
+// dropOutages stops counting for the applications that have an outage. u.mu must be held.
+func (u *demandCounters) dropOutages(state *fsm.State) {
+	for _, o := range state.Outages() {
+		if len(u.byPath[o.Path]) == 0 {
+			continue
+		}
+		maps.DeleteFunc(u.byPath[o.Path], func(_ string, x *demandCounter) bool { return slices.Equal(x.aliases, o.Aliases) })
+		delete(u.byPath[o.Path], appid.MainHost(state, o.Aliases, o.Worker, ""))
+	}
+}
+
 // retire forgets the applications whose outage the commands have ended without a worker. An operator can
 // do so before sweep has seen the outage.
-func (u *undeployments) retire(results []fsm.Result) {
+func (u *demandCounters) retire(results []fsm.Result) {
 	for i := range results {
 		for _, e := range results[i].Events {
 			if e.Op == fsm.EventForgetApp && e.Route == "" {
 				u.mu.Lock()
-				maps.DeleteFunc(u.byPath[e.Context], func(_ string, x *undeployment) bool { return slices.Contains(x.aliases, e.Alias) })
+				maps.DeleteFunc(u.byPath[e.Context], func(_ string, x *demandCounter) bool { return slices.Contains(x.aliases, e.Alias) })
 				u.mu.Unlock()
 			}
 		}
@@ -156,14 +197,14 @@ func (p *Proxy) Undeployed() (list []appid.ID) {
 	return list
 }
 
-func (u *undeployments) has(id appid.ID) bool {
+func (u *demandCounters) has(id appid.ID) bool {
 	u.mu.RLock()
 	defer u.mu.RUnlock()
 	return u.byPath[id.Path][id.Host] != nil
 }
 
 // isInDemand reports whether clients have asked for an undeployed application in the current demandPeriod.
-func (u *undeployments) isInDemand(id appid.ID) bool {
+func (u *demandCounters) isInDemand(id appid.ID) bool {
 	u.mu.RLock()
 	defer u.mu.RUnlock()
 	x := u.byPath[id.Path][id.Host]
@@ -172,7 +213,7 @@ func (u *undeployments) isInDemand(id appid.ID) bool {
 
 // find returns the undeployed application that would have received a request, and counts the demand.
 // matched is the path of the context that it went to instead, or "".
-func (u *undeployments) find(t *route.Table, f *route.Request, matched fsm.Path) (id appid.ID, ok bool) {
+func (u *demandCounters) find(t *route.Table, f *route.Request, matched fsm.Path) (id appid.ID, ok bool) {
 	u.mu.RLock()
 	defer u.mu.RUnlock()
 	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]

@@ -144,7 +144,7 @@ func TestOutageReplacesTheUndeploymentsOfItsSite(t *testing.T) {
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.apply(fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: aliases, Contexts: []fsm.Path{"/cart"}})
 	r.apply(fsm.Command{Op: fsm.OpExpire, Route: "w1"})
-	u := undeployments{byPath: map[fsm.Path]map[string]*undeployment{"/cart": {
+	u := demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{"/cart": {
 		"":              {aliases: aliases},
 		"shop.example":  {aliases: []string{"shop.example", "www.shop.example"}},
 		"other.example": {aliases: []string{"other.example"}},
@@ -195,11 +195,9 @@ func TestApplicationsOfARemovedWorkerKeepTheirDemand(t *testing.T) {
 	for _, path := range []string{"/", "/cart"} {
 		r.outcomeOf("localhost", path)
 	}
-	before := r.Table().Record("w1")
-	after := *before
-	after.Removed = 1
-	u := undeployments{byPath: map[fsm.Path]map[string]*undeployment{}}
-	u.update(r.state, before, &after, r.stats)
+	after, _ := fsm.Preview(r.state, fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
+	u := demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{}}
+	u.followWorker("w1", r.state, after, r.stats)
 	r.apply(fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/other"}},
 		fsm.Command{Op: fsm.OpRemove, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/", "/cart"}})
 	for _, c := range []struct {
@@ -223,9 +221,9 @@ func TestUnusedCountersLastFromTheirFirstCheck(t *testing.T) {
 
 func TestUndeploymentHasAWholePeriodToShowDemand(t *testing.T) {
 	id, start := appid.ID{Path: "/cart"}, time.Now()
-	x := &undeployment{checked: start}
+	x := &demandCounter{checked: start}
 	x.demand.Store(minDemand)
-	u := undeployments{byPath: map[fsm.Path]map[string]*undeployment{id.Path: {id.Host: x}}}
+	u := demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{id.Path: {id.Host: x}}}
 	for _, step := range []struct {
 		after           time.Duration
 		known, inDemand bool

@@ -116,18 +116,29 @@ func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Memb
 
 // AddExpired completes AddDraining for the drain of an application. A worker of the application that has expired
 // since a member fell silent is evidence of a partition, like one that is still registered and silent too.
-func AddExpired(d *admin.Drain, members []raftnode.Member, expiredWithin func(time.Duration) []*fsm.Node, running time.Duration) {
+func AddExpired(d *admin.Drain, members []raftnode.Member, state *fsm.State, now time.Time, running time.Duration) {
 	if d.Route != "" {
 		return
 	}
 	id, picture := appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}, raftnode.Connectivity(members)
-	wasReceiver := func(n *fsm.Node) bool { return len(id.Receivers(appid.DeploymentsOf(n, id.Path))) > 0 }
 	for _, m := range members {
 		isInDoubt := slices.Contains(picture.Unasked(), m.Name) && !slices.Contains(d.Partitioned, m.Name)
-		if isInDoubt && slices.ContainsFunc(expiredWithin(silenceOf(m, picture, running)), wasReceiver) {
+		silence := max(silenceOf(m, picture, running), picture.LongestSilence(m.ID))
+		if isInDoubt && hasExpiredSince(state, id, now.Add(-silence)) {
 			d.Partitioned, d.Idle = append(d.Partitioned, m.Name), 0
 		}
 	}
+}
+
+// hasExpiredSince reports whether a worker of an application has expired since the given time, and not returned.
+func hasExpiredSince(state *fsm.State, id appid.ID, since time.Time) bool {
+	var expired []appid.Deployment
+	for d := range state.Departures() {
+		if c := d.Context(id.Path); c != nil && c.Expired && c.Since >= since.UnixMilli() {
+			expired = append(expired, appid.Deployment{Worker: d.Worker, Address: d.Address, Aliases: d.Aliases})
+		}
+	}
+	return len(id.Receivers(expired)) > 0
 }
 
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.

@@ -122,6 +122,7 @@ func TestWorkerThatExpiredDuringASilenceIsEvidenceOfAPartition(t *testing.T) {
 	}{
 		"its application":     {admin.Drain{Context: "/shop"}, time.Minute, false, "lb2"},
 		"another application": {admin.Drain{Context: "/api"}, time.Minute, false, ""},
+		"another site":        {admin.Drain{Context: "/shop", Alias: "b.example"}, time.Minute, false, ""},
 		"another worker":      {admin.Drain{Route: "w2", Context: "/shop"}, time.Minute, false, ""},
 		"before the silence":  {admin.Drain{Context: "/shop"}, 2 * time.Hour, false, ""},
 		"the replica crashed": {admin.Drain{Context: "/shop"}, time.Minute, true, ""},
@@ -131,12 +132,8 @@ func TestWorkerThatExpiredDuringASilenceIsEvidenceOfAPartition(t *testing.T) {
 		if c.hasCrashed {
 			in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Refused: true}}
 		}
-		AddExpired(&c.drain, in.Members, func(age time.Duration) []*fsm.Node {
-			if age < c.expiredAgo {
-				return nil
-			}
-			return in.State.Nodes()
-		}, 24*time.Hour)
+		state, at := expireAll(in.State)
+		AddExpired(&c.drain, in.Members, state, at.Add(c.expiredAgo), 24*time.Hour)
 		if got := strings.Join(c.drain.Partitioned, " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -197,7 +194,8 @@ func TestPartitionedReplicaIsListedOnce(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Members[1].Reachable = false
 	d := admin.Drain{Context: "/shop", Partitioned: []string{"lb2"}}
-	AddExpired(&d, in.Members, func(time.Duration) []*fsm.Node { return in.State.Nodes() }, time.Hour)
+	state, at := expireAll(in.State)
+	AddExpired(&d, in.Members, state, at, time.Hour)
 	wantEqual(t, "partitioned", d.Partitioned, []string{"lb2"})
 }
 
@@ -213,4 +211,27 @@ func TestUnreachableMemberIsSilentAndUnconfirmed(t *testing.T) {
 	AddDraining(&d, nil, in.Members, 0, 0)
 	wantEqual(t, "drain", d, admin.Drain{Route: "w1", Silent: []string{"lb2"}, Unconfirmed: []string{"lb2"}})
 	wantEqual(t, "sessions without a timeout", DrainSessions(in.Table, "w1", appid.ID{}, in.Members), nil)
+}
+
+// expireAll returns the state after the expiry of all workers, and the time of that.
+func expireAll(s *fsm.State) (*fsm.State, time.Time) {
+	for _, n := range s.Nodes() {
+		s, _ = fsm.Preview(s, fsm.Command{Op: fsm.OpExpire, Route: n.Route})
+	}
+	return s, time.UnixMilli(s.Time())
+}
+
+func TestExpiryBeforeARestartIsEvidenceOfAPartition(t *testing.T) {
+	for op, want := range map[fsm.Op]string{fsm.OpExpire: "lb2", fsm.OpRemove: ""} {
+		in := inputOf(scenario{}.worker("w1", "blue", "a.example", "/shop").state(t))
+		in.Members[1].Reachable, in.Members[1].LastContact = false, -1
+		in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Age: time.Minute.Milliseconds()}}
+		older := in.Members[0]
+		older.ID, older.Name, older.Self = "lb9", "lb9", false
+		older.Report.Links = []connectivity.Link{{To: "lb2", Age: time.Hour.Milliseconds()}}
+		state, _ := fsm.Preview(in.State, fsm.Command{Op: op, Route: "w1", Whole: true})
+		d := admin.Drain{Context: "/shop"}
+		AddExpired(&d, append(in.Members, older), state, time.UnixMilli(state.Time()).Add(30*time.Minute), time.Minute)
+		wantEqual(t, op.String(), strings.Join(d.Partitioned, " "), want)
+	}
 }

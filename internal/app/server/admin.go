@@ -20,7 +20,7 @@ import (
 func (s *Server) openAdmin() error {
 	a := s.cfg.Admin
 	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, impact: s.workers.impact, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
-		bodies: &s.settingsBodies, proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store, expired: &s.expired}
+		bodies: &s.settingsBodies, proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
 	s.trafficHistory = s.newTrafficHandler()
 	s.recentSettings.Note(s.replica.State(), true)
 	ac := admin.Config{

@@ -31,7 +31,6 @@ type operator struct {
 	name             string // name of this replica
 	standalone       bool
 	started          time.Time
-	expired          *wiring.RecentExpiries
 	impact           func(before, after *fsm.State) []string
 	read             func(context.Context) (*fsm.State, time.Duration, error)
 	reachabilityTest func() func(fsm.JVMRoute) bool // returns a function that reports whether any replica can reach a worker
@@ -214,7 +213,7 @@ func (o operator) drainStatusOf(ctx context.Context, r fsm.JVMRoute, id appid.ID
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Alias: id.Host, Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
 		clusterstatus.AddDraining(&d, workers, members, now.Index, time.Since(o.started))
-		clusterstatus.AddExpired(&d, members, o.expired.Within, time.Since(o.started))
+		clusterstatus.AddExpired(&d, members, o.replica.State().State, time.Now(), time.Since(o.started))
 		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, id, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})

@@ -176,7 +176,7 @@ func (f *fixture) state() *fsm.State { return f.replica.State().State }
 
 func (f *fixture) operator() operator {
 	return operator{replica: f.replica, name: "lb1", started: f.start, read: f.cluster.Read, proxy: f.proxy,
-		latestCfg: f.latestCfg.Load, expired: &f.expired, reachabilityTest: f.workers.reachabilityTest}
+		latestCfg: f.latestCfg.Load, reachabilityTest: f.workers.reachabilityTest}
 }
 
 // commit commits commands one by one, and returns the index of the last.

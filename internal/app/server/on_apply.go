@@ -161,7 +161,6 @@ func (s *Server) updateTable(a raftnode.Applied, results []fsm.Result) {
 		s.keepExpiredWorkers(a, nil)
 		s.rebuildTable(a)
 	case a.Index > l.routed:
-		s.expired.Record(s.proxy.Table().State(), results)
 		s.keepExpiredWorkers(a, results)
 		s.proxy.Apply(a.Index, a.State, results)
 		l.routed = a.Index

@@ -125,7 +125,7 @@ func TestReachableWorkerIsKeptAfterItsExpiry(t *testing.T) {
 		f.addWorker("w2", "a")
 		index := f.commit(fsm.FromSystem, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
 		wantEqual(t, "w1 is routed", f.proxy.Table().Node("w1") != nil, true)
-		wantEqual(t, "recent expiries", len(f.expired.Within(time.Minute)), 1)
+		wantEqual(t, "departures", len(f.state().DeparturesOf("w1")), 1)
 
 		f.replica.SetExpireAfter(time.Minute)
 		snapshot, _, err := fsm.Apply(f.state(), fsm.Entry{Schema: fsm.SchemaVersion, Time: time.Now().Add(time.Hour).UnixMilli(),

@@ -105,10 +105,9 @@ type Server struct {
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls          readinessPolls
 	catchUp        catchUpState
-	handledPauses  atomic.Int64 // number of process pauses from which the replica has caught up
-	behind         atomic.Bool  // this replica lags behind the log while others keep up
-	cutOff         atomic.Bool  // this replica reaches no worker while others do
-	expired        wiring.RecentExpiries
+	handledPauses  atomic.Int64             // number of process pauses from which the replica has caught up
+	behind         atomic.Bool              // this replica lags behind the log while others keep up
+	cutOff         atomic.Bool              // this replica reaches no worker while others do
 	expiries       wiring.ExpiryTracker     // guarded by catchUp.mu
 	replaced       atomic.Bool              // a recovery has replaced this replica's cluster
 	diverged       chan raftnode.Divergence // has capacity 1, so that onDivergence does not block

@@ -47,6 +47,23 @@ func (p Picture) Partitioned(workers []fsm.JVMRoute) (names []string) {
 	return names
 }
 
+// LongestSilence returns the longest time for which a link to the member with the given ID has been down, or 0
+// if one is up. Unlike SilentFor, it is not shortened by the restart of one replica.
+func (p Picture) LongestSilence(id string) (longest time.Duration) {
+	for _, r := range p {
+		for _, l := range r.Links {
+			if l.To != id {
+				continue
+			}
+			if l.Up {
+				return 0
+			}
+			longest = max(longest, l.age())
+		}
+	}
+	return longest
+}
+
 // SilentFor returns how long no member has reached the member with the given ID, at most the limit.
 func (p Picture) SilentFor(id string, limit time.Duration) time.Duration {
 	for _, r := range p {

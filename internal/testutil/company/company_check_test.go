@@ -5,7 +5,7 @@ package company
 import "testing"
 
 var exceptions = []exception{
-	sharedWorkerCookie, samePathUndeployed, unseenUndeployment, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
+	sharedWorkerCookie, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
 	loserWithOtherSite, repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName, needsFinalization,
 }
 

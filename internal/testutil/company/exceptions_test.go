@@ -9,11 +9,6 @@ const (
 	// A request does not show a cookie's path. The cookie of a worker that has both applications therefore
 	// selects that worker, unless the application is held there.
 	sharedWorkerCookie exception = "the cookie of a shared worker"
-	// A replica remembers the paths that a worker has undeployed, but not their hosts. The worker's cookie can
-	// then count as a session of another site at that path.
-	samePathUndeployed exception = "the cookie of a worker that has undeployed the same path of another site"
-	// A replica that starts after an undeployment cannot tell to which application the worker's cookie belongs.
-	unseenUndeployment exception = "a cookie from before an undeployment that the replica has not seen"
 	// A rollout cannot drain a worker that it has never seen, unless it has seen another of its domain. One to a
 	// domain also releases the absent losers of earlier rollouts, even those of another balancer that has no worker left.
 	absentDuringRollout exception = "a worker that is absent during a rollout"
@@ -66,11 +61,8 @@ func confusionOf(a *application, cookies jar) exception {
 		}
 		n := c.issuer.worker
 		for _, x := range n.instances {
-			switch {
-			case x.app != a && x.app.path == a.path && x.wasUndeployed:
-				return samePathUndeployed
-			case x.isUnseen && !x.isDeployed && (x.app == a || x == c.issuer):
-				return unseenUndeployment
+			if x.isUnseen && !x.isDeployed && (x.app == a || x == c.issuer) {
+				return needsFinalization
 			}
 		}
 	}

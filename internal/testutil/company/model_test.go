@@ -85,8 +85,7 @@ type instance struct {
 	own        restriction // set by an operator
 	loss       restriction // because its version has lost
 
-	wasUndeployed bool // at any time
-	isUnseen      bool // the replica started while it was undeployed
+	isUnseen bool // its departure was lost, because the previous schema does not store it
 }
 
 func (x *instance) restriction() restriction {

@@ -13,6 +13,12 @@ import (
 func (w *world) restartReplica(*instance, options) {
 	w.note("the replica restarts from a snapshot")
 	w.cluster.table, w.cluster.updater = route.Compile(w.cluster.snapshot(), route.Options{}), route.Updater{}
+	if w.isUpgrading {
+		w.loseDepartures()
+	}
+}
+
+func (w *world) loseDepartures() {
 	for _, a := range w.apps {
 		for _, x := range a.instances {
 			x.isUnseen = !x.isDeployed
@@ -38,6 +44,7 @@ func (w *world) finalize(*instance, options) {
 		w.note("quorate upgrade finalize")
 		w.cluster.mustApply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 		w.isUpgrading = false
+		w.loseDepartures()
 		for _, n := range w.workers { // any earlier drain or hold can have been set for the zone
 			n.own, n.byZone = exactly(inService), n.own
 		}

@@ -38,7 +38,7 @@ func (w *world) unregister(n *worker) {
 	w.cluster.send(n.name, fsm.Command{Op: fsm.OpRemove, Whole: true})
 	n.isRunning = false
 	for _, x := range n.instances {
-		x.isDeployed, x.wasUndeployed = false, true
+		x.isDeployed = false
 	}
 }
 
@@ -84,7 +84,7 @@ func (w *world) undeploy(x *instance, _ options) {
 	if x.isDeployed {
 		w.note("%s undeploys %s", x.worker.name, x.app.selector)
 		w.sendFor(x, fsm.OpRemove)
-		x.isDeployed, x.wasUndeployed = false, true
+		x.isDeployed = false
 	}
 }
 
