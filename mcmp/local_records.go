@@ -59,7 +59,8 @@ func (s *Server) applyLocally(c fsm.Command) (err error) {
 // one. The log may have rejected the message, or have needed no entry for it.
 func (s *Server) updateLocalRecord(x *sender, c fsm.Command) {
 	known := s.registrations.get(c.Route)
-	if !known.isLocal() || c.Whole && x.isEarlyRemoval(c.Op) || s.checkSender(x, c.Op, s.cfg.Local()) != nil {
+	startsOver := c.Whole && x.isEarlyRemoval(c.Op)
+	if !known.isLocal() || startsOver || s.checkSender(x, c.Op, s.cfg.Local()) != nil {
 		return
 	}
 	s.registrations.update(c.Route, func(known *registration) {
@@ -75,7 +76,8 @@ func (s *Server) extendLocalRecord(r fsm.JVMRoute, x *registration) {
 	period := max(s.lastSeen.forRoute(r, now).Period, defaultPeriod)
 	n := localstate.Live(s.cfg.Local(), r)
 	x.localUntil = now.Add(period * 3 / 2)
-	if x.isKept || x.isRequested || n != nil && localstate.IsProvisional(s.cfg.State(), n) {
+	isProvisional := n != nil && localstate.IsProvisional(s.cfg.State(), n)
+	if x.isKept || x.isRequested || isProvisional {
 		x.localUntil = now.Add(registrationPeriods * period)
 	}
 }
@@ -123,29 +125,35 @@ func (s *Server) expireLocalRecords(ctx context.Context) {
 // reviewLocalRecord ends a local record that has lost its route or has expired, according to a state that a
 // quorum has confirmed. What this replica has acknowledged to the worker must first reach the log.
 func (s *Server) reviewLocalRecord(ctx context.Context, st *fsm.State, r fsm.JVMRoute) {
-	stored, isOutranked, isMisinformed := localstate.Live(st, r), s.isOutranked(st, r), false
+	stored := localstate.Live(st, r)
+	facts := reviewFacts{isOutranked: s.isOutranked(st, r), hasShutDown: localstate.Live(s.cfg.Local(), r) == nil}
+	var decision reviewDecision
 	s.registrations.update(r, func(x *registration) {
-		if !x.isLocal() || !isOutranked && time.Now().Before(x.localUntil) {
+		isDue := facts.isOutranked || !time.Now().Before(x.localUntil)
+		if !x.isLocal() || !isDue {
 			return
 		}
-		differs := x.confirmBeliefs(stored)
-		isMisinformed = differs && !isOutranked && !x.isRequested
-		if isMisinformed {
-			s.requestRegistration(r, x)
-		} else {
+		facts.isMisinformed = x.confirmBeliefs(stored)
+		facts.state = x.state()
+		decision = decideReview(facts)
+		if decision == endRecord {
 			s.endLocalRecord(r, x)
+		} else {
+			s.requestRegistration(r, x)
 		}
 	})
-	if !isMisinformed {
-		return
-	}
-	c := fsm.RequestRegistration(stored)          // a load balancer may have taken the worker to another replica
-	if localstate.Live(s.cfg.Local(), r) == nil { // a worker that has shut down repeats nothing
-		if !s.cfg.Gone(r) {
+	var c fsm.Command
+	switch decision {
+	case requestThroughLog:
+		c = fsm.RequestRegistration(stored)
+	case storeShutdown:
+		if !s.cfg.Gone(r) { // it has started again, through another replica
 			s.registrations.update(r, func(x *registration) { s.endLocalRecord(r, x) })
-			return // it has started again, through another replica
+			return
 		}
 		c = fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Source: stored.Source, Route: r, Whole: true}
+	default:
+		return
 	}
 	err := s.commitOwn(ctx, c)
 	s.registrations.setRequested(r, err == nil) // otherwise the next expiry tries again

@@ -24,6 +24,17 @@ type registration struct {
 	beliefs map[string]belief // the latest one from each IP address
 }
 
+func (x *registration) state() registrationState {
+	switch {
+	case x.isRequested:
+		return stateRequested
+	case x.isLocal():
+		return stateLocal
+	}
+	return stateStored
+}
+
+// isLocal reports whether the route has a local record, which it can also have in stateRequested.
 func (x *registration) isLocal() bool { return !x.localUntil.IsZero() }
 
 // registrations holds the registration of each route.
@@ -126,7 +137,8 @@ func (w *registrations) prune(holderOf func(fsm.JVMRoute) *fsm.Node, now int64) 
 			x.doubt = 0
 		}
 		maps.DeleteFunc(x.beliefs, func(_ string, b belief) bool {
-			return time.Since(b.heard) > maxMemory && !(b.unconfirmed && localstate.SameInstance(b.node, holder))
+			awaitsQuorum := b.unconfirmed && localstate.SameInstance(b.node, holder)
+			return time.Since(b.heard) > maxMemory && !awaitsQuorum
 		})
 	}
 }

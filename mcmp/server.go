@@ -70,7 +70,7 @@ type Config struct {
 	// no leader, provided that no other command for that worker is pending, because liveness is not
 	// recorded in the Raft log.
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, error)
-	// State returns the state that this replica currently routes by.
+	// State returns the stored state, as far as this replica has applied the log. It has no overrides; see Local.
 	State func() *fsm.State
 	// Read returns a state that includes every acknowledged change. Without a quorum it returns the
 	// local state and its age, or an error.

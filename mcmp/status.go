@@ -53,7 +53,8 @@ func (s *Server) handleStatus(ctx context.Context, x *sender, m Message) (reply,
 func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canChange bool) error {
 	known := s.registrations.get(c.Route)
 	doubt := max(known.doubt, s.cfg.PeerDoubt(c.Route))
-	isUnsettled := known.isLocal() || x.unconfirmed || x.node != nil && doubt > x.checked
+	isDoubted := x.node != nil && doubt > x.checked
+	isUnsettled := known.isLocal() || x.unconfirmed || isDoubted
 	st, rep := s.cfg.State(), reply{}
 	if isUnsettled { // a STATUS that changes nothing would succeed without a quorum
 		st, rep = s.readState(ctx)
@@ -62,19 +63,20 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 		st = s.cfg.Local()
 	}
 	holder := localstate.Live(st, c.Route)
-	mayDiffer := doubt > x.checked || x.unconfirmed && !rep.stale
+	facts := statusFacts{state: known.state(), belief: x.belief, isDoubted: isDoubted, hasQuorum: !rep.stale, holder: holder}
 	var request error
-	switch {
-	case mayDiffer && localstate.SameInstance(x.node, holder) && !x.agreesWith(holder):
+	switch decideStatus(facts) {
+	case startRequest:
 		s.registrations.update(c.Route, func(known *registration) { s.requestRegistration(c.Route, known) })
 		request = mustRegisterError(c.Route)
 		if x.unconfirmed {
 			request = memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)
 		}
-	case known.isRequested:
+	case repeatRequest:
 		request = mustRegisterError(c.Route)
 	}
-	if request != nil && known.isLocal() && holder != nil && holder.New {
+	awaitsFirstLoad := holder != nil && holder.New
+	if request != nil && known.isLocal() && awaitsFirstLoad {
 		return request // the first load factor would complete the registration, and so end the local record
 	}
 	var err error

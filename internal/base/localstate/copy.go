@@ -51,14 +51,19 @@ func (l *Copy) Apply(stored *fsm.State, c fsm.Command, now time.Time) (u Update)
 	c.ID = fsm.CommandID{}
 	entry := fsm.Entry{Schema: before.Schema(), Time: max(before.Time(), now.UnixMilli()), Commands: []fsm.Command{{Op: fsm.OpTick}, c}}
 	after, results, err := fsm.Apply(before, entry)
-	if err != nil || !results[1].Changed && (l.state == nil || !results[0].Changed) {
+	if err != nil {
+		return u
+	}
+	tick, message := results[0], results[1]
+	hasCopyAged := l.state != nil && tick.Changed
+	if !message.Changed && !hasCopyAged {
 		return u
 	}
 	l.state = after
 	// A routine load factor need not outlast the copy. Every worker would otherwise have a record.
 	was := Live(before, c.Route)
 	isRoutine := c.Op == fsm.OpStatus && c.Load > 0 && was != nil && was.Load > 0
-	if results[1].Changed && !isRoutine {
+	if message.Changed && !isRoutine {
 		l.setRecord(c.Route, l.records[c.Route])
 	}
 	u.add(results...)
@@ -75,7 +80,9 @@ func (l *Copy) KeepExpired(stored *fsm.State, r fsm.JVMRoute) {
 
 // End deletes the local record of a worker.
 func (l *Copy) End(stored *fsm.State, r fsm.JVMRoute) Update {
-	if _, isLocal := l.records[r]; l.state == nil || !isLocal && len(l.records) > 0 {
+	_, isLocal := l.records[r]
+	hasOnlyOthers := !isLocal && len(l.records) > 0
+	if l.state == nil || hasOnlyOthers {
 		return Update{}
 	}
 	delete(l.records, r)
@@ -111,7 +118,8 @@ func (l *Copy) isRoutineStatus(old, next *fsm.State, r *fsm.Result) bool {
 	}
 	_, isLocal := l.records[r.Nodes[0]]
 	was := Live(old, r.Nodes[0])
-	return !isLocal && was != nil && was.Load > 0 && !was.Resync && Live(next, was.Route) != nil
+	wasServing := was != nil && was.Load > 0 && !was.Resync
+	return !isLocal && wasServing && Live(next, was.Route) != nil
 }
 
 // followWorker merges a change of a stored registration into the local records, or ends them. Either node is
@@ -134,7 +142,8 @@ func (l *Copy) followWorker(r fsm.JVMRoute, was, is *fsm.Node) {
 	var ends bool
 	switch {
 	case is == nil:
-		ends = local == nil || SameInstance(local, was) && !own.awaitsExpiry && !mustStartOver(local, was)
+		hasLeft := SameInstance(local, was) && !own.awaitsExpiry && !mustStartOver(local, was)
+		ends = local == nil || hasLeft
 	case hasArrived && !SameInstance(local, is):
 		ends = true
 	case local == nil: // the worker has left, unless the log has news of it
@@ -144,7 +153,8 @@ func (l *Copy) followWorker(r fsm.JVMRoute, was, is *fsm.Node) {
 		ends = !is.New // a worker reports its load factor after its contexts
 	default:
 		l.state = l.state.PreviewAll(messagesBetween(was, is))
-		ends = was.New && !is.New || len(messagesBetween(l.state.Node(r), is)) == 0
+		hasRegistered := was.New && !is.New
+		ends = hasRegistered || len(messagesBetween(l.state.Node(r), is)) == 0
 	}
 	if ends {
 		delete(l.records, r)

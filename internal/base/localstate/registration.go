@@ -23,7 +23,8 @@ func SameInstance(a, b *fsm.Node) bool {
 // IsProvisional reports whether a replica that has only the stored state cannot route to the worker n.
 func IsProvisional(stored *fsm.State, n *fsm.Node) bool {
 	known := Live(stored, n.Route)
-	return !SameInstance(known, n) || known.New && !n.New
+	lacksFirstLoad := known != nil && known.New && !n.New
+	return !SameInstance(known, n) || lacksFirstLoad
 }
 
 // statusOps maps the status of a context to the message that sets it.
