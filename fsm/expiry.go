@@ -61,6 +61,9 @@ func (s *State) purgeNode(n *Node, r *Result) {
 	if old := s.Intent(n.Route); old != nil {
 		i := *old
 		i.Left, i.Placement = s.timestamp(), s.placementToRemember(n)
+		if len(i.rolloutHolds()) > 0 {
+			s.rememberBalancer(&i, n.Config.Balancer)
+		}
 		s.putIntent(&i)
 		s.trimIntents(r)
 	}

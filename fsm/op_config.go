@@ -184,7 +184,7 @@ func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	}
 	if old := t.Intent(n.Route); old != nil && old.Left != 0 {
 		i := *old
-		i.Left, i.Placement = 0, Placement{}
+		i.Left, i.Placement, i.balancer = 0, Placement{}, ""
 		t.putIntent(&i)
 	}
 	t.imposeHolds(n)

@@ -45,6 +45,8 @@ type Roll struct {
 	Failure string       // why the deployment has stopped, or ""
 	By      string
 	Since   int64 // leader time of the last change
+
+	replacedRun int64 // the run from which Run has taken over, or 0; requires schema version 8
 }
 
 // A RollWorker is a worker in a Roll. It has the worker's address, which the state forgets if the worker
@@ -188,11 +190,10 @@ func (t applier) applyRoll() {
 	change := rollChangePayload.get(t.c)
 	r := rollFields.clone(&change.roll)
 	old := t.rollOfRun(&r, r.Run)
-	isTaken := t.Roll(r.Path, r.Alias) != nil
 	switch {
 	case change.action == rollStart:
 		t.startRoll(r, change.replaces)
-	case old == nil && !isTaken && change.action == rollEnd:
+	case old == nil && change.action == rollEnd && !t.isTakenOver(&r):
 	case old == nil:
 		t.reject("another command has taken over or ended the rolling deployment")
 	case change.action == rollEnd:
@@ -203,8 +204,18 @@ func (t applier) applyRoll() {
 	}
 }
 
+// isTakenOver reports whether another run continues r, which has no record. The command that ends r names no
+// balancer, so a record with the same selector can be unrelated.
+func (s *State) isTakenOver(r *Roll) bool {
+	if !s.separatesBalancers() {
+		return s.Roll(r.Path, r.Alias) != nil
+	}
+	return slices.ContainsFunc(s.rolls, func(other *Roll) bool { return other.Path == r.Path && other.replacedRun == r.Run })
+}
+
 func (t applier) startRoll(r Roll, replaces int64) {
 	if t.separatesBalancers() {
+		r.replacedRun = replaces
 		t.fillBalancer(&r)
 	}
 	var previous []*Roll
@@ -315,6 +326,7 @@ var rollFields = fieldTable[Roll]{
 		newField("skip_judgement", func(r *Roll) *bool { return &r.SkipsJudgement }, boolCodec, false, nil),
 		sinceSchema(balancersSchema, fieldTable[Roll]{
 			newField("balancer", func(r *Roll) *string { return &r.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
+			newField("replaced_run", func(r *Roll) *int64 { return &r.replacedRun }, numberCodec[int64](), 0, nil),
 		}),
 	}),
 }

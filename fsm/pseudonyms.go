@@ -131,6 +131,9 @@ func (s *State) Renamed(n Names) *State {
 		i := *r.value
 		i.Route, i.Hold = n.renameRoute(i.Route), n.renameHold(i.Hold)
 		i.Placement = i.Placement.withPseudonyms(n)
+		if i.balancer != "" {
+			i.balancer = n("b", i.balancer)
+		}
 		i.Weight.By, i.Weight.Reason = n("user", i.Weight.By), n("reason", i.Weight.Reason)
 		i.Contexts = mapSlice(i.Contexts, func(h ContextHold) ContextHold {
 			return ContextHold{n.renameHost(h.Alias), n.renamePath(h.Path), n.renameHold(h.Hold)}

@@ -338,6 +338,8 @@ func (b *Balancer) read(r *reader) {
 func (i *Intent) write(w *writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case i.balancer != "":
+		optional = 3
 	case i.Placement != Placement{}:
 		optional = 2
 	case i.Weight != Weight{}:
@@ -361,10 +363,13 @@ func (i *Intent) write(w *writer) {
 	if optional > 1 {
 		i.Placement.write(w)
 	}
+	if optional > 2 {
+		w.str(i.balancer)
+	}
 }
 
 func (i *Intent) read(r *reader) {
-	optional := r.arrayWithUpTo(4, 2)
+	optional := r.arrayWithUpTo(4, 3)
 	i.Route = JVMRoute(r.str())
 	i.Hold.read(r)
 	i.Contexts = readList(r, func() (c ContextHold) {
@@ -380,6 +385,9 @@ func (i *Intent) read(r *reader) {
 	}
 	if optional > 1 {
 		i.Placement.read(r)
+	}
+	if optional > 2 {
+		i.balancer = r.internedStr()
 	}
 }
 

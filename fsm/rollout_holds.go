@@ -68,13 +68,17 @@ func (t applier) holdLosers(r *Rollout) {
 // holdLoser drains or holds an application on one worker. It never weakens an existing hold.
 func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	n := t.registeredNode(route)
-	if t.isOfAnotherSite(n, app) {
+	alias := app.holdAlias(n)
+	if t.canHoldInAdvance(n, app) {
+		alias = app.alias
+	} else if t.isOfAnotherSite(n, app) {
 		return
 	}
 	want := how.hold(t.timestamp())
-	c := new(want.toCommand(Command{Route: route, Alias: app.holdAlias(n), Context: app.path}))
+	c := new(want.toCommand(Command{Route: route, Alias: alias, Context: app.path}))
 	t.c = c
 	i := t.cloneIntent()
+	t.rememberBalancer(i, cmp.Or(t.balancerOf(route), app.balancer))
 	at, ok := i.find(c.Alias, c.Context)
 	if !ok {
 		i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})

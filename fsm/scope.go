@@ -81,6 +81,15 @@ func (s *State) isOfAnotherSite(n *Node, a scope) bool {
 	return s.Schema() >= sitesSchema && n != nil && n.Context("", a.path) != nil && a.contextOn(n) == nil
 }
 
+// canHoldInAdvance reports whether n lacks an application that it could deploy, and whose alias distinguishes it
+// from the other sites of n. The node can be nil.
+func (s *State) canHoldInAdvance(n *Node, a scope) bool {
+	if s.Schema() < balancersSchema || n == nil || a.alias == "" || a.unnamed {
+		return false
+	}
+	return n.Config.Balancer == a.balancer && a.contextOn(n) == nil
+}
+
 // holdAlias returns the alias under which the application is held on n, which can be nil.
 func (a scope) holdAlias(n *Node) string {
 	switch {

@@ -30,7 +30,7 @@ func (s *State) separates(a, b string) bool {
 	return s.separatesBalancers() && areDifferentBalancers(a, b)
 }
 
-// balancerOf returns the balancer of a worker that is registered or has been removed recently, or else "".
+// balancerOf returns the balancer of a worker that is registered, has been removed recently or has lost by name, or else "".
 func (s *State) balancerOf(route JVMRoute) string {
 	if n := s.Node(route); n != nil {
 		return n.Config.Balancer
@@ -38,7 +38,17 @@ func (s *State) balancerOf(route JVMRoute) string {
 	if m, ok := s.tombstones.get(string(route)); ok {
 		return m.value.Balancer
 	}
+	if i := s.Intent(route); i != nil {
+		return i.balancer
+	}
 	return ""
+}
+
+// rememberBalancer stores the balancer of a loser in i, which must be a copy, if the worker has no node.
+func (s *State) rememberBalancer(i *Intent, balancer string) {
+	if s.Schema() >= balancersSchema && i.Left != 0 {
+		i.balancer = balancer
+	}
 }
 
 // BalancersOf returns the known balancers of the workers of r, sorted.
@@ -76,8 +86,8 @@ func (s *State) IsInOtherBalancer(p Path, alias, balancer string) bool {
 		slices.ContainsFunc(s.lostDomains, func(d *lostDomain) bool { return isOther(d.scope) })
 }
 
-// mayBeInOtherBalancer reports whether r must leave the holds of a worker alone. The state forgets the balancer
-// of a worker that has been away for long.
+// mayBeInOtherBalancer reports whether r must leave the holds of a worker alone. The balancer of an absent
+// worker is unknown if its holds are from a backup or an earlier schema version.
 func (s *State) mayBeInOtherBalancer(r *Rollout, route JVMRoute) bool {
 	if !s.separatesBalancers() {
 		return false
@@ -86,6 +96,10 @@ func (s *State) mayBeInOtherBalancer(r *Rollout, route JVMRoute) bool {
 		return balancer != r.Balancer
 	}
 	tookPart := slices.Contains(r.OldWorkers, route) || slices.Contains(r.NewWorkers, route)
+	if s.Schema() >= balancersSchema {
+		return !tookPart
+	}
+	// A preview must not report a conflict in a cluster with one balancer.
 	return !tookPart && s.IsInOtherBalancer(r.Path, r.Alias, r.Balancer)
 }
 

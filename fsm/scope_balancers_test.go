@@ -198,3 +198,31 @@ func TestRestoreKeepsBalancersApart(t *testing.T) {
 		t.Errorf("schema 7 skips %q", plan.Skipped)
 	}
 }
+
+func TestEndOfARollIsRepeatableBesideAnotherBalancer(t *testing.T) {
+	first, resumed := rollOn(1, "prod-blue"), rollOn(2, "prod-blue")
+	s := mustAccept(t, stages(t, 8), rollOn(3, "stage-blue").StartCommand(0), first.StartCommand(0), resumed.StartCommand(1), resumed.StartCommand(1))
+	s = throughSnapshot(t, s)
+	if _, why := try(t, s, first.EndCommand()); why == "" {
+		t.Error("the end of a run that has been taken over is accepted")
+	}
+	s = mustAccept(t, s, resumed.EndCommand(), resumed.EndCommand())
+	if rolls := s.Rolls(); len(rolls) != 1 || rolls[0].Balancer != "stage" {
+		t.Errorf("the remaining rolls are %v", rolls)
+	}
+}
+
+func TestLoserOfABalancerWithoutWorkersStaysDrainedFromSchema8(t *testing.T) {
+	for schema, want := range map[uint16][]JVMRoute{7: {"stage-blue"}, 8: {"prod-green", "prod-red", "stage-blue"}} {
+		s := loseIn(t, stages(t, schema), "prod", "prod-green", "prod-red")
+		s = throughSnapshot(t, depart(t, s, "prod-blue", "prod-green", "stage-blue", "stage-green"))
+		for _, s := range []*State{s, restoreFrom(t, raisedState(t, schema), s)} {
+			s = deployInStage(t, s, "stage-blue", "stage-green")
+			wantDrained(t, deployInStage(t, winIn(t, s, "stage"), "prod-green", "prod-red"), want...)
+		}
+
+		// A rollout in their own balancer makes the names free.
+		s = winIn(t, deployInStage(t, s, "prod-blue", "prod-green-2"), "prod")
+		wantDrained(t, deployInStage(t, s, "prod-green", "prod-red"), "prod-blue")
+	}
+}
