@@ -6,7 +6,7 @@ import "testing"
 
 var exceptions = []exception{
 	sharedWorkerCookie, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
-	loserWithOtherSite, repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName, needsFinalization,
+	repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName, needsFinalization,
 }
 
 func TestCheckManyCompanies(t *testing.T) {

@@ -154,10 +154,6 @@ func (w *world) withdrawLosers(a *application) {
 		if !c.isRolledBack && !c.seen[x] && !isDomainSeen {
 			w.allow(absentDuringRollout, &result, exactly(inService))
 		}
-		isOtherSite := func(y *instance) bool { return y.isDeployed && y.app.path == a.path }
-		if c.domain == "" && !x.isDeployed && slices.ContainsFunc(x.worker.instances, isOtherSite) {
-			w.allow(loserWithOtherSite, &result, exactly(inService))
-		}
 		hadLost := x.loss.most > inService
 		x.loss = w.addLoss(x.loss, result)
 		if c.domain != "" {

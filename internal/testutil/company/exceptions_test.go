@@ -1,34 +1,41 @@
 package company
 
-import "slices"
-
-// An exception is a situation in which the model accepts more than one result. Each is a limitation of the product.
+// An exception is a situation in which the model accepts more than one result.
+// Each is a known limitation, or intended behavior that the manual describes.
 type exception string
 
 const (
 	// A request does not show a cookie's path. The cookie of a worker that has both applications therefore
 	// selects that worker, unless the application is held there.
+	// See docs/limitations.md#deployments.
 	sharedWorkerCookie exception = "the cookie of a shared worker"
 	// A rollout cannot drain a worker that it has never seen, unless it has seen another of its domain. One to a
-	// domain also releases the absent losers of earlier rollouts, even those of another balancer that has no worker left.
+	// domain also releases the absent losers of earlier rollouts in its balancer.
+	// See docs/limitations.md#deployments.
 	absentDuringRollout exception = "a worker that is absent during a rollout"
-	// A rollout to a list does not drain a loser that has undeployed the application, but has its path for another site.
-	loserWithOtherSite exception = "an undeployed loser that has another site at the same path"
 	// A context stores one drain or hold. If an operator has set it, either mode can apply after a loss by name.
 	// Until an upgrade is finalized, that loss is not recorded at all.
+	// See docs/limitations.md#deployments.
 	lossBehindOwnDrain exception = "a loss by name where an operator has already drained the context"
 	// Releasing a worker keeps an operator's drain of a losing version, so that it outlasts the next rollout.
+	// See docs/workers.md.
 	ownDrainOfLoser exception = "an operator's drain of a losing version, after a release of the worker"
 	// A version that loses once with a drain and once with a hold stays out of service in either mode.
+	// See docs/limitations.md#deployments.
 	repeatedLoss exception = "two losses with different modes"
 	// A release can miss a worker that is absent. The release of a losing version also opens its domain to such workers.
+	// See docs/limitations.md#workers-drains-and-holds and #deployments.
 	absentDuringRelease exception = "a worker that is absent during a release"
 	// A restore recognizes a later rollout only by a version that has newly lost it, and has not been released.
+	// See docs/limitations.md#deployments.
 	untracedRollout exception = "a restore after a rollout that has left no new loser"
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
+	// See docs/limitations.md#sites-and-host-names.
 	maintenanceOfOneName exception = "the maintenance of one of several host names"
 	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
 	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
+	// A restart of the replica, and the finalization itself, lose the earlier departures.
+	// See docs/upgrades.md#from-060-or-earlier and docs/data-centers.md.
 	needsFinalization exception = "an upgrade that is not finalized"
 )
 
@@ -71,11 +78,7 @@ func confusionOf(a *application, cookies jar) exception {
 
 // allowReleaseOfAbsentLosers is called when a rollout of a to a domain has succeeded.
 func (w *world) allowReleaseOfAbsentLosers(a *application) {
-	affected := a.instances
-	if twin := w.twinOf(a); twin != nil && !twin.isDeployed() {
-		affected = slices.Concat(affected, twin.instances)
-	}
-	for _, x := range affected {
+	for _, x := range a.instances {
 		if !x.worker.isRunning {
 			w.allow(absentDuringRollout, &x.loss, x.app.lostDomains[x.worker.domain])
 		}
