@@ -144,6 +144,7 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 		return c.rejectAndClose(ctx, req.method, err)
 	}
 	req.first = c.first
+	req.proxy.accepted, _ = netip.ParseAddrPort(c.LocalAddr().String())
 	if req.worker {
 		req.workerConn = c
 	}

@@ -23,6 +23,8 @@ type statusFacts struct {
 	isDoubted bool      // an unidentified sender has changed the route since the belief was last compared
 	hasQuorum bool      // assumed, unless the registration or the belief needs a confirmation
 	holder    *fsm.Node // from the log with a quorum, and otherwise from the local copy; can be nil
+
+	seeksMajority bool // an attempt of the majoritySearch is due
 }
 
 // A statusDecision is the effect of a STATUS on its sender's registration.
@@ -40,6 +42,8 @@ func decideStatus(f statusFacts) statusDecision {
 	isHolder := localstate.SameInstance(f.belief.node, f.holder)
 	switch {
 	case mustCompare && isHolder && !f.belief.agreesWith(f.holder):
+		return startRequest
+	case f.seeksMajority:
 		return startRequest
 	case f.state == stateRequested:
 		return repeatRequest

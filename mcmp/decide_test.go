@@ -17,6 +17,7 @@ func TestDecideStatus(t *testing.T) {
 		"the log agrees":       {statusFacts{state: stateLocal, belief: unconfirmed, hasQuorum: true, holder: same}, acceptStatus},
 		"the log differs":      {statusFacts{state: stateLocal, belief: unconfirmed, hasQuorum: true, holder: other}, startRequest},
 		"no quorum":            {statusFacts{state: stateLocal, belief: unconfirmed, holder: other}, acceptStatus},
+		"seeking the majority": {statusFacts{state: stateLocal, belief: unconfirmed, holder: same, seeksMajority: true}, startRequest},
 		"left to checkSender":  {statusFacts{state: stateLocal, belief: unconfirmed, hasQuorum: true, holder: rival}, acceptStatus},
 		"waiting for a CONFIG": {statusFacts{state: stateRequested, belief: confirmed, hasQuorum: true, holder: same}, repeatRequest},
 	} {

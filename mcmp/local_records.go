@@ -87,6 +87,7 @@ func (s *Server) endLocalRecord(r fsm.JVMRoute, x *registration) {
 	if x.isLocal() {
 		s.cfg.Agreed(r)
 		x.localUntil, x.isKept = time.Time{}, false
+		x.search = majoritySearch{}
 	}
 }
 

@@ -22,7 +22,8 @@ type minority struct {
 
 	started  time.Time // also when the quorum was first lost
 	conn     *conn     // nil while the worker is not connected
-	isScript bool      // the messages do not come from the mod_cluster client
+	proxy    proxyAddress
+	isScript bool // the messages do not come from the mod_cluster client
 
 	mu      sync.Mutex
 	alone   bool
@@ -128,7 +129,7 @@ func (m *minority) send(method, target, fields string) (body string, ok bool) {
 	if m.isScript {
 		m.conn = nil
 	}
-	body, rep := deliver(m.Server, m.conn, "127.0.0.1", method, target, "JVMRoute=w1"+fields)
+	body, rep := deliverThrough(m.proxy, m.Server, m.conn, "127.0.0.1", method, target, "JVMRoute=w1"+fields)
 	return body, rep.err == nil
 }
 

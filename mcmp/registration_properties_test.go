@@ -128,6 +128,9 @@ func TestReplicasHaveTheHoldersContextsSoonAfterAHeal(t *testing.T) {
 		for i, worker := range []fsm.JVMRoute{"w1", "w1", "w2"} {
 			x := w.addInstance(worker, fmt.Sprint("10.0.0.", i+1), pick(random, []*replica{a, b, minority}, []*replica{a}, []*replica{minority})...)
 			x.site = pick(random, a, minority, nil)
+			if len(x.links) == 1 && i > 0 {
+				x.links[0].proxy = sharedAddress
+			}
 			if isBehindNAT {
 				x.source = "192.0.2.1"
 			}

@@ -19,6 +19,8 @@ type registration struct {
 	isRequested bool // every STATUS fails until a CONFIG arrives
 	requests    int  // the number of STATUS messages that have failed since the last CONFIG
 
+	search majoritySearch
+
 	doubt int64 // leader time of the last change whose sender was not identified, or 0
 
 	beliefs map[string]belief // the latest one from each IP address

@@ -39,6 +39,7 @@ type request struct {
 	length    int64  // body length; -1 if chunked
 	body      []byte
 
+	proxy      proxyAddress
 	workerConn *conn // the connection, if the request is from the mod_cluster client
 }
 
@@ -120,6 +121,7 @@ func requestOf(h *http1.Request, b []byte) *request {
 		close:     h.Close || old && !h.KeepAlive,
 		keepAlive: h.KeepAlive && old,
 		length:    h.Length,
+		proxy:     proxyAddress{listed: string(h.Host.Of(b))},
 	}
 	req.path, _, _ = strings.Cut(string(h.Target.Of(b)), "?")
 	for _, f := range h.Fields {

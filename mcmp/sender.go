@@ -38,6 +38,7 @@ type sender struct {
 
 	route  fsm.JVMRoute
 	source string
+	proxy  proxyAddress
 	from   *conn // nil unless the sender is the mod_cluster client
 
 	isWorker bool // it registers again after an error, unlike a script
@@ -47,7 +48,7 @@ type sender struct {
 // senderOf returns what the connection, or else the last message from the same IP address, says about the
 // sender of c.
 func (s *Server) senderOf(c fsm.Command, req *request) *sender {
-	x := &sender{route: c.Route, source: c.Source, from: req.workerConn, isWorker: req.worker || req.agent}
+	x := &sender{route: c.Route, source: c.Source, proxy: req.proxy, from: req.workerConn, isWorker: req.worker || req.agent}
 	if !x.isWorker {
 		return x
 	}

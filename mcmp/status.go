@@ -64,6 +64,9 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 	}
 	holder := localstate.Live(st, c.Route)
 	facts := statusFacts{state: known.state(), belief: x.belief, isDoubted: isDoubted, hasQuorum: !rep.stale, holder: holder}
+	if rep.stale {
+		facts.seeksMajority = s.advanceSearch(ctx, x, holder)
+	}
 	var request error
 	switch decideStatus(facts) {
 	case startRequest:

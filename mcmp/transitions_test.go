@@ -27,6 +27,12 @@ var transitions = []struct {
 		m.raiseDoubt("w1")
 		m.status()
 	}},
+	{"second STATUS through a load balancer without a quorum", stateLocal, stateRequested, "/blog", func(m *minority) {
+		m.proxy = sharedAddress
+		m.setAlone(true)
+		m.status()
+		m.status()
+	}},
 	{"the replica restarts", stateLocal, stateRequested, "/blog /shop", (*minority).restart},
 	{"CONFIG", stateRequested, stateLocal, "/blog", func(m *minority) { m.configure(hostA) }},
 	{"the fourth MEM", stateRequested, stateLocal, "/blog", func(m *minority) {

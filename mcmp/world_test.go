@@ -204,9 +204,10 @@ type instance struct {
 
 // A link is an entry of an instance's proxy list.
 type link struct {
-	to   *replica
-	conn *conn // nil while it is closed
-	isOK bool  // false after an error, until INFO succeeds
+	to    *replica
+	proxy proxyAddress
+	conn  *conn // nil while it is closed
+	isOK  bool  // false after an error, until INFO succeeds
 }
 
 func (w *world) addInstance(worker fsm.JVMRoute, host string, proxies ...*replica) *instance {
@@ -243,7 +244,11 @@ func newSilentConn(s *Server) *conn {
 
 // deliver passes a message to a server. The connection is nil for a script.
 func deliver(s *Server, c *conn, source, method, target, body string) (text string, rep reply) {
-	req := &request{path: target, body: []byte(body)}
+	return deliverThrough(proxyAddress{}, s, c, source, method, target, body)
+}
+
+func deliverThrough(proxy proxyAddress, s *Server, c *conn, source, method, target, body string) (text string, rep reply) {
+	req := &request{path: target, body: []byte(body), proxy: proxy}
 	if c != nil {
 		req.worker, req.workerConn, req.first = true, c, c.first
 		defer func() { c.first, c.silentSince = false, time.Now() }()
@@ -269,7 +274,7 @@ func (x *instance) send(l *link, method, target, fields string) (text string) {
 	}
 	time.Sleep(time.Millisecond)
 	synctest.Wait()
-	text, rep := deliver(l.to.Server, l.conn, x.source, method, target, "JVMRoute="+string(x.route)+fields)
+	text, rep := deliverThrough(l.proxy, l.to.Server, l.conn, x.source, method, target, "JVMRoute="+string(x.route)+fields)
 	x.w.trace = append(x.w.trace, fmt.Sprintf("%s at %s to %s #%d: %s %s %s: %v", x.route, x.host, l.to.cfg.Name, l.conn.number, method, target, fields, rep.err))
 	l.isOK = rep.err == nil
 	if !l.isOK {

@@ -5,6 +5,7 @@ package interop
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"strings"
@@ -19,6 +20,7 @@ func TestCheckRestartWithChangedSettings(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []serverKind{
 		{name: "Tomcat", install: installRestartableTomcat},
+		{name: "Tomcat-one-address", install: installTomcatWithOneAddress},
 		{name: "WildFly", install: installRestartableWildFly, faults: serverFaults{refusesSessions: true}},
 	} {
 		t.Run(kind.name+"/control", func(t *testing.T) {
@@ -56,6 +58,11 @@ func installRestartableTomcat(t *testing.T, route string, mcmp []string) startSe
 	return func(properties ...string) func() error {
 		return startTomcat(t, classes, route, mcmp, append(properties, "-Dport="+port)...).Stop
 	}
+}
+
+// installTomcatWithOneAddress connects a Tomcat through a TCP load balancer to the replica that keeps running.
+func installTomcatWithOneAddress(t *testing.T, route string, mcmp []string) startServer {
+	return installRestartableTomcat(t, route, []string{startTCPBalancer(t, mcmp[:1], math.MaxInt)})
 }
 
 func installRestartableWildFly(t *testing.T, route string, mcmp []string) startServer {
