@@ -113,5 +113,5 @@ func (b *ballast) problems(replica string) []Problem {
 		return nil
 	}
 	return []Problem{{Code: problem.DiskFull, Replica: replica, Since: *t,
-		Detail: fmt.Sprintf("disk full: %d MiB free at %s; MCMP messages are rejected", b.free.Load()>>20, b.dir)}}
+		Detail: fmt.Sprintf("disk full: %d MiB free at %s; workers' messages apply only on this replica", b.free.Load()>>20, b.dir)}}
 }

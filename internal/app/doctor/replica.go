@@ -198,7 +198,8 @@ func (x *report) checkWorkers(all []admin.Worker, replica string) {
 func (x *report) checkSessions(cookies map[fsm.Path]string) {
 	for _, path := range slices.Sorted(maps.Keys(cookies)) {
 		x.warn("sessions "+string(path), "the cookie %s contains no route, so the requests of a session reach different workers. "+
-			"Unless they share their sessions, add {context: %q, affinity_cookie: ROUTEID} to shared.applications", cookies[path], path)
+			"Unless they share their sessions, set jvmRoute on each Tomcat's Engine, "+
+			"or add {context: %q, affinity_cookie: ROUTEID} to shared.applications", cookies[path], path)
 	}
 }
 
