@@ -56,7 +56,7 @@ type Command struct {
 	Rollout   *Rollout
 	Token     *Token
 
-	marks holdMarks // only for a drain, hold or release
+	marks commandMarks // only for a drain, hold, release or STOP-APP
 
 	// payload points to the data of an operation that was added after schema version 5. See payloadOf.
 	payload any

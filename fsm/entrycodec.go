@@ -122,7 +122,7 @@ func (c *Command) write(w *writer) {
 		if payload.isSetIn(c) {
 			optional = 1
 		}
-	case c.marks != (holdMarks{}):
+	case c.marks != (commandMarks{}):
 		optional = 2
 	case c.Page != "":
 		optional = 1

@@ -81,6 +81,10 @@ type Context struct {
 	Status Status
 	Hold   Hold
 	Ramp   Ramp // the most recent slow start; requires schema version 4
+
+	// Unconfirmed is nonzero for a stopped context of which the worker may still run another version. It changes
+	// with each request for a confirmation, and requires schema version 8. See Command.SetForOneVersion.
+	Unconfirmed int64
 }
 
 // A Linger is a context that a worker had when it was removed. It serves nothing while the worker

@@ -63,6 +63,9 @@ func (s *State) validateApp(c *Command) string {
 	if why := s.validateRoute(c); why != "" {
 		return why
 	}
+	if c.marks.isForOneVersion && s.Schema() < commandMarksSchema {
+		return c.unsupportedField(s.Schema())
+	}
 	if c.Whole {
 		return ""
 	}
@@ -123,8 +126,8 @@ func (t applier) setAllStatuses(old *Node) {
 	n, changed := old.clone(), 0
 	for i := range n.VHosts {
 		for k := range n.VHosts[i].Contexts {
-			if c := &n.VHosts[i].Contexts[k]; c.Status != t.c.Op.targetStatus() {
-				c.Status = t.c.Op.targetStatus()
+			if c := &n.VHosts[i].Contexts[k]; c.Status != t.c.Op.targetStatus() || c.Unconfirmed != 0 {
+				t.setStatus(c, t.c.Op.targetStatus())
 				changed++
 			}
 		}
@@ -137,6 +140,7 @@ func (t applier) setAllStatuses(old *Node) {
 	if changed == 0 {
 		return
 	}
+	t.updateConfirmationRequest(n, old)
 	t.saveNode(n)
 	t.addEvent(Event{Route: n.Route, Detail: detail})
 }
@@ -146,6 +150,7 @@ func (t applier) setListedStatuses(old *Node) {
 	n, before := old.clone(), len(t.r.Events)
 	failed := t.deploy(n, t.c.Op.targetStatus(), true)
 	if !sameApps(n, old) {
+		t.updateConfirmationRequest(n, old)
 		t.saveNode(n)
 		first := t.c.Aliases[:1]
 		was, is := old.vhostFor(first), n.vhostFor(first)
@@ -156,8 +161,8 @@ func (t applier) setListedStatuses(old *Node) {
 			}
 		}
 		if len(changed) == 0 && len(t.r.Events) == before {
-			// No status changed, but an alias was added or a lingering context was deleted. Record
-			// one event for that.
+			// No status changed, but an alias was added, a stop was confirmed or a lingering context was
+			// deleted. Record one event for that.
 			changed = t.c.Contexts[:1]
 		}
 		t.addAppEvents(changed)
@@ -205,6 +210,9 @@ func (t applier) addAppEvent(p Path) {
 	detail := strings.Join(t.c.Aliases[:min(len(t.c.Aliases), most)], ",")
 	if more := len(t.c.Aliases) - most; more > 0 {
 		detail += " and " + strconv.Itoa(more) + " more"
+	}
+	if t.stopsOneVersion() {
+		detail += "; keeps its sessions until the worker confirms that no other version runs"
 	}
 	t.addEvent(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
 }
@@ -296,7 +304,7 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 		i, ok := v.find(p)
 		if ok {
 			if reset {
-				v.Contexts[i].Status = status
+				t.setStatus(&v.Contexts[i], status)
 			}
 			continue
 		}

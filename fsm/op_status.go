@@ -54,6 +54,7 @@ func (t applier) applyStatus() {
 		// reply still listed them, or some applications exceeded a limit and now fit. An error
 		// reply makes the worker send INFO again and then resend what is missing.
 		next.Resync = false
+		t.recordConfirmationRequest(&next)
 		detail, mess := "told to deploy again", `Node with "`+string(n.Route)+`" JVMRoute has no context`
 		if t.Schema() >= 2 {
 			if t.c.Load != n.Load { // store the load factor despite the error reply: the next STATUS may be a full interval away

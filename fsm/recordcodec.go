@@ -252,15 +252,7 @@ func (v *VHost) write(w *writer) {
 	writeStrings(w, v.Aliases)
 	w.array(len(v.Contexts))
 	for i := range v.Contexts {
-		c := &v.Contexts[i]
-		ramped := c.Ramp != Ramp{}
-		w.arrayWithOptional(3, ramped)
-		w.str(string(c.Path))
-		w.int(int64(c.Status))
-		c.Hold.write(w)
-		if ramped {
-			c.Ramp.write(w)
-		}
+		v.Contexts[i].write(w)
 	}
 	if v.Partial {
 		w.bool(true)
@@ -271,18 +263,42 @@ func (v *VHost) read(r *reader) {
 	more := r.arrayWithOptional(3)
 	v.ID = int(r.int())
 	v.Aliases = readStrings[string](r)
-	v.Contexts = readList(r, func() (c Context) {
-		ramped := r.arrayWithOptional(3)
-		c.Path = Path(r.internedStr())
-		c.Status = Status(r.boundedInt(int64(Stopped)))
-		c.Hold.read(r)
-		if ramped {
-			c.Ramp.read(r)
-		}
-		return
-	})
+	v.Contexts = readList(r, func() (c Context) { c.read(r); return })
 	if more {
 		v.Partial = r.bool()
+	}
+}
+
+func (c *Context) write(w *writer) {
+	optional := 0
+	switch {
+	case c.Unconfirmed != 0:
+		optional = 2
+	case c.Ramp != Ramp{}:
+		optional = 1
+	}
+	w.array(3 + optional)
+	w.str(string(c.Path))
+	w.int(int64(c.Status))
+	c.Hold.write(w)
+	if optional > 0 {
+		c.Ramp.write(w)
+	}
+	if optional > 1 {
+		w.int(c.Unconfirmed)
+	}
+}
+
+func (c *Context) read(r *reader) {
+	optional := r.arrayWithUpTo(3, 2)
+	c.Path = Path(r.internedStr())
+	c.Status = Status(r.boundedInt(int64(Stopped)))
+	c.Hold.read(r)
+	if optional > 0 {
+		c.Ramp.read(r)
+	}
+	if optional > 1 {
+		c.Unconfirmed = r.int()
 	}
 }
 

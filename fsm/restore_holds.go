@@ -32,8 +32,8 @@ func intentCommands(i *Intent) (cmds []Command) {
 func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command {
 	return mapSlice(intentCommands(i), func(c Command) Command {
 		switch {
-		case r.state.Schema() < holdMarksSchema:
-			c.marks = holdMarks{}
+		case r.state.Schema() < commandMarksSchema:
+			c.marks = commandMarks{}
 		case source.Schema() < zoneHoldsSchema && c.Context == "" && c.Op != OpWeight:
 			// The origin is unknown, as in convertWorkerHolds, unless the worker now has this hold as its own.
 			isSame := func(own Command) bool { return own.Context == "" && sameHold(&c, &own) }
@@ -59,7 +59,7 @@ func (h Hold) toCommand(c Command) Command {
 	if h.Mode == HoldAll {
 		c.Op = OpHold
 	}
-	c.marks = holdMarks{isForZone: h.owner == ownerZone, hidden: h.hidden.defeat}
+	c.marks = commandMarks{isForZone: h.owner == ownerZone, hidden: h.hidden.defeat}
 	return c
 }
 

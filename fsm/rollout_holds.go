@@ -131,7 +131,8 @@ func (t applier) updateRolloutHolds(old *Node) {
 func (t applier) isDeployment(old *Node, r *Rollout) bool {
 	was := r.ContextOn(old)
 	isRepetition := old.Config.KeepsBalancer && was != nil && was.Status == Enabled
-	return t.c.Origin != FromOperator && !isRepetition // a restore or a static worker deploys nothing
+	isConfirmation := was != nil && was.Unconfirmed != 0
+	return t.c.Origin != FromOperator && !isRepetition && !isConfirmation // a restore or a static worker deploys nothing
 }
 
 // releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the

@@ -35,7 +35,9 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the page of an application is new: " + upgradeAdvice
 	case isTooNew:
 		return op.tooNew
-	case c.marks != (holdMarks{}) && version < holdMarksSchema:
+	case c.marks.isForOneVersion && version < commandMarksSchema:
+		return "stopping one version of a context is new: " + upgradeAdvice
+	case c.marks != (commandMarks{}) && version < commandMarksSchema:
 		return "the origin of a drain or hold is new: " + upgradeAdvice
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)

@@ -241,7 +241,11 @@ func (s *State) Intent(r JVMRoute) *Intent {
 // Effective returns the effective status of context c of n: the strictest of the status that the
 // worker reported, the hold on the node and the hold on the context.
 func (n *Node) Effective(c *Context) Effective {
-	return max(Effective(c.Status), n.Hold.Mode.effectiveStatus(), c.Hold.Mode.effectiveStatus())
+	reported := Effective(c.Status)
+	if c.Unconfirmed != 0 {
+		reported = EffDisabled // another version may have sessions
+	}
+	return max(reported, n.Hold.Mode.effectiveStatus(), c.Hold.Mode.effectiveStatus())
 }
 
 // EffectiveLinger returns the effective status of the lingering contexts of n, which is never

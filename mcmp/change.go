@@ -42,6 +42,10 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		return reply{}, annotateConflict(judged, c, err)
 	}
 	s.recordRegistration(ctx, c)
+	s.registrations.update(c.Route, func(known *registration) { known.skippedInfo = !x.isRegistering() })
+	if x.isRegistering() {
+		s.startInventory(x)
+	}
 	if !x.isLate { // a late CONFIG starts no registration
 		s.registrations.setRequested(c.Route, false)
 	}

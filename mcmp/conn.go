@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/http1"
@@ -35,6 +36,7 @@ type conn struct {
 	first    bool // no request has been served yet
 
 	dialog
+	versions map[fsm.JVMRoute]versionDialog
 
 	number      uint64    // the order in which the server accepted its connections
 	silentSince time.Time // when the connection was accepted or its last reply was sent

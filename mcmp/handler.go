@@ -89,11 +89,11 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	}
 	switch m.Method {
 	case methodStatus:
-		return s.handleStatus(ctx, x, m)
+		return s.handleVersionedStatus(ctx, x, m)
 	case methodConfig:
 		return s.handleConfig(ctx, x, m.Command)
 	}
-	rep, err := s.handleApp(ctx, x, m.Command)
+	rep, err := s.handleVersionedApp(ctx, x, m.Command)
 	if err == nil && m.Command.Op == fsm.OpStop && !m.Command.Whole {
 		rep.body = s.stopAppReply(ctx, m.Command).body
 	}

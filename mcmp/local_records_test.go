@@ -232,6 +232,7 @@ func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
 // The worker does not repeat a STOP-APP that has succeeded, so it must be asked for it.
 func TestStopWithoutQuorumIsCommittedLater(t *testing.T) {
 	runMinority(t, func(m *minority) {
+		m.send("DISABLE-APP", "/", "&Alias=localhost&Context=/shop")
 		if !m.reset("/blog") {
 			m.t.Error("the STOP-APP was rejected")
 		}

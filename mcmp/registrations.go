@@ -24,6 +24,9 @@ type registration struct {
 	doubt int64 // leader time of the last change whose sender was not identified, or 0
 
 	beliefs map[string]belief // the latest one from each IP address
+
+	confirmation confirmation // the one that this replica has requested, or zero
+	skippedInfo  bool         // its last CONFIG did not follow an INFO
 }
 
 func (x *registration) state() registrationState {

@@ -196,6 +196,7 @@ type instance struct {
 	settings     string // further fields of CONFIG
 	load         int
 	contexts     map[fsm.Path]fsm.Status
+	idleVersions map[fsm.Path]bool // the paths that also have a parallel version that does not run
 	links        []*link
 	site         *replica // it reaches the replicas on the same side of a partition; all if nil
 	isRunning    bool
@@ -319,6 +320,9 @@ func (x *instance) register(l *link) {
 		case x.contexts[p] == fsm.Enabled:
 			x.send(l, "ENABLE-APP", "/", appFields(p))
 		default:
+			x.send(l, "STOP-APP", "/", appFields(p))
+		}
+		if x.idleVersions[p] && (shown[p] == "" || shown[p] == "ENABLED") {
 			x.send(l, "STOP-APP", "/", appFields(p))
 		}
 	}

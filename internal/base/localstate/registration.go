@@ -41,16 +41,23 @@ func messagesBetween(was, is *fsm.Node) (messages []fsm.Command) {
 	}
 	for _, v := range was.VHosts {
 		for _, c := range v.Contexts {
-			if statusOf(is, v.Aliases, c.Path) == 0 {
+			if contextOf(is, v.Aliases, c.Path).Status == 0 {
 				add(fsm.Command{Op: fsm.OpRemove, Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
 			}
 		}
 	}
 	for _, v := range is.VHosts {
 		for _, c := range v.Contexts {
-			if statusOf(was, v.Aliases, c.Path) != c.Status {
-				add(fsm.Command{Op: statusOps[c.Status], Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
+			old := contextOf(was, v.Aliases, c.Path)
+			isConfirmation := old.Unconfirmed != 0 && c.Unconfirmed == 0
+			if old.Status == c.Status && !isConfirmation {
+				continue
 			}
+			message := fsm.Command{Op: statusOps[c.Status], Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}}
+			if c.Unconfirmed != 0 {
+				message.SetForOneVersion()
+			}
+			add(message)
 		}
 	}
 	if was.Load != is.Load {
@@ -59,21 +66,21 @@ func messagesBetween(was, is *fsm.Node) (messages []fsm.Command) {
 	return messages
 }
 
-// statusOf returns the status of a context on the virtual host with exactly the given aliases, or 0.
-func statusOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Status {
+// contextOf returns a context on the virtual host with exactly the given aliases, or the zero value.
+func contextOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Context {
 	for _, v := range n.VHosts {
 		i, found := slices.BinarySearchFunc(v.Contexts, p, func(c fsm.Context, p fsm.Path) int { return strings.Compare(string(c.Path), string(p)) })
 		if found && slices.Equal(v.Aliases, aliases) {
-			return v.Contexts[i].Status
+			return v.Contexts[i]
 		}
 	}
-	return 0
+	return fsm.Context{}
 }
 
 // mustStartOver reports whether the mod_cluster client would remove its whole stored registration before it
 // sends the local one. It does so if it has other aliases, or none of the contexts.
 func mustStartOver(local, stored *fsm.Node) bool {
 	return len(local.VHosts) > 0 && slices.ContainsFunc(stored.VHosts, func(v fsm.VHost) bool {
-		return !slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return statusOf(local, v.Aliases, c.Path) != 0 })
+		return !slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return contextOf(local, v.Aliases, c.Path).Status != 0 })
 	})
 }

@@ -229,6 +229,7 @@ func (u *SessionClient) Close() {
 	for _, c := range u.conns {
 		c.Close()
 	}
+	clear(u.conns)
 }
 
 // sendAndRecord sends one request and records the result. It retries at the next replica if a

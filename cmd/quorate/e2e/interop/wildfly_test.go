@@ -246,6 +246,18 @@ func (w *wildfly) undeploy() {
 	w.waitMarker(".undeployed")
 }
 
+// runCLI runs one command of jboss-cli.
+func (w *wildfly) runCLI(command string) {
+	w.t.Helper()
+	cmd := exec.Command("bash", filepath.Join(w.home, "bin", "jboss-cli.sh"), "--connect",
+		"--controller=127.0.0.1:"+w.ports["management.http"], "--timeout=60000", "--command="+command)
+	cmd.SysProcAttr = childproc.Attributes()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		w.t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
 // reload restarts all services of the server within the same process.
 func (w *wildfly) reload() {
 	w.t.Helper()
@@ -257,12 +269,7 @@ func (w *wildfly) reload() {
 		return strings.Count(string(text), "WFLYSRV0025") // the "server started" message
 	}
 	before := starts()
-	cmd := exec.Command("bash", filepath.Join(w.home, "bin", "jboss-cli.sh"), "--connect",
-		"--controller=127.0.0.1:"+w.ports["management.http"], "--timeout=60000", "--command=:reload")
-	cmd.SysProcAttr = childproc.Attributes()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		w.t.Fatalf("reload: %v\n%s", err, out)
-	}
+	w.runCLI(":reload")
 	e2ekit.WaitFor(w.t, 5*e2ekit.Timeout, "the end of the reload", func() error {
 		if starts() == before {
 			return errors.New("not started again")

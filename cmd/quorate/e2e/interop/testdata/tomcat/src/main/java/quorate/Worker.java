@@ -28,6 +28,7 @@ import org.apache.catalina.Context;
 import org.apache.catalina.Lifecycle;
 import org.apache.catalina.LifecycleListener;
 import org.apache.catalina.connector.Connector;
+import org.apache.catalina.core.StandardContext;
 import org.apache.catalina.startup.Tomcat;
 import org.apache.catalina.valves.LoadBalancerDrainingValve;
 import org.jboss.modcluster.ModClusterService;
@@ -45,6 +46,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "fail-reload /shop", "load 50", "stop", "break /shop" (respond with 500),
  * "repair /shop", "hang" (occupy all request threads), "resume". The answer to each is "done LINE".
+ * For parallel deployment, there are "start-version /shop##2", "fail-version /shop##2" and "stop-version /shop##2".
  */
 public final class Worker {
     static final String ADDRESS = System.getProperty("address", "127.0.0.1");
@@ -134,6 +136,15 @@ public final class Worker {
                     service.remove(context);
                     server.forget(words[1]);
                 }
+                case "start-version" -> {
+                    addVersion(tomcat, words[1], true);
+                    service.start(server.context(words[1]));
+                }
+                case "fail-version" -> addVersion(tomcat, words[1], false);
+                case "stop-version" -> {
+                    service.stop(server.context(words[1]));
+                    server.context(words[1]).tomcat.stop();
+                }
                 case "reload" -> reload(service, server.context(words[1]), route, true);
                 case "fail-reload" -> reload(service, server.context(words[1]), route, false);
                 case "break" -> broken.add(server.context(words[1]).getPath());
@@ -184,6 +195,19 @@ public final class Worker {
     private static void add(Tomcat tomcat, String path) {
         Context context = tomcat.addContext(path.equals("/") ? "" : path, new File(".").getAbsolutePath());
         addApp(context, tomcat.getEngine().getJvmRoute());
+    }
+
+    private static void addVersion(Tomcat tomcat, String name, boolean starts) {
+        Context context = new StandardContext();
+        context.setName(name);
+        context.setPath(name.split("##")[0]);
+        context.setWebappVersion(name.split("##")[1]);
+        context.setDocBase(new File(".").getAbsolutePath());
+        if (starts) {
+            context.addLifecycleListener(new Tomcat.FixContextListener()); // an unconfigured context fails
+        }
+        addApp(context, tomcat.getEngine().getJvmRoute());
+        tomcat.getHost().addChild(context);
     }
 
     private static void addApp(Context context, String route) {

@@ -1,0 +1,207 @@
+//go:build check
+
+package interop
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// versionsScenario observes the only worker of /shop through three replicas.
+type versionsScenario struct {
+	e2ekit.Report
+	c             *e2ekit.Cluster
+	traffic, mcmp []string
+	sessions      []*versionSession
+}
+
+// A versionSession is a session of a running version.
+type versionSession struct {
+	client *e2ekit.SessionClient
+	visits int
+}
+
+func newVersionsScenario(t *testing.T) *versionsScenario {
+	k := &versionsScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t)}
+	k.traffic, k.mcmp = k.c.Addresses()
+	return k
+}
+
+func (k *versionsScenario) messages(replica int, command string) int {
+	return int(k.c.Metric(replica, "quorate_mcmp_messages_total", `command="`+command+`"`))
+}
+
+func (k *versionsScenario) registrations() (sum int) {
+	for i := range k.c.Replicas {
+		sum += k.messages(i, "CONFIG")
+	}
+	return sum
+}
+
+// repeatFor calls f with one replica after the other until the given number of status intervals has passed.
+func (k *versionsScenario) repeatFor(intervals, witness int, f func(replica int)) {
+	k.T.Helper()
+	end, calls := k.messages(witness, "STATUS")+intervals, 0
+	e2ekit.WaitFor(k.T, 2*e2ekit.Timeout, "the worker's STATUS messages", func() error {
+		f(calls % len(k.traffic))
+		calls++
+		if k.messages(witness, "STATUS") < end {
+			return errors.New("too few")
+		}
+		return nil
+	})
+}
+
+func (k *versionsScenario) startSession() {
+	client := e2ekit.NewSessionClient()
+	k.T.Cleanup(client.Close)
+	k.sessions = append(k.sessions, &versionSession{client: client})
+	k.visitSessions(0)
+}
+
+func (k *versionsScenario) visitSessions(replica int) {
+	for _, s := range k.sessions {
+		s.visits++
+		response, _, err := s.client.Do(k.traffic[replica], e2ekit.Visit{Method: http.MethodGet, Path: "/shop/session"})
+		if _, visits := response.Session(); err != nil || visits != s.visits {
+			k.T.Fatalf("visit %d of a session: status %d, %v: %s", s.visits, response.Status, err, response.Body)
+		}
+	}
+}
+
+// checkServed checks through one replica that the sessions continue, that new visitors are refused for at most two
+// status intervals, and that the worker stops registering.
+func (k *versionsScenario) checkServed(step string, witness int, act func()) {
+	act()
+	requests := 0
+	var first, last time.Time
+	refusedIn := map[int]bool{} // by the number of the status interval
+	k.repeatFor(6, witness, func(int) {
+		k.visitSessions(witness)
+		requests += len(k.sessions)
+		status, _, _ := e2ekit.Get(k.traffic[witness], "/shop/", "")
+		if status != http.StatusOK {
+			refusedIn[k.messages(witness, "STATUS")], last = true, time.Now()
+			if first.IsZero() {
+				first = last
+			}
+		}
+	})
+	k.c.AwaitHealthy(0, 1, 2)
+	k.Add(step, "%d requests of sessions, none failed; new visitors refused for %s", requests, textfmt.Seconds(last.Sub(first)))
+	if len(refusedIn) > 2 {
+		k.T.Errorf("%s: new visitors were refused in %d status intervals", step, len(refusedIn))
+	}
+	k.checkStays(step, http.StatusOK)
+}
+
+// checkStays checks that all replicas keep responding with one status, and that the worker does not register.
+func (k *versionsScenario) checkStays(step string, want int) {
+	before := k.registrations()
+	k.repeatFor(1, 0, func(int) {})
+	k.repeatFor(3, 0, func(replica int) {
+		k.visitSessions(replica)
+		status, _, err := e2ekit.Get(k.traffic[replica], "/shop/", "")
+		if status != want {
+			k.T.Fatalf("%s: status %d, %v; want %d", step, status, err, want)
+		}
+	})
+	if more := k.registrations() - before; more != 0 {
+		k.T.Errorf("%s: %d further registrations", step, more)
+	}
+}
+
+// checkReboot keeps a replica down until the worker has noticed that.
+func (k *versionsScenario) checkReboot(replica int) {
+	witness := (replica + 1) % 3
+	k.c.KillReplica(replica)
+	for _, s := range k.sessions {
+		s.client.Close() // only its connections
+	}
+	k.repeatFor(3, witness, func(int) { k.visitSessions(witness) })
+	k.checkServed("  reboot of "+k.c.Replicas[replica].Name, witness, func() {
+		k.c.StartReplica(replica)
+		e2ekit.WaitFor(k.T, e2ekit.Timeout, "the replica to start", func() error {
+			k.visitSessions(witness)
+			return k.c.CheckReady(replica)
+		})
+	})
+}
+
+// checkUndeployed checks that no replica has /shop on the worker, now or later.
+func (k *versionsScenario) checkUndeployed(route string) {
+	k.checkStays("undeployment", http.StatusNotFound)
+	for i, r := range k.c.Replicas {
+		if hasContext(k.c.WorkerAt(i, route), "/shop", "") {
+			k.T.Errorf("%s still has /shop", r.Name)
+		}
+	}
+	k.Add("undeployment", "stays in effect, without a registration")
+}
+
+func TestCheckParallelDeployment(t *testing.T) {
+	t.Parallel() // safe in parallel: counts status intervals
+	k := newVersionsScenario(t)
+	defer k.Print()
+	w := startTomcatWith(t, buildTomcat(t), "versions", "/api", k.mcmp)
+	waitUsable(k.c, w.route, "/api")
+	w.Do("start-version /shop##1")
+	waitUsable(k.c, w.route, "/shop")
+	k.startSession()
+	step := func(command string, rebooted int) {
+		k.checkServed(command, rebooted, func() { w.Do(command) })
+		k.startSession()
+		k.checkReboot(rebooted)
+	}
+	step("start-version /shop##2", 0)
+	step("fail-version /shop##3", 1)
+	k.sessions = k.sessions[1:]
+	step("stop-version /shop##1", 2)
+	step("undeploy /shop##1", 0)
+	step("undeploy /shop##3", 1) // only the undeployment that leaves one version causes a REMOVE-APP
+	k.sessions = nil
+	w.Do("undeploy /shop##2")
+	k.checkUndeployed(w.route)
+}
+
+func TestCheckShutdownDuringAConfirmation(t *testing.T) {
+	t.Parallel() // safe in parallel: measures no timings
+	k := newVersionsScenario(t)
+	defer k.Print()
+	classes := buildTomcat(t)
+	startTomcat(t, classes, "stays", k.mcmp)
+	w := startTomcat(t, classes, "versions", k.mcmp)
+	waitUsable(k.c, "stays", "/shop")
+	waitUsable(k.c, w.route, "/shop")
+	w.Do("start-version /shop##2")
+	users := e2ekit.StartCrowd(t, k.traffic, 12, 100, shopVisits)
+	users.WaitUsed(t, w.route, true)
+	w.Do("undeploy /shop")
+	k.repeatFor(2, 0, func(int) {}) // one STATUS of each worker
+	must(t, w.Stop())
+	users.WaitRequests(t, 100)
+	k.AddStats("undeploy the old version, and shut down", users.Stop(), false)
+}
+
+func TestCheckWildFlyStopsStayInEffect(t *testing.T) {
+	t.Parallel() // safe in parallel: counts status intervals
+	k := newVersionsScenario(t)
+	defer k.Print()
+	home := unpackWildFly(t)
+	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	w := startWildFly(t, home, "wf", "ajp", k.mcmp, nil, "-DstatusInterval=2")
+	waitUsable(k.c, "wf", "/shop")
+	const proxy, shop = "/subsystem=modcluster/proxy=default", "(virtualhost=default-host,context=/shop)"
+	w.runCLI(proxy + ":stop-context" + shop)
+	k.checkStays(":stop-context", http.StatusServiceUnavailable)
+	k.Add(":stop-context", "stays in effect, without a registration")
+	w.runCLI(proxy + ":enable-context" + shop)
+	waitUsable(k.c, "wf", "/shop")
+	w.undeploy()
+	k.checkUndeployed("wf")
+}

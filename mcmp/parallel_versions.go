@@ -1,0 +1,119 @@
+package mcmp
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/localstate"
+)
+
+// Tomcat can have several versions of an application at one path, but MCMP names only the path. The mod_cluster
+// client stops the only version with DISABLE-APP first. Without that, two messages can concern one of several:
+//
+//   - REMOVE-APP follows an undeployment that leaves one version, which may or may not run.
+//   - A registration has a STOP-APP for each version that does not run, if INFO shows the path as enabled or omits
+//     it. It has an ENABLE-APP for each version that runs, unless INFO shows the path as enabled.
+//
+// Another registration shows what still runs; see confirmations.go.
+
+// The schema versions that fsm.RequestRegistration and fsm.Command.SetForOneVersion require.
+const (
+	registrationRequestSchema = 5
+	oneVersionSchema          = 8
+)
+
+// A contextName identifies a context of a worker.
+type contextName struct {
+	alias string // the first one of its virtual host
+	path  fsm.Path
+}
+
+// contextNamedBy returns the context of n that c names, or nil. The node can be nil.
+func contextNamedBy(c fsm.Command, n *fsm.Node) (contextName, *fsm.Context) {
+	if n == nil || c.Whole || len(c.Contexts) != 1 || len(c.Aliases) == 0 {
+		return contextName{}, nil
+	}
+	for _, v := range n.VHosts {
+		if (believedContext{aliases: v.Aliases}).hasAlias(c.Aliases[0]) {
+			return contextName{v.Aliases[0], c.Contexts[0]}, n.Context(v.Aliases[0], c.Contexts[0])
+		}
+	}
+	return contextName{}, nil
+}
+
+// mayRun reports whether c, which can be nil, is enabled or has only an unconfirmed stop.
+func mayRun(c *fsm.Context) bool { return c != nil && (c.Status == fsm.Enabled || c.Unconfirmed != 0) }
+
+// handleVersionedApp is like handleApp, but allows for parallel versions.
+func (s *Server) handleVersionedApp(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
+	switch {
+	case x.from == nil || x.isLate || s.checkSender(x, c.Op, s.cfg.Local()) != nil:
+		return s.handleApp(ctx, x, c)
+	case c.Op == fsm.OpRemove && !x.isEarlyRemoval(c.Op):
+		return s.handleRemoval(ctx, x, c)
+	case x.versions().inventory != nil:
+		return s.handleInventoryItem(ctx, x, c)
+	}
+	return s.handleApp(ctx, x, c)
+}
+
+// handleRemoval replaces the REMOVE-APP of a context that has not been stopped with a request to register again.
+// That registration stops or removes the context if no version runs.
+func (s *Server) handleRemoval(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
+	_, named := contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
+	if !mayRun(named) {
+		return s.handleApp(ctx, x, c)
+	}
+	st, rep := s.readState(ctx) // the STOP-APP may have reached only another replica
+	if rep.stale {
+		st = s.cfg.Local()
+	}
+	n := localstate.Live(st, c.Route)
+	_, named = contextNamedBy(c, n)
+	if !mayRun(named) || !s.canConfirm(x, n) || st.Schema() < registrationRequestSchema {
+		return s.handleApp(ctx, x, c)
+	}
+	x.setVersions(func(v *versionDialog) { v.hasRemovedVersion = true })
+	return rep, s.requestConfirmation(ctx, x, n)
+}
+
+// canConfirm reports whether the sender is the worker n, and would compare its contexts with INFO after a rejected
+// STATUS. A script that only copies the User-Agent of the mod_cluster client would not.
+func (s *Server) canConfirm(x *sender, n *fsm.Node) bool {
+	isWorker := isAtSource(n, x.source) || !x.from.first
+	return isWorker && !n.New && !n.Config.Fixed && !s.registrations.get(x.route).skippedInfo
+}
+
+// handleInventoryItem handles an *-APP message between the CONFIG and the STATUS of a registration.
+func (s *Server) handleInventoryItem(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
+	inventory := x.versions().inventory
+	name, named := contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
+	switch {
+	case c.Op == fsm.OpStop && mayRun(named) && inventory.running[name]:
+		return reply{stale: x.from.infoStale}, nil
+	case c.Op == fsm.OpStop && mayRun(named) && s.cfg.State().Schema() >= oneVersionSchema:
+		c.SetForOneVersion()
+		inventory.hasStoppedVersion = true
+	case c.Op == fsm.OpEnable && named != nil && !mayRun(named) && inventory.confirmation.wasEnabled[name]:
+		x.believeEnabled(name, inventory.confirmation.checked)
+		return reply{stale: x.from.infoStale}, nil
+	}
+	rep, err := s.handleApp(ctx, x, c)
+	if err == nil && c.Op == fsm.OpEnable {
+		name, _ = contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
+		inventory.running[name] = true
+	}
+	return rep, err
+}
+
+// believeEnabled restores what the sender believed about a context before a confirmation.
+func (x *sender) believeEnabled(name contextName, checked int64) {
+	x.contexts, x.checked = slices.Clone(x.contexts), checked
+	for i, c := range x.contexts {
+		if c.path == name.path && c.hasAlias(name.alias) {
+			x.contexts[i].status = fsm.Enabled
+		}
+	}
+	x.from.engines[x.route] = x.engine
+}

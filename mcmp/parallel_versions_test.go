@@ -1,0 +1,232 @@
+package mcmp
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// startTomcat starts a cluster, and a worker that registers with each of its replicas.
+func (w *world) startTomcat(replicas int) *instance {
+	log := w.newLog()
+	for range replicas {
+		w.addReplica(log)
+	}
+	x := w.addInstance("w1", "10.0.0.1", w.replicas...)
+	x.idleVersions = map[fsm.Path]bool{}
+	x.start()
+	return x
+}
+
+func forEachClusterSize(t *testing.T, test func(*world, *instance)) {
+	for _, size := range []int{1, 2, 3, 5} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) { runWorld(t, func(w *world) { test(w, w.startTomcat(size)) }) })
+	}
+}
+
+func (l *link) fail() { l.isOK, l.conn = false, nil }
+
+func (x *instance) undeployVersion(p fsm.Path) { x.broadcast("REMOVE-APP", "/", appFields(p)) }
+
+func (w *world) runScript(method string, p fsm.Path) {
+	deliver(w.replicas[len(w.replicas)-1].Server, nil, "10.0.0.9", method, "/", "JVMRoute=w1"+appFields(p))
+}
+
+// notDeployed is the effective status of a context that the worker does not have.
+const notDeployed fsm.Effective = 0
+
+func (w *world) wantEffective(p fsm.Path, want ...fsm.Effective) {
+	w.t.Helper()
+	for _, r := range w.replicas {
+		n, got := w.tableOf(r).Record("w1"), notDeployed
+		if c := n.Context("", p); c != nil {
+			got = n.Effective(c)
+		}
+		if !slices.Contains(want, got) {
+			w.t.Fatalf("%s is %v at %s, want %v", p, got, r.cfg.Name, want)
+		}
+	}
+}
+
+// wantInIntervals checks the status of a context after each of the next status intervals.
+func (w *world) wantInIntervals(p fsm.Path, want ...fsm.Effective) {
+	w.t.Helper()
+	for _, status := range want {
+		w.passInterval()
+		w.wantEffective(p, status)
+	}
+}
+
+// wantSettled checks that a context keeps its status, and how many messages have been rejected in the end.
+func (x *instance) wantSettled(p fsm.Path, want fsm.Effective, errors int) {
+	x.w.t.Helper()
+	x.w.wantInIntervals(p, want, want, want, want)
+	if x.errors != errors {
+		x.w.t.Fatalf("%d messages were rejected, want %d", x.errors, errors)
+	}
+}
+
+func TestUndeployedVersionLeavesTheOtherInService(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
+
+func TestUndeployedVersionLeavesNoneThatRuns(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.contexts["/a"] = fsm.Stopped
+		x.undeployVersion("/a")
+		w.wantInIntervals("/a", fsm.EffEnabled, fsm.EffDisabled)
+		x.wantSettled("/a", fsm.EffStopped, 2)
+
+		delete(x.contexts, "/b")
+		x.undeployVersion("/b")
+		w.passInterval()
+		x.wantSettled("/b", notDeployed, 2+len(x.links)) // a removal before CONFIG raises a doubt
+	})
+}
+
+func TestRegistrationBesideAnIdleVersionKeepsTheSessions(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.idleVersions["/a"] = true
+		for i, l := range x.links {
+			l.fail()
+			w.wantInIntervals("/a", fsm.EffDisabled)
+			x.wantSettled("/a", fsm.EffEnabled, i+1)
+		}
+	})
+}
+
+func TestFirstRegistrationWithAnIdleVersionNeedsNoConfirmation(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.shutDown()
+		x.idleVersions["/a"] = true
+		x.start()
+		x.wantSettled("/a", fsm.EffEnabled, 0)
+	})
+}
+
+func TestParallelVersionsWithoutQuorum(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		w.setCut(w.replicas[0], true)
+		x.undeployVersion("/a")
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+		x.idleVersions["/a"] = true
+		x.links[0].fail()
+		w.wantInIntervals("/a", fsm.EffDisabled)
+		x.wantSettled("/a", fsm.EffEnabled, 2)
+	})
+}
+
+func TestConfirmationOutlastsTheReplicaThatRequestedIt(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.idleVersions["/a"] = true
+		x.links[2].fail()
+		w.passInterval()
+		x.links = x.links[1:]
+		w.passInterval()
+		x.wantSettled("/a", fsm.EffEnabled, 2)
+	})
+}
+
+func TestDeliberateStopsNeedNoConfirmation(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.stop("/a")
+		x.contexts["/a"] = fsm.Enabled // as after :stop-context
+		x.wantSettled("/a", fsm.EffStopped, 0)
+		x.undeploy("/b")
+		x.wantSettled("/b", notDeployed, 0)
+		for method, want := range map[string]fsm.Effective{"STOP-APP": fsm.EffStopped, "REMOVE-APP": notDeployed} {
+			x.deploy("/b")
+			w.runScript(method, "/b")
+			x.wantSettled("/b", want, 0)
+		}
+	})
+}
+
+func TestScriptWithTheClientsUserAgentRemovesAtOnce(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		s := w.replicas[0].Server
+		deliver(s, newSilentConn(s), "10.0.0.9", "REMOVE-APP", "/", "JVMRoute=w1"+appFields("/a"))
+		w.wantEffective("/a", notDeployed)
+	})
+}
+
+func TestConfirmationKeepsTheChangesOfAScript(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		w.runScript("DISABLE-APP", "/b")
+		x.undeployVersion("/a")
+		x.wantSettled("/b", fsm.EffDisabled, 1)
+		x.undeployVersion("/a")
+		w.runScript("STOP-APP", "/a")
+		x.wantSettled("/a", fsm.EffStopped, 2)
+		w.wantEffective("/b", fsm.EffDisabled)
+
+		x.links[0].fail() // an ordinary registration undoes them
+		x.wantSettled("/b", fsm.EffEnabled, 2)
+
+		x.idleVersions["/a"] = true
+		x.links[0].fail()
+		w.passInterval()
+		w.runScript("STOP-APP", "/a")
+		x.wantSettled("/a", fsm.EffStopped, 3)
+	})
+}
+
+func TestContextThatStartsDuringAConfirmationIsEnabled(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.stop("/b")
+		x.undeployVersion("/a")
+		w.passInterval()
+		x.deploy("/b")
+		x.wantSettled("/b", fsm.EffEnabled, 1)
+	})
+}
+
+func TestStopDuringAConfirmationAppliesAtOnce(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.undeployVersion("/a")
+		w.passInterval()
+		x.stop("/a")
+		w.wantEffective("/a", fsm.EffStopped)
+	})
+}
+
+func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
+	forEachSequence(t, func(w *world, random *rand.Rand) {
+		x := w.startTomcat(pick(random, 1, 2, 3, 5))
+		paths := []fsm.Path{"/a", "/b"}
+		for range 30 {
+			p, l := pick(random, paths...), pick(random, x.links...)
+			pick(random, w.passInterval, w.passInterval, l.fail, x.reconnect,
+				func() { x.deploy(p) },
+				func() { x.idleVersions[p] = true },
+				func() { w.setCut(w.replicas[0], random.IntN(3) == 0) },
+				func() {
+					x.idleVersions[p] = false
+					x.undeployVersion(p)
+				},
+			)()
+			for _, p := range paths {
+				w.wantEffective(p, fsm.EffEnabled, fsm.EffDisabled)
+			}
+		}
+		w.setCut(w.replicas[0], false)
+		w.locked(w.replicas[0].catchUp)
+		for range 5 {
+			w.passInterval()
+		}
+		for _, p := range paths {
+			x.wantSettled(p, fsm.EffEnabled, x.errors)
+		}
+	})
+}
