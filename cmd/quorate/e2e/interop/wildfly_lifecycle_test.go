@@ -9,8 +9,8 @@ package interop
 // When WildFly stops its services, it first suspends itself and sends STOP-APP. It then undeploys
 // and sends DISABLE-APP, which routes its sessions to it again until the next STOP-APP. WildFly
 // refuses those requests. A load balancer cannot avoid this, so these refusals are counted
-// separately. Their number does not depend on the quorum, but on the sessions that have not failed
-// over between the two messages, and so on the order in which WildFly undeploys its applications.
+// separately. They affect the sessions that have not failed over between the two messages. That time
+// depends on the order of the undeployments, and is shorter if fewer replicas respond.
 type wildflyScenario struct {
 	serverScenario
 	home string
