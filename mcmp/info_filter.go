@@ -20,27 +20,30 @@ const workerAgent = "ClusterListener/"
 // that was omitted, the CONFIG is rejected once and its source address is recorded, so the next
 // INFO reply includes that worker.
 type infoFilter struct {
+	maxUnfiltered int // guarded by mu
+
 	mu      sync.Mutex
 	learned map[string][]fsm.JVMRoute // routes of rejected CONFIGs, by source address; guarded by mu
 	partial map[string]time.Time      // when each address got its last INFO reply, if that was filtered; guarded by mu
 }
 
-// maxUnfilteredWorkers is the largest number of workers that an unknown address receives in full.
-// Every new worker has such an address, so the total size of these replies grows quadratically.
+// maxUnfilteredWorkers is the largest number of workers that every worker receives in full. The total
+// size of these replies grows quadratically.
 const maxUnfilteredWorkers = 1000
 
 func newInfoFilter() *infoFilter {
-	return &infoFilter{learned: map[string][]fsm.JVMRoute{}, partial: map[string]time.Time{}}
+	return &infoFilter{maxUnfiltered: maxUnfilteredWorkers, learned: map[string][]fsm.JVMRoute{}, partial: map[string]time.Time{}}
 }
 
-// nodesFor returns the nodes associated with source. If there are none and the cluster is small, it
-// returns all nodes, which saves a worker that has moved to that address one rejected CONFIG.
-func (h *infoFilter) nodesFor(source string, st *fsm.State) []*fsm.Node {
+// nodesFor returns the nodes associated with source. If the cluster is small, it returns all nodes,
+// which saves a worker that has moved to that address one rejected CONFIG.
+func (h *infoFilter) nodesFor(source string, st *fsm.State) (nodes []*fsm.Node) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	nodes := st.NodesFrom(source, h.learned[source]...)
-	if len(nodes) == 0 && st.WorkerCount() <= maxUnfilteredWorkers {
+	if st.WorkerCount() <= h.maxUnfiltered {
 		nodes = liveNodes(st)
+	} else {
+		nodes = st.NodesFrom(source, h.learned[source]...)
 	}
 	if len(nodes) == st.WorkerCount() {
 		delete(h.partial, source)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // dialFrom connects from the given loopback address.
@@ -38,10 +40,31 @@ func configAt(route, host string) string {
 	return fmt.Sprintf("JVMRoute=%s&Host=%s&Port=8080&Type=http", route, host)
 }
 
+// newFilteringServer returns a server that treats every cluster as large.
+func newFilteringServer(t *testing.T) *testServer {
+	r := newTestServer(t, nil)
+	r.server.infoFilter.mu.Lock()
+	defer r.server.infoFilter.mu.Unlock()
+	r.server.infoFilter.maxUnfiltered = 0
+	return r
+}
+
+func TestWorkerAtAnothersAddressRegistersAtItsFirstAttempt(t *testing.T) {
+	r := newTestServer(t, func(_ *testServer, c *Config) { c.Gone = func(fsm.JVMRoute) bool { return true } })
+	r.dialFrom(t, "127.0.0.2").roundTrip("CONFIG", "/", configAt("w2", "127.0.0.2"))
+	r.dialFrom(t, "127.0.0.3").roundTrip("CONFIG", "/", configAt("w3", "127.0.0.3"))
+	moved := r.dialFrom(t, "127.0.0.2")
+	listed := workersIn(moved.roundTrip("INFO", "/", ""))
+	reply := moved.roundTrip("CONFIG", "/", configAt("w3", "127.0.0.2"))
+	if listed != "w2 w3" || reply.status != 200 {
+		t.Errorf("INFO lists %q, and CONFIG returns %v", listed, reply)
+	}
+}
+
 // A registering worker's INFO lists only the workers at its address. All other senders get the full
 // list.
 func TestInfoForOneWorker(t *testing.T) {
-	r := newTestServer(t, nil)
+	r := newFilteringServer(t)
 	for _, at := range []string{"2", "3", "4"} {
 		if a := r.dialFrom(t, "127.0.0."+at).roundTrip("CONFIG", "/", configAt("w"+at, "127.0.0."+at)); a.status != 200 {
 			t.Fatal(a)
@@ -60,7 +83,7 @@ func TestInfoForOneWorker(t *testing.T) {
 	if a := r.dialFrom(t, "127.0.0.4").roundTrip("INFO", "/", ""); workersIn(a) != "w4 outside" {
 		t.Errorf("two workers on one machine are told of %q", workersIn(a))
 	}
-	if a := r.dialFrom(t, "127.0.0.5").roundTrip("INFO", "/", ""); workersIn(a) != all {
+	if a := r.dialFrom(t, "127.0.0.5").roundTrip("INFO", "/", ""); workersIn(a) != "" {
 		t.Errorf("a worker on a new machine is told of %q", workersIn(a))
 	}
 	person := r.dialFrom(t, "127.0.0.3")
@@ -73,7 +96,7 @@ func TestInfoForOneWorker(t *testing.T) {
 // A worker that was omitted from its INFO reply is rejected once, because it would otherwise not
 // remove the contexts that it no longer has.
 func TestOmittedWorkerAppearsInNextInfo(t *testing.T) {
-	r := newTestServer(t, nil)
+	r := newFilteringServer(t)
 	r.dialFrom(t, "127.0.0.2").roundTrip("CONFIG", "/", configAt("w2", "127.0.0.2"))
 	r.dialFrom(t, "127.0.0.3").roundTrip("CONFIG", "/", configAt("w3", "127.0.0.3"))
 
@@ -96,7 +119,7 @@ func TestOmittedWorkerAppearsInNextInfo(t *testing.T) {
 // A manually sent CONFIG is not rejected because of the filtered INFO reply to a worker on the same
 // host.
 func TestManualConfigIgnoresInfoFilter(t *testing.T) {
-	r := newTestServer(t, nil)
+	r := newFilteringServer(t)
 	r.dialFrom(t, "127.0.0.2").roundTrip("CONFIG", "/", configAt("w2", "127.0.0.2"))
 	r.dialFrom(t, "127.0.0.3").roundTrip("CONFIG", "/", configAt("w3", "127.0.0.3"))
 	if a := r.dialFrom(t, "127.0.0.2").roundTrip("INFO", "/", ""); workersIn(a) != "w2" {

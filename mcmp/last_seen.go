@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
 	"github.com/quorate/quorate/internal/base/maputil"
+	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
 // Heard records when a replica last received a STATUS or CONFIG from a worker. Replicas exchange
@@ -18,6 +19,9 @@ import (
 type Heard struct {
 	Ago    time.Duration
 	Period time.Duration // estimated STATUS interval; 10 s until two STATUS messages have arrived
+
+	IsConfig bool // the last message was a CONFIG
+	Cadence  restartgate.Cadence
 }
 
 // Silent reports whether the worker has sent nothing for 1.5 times its period. Another worker can
@@ -44,6 +48,11 @@ type statusTimes struct {
 	last   time.Time     // the last STATUS or accepted CONFIG
 	status time.Time     // the last STATUS; zero before the first
 	period time.Duration // moving average of the STATUS interval; 0 if unknown
+
+	isConfig  bool // the last message was a CONFIG
+	hasHungUp bool // the connection of the last message has ended
+	hasLoad   bool // a STATUS has succeeded since the last CONFIG
+	cadence   restartgate.Cadence
 }
 
 // An addressClaim is the address in a worker's latest CONFIG. It lasts until the worker's next
@@ -65,7 +74,8 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.routes[r]
-	s.last = now
+	s.last, s.isConfig, s.hasHungUp = now, !status, false
+	s.hasLoad = s.hasLoad && status
 	if status {
 		const copies = 500 * time.Millisecond
 		if d := now.Sub(s.status); !s.status.IsZero() && d > copies {
@@ -77,6 +87,40 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 		delete(h.claims, r)
 	}
 	h.routes[r] = s
+}
+
+// recordCadence records a successful STATUS of a worker, or else of a script.
+func (h *lastSeenTracker) recordCadence(r fsm.JVMRoute, isWorker bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s, ok := h.routes[r]
+	switch {
+	case !ok:
+		return
+	case isWorker && (s.hasLoad || s.cadence == restartgate.Periodic):
+		s.cadence = restartgate.Periodic
+	case !isWorker && !s.hasLoad:
+		s.cadence = restartgate.Once
+	default:
+		s.cadence = restartgate.Unknown
+	}
+	s.hasLoad = true
+	h.routes[r] = s
+}
+
+func (h *lastSeenTracker) recordHangUp(r fsm.JVMRoute) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s, ok := h.routes[r]; ok {
+		s.hasHungUp = true
+		h.routes[r] = s
+	}
+}
+
+func (h *lastSeenTracker) hasHungUp(r fsm.JVMRoute) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.routes[r].hasHungUp
 }
 
 // forget deletes the times of a worker that is not registered, so that its downtime does not count as a
@@ -145,7 +189,7 @@ func (h *lastSeenTracker) list(now time.Time) map[fsm.JVMRoute]Heard {
 }
 
 func (s statusTimes) toHeard(now time.Time) Heard {
-	return Heard{Ago: now.Sub(s.last), Period: cmp.Or(s.period, defaultPeriod)}
+	return Heard{Ago: now.Sub(s.last), Period: cmp.Or(s.period, defaultPeriod), IsConfig: s.isConfig, Cadence: s.cadence}
 }
 
 // forRoute returns when the route was last seen. A route that was never seen is treated as last

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
 func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
@@ -123,5 +124,29 @@ func TestRegisteringAgainResetsStatusPeriod(t *testing.T) {
 	r.register(t, "w1", 8080)
 	if h, _ := r.server.HeardFrom("w1"); h.Period != defaultPeriod {
 		t.Errorf("got a period of %s, want %s", h.Period, defaultPeriod)
+	}
+}
+
+func TestCadenceFollowsTheSenderAndItsMessages(t *testing.T) {
+	// C is a CONFIG, w the STATUS of a worker, and s that of a script.
+	for messages, want := range map[string]restartgate.Cadence{
+		"Cs":    restartgate.Once,
+		"CsCs":  restartgate.Once,
+		"Css":   restartgate.Unknown,
+		"Cw":    restartgate.Unknown,
+		"Cww":   restartgate.Periodic,
+		"CwwCw": restartgate.Periodic,
+		"CwwCs": restartgate.Once,
+	} {
+		h := newLastSeenTracker(time.Now())
+		for _, m := range messages {
+			h.recordMessage("w1", m != 'C', time.Now())
+			if m != 'C' {
+				h.recordCadence("w1", m == 'w')
+			}
+		}
+		if got := h.forRoute("w1", time.Now()).Cadence; got != want {
+			t.Errorf("%s: got %d, want %d", messages, got, want)
+		}
 	}
 }

@@ -118,7 +118,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 // isGoneFor reports whether the worker at the given source may replace a holder.
 //
 // An instance that was itself replaced during a partition needs more than a short silence, because its
-// replacement may still be waiting for a replica that was cut off.
+// replacement may still be waiting for a replica that was cut off. Such a replacement keeps its connection open.
 func (s *Server) isGoneFor(source string, holder *fsm.Node) bool {
 	if !s.cfg.Gone(holder.Route) {
 		return false
@@ -128,8 +128,21 @@ func (s *Server) isGoneFor(source string, holder *fsm.Node) bool {
 	if !wasReplaced || !localstate.SameInstance(holder, localstate.Live(s.cfg.Local(), holder.Route)) {
 		return true
 	}
+	if s.lastSeen.hasHungUp(holder.Route) {
+		return true
+	}
 	heard := s.lastSeen.forRoute(holder.Route, time.Now())
 	return heard.Ago > registrationPeriods*max(heard.Period, defaultPeriod) || !s.checkWorker(context.Background(), holder)
+}
+
+// recordHangUp notes the end of a connection for the holders that have last used it.
+func (s *Server) recordHangUp(c *conn) {
+	for r, e := range c.engines {
+		holder := localstate.Live(s.cfg.Local(), r)
+		if holder != nil && localstate.SameInstance(e.node, holder) && s.registrations.lastBelief(r, holder.Source).conn == c.number {
+			s.lastSeen.recordHangUp(r)
+		}
+	}
 }
 
 // recordSuccess updates what the sender believes after c has succeeded, and has resulted in the state st.
@@ -145,6 +158,9 @@ func (s *Server) recordSuccess(x *sender, c fsm.Command, st *fsm.State, isConfir
 	}
 	if c.Op == fsm.OpConfig && !isOwnConfig { // another instance has just taken the route
 		x.node = &fsm.Node{Route: c.Route, Config: *c.Config}
+	}
+	if c.Op == fsm.OpStatus {
+		s.lastSeen.recordCadence(c.Route, x.isWorker)
 	}
 	if !x.isWorker || x.node == nil {
 		return

@@ -328,3 +328,25 @@ func TestWorkerIsAtItsHostAndAtItsSource(t *testing.T) {
 		}
 	}
 }
+
+func TestFormerInstanceDoesNotWaitForAHolderThatHasHungUp(t *testing.T) {
+	for _, closed := range []uint64{1, 2} {
+		r := newStubReplica(t, configB)
+		r.isGone = true
+		holder, e := r.stored.Node("w1"), senderAfter(t, configB).engine
+		e.conn = 2
+		r.lastSeen.recordMessage("w1", true, time.Now())
+		r.registrations.setBelief("w1", hostA, senderAfter(t, configA).belief)
+		r.registrations.setBelief("w1", holder.Source, e.belief)
+		c := &conn{number: closed}
+		c.engines = map[fsm.JVMRoute]engine{"w1": e}
+		r.recordHangUp(c)
+		if got := r.isGoneFor(hostA, holder); got != (closed == e.conn) {
+			t.Errorf("after the end of connection %d of 2: got %t", closed, got)
+		}
+		r.lastSeen.recordMessage("w1", true, time.Now())
+		if r.isGoneFor(hostA, holder) {
+			t.Error("a holder that has reconnected is gone")
+		}
+	}
+}

@@ -292,6 +292,7 @@ func (s *Server) startConn(ctx context.Context, l Listener, nc net.Conn, conns *
 		return
 	}
 	conns.Go(func() {
+		defer s.recordHangUp(c)
 		defer s.closeConn(c)
 		c.serve(ctx)
 	})

@@ -57,6 +57,9 @@ func (p *Proxy) checkWith(ctx context.Context, r fsm.JVMRoute, check func(*healt
 	return nil
 }
 
+// HealthOf returns the health state of a node of the routing table.
+func (p *Proxy) HealthOf(n *route.Node) *health.Worker { return p.workers.target(n).health }
+
 // CheckAddress probes an ajp, http or https address without recording the result.
 func (p *Proxy) CheckAddress(ctx context.Context, scheme, host string, port int) error {
 	return p.workers.health.CheckAddress(ctx, scheme, host, port)

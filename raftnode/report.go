@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 )
 
@@ -28,6 +29,8 @@ type Report struct {
 	Shared        map[string]string `json:"shared,omitempty"`         // the `shared` settings in this replica's configuration file
 
 	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // how long each worker in Unreachable has been unreachable
+
+	Deaths []restartgate.Death `json:"deaths,omitempty"` // the workers in Unreachable that have been seen dead
 
 	// Obstacles lists the workers that are silent or deny all requests. It is nil in the reports of release
 	// 0.5.0 and earlier, and otherwise at least empty.
@@ -217,6 +220,10 @@ type Heard struct {
 	Route  fsm.JVMRoute `json:"route"`
 	Age    int64        `json:"age_ms"`
 	Period int64        `json:"period_ms"` // interval between the last two messages; 0 if unknown
+
+	// Release 0.6.0 and earlier report neither of these.
+	IsConfig bool                `json:"is_config,omitempty"` // the last message was a CONFIG
+	Cadence  restartgate.Cadence `json:"cadence,omitempty"`
 }
 
 // A Hint is a replica discovered by gossip. It supplies an address and does not imply membership.

@@ -3,8 +3,8 @@
 //
 // A refused connection or a failed probe marks a worker as suspect, and a successful probe clears
 // the mark. A response to a client request also clears it, unless the worker is suspect because of
-// an unhealthy response to a probe. A worker that sends STATUS messages and then refuses a connection
-// must also send STATUS again; see restartGate.
+// an unhealthy response to a probe. A registered worker that has refused a connection
+// must also send STATUS again; see package restartgate.
 //
 // A worker that accepts connections but responds late to probes is marked as slow and stays in
 // service. It becomes suspect only after it has responded to nothing for the duration of the

@@ -6,53 +6,61 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
-// maxStatusWait is how long a restarted worker stays out of service without sending STATUS. It is
-// three times the default STATUS interval of the mod_cluster client.
-const maxStatusWait = 30 * time.Second
-
 // ErrAwaitingStatus is the error of a restarted worker that this replica reaches, but does not use yet.
-var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but has not sent STATUS since it refused one, so it may still be starting"}
+var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but has not sent STATUS since it refused one, " +
+	"so it may still be starting, or another server has its address; it receives no requests until it sends STATUS"}
 
-// restartGate keeps a restarted worker out of service until it sends STATUS. JBoss AS and WildFly
-// open their connector before they deploy applications, and respond with 404 in between. After a
-// crash, the applications of the previous process are still registered during that time. The
-// mod_cluster client corrects the registration before it sends its first STATUS.
-//
-// The gate is guarded by Worker.mu.
-type restartGate struct {
-	sendsStatus bool      // the worker has sent STATUS to this replica while it was reachable
-	closed      bool      // the worker has refused a connection since its last STATUS
-	reopened    time.Time // the first response since the last refused connection
-}
+// errSeenDead is the error of a worker between AdoptDeath and its next probe.
+var errSeenDead = &AnswerError{problem: "has not sent STATUS since it refused a connection"}
 
-// recordFailure closes the gate if err shows that the worker's process is not listening.
-func (g *restartGate) recordFailure(err error) {
-	if g.sendsStatus && oserr.Is(err, syscall.ECONNREFUSED) {
-		g.closed, g.reopened = true, time.Time{}
+// recordRefusal closes the restart gate if err shows that the worker's process is not listening. A static
+// worker has no gate, because it sends no STATUS. w.mu must be held.
+func (w *Worker) recordRefusal(err error) {
+	if oserr.Is(err, syscall.ECONNREFUSED) && !w.node.Record().Config.Fixed {
+		w.restart.RecordRefusal(w.checker.Now())
 	}
-}
-
-// admit reports whether a worker that responds at the given time may return to service.
-func (g *restartGate) admit(now time.Time) bool {
-	if g.closed && g.reopened.IsZero() {
-		g.reopened = now
-	}
-	g.closed = g.closed && now.Sub(g.reopened) < maxStatusWait
-	return !g.closed
 }
 
 // CheckAfterStatus is Check for a worker that has just sent an MCMP STATUS or PING message.
 func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 	w.mu.Lock()
-	w.restart.closed, w.lastStatus = false, time.Now()
+	w.lastStatus = time.Now()
+	w.restart.RecordStatus(w.checker.Now())
 	w.mu.Unlock()
-	err := w.Check(ctx)
-	if err == nil {
-		w.mu.Lock()
-		w.restart.sendsStatus = true
-		w.mu.Unlock()
+	return w.Check(ctx)
+}
+
+// RecordStatus records what the replicas know about the worker's STATUS messages. If that ends its wait,
+// it is probed immediately.
+func (w *Worker) RecordStatus(s restartgate.Status) {
+	w.mu.Lock()
+	wasClosed := w.restart.IsClosed()
+	w.restart.RecordStatus(s.Last)
+	w.restart.SetCadence(s.Cadence)
+	hasOpened := wasClosed && !w.restart.IsClosed()
+	w.mu.Unlock()
+	if hasOpened {
+		w.RecheckIfSuspect()
 	}
-	return err
+}
+
+// AdoptDeath records that the worker's address has refused a connection of another replica, or of this
+// one before its restart.
+func (w *Worker) AdoptDeath(at time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	hasClosed := w.restart.Adopt(at)
+	if hasClosed {
+		w.markSuspect(errSeenDead)
+	}
+}
+
+// Gate returns a copy of the worker's restart gate.
+func (w *Worker) Gate() *restartgate.Gate {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return new(w.restart)
 }

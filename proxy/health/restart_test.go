@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
 func TestRestartedWorkerWaitsForStatus(t *testing.T) {
@@ -25,12 +27,12 @@ func TestRestartedWorkerWaitsForStatus(t *testing.T) {
 	}{
 		{"no STATUS yet", true, refused, nil, false},
 		{"STATUS", true, refused, func(t *testing.T, w *Worker, _ *time.Time) { status(t, w) }, true},
-		{"wait expired", true, refused, func(_ *testing.T, _ *Worker, now *time.Time) { *now = now.Add(maxStatusWait) }, true},
+		{"wait expired", true, refused, func(_ *testing.T, _ *Worker, now *time.Time) { *now = now.Add(restartgate.MaxWait) }, true},
 		{"second crash restarts the wait", true, refused, func(_ *testing.T, w *Worker, now *time.Time) {
-			*now = now.Add(maxStatusWait)
+			*now = now.Add(restartgate.MaxWait)
 			w.DialFailed(Refused, refused)
 		}, false},
-		{"worker sends no STATUS to this replica", false, refused, nil, true},
+		{"worker has sent no STATUS since this replica started", false, refused, nil, false},
 		{"network failure", true, noRoute, nil, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -43,6 +45,7 @@ func TestRestartedWorkerWaitsForStatus(t *testing.T) {
 			if tc.sendsStatus {
 				status(t, w)
 			}
+			now = now.Add(time.Second)
 			w.DialFailed(Refused, tc.failure)
 			now = now.Add(time.Hour) // the downtime does not count toward the wait
 			w.Check(t.Context())

@@ -52,10 +52,9 @@ func (w *Worker) Retire() {
 // startProbing schedules the first periodic probe, at a random time within one interval. Checker.mu
 // must be held.
 func (w *Worker) startProbing() {
-	if s := w.checker.settings(); s.Probe != "none" {
-		delay := rand.N(s.Interval) + s.Interval/slotsPerInterval // round up, so that the probe does not start immediately
-		w.timer = time.AfterFunc(w.checker.untilSlot(delay), w.probeOnSchedule)
-	}
+	interval := w.checker.settings().Interval
+	delay := rand.N(interval) + interval/slotsPerInterval // round up, so that the probe does not start immediately
+	w.timer = time.AfterFunc(w.checker.untilSlot(delay), w.probeOnSchedule)
 }
 
 // stopProbing cancels the next periodic probe. Checker.mu must be held.
@@ -94,11 +93,16 @@ func (w *Worker) probeOnSchedule() {
 	c.probes++
 	c.mu.Unlock()
 	defer c.probeFinished()
-	if !c.Carries(w.node.Record().Config.Type) {
-		// A worker of this type gets no traffic and needs no periodic probe. It is still probed
-		// whenever it sends a STATUS message.
+	if !w.needsPeriodicProbe() {
 		w.restartInterval()
 	} else if run, isNew := w.joinProbe(c.settings().Fails); isNew {
 		w.runProbe(run)
 	}
+}
+
+// needsPeriodicProbe is false for a worker whose type gets no traffic, and if probes are disabled. A worker
+// behind a closed gate needs even the probe that always passes, because no request can end its wait.
+func (w *Worker) needsPeriodicProbe() bool {
+	c := w.checker
+	return c.Carries(w.node.Record().Config.Type) && (c.settings().Probe != "none" || w.Gate().IsClosed())
 }

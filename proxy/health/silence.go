@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
 // A worker is silent while it accepts connections but responds to neither probes nor requests, as during
@@ -98,7 +99,7 @@ func (w *Worker) responseTimeout() time.Duration {
 // kindOfSilence distinguishes a worker that still sends STATUS from one that is silent in every way.
 // w.mu must be held.
 func (w *Worker) kindOfSilence() failure.Kind {
-	if w.lastStatus.After(w.SilentSince()) && time.Since(w.lastStatus) < max(w.responseTimeout(), maxStatusWait) {
+	if w.lastStatus.After(w.SilentSince()) && time.Since(w.lastStatus) < max(w.responseTimeout(), restartgate.MaxWait) {
 		return failure.Alive
 	}
 	return failure.Silent

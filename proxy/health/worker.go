@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -41,7 +42,7 @@ type Worker struct {
 	err                error     // why the worker is suspect
 	since              time.Time // when the worker last became reachable or unreachable
 	lastStatus         time.Time // when this replica last received STATUS from the worker
-	restart            restartGate
+	restart            restartgate.Gate
 	connect            *connectAttempt
 
 	timer *time.Timer // starts the next periodic probe; nil if there is none; guarded by Checker.mu
@@ -83,12 +84,12 @@ func (w *Worker) Suspect(err error) {
 // markSuspect implements Suspect. w.mu must be held.
 func (w *Worker) markSuspect(err error) {
 	w.err = err
-	w.restart.recordFailure(err)
+	w.recordRefusal(err)
 	if !w.isSilence(err) {
 		w.node.SilentSince.Store(nil)
 	}
 	w.node.Failure.Fail(w.kindOf(err), time.Now(), w.checker.settings().Interval)
-	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica))
+	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica) || w.restart.IsClosed())
 	var wrong *AnswerError
 	w.badResponse.Store(errors.As(err, &wrong))
 	if changed {
@@ -114,14 +115,15 @@ func (w *Worker) kindOf(err error) failure.Kind {
 	return failure.Dead
 }
 
-// markReachable clears the suspect state, unless the worker may still be starting.
+// markReachable clears the suspect state, unless the restart gate is closed.
 func (w *Worker) markReachable() {
 	w.mu.Lock()
 	now := w.checker.Now()
-	if !w.restart.admit(now) {
+	isAdmitted := w.restart.Admit(now)
+	if !isAdmitted {
 		w.err = ErrAwaitingStatus
 		w.badResponse.Store(true)
-		w.node.Doubt(w.err.Error(), false)
+		w.node.Doubt(w.err.Error(), true)
 		w.mu.Unlock()
 		return
 	}

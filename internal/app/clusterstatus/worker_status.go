@@ -225,6 +225,9 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 	}
 	slices.SortFunc(yes, textfmt.Natural)
 	slices.SortFunc(no, textfmt.Natural)
+	if errors.Is(w.probeOf(n.Route).Err, health.ErrAwaitingStatus) {
+		return route.StatusSuspect, "in use only on " + strings.Join(yes, ", ") + ": it has not sent STATUS since it refused a connection"
+	}
 	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, w.Members), strings.Join(yes, ", "))
 }
 

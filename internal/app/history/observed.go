@@ -38,7 +38,11 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		f := p.Reachability(fsm.JVMRoute(n.Route))
 		replicas := strings.Join(f.SeenBy, ", ")
 		if f.IsUnanimous() {
-			n.Doubt(describeLoss(&f), false)
+			why, awaited := describeLoss(&f), p.Find(admin.Event{Op: observation.Awaited, Route: n.Route})
+			if awaited.IsUnanimous() {
+				why += "; it had not sent STATUS since it refused a connection"
+			}
+			n.Doubt(why, awaited.IsUnanimous())
 		}
 		if slow := p.Find(admin.Event{Op: observation.Slow, Route: n.Route}); len(slow.SeenBy) > 0 {
 			n.SetSlow(true)

@@ -31,6 +31,7 @@ func seeing(events ...admin.Event) observation.Conditions {
 func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 	const allReached = "lb1, lb2 could reach all workers at that time"
 	lost := seeing(admin.Event{Op: observation.Lost, Route: "w1"})
+	awaited := seeing(admin.Event{Op: observation.Lost, Route: "w1"}, admin.Event{Op: observation.Awaited, Route: "w1"})
 	flapping := seeing(admin.Event{Op: observation.Lost, Route: "w1", Flapping: true})
 	unchecked := seeing(admin.Event{Op: observation.Unchecked, Route: "w1"})
 	failing := seeing(admin.Event{Op: observation.Failing, Route: "w1", Context: "/shop", Alias: "localhost"})
@@ -43,6 +44,7 @@ func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 	}{
 		{nil, nil, allReached, "up", ""},
 		{lost, lost, "lb1, lb2 could not reach w1 at that time", "unreachable", "lb1, lb2 could not reach it"},
+		{awaited, awaited, "lb1, lb2 could not reach w1 at that time", "unreachable", "lb1, lb2 could not reach it; it had not sent STATUS"},
 		{lost, nil, "lb1 could not reach w1 at that time", "suspect", "lb1 could not reach it"},
 		{flapping, lost, "lb1, lb2 could not reach w1 steadily at that time", "suspect", "lb1, lb2 could reach it only intermittently"},
 		{unchecked, unchecked, "it is unknown whether w1 could be reached", "unknown", "if it is reachable, it is up"},

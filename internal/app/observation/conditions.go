@@ -40,16 +40,17 @@ const (
 	Override, Settled                  = "OVERRIDE", "SETTLED" // a worker's message that was applied without a quorum
 
 	// These only keep the conditions right, and are not listed.
-	Unchecked, Checked = "UNCHECKED", "CHECKED" // a replica that has just started does not know yet whether it reaches a worker
-	Grace, GraceEnded  = "GRACE", "GRACE_ENDED" // a worker that fails a check keeps the sessions of an application
-	Gone               = "GONE"                 // ends all conditions of a worker or a replica that was removed
+	Unchecked, Checked = "UNCHECKED", "CHECKED"  // a replica that has just started does not know yet whether it reaches a worker
+	Grace, GraceEnded  = "GRACE", "GRACE_ENDED"  // a worker that fails a check keeps the sessions of an application
+	Awaited, WaitEnded = "AWAITED", "WAIT_ENDED" // a worker that has refused a connection gets no requests until its STATUS
+	Gone               = "GONE"                  // ends all conditions of a worker or a replica that was removed
 )
 
 // endOf maps each operation that begins a condition to the one that ends it. Only the next election ends
 // the condition of Leader.
 var endOf = map[string]string{
 	Lost: Back, Failing: Cleared, Outlier: Cleared, Ejected: Cleared, Overload: Relieved, Unavailable: Available, Problem: Solved,
-	Slow: Responsive, Override: Settled, Unchecked: Checked, Grace: GraceEnded, Leader: Leader,
+	Slow: Responsive, Override: Settled, Unchecked: Checked, Grace: GraceEnded, Awaited: WaitEnded, Leader: Leader,
 }
 
 // EndOf returns the operation that ends the condition that op begins, or "".
@@ -57,7 +58,7 @@ func EndOf(op string) string { return endOf[op] }
 
 // IsListed reports whether an observation is shown to people.
 func IsListed(e *admin.Event) bool {
-	return !slices.Contains([]string{Unchecked, Checked, Grace, GraceEnded, Gone}, e.Op)
+	return !slices.Contains([]string{Unchecked, Checked, Grace, GraceEnded, Awaited, WaitEnded, Gone}, e.Op)
 }
 
 // IsOfObserver reports whether an observation is about the replica that made it.

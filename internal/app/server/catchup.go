@@ -54,9 +54,10 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	s.catchUp.mu.Lock()
 	s.rebuildTable(s.replica.State())
 	s.hasState.Store(true)
-	s.catchUp.checking.Store(awaitsChecks(s.proxy.Table()))
+	s.catchUp.checking.Store(true)
 	close(s.catchUp.done)
 	s.catchUp.mu.Unlock()
+	s.deadWorkers.Update()
 	s.warnIgnoredSharedKeys()
 	s.awaitFirstChecks(ctx)
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {

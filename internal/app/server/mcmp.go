@@ -32,7 +32,7 @@ func (s *Server) openMCMP() error {
 		Propose:      s.propose,
 		State:        s.cluster.State,
 		Read:         s.cluster.Read,
-		Check:        s.proxy.CheckAfterStatus,
+		Check:        s.deadWorkers.Check,
 		CheckAddress: s.proxy.CheckAddress,
 		InFlight: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 			return s.cluster.InFlight(ctx, r, p, s.proxy.InFlight)

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/deadworkers"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/appid"
@@ -102,6 +103,11 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 	if len(unreachable)+len(unhealthy) > 0 {
 		for d := range table.InGrace() {
 			conditions = append(conditions, observation.GraceOf(fsm.JVMRoute(d.Node.Route), d.Aliases(), d.Context.Path))
+		}
+	}
+	for _, r := range unreachable {
+		if deadworkers.IsAwaited(s.proxy, r) {
+			conditions = append(conditions, admin.Event{Op: observation.Awaited, Route: string(r)})
 		}
 	}
 	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}

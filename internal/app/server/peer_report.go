@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/deadworkers"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/dnscache"
@@ -29,6 +30,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Ready:         len(s.notReady()) == 0,
 		Addresses:     raftnode.Addresses(s.listenAddresses()),
 		Unreachable:   unreachable,
+		Deaths:        deadworkers.Deaths(s.proxy),
 		Unchecked:     unchecked,
 		Shared:        s.sharedKeyDrift(),
 		Local:         s.localDigests.Published(),

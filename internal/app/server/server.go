@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/deadworkers"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/listenertls"
@@ -85,6 +86,9 @@ type Server struct {
 	access  *accesslog.Log // nil if the access log is disabled
 	tracer  *tracing.Tracer
 	adverts *advertise.Sender // nil if advertising is disabled
+
+	deadWorkers     *deadworkers.Tracker
+	deadWorkersFile *deadworkers.File
 
 	metricsListener *admin.Server // nil unless metrics.address is set
 
@@ -165,6 +169,8 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("removal", s.stopOnRemoval(stop))
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
+	running.run("dead workers", s.deadWorkers.Run)
+	running.run("list of dead workers", func(ctx context.Context) error { return runDetached(ctx, s.deadWorkersFile.Run) })
 	running.run("floating IPs", s.floating.Run)
 	running.run("ACME", s.acme.manager.Run)
 	running.run("rollouts", s.rollouts.Run)
@@ -242,7 +248,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openDeadWorkers, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

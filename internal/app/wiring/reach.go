@@ -16,8 +16,8 @@ import (
 // WorkersWorthAMove returns the unreachable workers for whose sake a floating IP address can move to a
 // replica that reaches them. The reachable function returns the result of a worker's health checks.
 //
-// It omits a worker that this replica holds back after a restart, because a replica that receives no
-// STATUS from the worker would use it too early. The result is empty while this replica serves a
+// It omits a worker that this replica holds back after a restart, because a replica that has missed
+// the restart would use it too early. The result is empty while this replica serves a
 // provisional worker, which the others may not know.
 func WorkersWorthAMove(t *route.Table, reachable func(fsm.JVMRoute) (bool, error)) (workers []fsm.JVMRoute) {
 	for _, n := range t.Nodes() {

@@ -41,6 +41,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
  * The properties ping and maxAttempts set the mod_cluster settings of the same names.
+ * The property registrationDelay is the time in ms between opening the connector and registering.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
@@ -112,6 +113,7 @@ public final class Worker {
         }
         tomcat.start();
         Container server = new Container(tomcat);
+        TimeUnit.MILLISECONDS.sleep(Long.getLong("registrationDelay", 0));
         service.init(server);
         service.start(server);
         System.out.println("listening " + connector.getLocalPort());

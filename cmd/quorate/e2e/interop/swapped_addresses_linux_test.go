@@ -1,0 +1,171 @@
+//go:build check
+
+package interop
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/sitenet"
+)
+
+// Two Tomcats with different sites crash, and return with each other's addresses. Once a replica has seen
+// them dead, no response may come from the wrong site. Otherwise that must end within a status interval.
+func TestCheckSitesSwapAddresses(t *testing.T) {
+	classes := os.Getenv(tomcatVariable)
+	if classes == "" {
+		classes = buildTomcat(t)
+	}
+	for name, c := range map[string]struct {
+		steps    []func(*swap) // after the crash
+		maxWrong time.Duration
+	}{
+		"running-replicas":          {steps: []func(*swap){(*swap).awaitDeaths, (*swap).startTomcats}},
+		"replicas-boot-first":       {steps: []func(*swap){(*swap).killReplicas, (*swap).startReplicas, (*swap).awaitDeaths, (*swap).startTomcats}},
+		"dead-before-the-power-cut": {steps: []func(*swap){(*swap).awaitDeaths, (*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}},
+		"workers-boot-first":        {steps: []func(*swap){(*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}, maxWrong: javaStatusInterval + time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if !sitenet.IsInNamespaces() {
+				sitenet.RunInNamespaces(t, tomcatVariable+"="+classes)
+				return
+			}
+			s := &swap{siteCluster: startSiteCluster(t)}
+			s.hosts = []*sitenet.Host{s.network.AddHost(majoritySite), s.network.AddHost(majoritySite)}
+			s.startTomcats()
+			s.awaitSites()
+			for _, p := range s.tomcats {
+				p.Kill()
+			}
+			slices.Reverse(s.hosts)
+			stop := s.startVisitor()
+			for _, step := range c.steps {
+				step(s)
+			}
+			booted := time.Now()
+			s.awaitSites()
+			t.Logf("figure: served %s after the last start", time.Since(booted).Round(100*time.Millisecond))
+			count, lasted := stop()
+			t.Logf("figure: %d responses from the wrong site, for %s", count, lasted.Round(100*time.Millisecond))
+			if count > 0 && lasted >= c.maxWrong {
+				t.Errorf("the wrong site responded for %s, want at most %s", lasted, c.maxWrong)
+			}
+		})
+	}
+}
+
+// swapSites are the routes of the Tomcats, and the first labels of their host names.
+var swapSites = []string{"shop", "intranet"}
+
+// A swap is a cluster with one Tomcat for each of swapSites.
+type swap struct {
+	*siteCluster
+	hosts   []*sitenet.Host
+	tomcats []*javatest.Program
+}
+
+// startTomcats returns when the Tomcats have tried to register, a status interval after opening their ports.
+func (s *swap) startTomcats() {
+	s.tomcats = nil
+	interval := fmt.Sprint(javaStatusInterval.Milliseconds())
+	for i, h := range s.hosts {
+		properties := []string{"-Daddress=" + h.Address, "-Dport=8080", "-Daliases=" + swapSites[i] + ".example", "-DregistrationDelay=" + interval}
+		h.Run(func() {
+			p := javatest.Start(s.t, os.Getenv(tomcatVariable), properties, "quorate.Worker", swapSites[i], interval,
+				strings.Join(mcmpAddresses(s.Replicas), ","), "/app")
+			s.t.Cleanup(p.Kill)
+			s.tomcats = append(s.tomcats, p)
+		})
+	}
+	for _, p := range s.tomcats {
+		p.Expect("listening")
+	}
+}
+
+func (s *swap) killReplicas() {
+	for i := range s.Replicas {
+		s.KillReplica(i)
+	}
+}
+
+func (s *swap) startReplicas() {
+	for i := range s.Replicas {
+		s.StartReplica(i)
+	}
+}
+
+// awaitDeaths waits until every replica has responded with 503 for long enough to have saved the deaths.
+func (s *swap) awaitDeaths() {
+	s.awaitResponses(func(string) string { return "503" })
+	s.Must(syncutil.Sleep(s.t.Context(), 2*time.Second))
+}
+
+func (s *swap) awaitSites() { s.awaitResponses(func(site string) string { return site }) }
+
+func (s *swap) awaitResponses(want func(site string) string) {
+	e2ekit.WaitFor(s.t, maxRecovery, "the expected responses", func() error {
+		for _, r := range s.Replicas {
+			for _, site := range swapSites {
+				if got := visitSwapSite(r.Traffic, site); got != want(site) {
+					return fmt.Errorf("%s, %s: got %s, want %s", r.Name, site, got, want(site))
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// startVisitor requests both sites from all replicas. Its stop function returns the number of responses
+// from the wrong site, and the time between the first and the last.
+func (s *swap) startVisitor() (stop func() (int, time.Duration)) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var visitor sync.WaitGroup
+	var wrong []time.Time
+	visitor.Go(func() {
+		for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
+			for _, r := range s.Replicas {
+				for i, site := range swapSites {
+					if visitSwapSite(r.Traffic, site) == swapSites[1-i] {
+						wrong = append(wrong, time.Now())
+					}
+				}
+			}
+		}
+	})
+	return func() (int, time.Duration) {
+		cancel()
+		visitor.Wait()
+		if len(wrong) == 0 {
+			return 0, 0
+		}
+		return len(wrong), wrong[len(wrong)-1].Sub(wrong[0])
+	}
+}
+
+// visitSwapSite returns the worker that has responded, or else the status or the error.
+func visitSwapSite(replica, site string) string {
+	req, err := http.NewRequest(http.MethodGet, "http://"+replica+"/app/", nil)
+	if err != nil {
+		return err.Error()
+	}
+	req.Host = site + ".example"
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: e2ekit.Timeout}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	return cmp.Or(resp.Header.Get("X-Worker"), fmt.Sprint(resp.StatusCode))
+}

@@ -1,0 +1,160 @@
+// Package deadworkers supplies a replica's restart gates with what its own health checks cannot know: the
+// STATUS messages that any replica has received, and the deaths that were seen before it started.
+package deadworkers
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/mcmp"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// updateInterval is the longest time for which a peer's report remains unused.
+const updateInterval = 250 * time.Millisecond
+
+// A Tracker updates the restart gates of one replica. It is safe for concurrent use.
+type Tracker struct {
+	Proxy     *proxy.Proxy
+	Started   time.Time
+	HeardFrom func(fsm.JVMRoute) (mcmp.Heard, bool)
+	Peers     func() []raftnode.Member
+	Index     func() uint64 // of the last log entry that the routing table reflects
+}
+
+// Run calls Update periodically until ctx is done.
+func (t *Tracker) Run(ctx context.Context) error {
+	for syncutil.Sleep(ctx, updateInterval) == nil {
+		t.Update()
+	}
+	return nil
+}
+
+// Update applies the latest reports of the peers.
+func (t *Tracker) Update() {
+	peers := slices.DeleteFunc(t.Peers(), func(m raftnode.Member) bool { return !m.Reachable })
+	deaths := t.missedDeaths(peers)
+	nodes := t.Proxy.Table().NodesThat((*route.Node).Suspect)
+	for n := range deaths {
+		nodes = append(nodes, n)
+	}
+	if len(nodes) == 0 {
+		return
+	}
+	messages := t.lastMessages(nodes, peers)
+	for _, n := range nodes {
+		t.Proxy.HealthOf(n).RecordStatus(messages[fsm.JVMRoute(n.Route)].Status)
+	}
+	for n, at := range deaths {
+		t.Proxy.HealthOf(n).AdoptDeath(at)
+	}
+}
+
+// missedDeaths returns the deaths that peers have seen while this replica was not running, or of workers
+// that it cannot reach. Otherwise its own checks decide, because a firewall may reject only the peer.
+func (t *Tracker) missedDeaths(peers []raftnode.Member) map[*route.Node]time.Time {
+	deaths := map[*route.Node]time.Time{}
+	for _, m := range peers {
+		for _, d := range m.Report.Deaths {
+			n, at := t.nodeOf(d), timeOf(&m, m.Report.Clock-d.At)
+			if n != nil && (n.Suspect() || at.Before(t.Started)) && at.After(deaths[n]) {
+				deaths[n] = at
+			}
+		}
+	}
+	return deaths
+}
+
+// timeOf converts an age in a peer's report, in milliseconds, to this replica's clock.
+func timeOf(m *raftnode.Member, age int64) time.Time {
+	return time.Now().Add(-m.ReportAge - time.Duration(max(age, 0))*time.Millisecond)
+}
+
+// nodeOf returns the node that has died, or nil if it has moved or left since.
+func (t *Tracker) nodeOf(d restartgate.Death) *route.Node {
+	n := t.Proxy.Table().Node(d.Route)
+	if n == nil || n.Number != d.Number || n.Record().Config.URL() != d.URL {
+		return nil
+	}
+	return n
+}
+
+// messages summarizes what the replicas have received from one worker.
+type messages struct {
+	restartgate.Status
+	latest time.Time // of any message; its receiver supplies the cadence
+}
+
+func (m *messages) add(at time.Time, isValidStatus bool, c restartgate.Cadence) {
+	if isValidStatus && at.After(m.Last) {
+		m.Last = at
+	}
+	if at.After(m.latest) {
+		m.latest, m.Cadence = at, c
+	}
+}
+
+// lastMessages returns an entry for each node. A STATUS does not count if its receiver may know the worker
+// at another address than this replica does.
+func (t *Tracker) lastMessages(nodes []*route.Node, peers []raftnode.Member) map[fsm.JVMRoute]*messages {
+	all := map[fsm.JVMRoute]*messages{}
+	for _, n := range nodes {
+		r := fsm.JVMRoute(n.Route)
+		all[r] = new(messages)
+		now := time.Now()
+		if h, ok := t.HeardFrom(r); ok {
+			all[r].add(now.Add(-h.Ago), !h.IsConfig, h.Cadence)
+		}
+	}
+	index := t.Index()
+	for _, m := range peers {
+		for _, h := range m.Report.Heard {
+			known := all[h.Route]
+			if known == nil {
+				continue
+			}
+			at, isAhead := timeOf(&m, h.Age), m.Report.AppliedIndex > index
+			if isAhead && h.Cadence == restartgate.Periodic && time.Since(at) < restartgate.MaxWait {
+				h.Cadence = restartgate.Unknown // or a replica that cannot catch up would wait forever
+			}
+			mayHaveMoved := isAhead || slices.Contains(m.Report.Provisional, h.Route)
+			known.add(at, !h.IsConfig && !mayHaveMoved, h.Cadence)
+		}
+	}
+	return all
+}
+
+// Check implements mcmp.Config.Check. That is also called for a PING, and for the STATUS of another
+// instance, neither of which may open a gate.
+func (t *Tracker) Check(ctx context.Context, r fsm.JVMRoute) error {
+	if n := t.Proxy.Table().Node(string(r)); n != nil && n.Suspect() {
+		gate := t.Proxy.HealthOf(n).Gate()
+		gate.RecordStatus(t.lastMessages([]*route.Node{n}, nil)[r].Last)
+		if gate.IsClosed() {
+			return t.Proxy.Check(ctx, r)
+		}
+	}
+	return t.Proxy.CheckAfterStatus(ctx, r)
+}
+
+// Deaths lists the workers that p knows to be dead, in registration order.
+func Deaths(p *proxy.Proxy) (list []restartgate.Death) {
+	for _, n := range p.Table().NodesThat((*route.Node).Suspect) {
+		if at, isDead := p.HealthOf(n).Gate().DeadSince(); isDead {
+			list = append(list, restartgate.Death{Route: n.Route, Number: n.Number, URL: n.Record().Config.URL(), At: at.UnixMilli()})
+		}
+	}
+	return list
+}
+
+// IsAwaited reports whether p sends a worker no requests for lack of a STATUS.
+func IsAwaited(p *proxy.Proxy, r fsm.JVMRoute) bool {
+	n := p.Table().Node(string(r))
+	return n != nil && p.HealthOf(n).Gate().IsClosed()
+}

@@ -1,0 +1,135 @@
+package deadworkers
+
+import (
+	"log/slog"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/mcmp"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// A replica has the worker w1, and one peer. It has run for a minute, and its probes pass without a connection.
+type replica struct {
+	Tracker
+	peer  raftnode.Report
+	heard mcmp.Heard
+}
+
+func newReplica(t *testing.T, port int) *replica {
+	var c proxy.Config
+	c.Upstream.Health.Probe = "none"
+	p, err := proxy.New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Reset(1, statetest.MustApply(t, statetest.Newest(t),
+		fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "ajp", Host: "127.0.0.1", Port: port}},
+		fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 50}))
+	r := &replica{heard: mcmp.Heard{Ago: time.Hour}}
+	r.Tracker = Tracker{
+		Proxy:     p,
+		Started:   time.Now().Add(-time.Minute),
+		HeardFrom: func(fsm.JVMRoute) (mcmp.Heard, bool) { return r.heard, true },
+		Peers:     func() []raftnode.Member { return []raftnode.Member{{Reachable: true, Report: r.peer}} },
+		Index:     func() uint64 { return 1 },
+	}
+	return r
+}
+
+func (r *replica) fail(err error) { r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).Suspect(err) }
+
+func (r *replica) die() {
+	r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).AdoptDeath(time.Now().Add(-time.Second))
+}
+
+func (r *replica) wantWait(t *testing.T, when string, want bool) {
+	t.Helper()
+	if got := IsAwaited(r.Proxy, "w1"); got != want {
+		t.Errorf("%s: the replica waits: %t, want %t", when, got, want)
+	}
+}
+
+func TestOnlyALaterStatusForTheSameAddressEndsTheWait(t *testing.T) {
+	status := []raftnode.Heard{{Route: "w1"}}
+	for name, c := range map[string]struct {
+		peer  raftnode.Report
+		waits bool
+	}{
+		"nothing":              {raftnode.Report{}, true},
+		"STATUS":               {raftnode.Report{Heard: status}, false},
+		"earlier STATUS":       {raftnode.Report{Heard: []raftnode.Heard{{Route: "w1", Age: 60_000}}}, true},
+		"script":               {raftnode.Report{Heard: []raftnode.Heard{{Route: "w1", Age: 60_000, Cadence: restartgate.Once}}}, false},
+		"CONFIG":               {raftnode.Report{Heard: []raftnode.Heard{{Route: "w1", IsConfig: true}}}, true},
+		"provisional instance": {raftnode.Report{Heard: status, Provisional: []fsm.JVMRoute{"w1"}}, true},
+		"newer state":          {raftnode.Report{Heard: status, AppliedIndex: 2}, true},
+	} {
+		r := newReplica(t, 8009)
+		r.die()
+		r.peer = c.peer
+		r.Update()
+		r.wantWait(t, name, c.waits)
+	}
+}
+
+func TestPingDoesNotEndTheWait(t *testing.T) {
+	r := newReplica(t, 8009)
+	r.die()
+	r.Check(t.Context(), "w1")
+	r.wantWait(t, "PING", true)
+	r.heard.Ago = 0
+	r.Check(t.Context(), "w1")
+	r.wantWait(t, "STATUS", false)
+}
+
+func TestReplicaAdoptsOnlyADeathThatItCouldNotSee(t *testing.T) {
+	for name, c := range map[string]struct {
+		died, heard time.Duration // ago
+		failure     error
+		waits       bool
+	}{
+		"before the start":      {10 * time.Minute, time.Hour, nil, true},
+		"STATUS since":          {10 * time.Minute, time.Second, nil, false},
+		"reachable from here":   {time.Second, time.Hour, nil, false},
+		"unreachable from here": {time.Second, time.Hour, syscall.EHOSTUNREACH, true},
+	} {
+		peer, r := newReplica(t, 8009), newReplica(t, 8009)
+		peer.fail(syscall.ECONNREFUSED)
+		r.peer = raftnode.Report{Deaths: Deaths(peer.Proxy), Clock: time.Now().Add(c.died).UnixMilli()}
+		r.heard.Ago = c.heard
+		if c.failure != nil {
+			r.fail(c.failure)
+		}
+		r.Update()
+		r.wantWait(t, name, c.waits)
+	}
+}
+
+func TestOnlyADeathOutlastsARestart(t *testing.T) {
+	for name, c := range map[string]struct {
+		failure error
+		port    int // after the restart
+		waits   bool
+	}{
+		"dead":     {syscall.ECONNREFUSED, 8009, true},
+		"moved":    {syscall.ECONNREFUSED, 8010, false},
+		"no route": {syscall.EHOSTUNREACH, 8009, false},
+		"timeout":  {os.ErrDeadlineExceeded, 8009, false},
+	} {
+		dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+		before, after := newReplica(t, 8009), newReplica(t, c.port)
+		before.fail(c.failure)
+		err := before.Restore(dir, log).save()
+		if err != nil {
+			t.Fatal(err)
+		}
+		after.Restore(dir, log)
+		after.wantWait(t, name, c.waits)
+	}
+}

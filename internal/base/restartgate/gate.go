@@ -1,0 +1,100 @@
+// Package restartgate holds the rule for when an address that has refused a connection is used again.
+//
+// Whatever listens there next can be another container, or a JBoss AS or WildFly that has yet to deploy
+// its applications. Health checks pass in both cases. Only the worker's STATUS shows that the
+// registration is valid again, because the mod_cluster client corrects it first.
+package restartgate
+
+import "time"
+
+// MaxWait is how long an address that responds stays out of service if it is unknown whether a STATUS
+// will come. It is three times the default STATUS interval of the mod_cluster client.
+const MaxWait = 30 * time.Second
+
+// A Cadence is how often a worker sends STATUS. Replicas exchange these numbers.
+type Cadence uint8
+
+const (
+	Unknown  Cadence = iota
+	Once             // a script has sent only the STATUS that completes a registration
+	Periodic         // the mod_cluster client or the agent has sent several
+)
+
+// A Status is what the replicas know about the STATUS messages of a worker.
+type Status struct {
+	Last    time.Time // zero if unknown
+	Cadence Cadence
+}
+
+// A Death is a registration whose address has refused a connection, and that has had no STATUS since.
+type Death struct {
+	Route  string `json:"route"`
+	Number int64  `json:"number"`
+	URL    string `json:"url"`
+	At     int64  `json:"at_ms"` // Unix time, by the clock of the replica that reports it
+}
+
+// A Gate keeps one worker out of service. The zero value is open. It is not safe for concurrent use.
+type Gate struct {
+	status       Status
+	firstRefusal time.Time // zero if there was none since the worker was last admitted
+	lastRefusal  time.Time
+	responding   time.Time // the first response since lastRefusal
+	readmitted   time.Time // when the worker last returned after a refusal
+}
+
+// RecordRefusal records a refused connection.
+func (g *Gate) RecordRefusal(at time.Time) {
+	if g.firstRefusal.IsZero() {
+		g.firstRefusal = at
+	}
+	g.lastRefusal, g.responding = at, time.Time{}
+}
+
+// Adopt records a refusal that another process has seen, unless it is outdated or adds nothing. It
+// reports whether that has closed the gate.
+func (g *Gate) Adopt(at time.Time) bool {
+	if g.IsClosed() || !g.lacksStatusSince(at) || !at.After(g.readmitted) {
+		return false
+	}
+	g.RecordRefusal(at)
+	return true
+}
+
+// RecordStatus records a STATUS that some replica has received.
+func (g *Gate) RecordStatus(at time.Time) {
+	if at.After(g.status.Last) {
+		g.status.Last = at
+	}
+}
+
+// SetCadence records whether a further STATUS can be expected.
+func (g *Gate) SetCadence(c Cadence) { g.status.Cadence = c }
+
+// IsClosed reports whether the worker must receive no requests.
+func (g *Gate) IsClosed() bool { return g.lacksStatusSince(g.lastRefusal) }
+
+// DeadSince returns the time of the worker's death. A worker that sends STATUS while connections are
+// refused is not dead: a firewall can reject one replica, which must not affect the others.
+func (g *Gate) DeadSince() (at time.Time, isDead bool) {
+	return g.firstRefusal, g.lacksStatusSince(g.firstRefusal)
+}
+
+func (g *Gate) lacksStatusSince(refusal time.Time) bool {
+	return g.status.Cadence != Once && refusal.After(g.status.Last)
+}
+
+// Admit records that the address responds, and reports whether the worker returns to service.
+func (g *Gate) Admit(now time.Time) bool {
+	if g.firstRefusal.IsZero() {
+		return true
+	}
+	if g.responding.IsZero() {
+		g.responding = now
+	}
+	if g.IsClosed() && (g.status.Cadence == Periodic || now.Sub(g.responding) < MaxWait) {
+		return false
+	}
+	*g = Gate{status: g.status, readmitted: now}
+	return true
+}
