@@ -18,12 +18,21 @@ import (
 
 const fileName = "dead-workers.json"
 
+// scanTimePerWorker spaces the searches for scripted workers, which visit every worker.
+const scanTimePerWorker = 5 * time.Millisecond
+
+type contents struct {
+	Deaths   []restartgate.Death        `json:"deaths,omitempty"`
+	Scripted []restartgate.Registration `json:"scripted,omitempty"` // the workers that need not wait after a death
+}
+
 // A File keeps the deaths in the data directory, so that they outlast a restart of every replica.
 type File struct {
 	tracker *Tracker
 	path    string
 	log     *slog.Logger
-	saved   []restartgate.Death
+	saved   contents
+	scanned time.Time // when the scripted workers were last searched for
 }
 
 // Restore closes the gates of the workers that were dead when the replica stopped. Call it before the
@@ -37,8 +46,13 @@ func (t *Tracker) Restore(dataDir string, log *slog.Logger) *File {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("cannot read the list of dead workers", "file", f.path, "error", err)
 	}
-	for _, d := range f.saved {
-		if n := t.nodeOf(d); n != nil {
+	for _, r := range f.saved.Scripted {
+		if n := t.nodeOf(r); n != nil {
+			t.Proxy.HealthOf(n).RecordStatus(restartgate.Status{Cadence: restartgate.Once})
+		}
+	}
+	for _, d := range f.saved.Deaths {
+		if n := t.nodeOf(d.Registration); n != nil {
 			age := max(0, time.Since(time.UnixMilli(d.At))) // a power cut can reset the clock
 			t.Proxy.HealthOf(n).AdoptDeath(time.Now().Add(-age))
 		}
@@ -60,17 +74,21 @@ func (f *File) Run(ctx context.Context) error {
 }
 
 func (f *File) save() error {
-	deaths := Deaths(f.tracker.Proxy)
-	if slices.Equal(deaths, f.saved) {
+	next, p := f.saved, f.tracker.Proxy
+	if time.Since(f.scanned) >= time.Duration(p.Table().State().WorkerCount())*scanTimePerWorker {
+		next.Scripted, f.scanned = f.tracker.findScripted(), time.Now()
+	}
+	next.Deaths = Deaths(p)
+	if slices.Equal(next.Deaths, f.saved.Deaths) && slices.Equal(next.Scripted, f.saved.Scripted) {
 		return nil
 	}
-	data, err := json.Marshal(deaths)
+	data, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
 	err = fsutil.WriteAtomically(f.path, data)
 	if err == nil {
-		f.saved = deaths
+		f.saved = next
 	}
 	return err
 }

@@ -38,22 +38,49 @@ func (t *Tracker) Run(ctx context.Context) error {
 
 // Update applies the latest reports of the peers.
 func (t *Tracker) Update() {
-	peers := slices.DeleteFunc(t.Peers(), func(m raftnode.Member) bool { return !m.Reachable })
+	peers := t.reachablePeers()
 	deaths := t.missedDeaths(peers)
 	nodes := t.Proxy.Table().NodesThat((*route.Node).Suspect)
 	for n := range deaths {
 		nodes = append(nodes, n)
 	}
-	if len(nodes) == 0 {
-		return
-	}
-	messages := t.lastMessages(nodes, peers)
-	for _, n := range nodes {
-		t.Proxy.HealthOf(n).RecordStatus(messages[fsm.JVMRoute(n.Route)].Status)
-	}
+	t.recordStatuses(nodes, peers)
 	for n, at := range deaths {
 		t.Proxy.HealthOf(n).AdoptDeath(at)
 	}
+}
+
+func (t *Tracker) reachablePeers() []raftnode.Member {
+	return slices.DeleteFunc(t.Peers(), func(m raftnode.Member) bool { return !m.Reachable })
+}
+
+// recordStatuses passes the last messages of the nodes to their gates.
+func (t *Tracker) recordStatuses(nodes []*route.Node, peers []raftnode.Member) {
+	if len(nodes) == 0 {
+		return
+	}
+	all := t.lastMessages(nodes, peers)
+	for _, n := range nodes {
+		m := all[fsm.JVMRoute(n.Route)]
+		if m.latest.IsZero() && t.isScripted(n) {
+			continue // the replica that received the script's messages has restarted
+		}
+		t.Proxy.HealthOf(n).RecordStatus(m.Status)
+	}
+}
+
+func (t *Tracker) isScripted(n *route.Node) bool {
+	return t.Proxy.HealthOf(n).Gate().Cadence() == restartgate.Once
+}
+
+// findScripted updates the gates of all workers, and returns those from which no STATUS can be expected.
+func (t *Tracker) findScripted() (list []restartgate.Registration) {
+	table := t.Proxy.Table()
+	t.recordStatuses(table.Nodes(), t.reachablePeers())
+	for _, n := range table.NodesThat(t.isScripted) {
+		list = append(list, registrationOf(n))
+	}
+	return list
 }
 
 // missedDeaths returns the deaths that peers have seen while this replica was not running, or of workers
@@ -62,7 +89,7 @@ func (t *Tracker) missedDeaths(peers []raftnode.Member) map[*route.Node]time.Tim
 	deaths := map[*route.Node]time.Time{}
 	for _, m := range peers {
 		for _, d := range m.Report.Deaths {
-			n, at := t.nodeOf(d), timeOf(&m, m.Report.Clock-d.At)
+			n, at := t.nodeOf(d.Registration), timeOf(&m, m.Report.Clock-d.At)
 			if n != nil && (n.Suspect() || at.Before(t.Started)) && at.After(deaths[n]) {
 				deaths[n] = at
 			}
@@ -76,13 +103,17 @@ func timeOf(m *raftnode.Member, age int64) time.Time {
 	return time.Now().Add(-m.ReportAge - time.Duration(max(age, 0))*time.Millisecond)
 }
 
-// nodeOf returns the node that has died, or nil if it has moved or left since.
-func (t *Tracker) nodeOf(d restartgate.Death) *route.Node {
-	n := t.Proxy.Table().Node(d.Route)
-	if n == nil || n.Number != d.Number || n.Record().Config.URL() != d.URL {
+// nodeOf returns the node of a registration, or nil if it has moved or left since.
+func (t *Tracker) nodeOf(r restartgate.Registration) *route.Node {
+	n := t.Proxy.Table().Node(r.Route)
+	if n == nil || registrationOf(n) != r {
 		return nil
 	}
 	return n
+}
+
+func registrationOf(n *route.Node) restartgate.Registration {
+	return restartgate.Registration{Route: n.Route, Number: n.Number, URL: n.Record().Config.URL()}
 }
 
 // messages summarizes what the replicas have received from one worker.
@@ -147,7 +178,7 @@ func (t *Tracker) Check(ctx context.Context, r fsm.JVMRoute) error {
 func Deaths(p *proxy.Proxy) (list []restartgate.Death) {
 	for _, n := range p.Table().NodesThat((*route.Node).Suspect) {
 		if at, isDead := p.HealthOf(n).Gate().DeadSince(); isDead {
-			list = append(list, restartgate.Death{Route: n.Route, Number: n.Number, URL: n.Record().Config.URL(), At: at.UnixMilli()})
+			list = append(list, restartgate.Death{Registration: registrationOf(n), At: at.UnixMilli()})
 		}
 	}
 	return list

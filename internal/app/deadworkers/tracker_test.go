@@ -133,3 +133,21 @@ func TestOnlyADeathOutlastsARestart(t *testing.T) {
 		after.wantWait(t, name, c.waits)
 	}
 }
+
+func TestScriptedWorkerIsStillKnownAfterARestart(t *testing.T) {
+	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+	before, after := newReplica(t, 8009), newReplica(t, 8009)
+	before.peer.Heard = []raftnode.Heard{{Route: "w1", Cadence: restartgate.Once}}
+	err := before.Restore(dir, log).save()
+	if err != nil {
+		t.Fatal(err)
+	}
+	after.HeardFrom = func(fsm.JVMRoute) (mcmp.Heard, bool) { return mcmp.Heard{}, false }
+	after.Restore(dir, log)
+	after.fail(syscall.ECONNREFUSED)
+	after.Update()
+	after.wantWait(t, "script", false)
+	after.peer.Heard = []raftnode.Heard{{Route: "w1", Age: 60_000, Cadence: restartgate.Periodic}}
+	after.Update()
+	after.wantWait(t, "replaced by a worker", true)
+}

@@ -26,12 +26,17 @@ type Status struct {
 	Cadence Cadence
 }
 
-// A Death is a registration whose address has refused a connection, and that has had no STATUS since.
-type Death struct {
+// A Registration identifies a worker until it moves or is removed.
+type Registration struct {
 	Route  string `json:"route"`
 	Number int64  `json:"number"`
 	URL    string `json:"url"`
-	At     int64  `json:"at_ms"` // Unix time, by the clock of the replica that reports it
+}
+
+// A Death is a registration whose address has refused a connection, and that has had no STATUS since.
+type Death struct {
+	Registration
+	At int64 `json:"at_ms"` // Unix time, by the clock of the replica that reports it
 }
 
 // A Gate keeps one worker out of service. The zero value is open. It is not safe for concurrent use.
@@ -70,6 +75,9 @@ func (g *Gate) RecordStatus(at time.Time) {
 
 // SetCadence records whether a further STATUS can be expected.
 func (g *Gate) SetCadence(c Cadence) { g.status.Cadence = c }
+
+// Cadence returns the last argument of SetCadence.
+func (g *Gate) Cadence() Cadence { return g.status.Cadence }
 
 // IsClosed reports whether the worker must receive no requests.
 func (g *Gate) IsClosed() bool { return g.lacksStatusSince(g.lastRefusal) }
