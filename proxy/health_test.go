@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -93,6 +94,7 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	})
 	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
 	r.register("w1", w)
+	r.markScripted("w1")
 	testenv.Eventually(t, "a probe", func() bool { return len(w.requests()) > 0 })
 	if q := w.requests()[0]; q.line != "OPTIONS * HTTP/1.1" {
 		t.Errorf("probe %q", q.line)
@@ -155,4 +157,20 @@ type slowListener struct {
 func (l slowListener) Accept() (net.Conn, error) {
 	<-l.ready
 	return l.Listener.Accept()
+}
+
+// markScripted records that a script has registered the worker, so that no STATUS is expected.
+func (r *rig) markScripted(worker fsm.JVMRoute) {
+	r.workers.targetOf(worker).health.RecordStatus(restartgate.Status{Cadence: restartgate.Once})
+}
+
+func TestDeadAddressIsNoLastResortUntilStatus(t *testing.T) {
+	r := startProxy(t, checkOnDemand)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.workers.targetOf("w1").health.Suspect(syscall.ECONNREFUSED)
+	r.get("/").want(t, 503, msgNoWorker)
+	r.Check(t.Context(), "w1")
+	r.get("/").want(t, 503, msgNoWorker)
+	r.CheckAfterStatus(t.Context(), "w1")
+	r.get("/").want(t, 200, "w1")
 }

@@ -74,6 +74,7 @@ func TestAddressOfADeletedWorkerIsNotUsed(t *testing.T) {
 	dns, r, w1 := dnstest.Install(t), startProxy(t, checkOnDemand), startWorker(t, respondWithName("w1"))
 	r.register("w1", w1, byName)
 	r.get("/").want(t, 200, "w1")
+	r.markScripted("w1")
 	dns.DeleteNames()
 	w1.kill()
 	testenv.Eventually(t, "DNS to be the cause", func() bool {

@@ -121,9 +121,11 @@ func (w *Worker) markReachable() {
 	now := w.checker.Now()
 	isAdmitted := w.restart.Admit(now)
 	if !isAdmitted {
-		w.err = ErrAwaitingStatus
+		if w.checker.settings().Probe != "none" { // otherwise nothing has shown that it accepts connections
+			w.err = ErrAwaitingStatus
+		}
 		w.badResponse.Store(true)
-		w.node.Doubt(w.err.Error(), true)
+		w.node.Doubt(describeFailure(w.err), true)
 		w.mu.Unlock()
 		return
 	}
