@@ -69,6 +69,17 @@ func (s *Server) requestConfirmation(ctx context.Context, x *sender, n *fsm.Node
 	return err
 }
 
+// repeatRequest repeats a request that is still pending after a status interval, because the rejection was lost or
+// its replica has failed.
+func (s *Server) repeatRequest(ctx context.Context, x *sender, request int64) error {
+	s.readState(ctx) // the worker confirms through another replica just before it sends STATUS to this one
+	n := localstate.Live(s.cfg.Local(), x.route)
+	if pendingRequestOf(n) != request {
+		return nil
+	}
+	return s.requestConfirmation(ctx, x, n)
+}
+
 // handleVersionedStatus is like handleStatus, but also ends an inventory or starts a confirmation.
 func (s *Server) handleVersionedStatus(ctx context.Context, x *sender, m Message) (reply, error) {
 	if x.from == nil {
@@ -80,7 +91,7 @@ func (s *Server) handleVersionedStatus(ctx context.Context, x *sender, m Message
 	case v.inventory != nil:
 		err = s.finishInventory(ctx, x, v.inventory)
 	case v.pendingRequest != 0 && v.pendingRequest == pendingRequestOf(n):
-		err = s.requestConfirmation(ctx, x, n) // the last request was lost, or its replica has failed
+		err = s.repeatRequest(ctx, x, v.pendingRequest)
 	}
 	if err != nil {
 		return reply{}, err

@@ -137,6 +137,19 @@ func TestConfirmationOutlastsTheReplicaThatRequestedIt(t *testing.T) {
 	})
 }
 
+func TestLaggingFollowerRepeatsNoConfirmation(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.idleVersions["/a"] = true
+		x.links[2].fail()
+		w.passInterval()
+		w.setCut(w.replicas[1], true)
+		x.register(x.links[0])
+		w.setCut(w.replicas[1], false) // it has yet to apply the ENABLE-APP
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
+
 func TestDeliberateStopsNeedNoConfirmation(t *testing.T) {
 	forEachClusterSize(t, func(w *world, x *instance) {
 		x.stop("/a")
