@@ -74,7 +74,6 @@ func TestAddressOfADeletedWorkerIsNotUsed(t *testing.T) {
 	dns, r, w1 := dnstest.Install(t), startProxy(t, checkOnDemand), startWorker(t, respondWithName("w1"))
 	r.register("w1", w1, byName)
 	r.get("/").want(t, 200, "w1")
-	r.markScripted("w1")
 	dns.DeleteNames()
 	w1.kill()
 	testenv.Eventually(t, "DNS to be the cause", func() bool {
@@ -94,6 +93,7 @@ func TestFailedRequestForgetsTheAddressOfADeletedWorker(t *testing.T) {
 	dns, w1 := dnstest.Install(t), startWorker(t, respondWithName("w1"))
 	r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "none" })
 	r.register("w1", w1, byName)
+	r.markScripted("w1")
 	r.get("/").want(t, 200, "w1")
 	dns.DeleteNames()
 	w1.kill()
