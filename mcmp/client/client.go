@@ -83,7 +83,7 @@ type Host struct {
 
 // Context is one web application.
 type Context struct {
-	Path    string // "/shop"; "/" or "" is the root
+	Path    string // "/shop"; "/" or "" is the root; "/shop##2" is one of Tomcat's parallel versions
 	Stopped bool   // deployed but not running
 }
 

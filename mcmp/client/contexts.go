@@ -35,34 +35,36 @@ func (c *Client) Deploy(ctx context.Context, host, path string) error {
 	if c.registerDisabled {
 		announce = cmdDisable
 	}
-	return joinErrors(c.broadcast(ctx, appMessage(announce, c.route, h.allNames(), path)))
+	return joinErrors(c.broadcast(ctx, appMessage(announce, c.route, h.allNames(), withoutVersion(path))))
 }
 
 // StopContext takes a context out of service without undeploying it. It sends DISABLE-APP and
 // STOP-APP, and repeats STOP-APP after each RequestFinished until the load balancers report no
 // requests in flight or StopTimeout expires. It returns the last in-flight count that they
-// reported.
+// reported. It sends nothing for one of several parallel versions.
 func (c *Client) StopContext(ctx context.Context, host, path string) (left int, err error) {
 	path = rootPath(path)
 	// Mark the context first, so that a concurrent reset sequence does not enable it again.
-	names, _, err := c.markStopped(ctx, host, path)
-	if err != nil {
+	before, err := c.markStopped(ctx, host, path)
+	if err != nil || before.hasSeveralVersions(path) {
 		return 0, err
 	}
-	return c.drainContext(ctx, names, path)
+	return c.drainContext(ctx, before.allNames(), withoutVersion(path))
 }
 
 // Undeploy stops the context like StopContext, unless it is already stopped, and then sends
-// REMOVE-APP. The context is removed locally whatever the load balancers reply.
+// REMOVE-APP, unless several parallel versions remain. The context is removed locally whatever
+// the load balancers reply.
 func (c *Client) Undeploy(ctx context.Context, host, path string) error {
 	path = rootPath(path)
-	names, running, err := c.markStopped(ctx, host, path)
+	before, err := c.markStopped(ctx, host, path)
 	if err != nil {
 		return err
 	}
 	var stopErr error
-	if running {
-		_, stopErr = c.drainContext(ctx, names, path)
+	names := before.allNames()
+	if !before.findContext(path).Stopped && !before.hasSeveralVersions(path) {
+		_, stopErr = c.drainContext(ctx, names, withoutVersion(path))
 	}
 	if err := c.acquire(ctx); err != nil {
 		return errors.Join(stopErr, err)
@@ -70,8 +72,11 @@ func (c *Client) Undeploy(ctx context.Context, host, path string) error {
 	defer c.release()
 	if h, err := c.findHost(names[0]); err == nil {
 		h.Contexts = slices.DeleteFunc(h.Contexts, func(x Context) bool { return x.Path == path })
+		if h.hasSeveralVersions(path) {
+			return stopErr
+		}
 	}
-	return errors.Join(stopErr, joinErrors(c.broadcast(ctx, appMessage(cmdRemove, c.route, names, path))))
+	return errors.Join(stopErr, joinErrors(c.broadcast(ctx, appMessage(cmdRemove, c.route, names, withoutVersion(path)))))
 }
 
 // Shutdown shuts the worker down gracefully. It undeploys each context in turn, sends REMOVE-APP
@@ -89,7 +94,9 @@ func (c *Client) Shutdown(ctx context.Context) error {
 	var errs []error
 	for _, h := range hosts {
 		for _, x := range h.Contexts {
-			errs = append(errs, c.Undeploy(ctx, h.Name, x.Path))
+			if !h.hasSeveralVersions(x.Path) {
+				errs = append(errs, c.Undeploy(ctx, h.Name, x.Path))
+			}
 		}
 	}
 	if err := c.acquire(ctx); err != nil {
@@ -161,23 +168,24 @@ func (c *Client) nextFinished(path string) <-chan struct{} {
 	return ended
 }
 
-// markStopped marks a context as stopped. It returns the host's names and whether the context was
-// running.
-func (c *Client) markStopped(ctx context.Context, host, path string) (names []string, running bool, err error) {
+// markStopped marks a context as stopped. It returns a copy of the host from before the change.
+func (c *Client) markStopped(ctx context.Context, host, path string) (before Host, err error) {
 	if err := c.acquire(ctx); err != nil {
-		return nil, false, err
+		return Host{}, err
 	}
 	defer c.release()
 	h, err := c.findHost(host)
 	if err != nil {
-		return nil, false, err
+		return Host{}, err
 	}
 	x := h.findContext(path)
 	if x == nil {
-		return nil, false, fmt.Errorf("worker %s, host %s: no context %s", c.route, h.Name, path)
+		return Host{}, fmt.Errorf("worker %s, host %s: no context %s", c.route, h.Name, path)
 	}
-	running, x.Stopped = !x.Stopped, true
-	return h.allNames(), running, nil
+	before = *h
+	before.Contexts = slices.Clone(h.Contexts)
+	x.Stopped = true
+	return before, nil
 }
 
 // sendToAll acquires the lock and sends one message to every load balancer.

@@ -34,13 +34,14 @@ func resetSequence(node Node, hosts []Host, info Info, registerDisabled bool) []
 			obsolete[c.Path] = true
 		}
 		for _, c := range h.Contexts {
-			delete(obsolete, c.Path)
-			status := reported.contextStatus(c.Path)
+			path := withoutVersion(c.Path)
+			delete(obsolete, path)
+			status := reported.contextStatus(path)
 			switch {
 			case !c.Stopped && status != Enabled:
-				messages = append(messages, appMessage(announce, node.Route, h.allNames(), c.Path))
+				messages = append(messages, appMessage(announce, node.Route, h.allNames(), path))
 			case c.Stopped && (status == Enabled || status == ""):
-				messages = append(messages, appMessage(cmdStop, node.Route, h.allNames(), c.Path))
+				messages = append(messages, appMessage(cmdStop, node.Route, h.allNames(), path))
 			}
 		}
 		switch {
