@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// checkSites verifies that no worker received a request for the host name of a stopped site, and that
+// checkSites verifies that no other worker received a request for a stopped or moving site, and that
 // the new sessions of a site went to the version that its own rollouts had selected.
 func checkSites(f *analysis) Verdict {
 	checked := 0
@@ -23,6 +23,12 @@ func checkSites(f *analysis) Verdict {
 			findings = append(findings, fmt.Sprintf("%s of another site received %s", o.Worker, o))
 		}
 	}
+	for o := range f.operationsOf(history.MovingSite) {
+		checked++
+		if o.Worker != "" && o.Worker != o.Want {
+			findings = append(findings, fmt.Sprintf("%s of another site received %s", o.Worker, o))
+		}
+	}
 	for o := range f.operationsOf(history.RunningSite) {
 		if o.Outcome != history.OK {
 			continue
@@ -32,5 +38,5 @@ func checkSites(f *analysis) Verdict {
 			findings = append(findings, fmt.Sprintf("%s responded instead of %s to %s", cmp.Or(o.Worker, o.Via), o.Want, o))
 		}
 	}
-	return newVerdict(checked, "requests for a site that was stopped or rolled out", findings).orLeftOut("no site was stopped or rolled out")
+	return newVerdict(checked, "requests for a site that was stopped, moved or rolled out", findings).orLeftOut("no site was stopped, moved or rolled out")
 }

@@ -35,3 +35,18 @@ func TestRunningSiteMustBeServedByItsOwnVersion(t *testing.T) {
 		x.run(t, checkSites)
 	}
 }
+
+func TestMovingSiteMustReachNoOtherSite(t *testing.T) {
+	servedBy := func(worker string) func(*runBuilder) {
+		return func(s *runBuilder) {
+			s.add(history.Operation{Kind: history.MovingSite, Who: "visitor", Via: "lb1", Worker: worker, Want: "store1"})
+		}
+	}
+	for _, x := range []checkerCase{
+		{"served", "", servedBy("store1"), nil},
+		{"refused", "", servedBy(""), nil},
+		{"forwarded to another site", "intranet1 of another site received", servedBy("intranet1"), nil},
+	} {
+		x.run(t, checkSites)
+	}
+}

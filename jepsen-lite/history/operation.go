@@ -78,7 +78,10 @@ const (
 	// StoppedSite is a request to the replica o.Via for a host name whose last worker has stopped.
 	// o.Worker is the worker that responded, and must be empty.
 	StoppedSite Kind = "stopped site"
-	// RunningSite is a request to the replica o.Via for a site whose rollouts determine its workers.
+	// MovingSite is a request to the replica o.Via for a site whose only worker, o.Want, is changing its
+	// address. o.Worker is the worker that responded, and must be o.Want or empty.
+	MovingSite Kind = "moving site"
+	// RunningSite is a request to the replica o.Via for a site that must be served.
 	// o.Worker is the worker that responded, and must be among the space-separated names in o.Want.
 	RunningSite Kind = "running site"
 	// BadDeployment is a command that has deployed a harmful version to the workers in o.Saw. It must stop
@@ -218,7 +221,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

@@ -20,6 +20,10 @@ var workerFaults = []Fault{
 	{Name: "freeze-worker", Text: "a worker is suspended for up to 4 s with its connections open", inject: (*localRunner).freezeWorker},
 	{Name: "drop-posts", Text: "a worker processes each POST but closes the connection without responding", inject: (*localRunner).dropPosts},
 	{Name: "swap-workers", Text: "two workers crash and restart with each other's addresses", inject: (*localRunner).swapWorkers},
+	{Name: "swap-sites", Text: "the same for the only workers of two sites, which accept connections for 6 s before they register",
+		inject: (*localRunner).swapSites, unsupported: requireOneVersion},
+	{Name: "swap-sites-and-kill", Text: "the same, but one or all replicas crash with the workers, and restart before them",
+		inject: (*localRunner).swapSitesWithReplicas, unsupported: requireOneVersion},
 	{Name: "remove-worker", Text: "a running worker is removed and re-registers automatically", inject: (*localRunner).removeWorker},
 	{Name: "storm", Text: "all workers crash and re-register simultaneously", inject: (*localRunner).restartAllWorkers},
 }

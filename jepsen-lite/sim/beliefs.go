@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
@@ -16,23 +17,33 @@ func (sr *simRunner) recordBeliefs(ctx context.Context) {
 // compareBeliefs returns a comparison for each replica and running worker.
 func (sr *simRunner) compareBeliefs() (list []sites.Belief) {
 	for _, w := range sr.runningWorkers() {
-		believed := w.describeBelief()
 		for _, r := range sr.replicas {
-			stored := r.Node().State().State.Node(fsm.JVMRoute(w.name))
-			list = append(list, sites.Belief{Worker: w.name, Replica: r.Name, Believed: believed, Stored: describeStored(stored)})
+			list = append(list, compareStored(r, w))
 		}
 	}
 	return list
 }
 
+// compareStored compares a worker with its record in a replica's state.
+func compareStored(r *Replica, w *worker) sites.Belief {
+	stored := r.Node().State().State.Node(fsm.JVMRoute(w.name))
+	return sites.Belief{Worker: w.name, Replica: r.Name, Believed: w.describeBelief(), Stored: describeStored(stored)}
+}
+
+// describeBelief describes what the worker runs. A path is enabled if any of its versions runs.
 func (w *worker) describeBelief() string {
-	var contexts []string
+	running := map[string]bool{}
 	for _, c := range w.contexts {
-		status := fsm.Enabled
-		if c.Stopped {
-			status = fsm.Stopped
+		path, _, _ := strings.Cut(c.Path, "##")
+		running[path] = running[path] || !c.Stopped
+	}
+	var contexts []string
+	for path, runs := range running {
+		status := fsm.Stopped
+		if runs {
+			status = fsm.Enabled
 		}
-		contexts = append(contexts, c.Path+" "+status.String())
+		contexts = append(contexts, path+" "+status.String())
 	}
 	return sites.DescribeRegistration(w.address, contexts)
 }

@@ -14,7 +14,8 @@ type environment struct {
 	snapshots uint64        // log entries between snapshots; low, so that replicas restart from a snapshot
 	trailing  uint64        // entries retained after a snapshot
 
-	floatingIPs bool // the cluster has floating IP addresses
+	floatingIPs         bool // the cluster has floating IP addresses
+	registrationWorkers bool // the workers of registrationFaults run
 }
 
 func (c *config) chooseEnvironment(faults []string) environment {
@@ -25,7 +26,8 @@ func (c *config) chooseEnvironment(faults []string) environment {
 		snapshots: uint64(10 + rng.IntN(90)),
 		trailing:  300,
 
-		floatingIPs: includesFloatingFault(faults),
+		floatingIPs:         includesFloatingFault(faults),
+		registrationWorkers: includesRegistrationFault(faults),
 	}
 	// With few trailing entries, a replica that was down needs a snapshot to catch up. Runs with
 	// power cuts keep many trailing entries, however: archives are rarely synced, and the entries

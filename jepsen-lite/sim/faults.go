@@ -23,7 +23,7 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults, routeFaults, floatingFaults, siteFaults)
+var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults, routeFaults, registrationFaults, floatingFaults, siteFaults)
 
 // faultsNamed returns the faults in a comma-separated list of names, or the default faults if the
 // list is empty.
@@ -64,7 +64,7 @@ const stepTimeout = 30 * time.Second
 // runFault injects a fault and waits until the cluster has recovered.
 func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
 	timeout := stepTimeout
-	if slices.ContainsFunc(slices.Concat(siteFaults, routeFaults), func(s Fault) bool { return s.Name == f.Name }) {
+	if slices.ContainsFunc(slices.Concat(siteFaults, routeFaults, registrationFaults), func(s Fault) bool { return s.Name == f.Name }) {
 		timeout = siteFaultTimeout
 	}
 	after := " after " + runner.InjectFault(ctx, sr.record, f.Name, timeout, func(ctx context.Context) (string, error) {

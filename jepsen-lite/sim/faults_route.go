@@ -25,8 +25,7 @@ var routeFaults = []Fault{
 // operator waits meanwhile, because a removal would free the route.
 func onSteadyWorker(inject func(*simRunner, context.Context, *worker) error) func(*simRunner, context.Context) (string, error) {
 	return func(sr *simRunner, ctx context.Context) (string, error) {
-		sr.operatorBusy <- struct{}{}
-		defer func() { <-sr.operatorBusy }()
+		defer sr.pauseOperator()()
 		w := sr.workers[sr.rng.IntN(workers)]
 		if err := sr.awaitSteadyWorkers(ctx); err != nil {
 			return w.name, err

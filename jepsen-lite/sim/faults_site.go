@@ -27,7 +27,7 @@ var siteFaults = []Fault{
 // optInFaults lists the faults that run only if --faults names them.
 var optInFaults = []string{"cut-site-for-minutes"}
 
-// siteFaultTimeout replaces stepTimeout for the site faults and the route faults.
+// siteFaultTimeout replaces stepTimeout for the site, route and registration faults.
 const siteFaultTimeout = 10 * time.Minute
 
 // newWorkerWithin is how long a replica can take to serve a worker that starts together with a
@@ -99,8 +99,7 @@ func (sr *simRunner) startWorkerInCutSite(ctx context.Context) (string, error) {
 // the heal. The callback gets the site, and can add workers. The operator waits meanwhile, so that
 // nothing but the partition can affect the local sessions.
 func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*site) error) (string, error) {
-	sr.operatorBusy <- struct{}{}
-	defer func() { <-sr.operatorBusy }()
+	defer sr.pauseOperator()()
 	if err := sr.prepareSites(ctx); err != nil {
 		return "", err
 	}

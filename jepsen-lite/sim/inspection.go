@@ -17,8 +17,7 @@ import (
 // inspect records where every replica sends new sessions, and whether its reports agree. No
 // fault may be in progress. The operator waits meanwhile, so that all workers are in service.
 func (sr *simRunner) inspect(ctx context.Context) {
-	sr.operatorBusy <- struct{}{}
-	defer func() { <-sr.operatorBusy }()
+	defer sr.pauseOperator()()
 	var group sync.WaitGroup
 	for _, r := range sr.replicas {
 		for _, p := range sr.probes() {

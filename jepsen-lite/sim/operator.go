@@ -36,6 +36,12 @@ func (sr *simRunner) runOperator(ctx context.Context) {
 	}
 }
 
+// pauseOperator waits for the operator's current task, and prevents the next until resume is called.
+func (sr *simRunner) pauseOperator() (resume func()) {
+	sr.operatorBusy <- struct{}{}
+	return func() { <-sr.operatorBusy }
+}
+
 // pause waits for a random number of milliseconds. It returns false if the workload stops first.
 func (o operator) pause(least, most int) bool {
 	return o.workload.Pause(time.Duration(least+o.rng.IntN(most-least))*time.Millisecond) && o.awaitActive()

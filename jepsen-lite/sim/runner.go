@@ -61,6 +61,8 @@ type simRunner struct {
 	// replica's Identity operation.
 	nextDisk        map[string]string
 	workers         []*worker
+	pod             *worker             // has one proxy address; nil without registrationFaults
+	tomcat          *worker             // has parallel versions; nil without registrationFaults
 	siteWorkers     []*worker           // started by the first site fault
 	siteBusyness    atomic.Int32        // how far the site workers' load factor is below 100
 	newWorkers      int                 // the number of workers that were started in a partitioned site
@@ -170,6 +172,11 @@ func (sr *simRunner) start(ctx context.Context) error {
 	}
 	if err := sr.poll(ctx, stepTimeout, sr.allRegistered); err != nil {
 		return err
+	}
+	if sr.env.registrationWorkers {
+		if err := sr.startRegistrationWorkers(); err != nil {
+			return err
+		}
 	}
 	for i := range deployers {
 		s, err := sr.startServer(fmt.Sprintf("app%d", i+1), fmt.Sprintf("10.0.2.%d:8080", i+1))

@@ -11,7 +11,7 @@ import (
 )
 
 // Each replica is in a site of its own, with the clients that use it, a share of the workload's
-// workers, and two site workers. Deployers and static workers belong to no site, and stay reachable
+// workers, and two site workers. All other workers belong to no site, and stay reachable
 // from all of them.
 
 // localPath is the application that the site workers never undeploy.
@@ -61,7 +61,7 @@ func (sr *simRunner) startSiteWorkers() error {
 	return nil
 }
 
-// redeploy replaces the second application of a site worker with the one at path, which can be the
+// redeploy replaces the second application of a worker with the one at path, which can be the
 // same. Like a container, it proceeds whatever the replicas reply.
 func (w *worker) redeploy(ctx context.Context, path string) {
 	_ = w.client.Undeploy(ctx, "", w.contexts[1].Path)
@@ -96,4 +96,7 @@ func (s site) names() sites.Names {
 }
 
 // runningWorkers returns the workers that behave like mod_cluster's Java client.
-func (sr *simRunner) runningWorkers() []*worker { return slices.Concat(sr.workers, sr.siteWorkers) }
+func (sr *simRunner) runningWorkers() []*worker {
+	all := slices.Concat(sr.workers, sr.siteWorkers, []*worker{sr.pod, sr.tomcat})
+	return slices.DeleteFunc(all, func(w *worker) bool { return w == nil })
+}

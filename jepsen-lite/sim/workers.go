@@ -22,9 +22,10 @@ type workerConfig struct {
 	balancer, domain string
 	aliases          []string // in addition to localhost
 	contexts         []client.Context
-	onlyReplica      *Replica   // the replica with which the worker registers; nil for all
-	load             func() int // nil for a constant load factor, which adds nothing to the Raft log
-	hasOtherSettings bool       // see sites.ChangeSettings
+	onlyReplica      *Replica       // the replica with which the worker registers; nil for all
+	sharedAddress    *sharedAddress // if set, the only proxy address of the worker
+	load             func() int     // nil for a constant load factor, which adds nothing to the Raft log
+	hasOtherSettings bool           // see sites.ChangeSettings
 }
 
 // workerConfigs returns the workers of this run, the production workers first.
@@ -78,6 +79,9 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 		StatusPeriod: statusPeriod, SocketTimeout: 2 * time.Second,
 		StopTimeout: 200 * time.Millisecond, // short, so that slow requests outlast the registration
 		Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
+			if cfg.sharedAddress != nil {
+				to = cfg.sharedAddress.nextReplica().MCMP()
+			}
 			conn, err := s.process.Dial(ctx, to)
 			if err != nil {
 				return nil, err
@@ -92,6 +96,9 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 		if cfg.onlyReplica == nil || cfg.onlyReplica == r {
 			c.Proxies = append(c.Proxies, client.Proxy{Address: r.MCMP()})
 		}
+	}
+	if cfg.sharedAddress != nil {
+		c.Proxies = []client.Proxy{{Address: hostPort(sharedHost, MCMPPort)}}
 	}
 	if w.client, err = client.New(c); err != nil {
 		s.kill()
