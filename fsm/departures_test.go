@@ -194,3 +194,15 @@ func BenchmarkRedeployment(b *testing.B) {
 		})
 	}
 }
+
+func TestSnapshotBeforeSchema8CannotHaveDepartures(t *testing.T) {
+	w := new(writer)
+	departureList(undeployedShop(t, 8).DeparturesOf("w1")).write(w)
+	for schema, isValid := range map[uint16]bool{7: false, 8: true} {
+		s := *raisedState(t, schema)
+		err := s.readRecord(kindDepartures, w.b)
+		if (err == nil) != isValid {
+			t.Errorf("schema %d: the error is %v", schema, err)
+		}
+	}
+}
