@@ -151,3 +151,26 @@ func TestScriptedWorkerIsStillKnownAfterARestart(t *testing.T) {
 	after.Update()
 	after.wantWait(t, "replaced by a worker", true)
 }
+
+func TestWaitIsLimitedIfThisReplicaLagsBehindTheReceiverOfStatus(t *testing.T) {
+	for name, c := range map[string]struct {
+		peerIndex uint64
+		heard     time.Duration // ago
+		returns   bool
+	}{
+		"newer state":                {2, 0, true},
+		"newer state, silent worker": {2, time.Minute, false},
+		"same state, earlier STATUS": {1, 15 * time.Second, false},
+	} {
+		r := newReplica(t, 8009)
+		r.die()
+		r.peer.AppliedIndex = c.peerIndex
+		r.peer.Heard = []raftnode.Heard{{Route: "w1", Age: c.heard.Milliseconds(), Cadence: restartgate.Periodic}}
+		r.Update()
+		gate, now := r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).Gate(), time.Now()
+		atOnce, later := gate.Admit(now), gate.Admit(now.Add(restartgate.MaxWait))
+		if atOnce || later != c.returns {
+			t.Errorf("%s: the worker returns at once: %t, after the wait: %t", name, atOnce, later)
+		}
+	}
+}
