@@ -8,12 +8,14 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
 )
 
 // records holds the address for each type of query. A query of another type gets SERVFAIL.
+// If it is nil, the name does not exist.
 type records map[dnsmessage.Type]string
 
 // serve responds to one query on a stream connection (RFC 1035, section 4.2.2).
@@ -30,6 +32,8 @@ func (r records) serve(conn net.Conn) {
 	m.Response, m.RecursionAvailable = true, true
 	header := dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET}
 	switch address, err := netip.ParseAddr(r[m.Questions[0].Type]); {
+	case r == nil:
+		m.RCode = dnsmessage.RCodeNameError
 	case err != nil:
 		m.RCode = dnsmessage.RCodeServerFailure
 	case address.Is4():
@@ -63,6 +67,8 @@ func TestPartialFailureCountsOnceANameHasResolvedCompletely(t *testing.T) {
 		{"a failed A query", records{aaaa: "::1"}, "[127.0.0.2 ::1]", 1},
 		{"another failed A query", records{aaaa: "::1"}, "[127.0.0.2 ::1]", 1},
 		{"the recovery", records{a: "127.0.0.3", aaaa: "::1"}, "[127.0.0.3 ::1]", 0},
+		{"the deletion of the name and its server", nil, "[]", 0},
+		{"a partial result, with no address to keep", records{a: "127.0.0.4"}, "[127.0.0.4]", 0},
 	} {
 		current = step.records
 		e.resolve(t.Context())
@@ -71,6 +77,9 @@ func TestPartialFailureCountsOnceANameHasResolvedCompletely(t *testing.T) {
 		e.mu.Unlock()
 		if running != nil { // the query is late
 			<-running
+		}
+		if current == nil {
+			e.recordDial("8080", syscall.ECONNREFUSED)
 		}
 		got := fmt.Sprint(slices.SortedFunc(slices.Values(e.addresses), netip.Addr.Compare))
 		if got != step.want || len(c.Failures()) != step.failures {
