@@ -112,10 +112,12 @@ func newTestServer(t testing.TB, change func(*testServer, *Config)) *testServer 
 }
 
 // newState returns an empty state at the current schema version.
-func newState(t testing.TB) *fsm.State {
+func newState(t testing.TB) *fsm.State { return newStateAtSchema(t, fsm.SchemaVersion) }
+
+func newStateAtSchema(t testing.TB, schema uint16) *fsm.State {
 	t.Helper()
 	settings := fsm.DefaultSettings()
-	raise := fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpSchema, Version: fsm.SchemaVersion, Settings: &settings}
+	raise := fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpSchema, Version: schema, Settings: &settings}
 	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
 	st, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{raise, form}})
 	if err != nil {

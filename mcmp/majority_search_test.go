@@ -1,8 +1,14 @@
 package mcmp
 
 import (
+	"context"
+	"fmt"
 	"maps"
+	"net/http"
 	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 func TestWorkerWithOneAddressFindsTheMajority(t *testing.T) {
@@ -95,6 +101,42 @@ func TestRegistrationThatChangesTheContextsStartsNoNewSearch(t *testing.T) {
 		next, _ := search.afterStatus(stateAfter(t, config, enableShop).Node("w1"), nil, true)
 		if next.attempts != want {
 			t.Errorf("after %s: %d attempts, want %d", config, next.attempts, want)
+		}
+	}
+}
+
+// newIsolatedServer starts a server that has no quorum, and applies all messages to its local copy.
+func newIsolatedServer(t *testing.T) *testServer {
+	return newTestServer(t, func(r *testServer, c *Config) {
+		r.stale = time.Second
+		r.propose = func(context.Context, fsm.Command) (fsm.Result, error) { return fsm.Result{}, ErrNoLeader }
+		c.Local = func() *fsm.State {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return r.state.PreviewAll(r.overrides)
+		}
+	})
+}
+
+func TestHostHeaderIsComparedWithTheListenersAddress(t *testing.T) {
+	for _, isShared := range []bool{false, true} {
+		r := newIsolatedServer(t)
+		host := r.addr
+		if isShared {
+			host = sharedAddress.listed
+		}
+		c := r.dial(t)
+		defer c.Close()
+		send := func(method, fields string) testReply {
+			body := "JVMRoute=w1" + fields
+			c.writeRaw(fmt.Sprintf("%s / HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s1.0\r\nContent-Length: %d\r\n\r\n%s", method, host, workerAgent, len(body), body))
+			return c.readReply(method)
+		}
+		send("CONFIG", "&Host=127.0.0.1&Port=8080&Type=http")
+		send("ENABLE-APP", appFields("/a"))
+		first, second := send("STATUS", "&Load=50"), send("STATUS", "&Load=50")
+		if first.status != http.StatusOK || (second.kind() == "MEM") != isShared {
+			t.Errorf("through %s, STATUS gets %s and then %s", host, first, second)
 		}
 	}
 }

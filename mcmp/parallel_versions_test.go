@@ -243,3 +243,63 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 		}
 	})
 }
+
+// startTomcatAtSchema is like startTomcat, for one replica whose upgrade has not been finalized.
+func (w *world) startTomcatAtSchema(schema uint16) *instance {
+	log := &sharedLog{states: []*fsm.State{newStateAtSchema(w.t, schema)}}
+	x := w.addInstance("w1", "10.0.0.1", w.addReplica(log))
+	x.idleVersions = map[fsm.Path]bool{}
+	x.start()
+	return x
+}
+
+func TestParallelVersionsBeforeSchema8(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcatAtSchema(7)
+		x.undeployVersion("/a")
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+
+		x.links[0].fail()
+		x.stop("/b") // only the next registration reports it
+		x.wantSettled("/b", fsm.EffStopped, 1)
+	})
+}
+
+func TestParallelVersionsSettleThroughOneProxyAddress(t *testing.T) {
+	forEachSequence(t, func(w *world, random *rand.Rand) {
+		x := w.startTomcat(3)
+		x.links = x.links[:1]
+		l := x.links[0]
+		l.proxy = sharedAddress
+		passInterval := func() {
+			if l.conn == nil {
+				l.to = pick(random, w.replicas...)
+			}
+			w.passInterval()
+		}
+		paths := []fsm.Path{"/a", "/b"}
+		for range 30 {
+			p := pick(random, paths...)
+			pick(random, passInterval, passInterval, passInterval, l.fail,
+				func() { x.deploy(pick(random, p, "/c")) },
+				func() { x.idleVersions[p] = true },
+				func() { w.setCut(w.replicas[0], random.IntN(2) == 0) },
+				func() {
+					x.idleVersions[p] = false
+					x.undeployVersion(p)
+				},
+			)()
+			for _, p := range paths {
+				w.wantEffective(p, fsm.EffEnabled, fsm.EffDisabled)
+			}
+		}
+		w.setCut(w.replicas[0], false)
+		w.locked(w.replicas[0].catchUp)
+		for range 3 * registrationPeriods {
+			passInterval()
+		}
+		for _, p := range paths {
+			x.wantSettled(p, fsm.EffEnabled, x.errors)
+		}
+	})
+}
