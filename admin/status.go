@@ -255,6 +255,8 @@ type WorkerTrouble struct {
 	Route  string `json:"route"`  // the name of the worker
 	Status string `json:"status"` // its [state](routing.md#worker-states)
 	Why    string `json:"why"`    // the explanation of the state
+
+	Awaited bool `json:"awaited,omitempty"` // its address responds, and this replica [waits for its `STATUS`](health-checks.md#restarted-workers)
 }
 
 // Traffic holds the traffic counters of the responding replica.
@@ -339,6 +341,8 @@ type Worker struct {
 	Missing      []Missing       `json:"missing,omitempty"` // its aliases and applications that exceed the [registration limits](protocol.md#registration-limits)
 
 	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
+
+	Awaited bool `json:"awaited,omitempty"` // its address responds, and this replica [waits for its `STATUS`](health-checks.md#restarted-workers)
 
 	Unobserved bool `json:"unobserved,omitempty"` // for an earlier state: no replica recorded whether it was reachable, so `status` and `usable` reflect only its registration
 

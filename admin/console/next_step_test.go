@@ -13,3 +13,10 @@ func TestNextStepNamesUnaskedReplicas(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNextStepOfAnAwaitedWorkerIsToWait(t *testing.T) {
+	got := nextStep(&admin.Worker{Status: "unreachable", Awaited: true})
+	if !strings.Contains(got, "returns by itself") {
+		t.Error(got)
+	}
+}

@@ -10,11 +10,11 @@ import (
 )
 
 // ErrAwaitingStatus is the error of a restarted worker that this replica reaches, but does not use yet.
-var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but has not sent STATUS since it refused one, " +
-	"so it may still be starting, or another server has its address; it receives no requests until it sends STATUS"}
+var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but is not known to have sent STATUS since it refused one, " +
+	"so it may still be starting, or another server has its address"}
 
 // errSeenDead is the error of a worker between AdoptDeath and its next probe.
-var errSeenDead = &AnswerError{problem: "has not sent STATUS since it refused a connection"}
+var errSeenDead = &AnswerError{problem: "is not known to have sent STATUS since it refused a connection"}
 
 // recordRefusal closes the restart gate if err shows that the worker's process is not listening. A static
 // worker has no gate, because it sends no STATUS. w.mu must be held.
@@ -38,8 +38,7 @@ func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 func (w *Worker) RecordStatus(s restartgate.Status) {
 	w.mu.Lock()
 	wasClosed := w.restart.IsClosed()
-	w.restart.RecordStatus(s.Last)
-	w.restart.SetCadence(s.Cadence)
+	w.restart.Update(s)
 	hasOpened := wasClosed && !w.restart.IsClosed()
 	w.mu.Unlock()
 	if hasOpened {

@@ -57,3 +57,12 @@ func TestApplicationDrainWaitsWhileAPartitionedReplicaIsSilent(t *testing.T) {
 		runOffline("drain --context /shop --timeout 1s --addr "+replica.URL).want(t, wantCode)
 	}
 }
+
+func TestStatusDoesNotAdviseRemovingAnAwaitedWorker(t *testing.T) {
+	s := &admin.Status{Workers: admin.WorkerSums{Trouble: []admin.WorkerTrouble{{Route: "w1", Status: "unreachable", Awaited: true}}}}
+	var out strings.Builder
+	printStatus(&out, s, nil, time.Now(), false)
+	if text := out.String(); !strings.Contains(text, "  A running worker returns") || strings.Contains(text, "quorate workers remove") {
+		t.Error(text)
+	}
+}

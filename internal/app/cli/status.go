@@ -137,11 +137,14 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 	var trouble, lost, holds []string
 	for _, x := range s.Workers.Trouble {
 		trouble = append(trouble, textfmt.Short(x.Route)+": "+x.Why)
-		if x.Status == "unreachable" {
+		if x.Status == "unreachable" && !x.Awaited {
 			lost = append(lost, x.Route)
 		}
 	}
 	printTruncatedList(w, trouble)
+	if slices.ContainsFunc(s.Workers.Trouble, func(x admin.WorkerTrouble) bool { return x.Awaited }) {
+		fmt.Fprintln(w, textfmt.Fold(w, "  "+awaitedAdvice, "  "))
+	}
 	if len(lost) > 0 {
 		fmt.Fprintln(w, "  "+restartAdvice(lost, s.Workers.Unasked))
 	}

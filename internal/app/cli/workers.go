@@ -393,7 +393,9 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 	default:
 		fmt.Fprintf(w, "Reachable from %s, not from %s.\n", strings.Join(yes, ", "), strings.Join(no, ", "))
 	}
-	if x.Status == "unreachable" || x.Status == "held" && len(yes) == 0 && len(no) > 0 {
+	if x.Awaited {
+		fmt.Fprintln(w, textfmt.Fold(w, awaitedAdvice, ""))
+	} else if x.Status == "unreachable" || (x.Status == "held" && len(yes) == 0 && len(no) > 0) {
 		fmt.Fprintln(w, restartAdvice([]string{x.Route}, x.Unasked))
 	}
 	if x.Hold != nil {
@@ -410,6 +412,8 @@ func userOf(source string) string {
 	}
 	return source
 }
+
+const awaitedAdvice = "A running worker returns by itself, at the latest with its next STATUS. If it does not, check what listens at its address."
 
 // restartAdvice returns advice for one or more workers that no responding replica can reach. The
 // unasked replicas may still be using them.

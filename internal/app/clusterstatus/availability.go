@@ -25,6 +25,7 @@ type workerStatus struct {
 
 	reachable map[string]bool                       // see reachableByReplica
 	obstacles func(*fsm.VHost, *fsm.Context) across // of a context of node
+	isAwaited bool                                  // see View.isAwaited
 }
 
 // isUsable reports whether the worker is available for at least one application.

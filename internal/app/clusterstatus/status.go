@@ -115,7 +115,7 @@ func describeSelf(in *Input) admin.Self {
 func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 	for _, at := range workers {
 		if slices.Contains(unhealthyStatuses, at.status) {
-			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why})
+			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why, Awaited: at.isAwaited})
 		}
 		sums.Total++
 		if at.isUsable() {

@@ -59,6 +59,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		}
 		x.Reachable, x.Status, x.Why = s.reachable, s.status, s.why
 		stateview.SetObstacles(&x, n, s.onAllReplicas)
+		x.Awaited = s.isAwaited
 		if len(unasked) > 0 && !anyReaches(s.reachable) {
 			x.Unasked = unasked
 		}

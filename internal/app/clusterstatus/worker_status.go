@@ -107,6 +107,7 @@ func (w View) clusterStatus(state *fsm.State, n *fsm.Node, unhealthy clusterHeal
 	reachable := w.reachableByReplica(n.Route)
 	status, why := w.mergeStatus(n, reachable, here.Status, here.Reason)
 	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified), reachable: reachable}
+	s.isAwaited = w.isAwaited(n.Route)
 	switch status {
 	case route.StatusHeld, route.StatusDraining:
 		s.since = time.UnixMilli(n.Hold.Since)
@@ -218,17 +219,22 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 		} else {
 			why = w.describeNoConnection(n.Route, err)
 		}
-		if source := n.Source; !n.Config.Fixed && !sameHost(source, n.Config.Host) {
+		if source := n.Source; !n.Config.Fixed && !w.isAwaited(n.Route) && !sameHost(source, n.Config.Host) {
 			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
 		}
 		return statusUnreachable, why
 	}
 	slices.SortFunc(yes, textfmt.Natural)
 	slices.SortFunc(no, textfmt.Natural)
-	if errors.Is(w.probeOf(n.Route).Err, health.ErrAwaitingStatus) {
-		return route.StatusSuspect, "in use only on " + strings.Join(yes, ", ") + ": it has not sent STATUS since it refused a connection"
+	if w.isAwaited(n.Route) {
+		return route.StatusSuspect, "in use only on " + strings.Join(yes, ", ") + ": it is not known to have sent STATUS since it refused a connection"
 	}
 	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, w.Members), strings.Join(yes, ", "))
+}
+
+// isAwaited reports whether this replica reaches a worker's address, but waits for its STATUS.
+func (w View) isAwaited(r fsm.JVMRoute) bool {
+	return errors.Is(w.probeOf(r).Err, health.ErrAwaitingStatus)
 }
 
 // describeNoConnection describes a worker that no responding replica can reach. The error is that of

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -230,4 +231,14 @@ func TestCandidateIsUnreachableIfTheOnlyReplicaThatCheckedSaysSo(t *testing.T) {
 	c := route.Candidate{Route: "w1", Status: route.StatusUp}
 	in.UpdateCandidate(&c)
 	wantEqual(t, "candidate", c.Status+": "+c.Why, "unreachable: no replica can connect")
+}
+
+func TestOnlyAWorkerWhoseAddressRespondsIsAwaited(t *testing.T) {
+	for err, want := range map[error]bool{health.ErrAwaitingStatus: true, context.DeadlineExceeded: false} {
+		in := inputOf(shop.state(t))
+		in.Probes = map[fsm.JVMRoute]Probe{"w1": {Unreachable: true, Err: err}}
+		loseWorkers(in, 1, "w1")
+		wantEqual(t, "in the list", firstWorker(in).Awaited, want)
+		wantEqual(t, "in the status", Build(in).Workers.Trouble[0].Awaited, want)
+	}
 }

@@ -18,21 +18,27 @@ import (
 
 const fileName = "dead-workers.json"
 
-// scanTimePerWorker spaces the searches for scripted workers, which visit every worker.
+// scanTimePerWorker spaces the updates of the cadences, which visit every worker.
 const scanTimePerWorker = 5 * time.Millisecond
 
 type contents struct {
 	Deaths   []restartgate.Death        `json:"deaths,omitempty"`
 	Scripted []restartgate.Registration `json:"scripted,omitempty"` // the workers that need not wait after a death
+	Periodic []restartgate.Registration `json:"periodic,omitempty"` // the workers that wait without a limit
 }
 
-// A File keeps the deaths in the data directory, so that they outlast a restart of every replica.
+func (c *contents) equal(other *contents) bool {
+	return slices.Equal(c.Deaths, other.Deaths) && slices.Equal(c.Scripted, other.Scripted) && slices.Equal(c.Periodic, other.Periodic)
+}
+
+// A File keeps the deaths and the cadences in the data directory, so that they outlast a restart of every replica.
 type File struct {
 	tracker *Tracker
 	path    string
 	log     *slog.Logger
 	saved   contents
-	scanned time.Time // when the scripted workers were last searched for
+	exists  bool
+	scanned time.Time // when the cadences were last updated
 }
 
 // Restore closes the gates of the workers that were dead when the replica stopped. Call it before the
@@ -43,14 +49,16 @@ func (t *Tracker) Restore(dataDir string, log *slog.Logger) *File {
 	if err == nil {
 		err = json.Unmarshal(data, &f.saved)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f.exists = !errors.Is(err, fs.ErrNotExist)
+	if err != nil && f.exists {
 		log.Warn("cannot read the list of dead workers", "file", f.path, "error", err)
 	}
-	for _, r := range f.saved.Scripted {
-		if n := t.nodeOf(r); n != nil {
-			t.Proxy.HealthOf(n).RecordStatus(restartgate.Status{Cadence: restartgate.Once})
-		}
+	if !f.exists {
+		// Releases before 0.7.0 kept no cadences. As in those, a worker waits only once it has sent another message.
+		f.saved.Scripted = t.withCadence(restartgate.Unknown)
 	}
+	t.setCadence(f.saved.Scripted, restartgate.Once)
+	t.setCadence(f.saved.Periodic, restartgate.Periodic)
 	for _, d := range f.saved.Deaths {
 		if n := t.nodeOf(d.Registration); n != nil {
 			age := max(0, time.Since(time.UnixMilli(d.At))) // a power cut can reset the clock
@@ -60,26 +68,40 @@ func (t *Tracker) Restore(dataDir string, log *slog.Logger) *File {
 	return f
 }
 
+func (t *Tracker) setCadence(workers []restartgate.Registration, c restartgate.Cadence) {
+	for _, r := range workers {
+		if n := t.nodeOf(r); n != nil {
+			t.Proxy.HealthOf(n).RecordStatus(restartgate.Status{Cadence: c})
+		}
+	}
+}
+
 // Run keeps the file up to date until ctx is done.
 func (f *File) Run(ctx context.Context) error {
 	isFailing := false
-	for syncutil.Sleep(ctx, updateInterval) == nil {
+	for {
 		err := f.save()
 		if err != nil && !isFailing {
 			f.log.Warn("cannot save the list of dead workers", "file", f.path, "error", err)
 		}
 		isFailing = err != nil
+		err = syncutil.Sleep(ctx, updateInterval)
+		if err != nil {
+			return nil
+		}
 	}
-	return nil
 }
 
 func (f *File) save() error {
 	next, p := f.saved, f.tracker.Proxy
 	if time.Since(f.scanned) >= time.Duration(p.Table().State().WorkerCount())*scanTimePerWorker {
-		next.Scripted, f.scanned = f.tracker.findScripted(), time.Now()
+		f.tracker.recordStatuses(p.Table().Nodes())
+		next.Scripted = f.tracker.withCadence(restartgate.Once)
+		next.Periodic = f.tracker.withCadence(restartgate.Periodic)
+		f.scanned = time.Now()
 	}
 	next.Deaths = Deaths(p)
-	if slices.Equal(next.Deaths, f.saved.Deaths) && slices.Equal(next.Scripted, f.saved.Scripted) {
+	if f.exists && next.equal(&f.saved) {
 		return nil
 	}
 	data, err := json.Marshal(next)
@@ -88,7 +110,7 @@ func (f *File) save() error {
 	}
 	err = fsutil.WriteAtomically(f.path, data)
 	if err == nil {
-		f.saved = next
+		f.saved, f.exists = next, true
 	}
 	return err
 }

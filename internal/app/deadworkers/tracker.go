@@ -38,49 +38,50 @@ func (t *Tracker) Run(ctx context.Context) error {
 
 // Update applies the latest reports of the peers.
 func (t *Tracker) Update() {
-	peers := t.reachablePeers()
+	peers, _ := t.reachablePeers()
 	deaths := t.missedDeaths(peers)
 	nodes := t.Proxy.Table().NodesThat((*route.Node).Suspect)
 	for n := range deaths {
 		nodes = append(nodes, n)
 	}
-	t.recordStatuses(nodes, peers)
+	t.recordStatuses(nodes)
 	for n, at := range deaths {
 		t.Proxy.HealthOf(n).AdoptDeath(at)
 	}
 }
 
-func (t *Tracker) reachablePeers() []raftnode.Member {
-	return slices.DeleteFunc(t.Peers(), func(m raftnode.Member) bool { return !m.Reachable })
-}
-
 // recordStatuses passes the last messages of the nodes to their gates.
-func (t *Tracker) recordStatuses(nodes []*route.Node, peers []raftnode.Member) {
+func (t *Tracker) recordStatuses(nodes []*route.Node) {
 	if len(nodes) == 0 {
 		return
 	}
+	peers, isAnyMissing := t.reachablePeers()
 	all := t.lastMessages(nodes, peers)
 	for _, n := range nodes {
 		m := all[fsm.JVMRoute(n.Route)]
-		if m.latest.IsZero() && t.isScripted(n) {
-			continue // the replica that received the script's messages has restarted
+		m.IsIncomplete = m.IsIncomplete || isAnyMissing
+		if m.Cadence == restartgate.Unknown && m.latest.Before(t.Started) {
+			m.Cadence = t.Proxy.HealthOf(n).Gate().Cadence() // nothing is newer than the file
 		}
 		t.Proxy.HealthOf(n).RecordStatus(m.Status)
 	}
 }
 
-func (t *Tracker) isScripted(n *route.Node) bool {
-	return t.Proxy.HealthOf(n).Gate().Cadence() == restartgate.Once
-}
-
-// findScripted updates the gates of all workers, and returns those from which no STATUS can be expected.
-func (t *Tracker) findScripted() (list []restartgate.Registration) {
-	table := t.Proxy.Table()
-	t.recordStatuses(table.Nodes(), t.reachablePeers())
-	for _, n := range table.NodesThat(t.isScripted) {
-		list = append(list, registrationOf(n))
+// withCadence lists the workers whose gates have the cadence c.
+func (t *Tracker) withCadence(c restartgate.Cadence) (list []restartgate.Registration) {
+	for _, n := range t.Proxy.Table().Nodes() {
+		if t.Proxy.HealthOf(n).Gate().Cadence() == c {
+			list = append(list, registrationOf(n))
+		}
 	}
 	return list
+}
+
+// reachablePeers returns the peers whose reports are current, and whether there are others.
+func (t *Tracker) reachablePeers() (peers []raftnode.Member, isAnyMissing bool) {
+	all := t.Peers()
+	peers = slices.DeleteFunc(all, func(m raftnode.Member) bool { return !m.Reachable })
+	return peers, len(peers) < len(all)
 }
 
 // missedDeaths returns the deaths that peers have seen while this replica was not running, or of workers
@@ -151,8 +152,8 @@ func (t *Tracker) lastMessages(nodes []*route.Node, peers []raftnode.Member) map
 				continue
 			}
 			at, isAhead := timeOf(&m, h.Age), m.Report.AppliedIndex > index
-			if isAhead && h.Cadence == restartgate.Periodic && time.Since(at) < restartgate.MaxWait {
-				h.Cadence = restartgate.Unknown // or a replica that cannot catch up would wait forever
+			if isAhead && time.Since(at) < restartgate.MaxWait {
+				known.IsIncomplete = true // or a replica that cannot catch up would wait forever
 			}
 			mayHaveMoved := isAhead || slices.Contains(m.Report.Provisional, h.Route)
 			known.add(at, !h.IsConfig && !mayHaveMoved, h.Cadence)

@@ -122,7 +122,7 @@ func TestOnlyADeathOutlastsARestart(t *testing.T) {
 		"no route": {syscall.EHOSTUNREACH, 8009, false},
 		"timeout":  {os.ErrDeadlineExceeded, 8009, false},
 	} {
-		dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+		dir, log := usedDataDir(t), slog.New(slog.DiscardHandler)
 		before, after := newReplica(t, 8009), newReplica(t, c.port)
 		before.fail(c.failure)
 		err := before.Restore(dir, log).save()
@@ -135,7 +135,7 @@ func TestOnlyADeathOutlastsARestart(t *testing.T) {
 }
 
 func TestScriptedWorkerIsStillKnownAfterARestart(t *testing.T) {
-	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+	dir, log := usedDataDir(t), slog.New(slog.DiscardHandler)
 	before, after := newReplica(t, 8009), newReplica(t, 8009)
 	before.peer.Heard = []raftnode.Heard{{Route: "w1", Cadence: restartgate.Once}}
 	err := before.Restore(dir, log).save()
@@ -171,6 +171,70 @@ func TestWaitIsLimitedIfThisReplicaLagsBehindTheReceiverOfStatus(t *testing.T) {
 		atOnce, later := gate.Admit(now), gate.Admit(now.Add(restartgate.MaxWait))
 		if atOnce || later != c.returns {
 			t.Errorf("%s: the worker returns at once: %t, after the wait: %t", name, atOnce, later)
+		}
+	}
+}
+
+// usedDataDir returns the directory of a replica that has run before w1 registered.
+func usedDataDir(t *testing.T) string {
+	dir, r := t.TempDir(), newReplica(t, 8009)
+	r.Proxy.Reset(2, statetest.Newest(t))
+	r.restoreAndSave(t, dir)
+	return dir
+}
+
+func (r *replica) restoreAndSave(t *testing.T, dir string) {
+	t.Helper()
+	err := r.Restore(dir, slog.New(slog.DiscardHandler)).save()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// waitAfterRefusal returns how long w1 stays out of service without a STATUS.
+func (r *replica) waitAfterRefusal() string {
+	r.fail(syscall.ECONNREFUSED)
+	r.Update()
+	gate, now := r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).Gate(), time.Now()
+	atOnce, later := gate.Admit(now), gate.Admit(now.Add(restartgate.MaxWait))
+	switch {
+	case atOnce:
+		return "none"
+	case later:
+		return "limited"
+	}
+	return "unlimited"
+}
+
+func TestWaitIsLimitedWhileAPeerDoesNotReport(t *testing.T) {
+	for isReachable, want := range map[bool]string{true: "unlimited", false: "limited"} {
+		r := newReplica(t, 8009)
+		r.heard.Cadence = restartgate.Periodic
+		r.Peers = func() []raftnode.Member { return []raftnode.Member{{Reachable: isReachable}} }
+		if got := r.waitAfterRefusal(); got != want {
+			t.Errorf("peer reachable %t: the wait is %s, want %s", isReachable, got, want)
+		}
+	}
+}
+
+func TestWaitAfterARestartOfAllReplicas(t *testing.T) {
+	for name, c := range map[string]struct {
+		dir   string
+		heard mcmp.Heard // before the restart
+		want  string
+	}{
+		"repeated STATUS":          {usedDataDir(t), mcmp.Heard{Cadence: restartgate.Periodic}, "unlimited"},
+		"unknown cadence":          {usedDataDir(t), mcmp.Heard{Ago: time.Hour}, "limited"},
+		"silent since the upgrade": {t.TempDir(), mcmp.Heard{Ago: time.Hour}, "none"},
+		"STATUS since the upgrade": {t.TempDir(), mcmp.Heard{}, "limited"},
+	} {
+		before, after := newReplica(t, 8009), newReplica(t, 8009)
+		before.heard = c.heard
+		before.restoreAndSave(t, c.dir)
+		after.HeardFrom = func(fsm.JVMRoute) (mcmp.Heard, bool) { return mcmp.Heard{}, false }
+		after.restoreAndSave(t, c.dir)
+		if got := after.waitAfterRefusal(); got != c.want {
+			t.Errorf("%s: the wait is %s, want %s", name, got, c.want)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		if f.IsUnanimous() {
 			why, awaited := describeLoss(&f), p.Find(admin.Event{Op: observation.Awaited, Route: n.Route})
 			if awaited.IsUnanimous() {
-				why += "; it had not sent STATUS since it refused a connection"
+				why += "; it was not known to have sent STATUS since it refused a connection"
 			}
 			n.Doubt(why, awaited.IsUnanimous())
 		}

@@ -44,7 +44,7 @@ func TestPastStatesWhatTheReplicasObserved(t *testing.T) {
 	}{
 		{nil, nil, allReached, "up", ""},
 		{lost, lost, "lb1, lb2 could not reach w1 at that time", "unreachable", "lb1, lb2 could not reach it"},
-		{awaited, awaited, "lb1, lb2 could not reach w1 at that time", "unreachable", "lb1, lb2 could not reach it; it had not sent STATUS"},
+		{awaited, awaited, "lb1, lb2 could not reach w1 at that time", "unreachable", "lb1, lb2 could not reach it; it was not known to have sent STATUS"},
 		{lost, nil, "lb1 could not reach w1 at that time", "suspect", "lb1 could not reach it"},
 		{flapping, lost, "lb1, lb2 could not reach w1 steadily at that time", "suspect", "lb1, lb2 could reach it only intermittently"},
 		{unchecked, unchecked, "it is unknown whether w1 could be reached", "unknown", "if it is reachable, it is up"},

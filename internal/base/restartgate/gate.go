@@ -24,6 +24,10 @@ const (
 type Status struct {
 	Last    time.Time // zero if unknown
 	Cadence Cadence
+
+	// IsIncomplete means that the lack of a STATUS proves nothing. A replica whose report is missing or
+	// unusable may be receiving it, or the worker may be blocked in an attempt to reach that replica.
+	IsIncomplete bool
 }
 
 // A Registration identifies a worker until it moves or is removed.
@@ -44,7 +48,7 @@ type Gate struct {
 	status       Status
 	firstRefusal time.Time // zero if there was none since the worker was last admitted
 	lastRefusal  time.Time
-	responding   time.Time // the first response since lastRefusal
+	responding   time.Time // the start of MaxWait; zero while the wait has no limit
 	readmitted   time.Time // when the worker last returned after a refusal
 }
 
@@ -73,10 +77,14 @@ func (g *Gate) RecordStatus(at time.Time) {
 	}
 }
 
-// SetCadence records whether a further STATUS can be expected.
-func (g *Gate) SetCadence(c Cadence) { g.status.Cadence = c }
+// Update records what the replicas know now.
+func (g *Gate) Update(s Status) {
+	g.RecordStatus(s.Last)
+	s.Last = g.status.Last
+	g.status = s
+}
 
-// Cadence returns the last argument of SetCadence.
+// Cadence returns the cadence of the last Update.
 func (g *Gate) Cadence() Cadence { return g.status.Cadence }
 
 // IsClosed reports whether the worker must receive no requests.
@@ -97,10 +105,14 @@ func (g *Gate) Admit(now time.Time) bool {
 	if g.firstRefusal.IsZero() {
 		return true
 	}
+	if g.IsClosed() && g.status.Cadence == Periodic && !g.status.IsIncomplete {
+		g.responding = time.Time{} // so that a peer's brief absence does not end a long wait
+		return false
+	}
 	if g.responding.IsZero() {
 		g.responding = now
 	}
-	if g.IsClosed() && (g.status.Cadence == Periodic || now.Sub(g.responding) < MaxWait) {
+	if g.IsClosed() && now.Sub(g.responding) < MaxWait {
 		return false
 	}
 	*g = Gate{status: g.status, readmitted: now}

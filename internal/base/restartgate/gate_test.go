@@ -14,7 +14,7 @@ func TestWaitWithoutStatusDependsOnTheCadence(t *testing.T) {
 		Periodic: {false, false, false},
 	} {
 		var g Gate
-		g.SetCadence(cadence)
+		g.Update(Status{Cadence: cadence})
 		g.RecordRefusal(second(0))
 		got := [3]bool{g.Admit(second(100)), g.Admit(second(129)), g.Admit(second(130))}
 		if got != want {
@@ -41,5 +41,17 @@ func TestDeathIsAdoptedOnlyOnce(t *testing.T) {
 	again := g.Adopt(second(0))
 	if !first || again {
 		t.Errorf("adopted at first: %t, after the wait: %t", first, again)
+	}
+}
+
+func TestLimitStartsWhenAReportGoesMissing(t *testing.T) {
+	var g Gate
+	g.Update(Status{Cadence: Periodic})
+	g.RecordRefusal(second(0))
+	g.Admit(second(1))
+	g.Update(Status{Cadence: Periodic, IsIncomplete: true})
+	got := [3]bool{g.Admit(second(100)), g.Admit(second(129)), g.Admit(second(130))}
+	if got != [3]bool{false, false, true} {
+		t.Errorf("admitted %v", got)
 	}
 }
