@@ -105,7 +105,7 @@ func (l *Copy) Follow(old, next *fsm.State, results []fsm.Result) Update {
 		return l.noteChanges(u)
 	}
 	for _, r := range slices.Compact(slices.Sorted(slices.Values(u.Nodes))) {
-		l.followWorker(r, Live(old, r), Live(next, r))
+		l.followWorker(r, old, next)
 	}
 	return l.rebuild(next, u)
 }
@@ -122,9 +122,9 @@ func (l *Copy) isRoutineStatus(old, next *fsm.State, r *fsm.Result) bool {
 	return !isLocal && wasServing && Live(next, was.Route) != nil
 }
 
-// followWorker merges a change of a stored registration into the local records, or ends them. Either node is
-// nil if the worker is not registered.
-func (l *Copy) followWorker(r fsm.JVMRoute, was, is *fsm.Node) {
+// followWorker merges a change of a stored registration into the local records, or ends them.
+func (l *Copy) followWorker(r fsm.JVMRoute, old, next *fsm.State) {
+	was, is := Live(old, r), Live(next, r)
 	hasArrived := is != nil && !SameInstance(was, is)
 	if hasArrived {
 		for _, rival := range l.state.NodesAt(is.Config.Host, is.Config.Port) {
@@ -152,7 +152,7 @@ func (l *Copy) followWorker(r fsm.JVMRoute, was, is *fsm.Node) {
 	case hasArrived || was.Number != is.Number:
 		ends = !is.New // a worker reports its load factor after its contexts
 	default:
-		l.state = l.state.PreviewAll(messagesBetween(was, is))
+		l.state = l.state.PreviewAll(append(skippedRemovals(r, old, next), messagesBetween(was, is)...))
 		hasRegistered := was.New && !is.New
 		ends = hasRegistered || len(messagesBetween(l.state.Node(r), is)) == 0
 	}

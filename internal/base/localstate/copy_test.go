@@ -73,6 +73,11 @@ func run(script string) (workers string, isLocal bool) {
 			words[0] = "UP"
 			stored = old.PreviewAll(slices.Concat(commandsOf([]string{"LEAVE", words[1]}), commandsOf(words)))
 			follow(l.Follow(old, stored, []fsm.Result{{Nodes: []fsm.JVMRoute{fsm.JVMRoute(words[1])}}}))
+		case "PASS": // the replica learns of a deployment and its end at once
+			old := stored
+			commands := slices.Concat(commandsOf([]string{"ENABLE", words[1], words[2]}), commandsOf([]string{"REMOVE", words[1], words[2]}))
+			stored, _, _ = fsm.Apply(old, fsm.Entry{Schema: old.Schema(), Time: old.Time() + 1000, Commands: commands})
+			follow(l.Follow(old, stored, []fsm.Result{{Nodes: []fsm.JVMRoute{fsm.JVMRoute(words[1])}}}))
 		case strings.ToLower(name):
 			words[0] = strings.ToUpper(name)
 			for _, c := range commandsOf(words) {
@@ -103,6 +108,8 @@ func TestTransitions(t *testing.T) {
 		wantLocal    bool
 	}{
 		{"enable w1 /a", "w1@1 100 /a /b", false},
+		{"enable w1 /c; PASS w1 /c", "w1@1 100 /a /b", false},
+		{"PASS w1 /c; enable w1 /c; PASS w1 /d", "w1@1 100 /a /b /c", true},
 		{"stop w1 /a; STATUS w1 50", "w1@1 50 /b", true},
 		{"stop w1 /a; REMOVE w1 /b; ENABLE w1 /c", "w1@1 100 /c", true},
 		{"stop w1 /a; STOP w1 /a", "w1@1 100 /b", false},

@@ -66,6 +66,26 @@ func messagesBetween(was, is *fsm.Node) (messages []fsm.Command) {
 	return messages
 }
 
+// skippedRemovals returns a REMOVE-APP for each context that a worker, which both states have, has deployed and
+// undeployed between them. A replica that catches up from a snapshot sees neither entry.
+func skippedRemovals(r fsm.JVMRoute, old, next *fsm.State) (messages []fsm.Command) {
+	for _, d := range next.DeparturesOf(r) {
+		for _, c := range d.Contexts {
+			isKnown := slices.ContainsFunc(old.DeparturesOf(r), func(earlier *fsm.Departure) bool {
+				same := earlier.Context(c.Path)
+				return same != nil && same.Since == c.Since
+			})
+			if !isKnown && contextOf(old.Node(r), d.Aliases, c.Path).Status == 0 {
+				messages = append(messages, fsm.Command{
+					Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: r, Source: next.Node(r).Source,
+					Aliases: d.Aliases, Contexts: []fsm.Path{c.Path},
+				})
+			}
+		}
+	}
+	return messages
+}
+
 // contextOf returns a context on the virtual host with exactly the given aliases, or the zero value.
 func contextOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Context {
 	for _, v := range n.VHosts {
