@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -28,6 +29,7 @@ import (
 // conn.waiting.
 type conn struct {
 	net.Conn
+	socket   syscall.Conn // below TLS; nil if there is none
 	server   *Server
 	listener Listener
 	r        requestReader
@@ -44,6 +46,7 @@ type conn struct {
 
 func newConn(s *Server, l Listener, nc net.Conn) *conn {
 	c := &conn{Conn: nc, server: s, listener: l, first: true, number: s.accepted.Add(1), silentSince: time.Now()}
+	c.socket, _ = nc.(syscall.Conn)
 	if a, err := netip.ParseAddrPort(nc.RemoteAddr().String()); err == nil {
 		c.source = a.Addr().Unmap().WithZone("")
 	}

@@ -22,6 +22,7 @@ type Heard struct {
 
 	IsConfig bool // the last message was a CONFIG
 	Cadence  restartgate.Cadence
+	RanFor   time.Duration // how long its sender is known to have run after the last message; see Server.ConfirmRunning
 }
 
 // Silent reports whether the worker has sent nothing for 1.5 times its period. Another worker can
@@ -53,6 +54,7 @@ type statusTimes struct {
 	hasHungUp bool // the connection of the last message has ended
 	hasLoad   bool // a STATUS has succeeded since the last CONFIG
 	cadence   restartgate.Cadence
+	process   process // the sender of the last message, if that was a successful STATUS
 }
 
 // An addressClaim is the address in a worker's latest CONFIG. It lasts until the worker's next
@@ -75,6 +77,7 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 	defer h.mu.Unlock()
 	s := h.routes[r]
 	s.last, s.isConfig, s.hasHungUp = now, !status, false
+	s.process = process{}
 	s.hasLoad = s.hasLoad && status
 	if status {
 		const copies = 500 * time.Millisecond
@@ -189,7 +192,7 @@ func (h *lastSeenTracker) list(now time.Time) map[fsm.JVMRoute]Heard {
 }
 
 func (s statusTimes) toHeard(now time.Time) Heard {
-	return Heard{Ago: now.Sub(s.last), Period: cmp.Or(s.period, defaultPeriod), IsConfig: s.isConfig, Cadence: s.cadence}
+	return Heard{Ago: now.Sub(s.last), Period: cmp.Or(s.period, defaultPeriod), IsConfig: s.isConfig, Cadence: s.cadence, RanFor: s.process.ranFor}
 }
 
 // forRoute returns when the route was last seen. A route that was never seen is treated as last

@@ -42,13 +42,14 @@ type sender struct {
 	from   *conn // nil unless the sender is the mod_cluster client
 
 	isWorker bool // it registers again after an error, unlike a script
+	isAgent  bool
 	isLate   bool // the worker has since used a newer connection
 }
 
 // senderOf returns what the connection, or else the last message from the same IP address, says about the
 // sender of c.
 func (s *Server) senderOf(c fsm.Command, req *request) *sender {
-	x := &sender{route: c.Route, source: c.Source, proxy: req.proxy, from: req.workerConn, isWorker: req.worker || req.agent}
+	x := &sender{route: c.Route, source: c.Source, proxy: req.proxy, from: req.workerConn, isWorker: req.worker || req.agent, isAgent: req.agent}
 	if !x.isWorker {
 		return x
 	}
@@ -161,6 +162,7 @@ func (s *Server) recordSuccess(x *sender, c fsm.Command, st *fsm.State, isConfir
 	}
 	if c.Op == fsm.OpStatus {
 		s.lastSeen.recordCadence(c.Route, x.isWorker)
+		s.lastSeen.recordProcess(c.Route, x.processOf(n))
 	}
 	if !x.isWorker || x.node == nil {
 		return

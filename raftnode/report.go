@@ -221,9 +221,10 @@ type Heard struct {
 	Age    int64        `json:"age_ms"`
 	Period int64        `json:"period_ms"` // interval between the last two messages; 0 if unknown
 
-	// Release 0.6.0 and earlier report neither of these.
+	// Release 0.6.0 and earlier report none of these.
 	IsConfig bool                `json:"is_config,omitempty"` // the last message was a CONFIG
 	Cadence  restartgate.Cadence `json:"cadence,omitempty"`
+	RanFor   int64               `json:"ran_for_ms,omitempty"` // how long its sender is known to have run after it
 }
 
 // A Hint is a replica discovered by gossip. It supplies an address and does not imply membership.

@@ -33,15 +33,17 @@ func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 	return w.Check(ctx)
 }
 
-// RecordStatus records what the replicas know about the worker's STATUS messages. If that ends its wait,
+// RecordStatus records what the replicas know about the worker's STATUS messages. If that can end its wait,
 // it is probed immediately.
 func (w *Worker) RecordStatus(s restartgate.Status) {
 	w.mu.Lock()
-	wasClosed := w.restart.IsClosed()
-	w.restart.Update(s)
-	hasOpened := wasClosed && !w.restart.IsClosed()
+	needsProbe := w.restart.Update(s)
+	isClosed := w.restart.IsClosed()
 	w.mu.Unlock()
-	if hasOpened {
+	switch {
+	case needsProbe && isClosed: // a single refusal must count, because the worker may be shutting down
+		w.checker.goProbe(func() { w.runOrJoinProbe(w.checker.ctx, 1) })
+	case needsProbe:
 		w.RecheckIfSuspect()
 	}
 }

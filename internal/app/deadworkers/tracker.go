@@ -26,6 +26,8 @@ type Tracker struct {
 	HeardFrom func(fsm.JVMRoute) (mcmp.Heard, bool)
 	Peers     func() []raftnode.Member
 	Index     func() uint64 // of the last log entry that the routing table reflects
+
+	ConfirmRunning func(fsm.JVMRoute) // see mcmp.Server.ConfirmRunning
 }
 
 // Run calls Update periodically until ctx is done.
@@ -39,6 +41,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 // Update applies the latest reports of the peers.
 func (t *Tracker) Update() {
 	peers, _ := t.reachablePeers()
+	t.confirmRunning(peers)
 	deaths := t.missedDeaths(peers)
 	nodes := t.Proxy.Table().NodesThat((*route.Node).Suspect)
 	for n := range deaths {
@@ -47,6 +50,22 @@ func (t *Tracker) Update() {
 	t.recordStatuses(nodes)
 	for n, at := range deaths {
 		t.Proxy.HealthOf(n).AdoptDeath(at)
+	}
+}
+
+// confirmRunning seeks proof that the workers for which some replica waits have never stopped.
+func (t *Tracker) confirmRunning(peers []raftnode.Member) {
+	for _, n := range t.Proxy.Table().NodesThat((*route.Node).Suspect) {
+		if t.Proxy.HealthOf(n).Gate().IsClosed() {
+			t.ConfirmRunning(fsm.JVMRoute(n.Route))
+		}
+	}
+	for _, m := range peers {
+		for _, d := range m.Report.Deaths {
+			if t.nodeOf(d.Registration) != nil {
+				t.ConfirmRunning(fsm.JVMRoute(d.Route))
+			}
+		}
 	}
 }
 
@@ -123,9 +142,12 @@ type messages struct {
 	latest time.Time // of any message; its receiver supplies the cadence
 }
 
-func (m *messages) add(at time.Time, isValidStatus bool, c restartgate.Cadence) {
+func (m *messages) add(at time.Time, ranFor time.Duration, isValidStatus bool, c restartgate.Cadence) {
 	if isValidStatus && at.After(m.Last) {
 		m.Last = at
+	}
+	if running := at.Add(ranFor); isValidStatus && running.After(m.Running) {
+		m.Running = running
 	}
 	if at.After(m.latest) {
 		m.latest, m.Cadence = at, c
@@ -141,7 +163,7 @@ func (t *Tracker) lastMessages(nodes []*route.Node, peers []raftnode.Member) map
 		all[r] = new(messages)
 		now := time.Now()
 		if h, ok := t.HeardFrom(r); ok {
-			all[r].add(now.Add(-h.Ago), !h.IsConfig, h.Cadence)
+			all[r].add(now.Add(-h.Ago), h.RanFor, !h.IsConfig, h.Cadence)
 		}
 	}
 	index := t.Index()
@@ -156,7 +178,7 @@ func (t *Tracker) lastMessages(nodes []*route.Node, peers []raftnode.Member) map
 				known.IsIncomplete = true // or a replica that cannot catch up would wait forever
 			}
 			mayHaveMoved := isAhead || slices.Contains(m.Report.Provisional, h.Route)
-			known.add(at, !h.IsConfig && !mayHaveMoved, h.Cadence)
+			known.add(at, time.Duration(h.RanFor)*time.Millisecond, !h.IsConfig && !mayHaveMoved, h.Cadence)
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package deadworkers
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"syscall"
@@ -39,6 +40,8 @@ func newReplica(t *testing.T, port int) *replica {
 		HeardFrom: func(fsm.JVMRoute) (mcmp.Heard, bool) { return r.heard, true },
 		Peers:     func() []raftnode.Member { return []raftnode.Member{{Reachable: true, Report: r.peer}} },
 		Index:     func() uint64 { return 1 },
+
+		ConfirmRunning: func(fsm.JVMRoute) {},
 	}
 	return r
 }
@@ -236,5 +239,21 @@ func TestWaitAfterARestartOfAllReplicas(t *testing.T) {
 		if got := after.waitAfterRefusal(); got != c.want {
 			t.Errorf("%s: the wait is %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestPeerConfirmsThatAWorkerHasKeptRunning(t *testing.T) {
+	for peerIndex, want := range map[uint64]bool{1: true, 2: false} {
+		r, peer := newReplica(t, 8009), newReplica(t, 8009)
+		r.die()
+		r.Check(t.Context(), "w1")
+		peer.peer.Deaths = Deaths(r.Proxy)
+		peer.ConfirmRunning = func(w fsm.JVMRoute) {
+			r.peer = raftnode.Report{AppliedIndex: peerIndex, Heard: []raftnode.Heard{{Route: w, Age: 60_000, RanFor: 60_001}}}
+		}
+		peer.Update()
+		r.Update()
+		r.Check(t.Context(), "w1")
+		r.wantWait(t, fmt.Sprint("peer at index ", peerIndex), !want)
 	}
 }

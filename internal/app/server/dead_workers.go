@@ -14,6 +14,8 @@ func (s *Server) openDeadWorkers() error {
 		HeardFrom: func(r fsm.JVMRoute) (mcmp.Heard, bool) { return s.mcmp.HeardFrom(r) },
 		Peers:     s.replica.Peers,
 		Index:     s.routedIndex,
+
+		ConfirmRunning: func(r fsm.JVMRoute) { s.mcmp.ConfirmRunning(r) },
 	}
 	s.deadWorkersFile = s.deadWorkers.Restore(s.cfg.Replica.DataDir, s.log)
 	return nil

@@ -138,7 +138,10 @@ func (c Cluster) PeerDoubt(r fsm.JVMRoute) (latest int64) {
 func Heard(all map[fsm.JVMRoute]mcmp.Heard) []raftnode.Heard {
 	var list []raftnode.Heard
 	for r, h := range all {
-		list = append(list, raftnode.Heard{Route: r, Age: h.Ago.Milliseconds(), Period: h.Period.Milliseconds(), IsConfig: h.IsConfig, Cadence: h.Cadence})
+		list = append(list, raftnode.Heard{
+			Route: r, Age: h.Ago.Milliseconds(), Period: h.Period.Milliseconds(),
+			IsConfig: h.IsConfig, Cadence: h.Cadence, RanFor: h.RanFor.Milliseconds(),
+		})
 	}
 	return list
 }

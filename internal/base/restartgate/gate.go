@@ -2,7 +2,8 @@
 //
 // Whatever listens there next can be another container, or a JBoss AS or WildFly that has yet to deploy
 // its applications. Health checks pass in both cases. Only the worker's STATUS shows that the
-// registration is valid again, because the mod_cluster client corrects it first.
+// registration is valid again, because the mod_cluster client corrects it first. No STATUS is needed if the
+// process that sent the last one still runs after the address has responded again.
 package restartgate
 
 import "time"
@@ -23,6 +24,7 @@ const (
 // A Status is what the replicas know about the STATUS messages of a worker.
 type Status struct {
 	Last    time.Time // zero if unknown
+	Running time.Time // when the process that sent it was last known to run
 	Cadence Cadence
 
 	// IsIncomplete means that the lack of a STATUS proves nothing. A replica whose report is missing or
@@ -45,11 +47,12 @@ type Death struct {
 
 // A Gate keeps one worker out of service. The zero value is open. It is not safe for concurrent use.
 type Gate struct {
-	status       Status
-	firstRefusal time.Time // zero if there was none since the worker was last admitted
-	lastRefusal  time.Time
-	responding   time.Time // the start of MaxWait; zero while the wait has no limit
-	readmitted   time.Time // when the worker last returned after a refusal
+	status        Status
+	firstRefusal  time.Time // zero if there was none since the worker was last admitted
+	lastRefusal   time.Time
+	firstResponse time.Time // since lastRefusal
+	limitStart    time.Time // the start of MaxWait; zero while the wait has no limit
+	readmitted    time.Time // when the worker last returned after a refusal
 }
 
 // RecordRefusal records a refused connection.
@@ -57,7 +60,7 @@ func (g *Gate) RecordRefusal(at time.Time) {
 	if g.firstRefusal.IsZero() {
 		g.firstRefusal = at
 	}
-	g.lastRefusal, g.responding = at, time.Time{}
+	g.lastRefusal, g.firstResponse, g.limitStart = at, time.Time{}, time.Time{}
 }
 
 // Adopt records a refusal that another process has seen, unless it is outdated or adds nothing. It
@@ -77,11 +80,16 @@ func (g *Gate) RecordStatus(at time.Time) {
 	}
 }
 
-// Update records what the replicas know now.
-func (g *Gate) Update(s Status) {
+// Update records what the replicas know now. It reports whether a probe can bring the end of the wait closer.
+func (g *Gate) Update(s Status) (needsProbe bool) {
+	wasClosed := g.IsClosed()
+	hasRunSince := s.Running.After(g.status.Running) && s.Running.After(g.lastRefusal)
 	g.RecordStatus(s.Last)
-	s.Last = g.status.Last
-	g.status = s
+	if hasRunSince {
+		g.status.Running = s.Running
+	}
+	g.status.Cadence, g.status.IsIncomplete = s.Cadence, s.IsIncomplete
+	return wasClosed && (hasRunSince || !g.IsClosed())
 }
 
 // Cadence returns the cadence of the last Update.
@@ -105,14 +113,19 @@ func (g *Gate) Admit(now time.Time) bool {
 	if g.firstRefusal.IsZero() {
 		return true
 	}
-	if g.IsClosed() && g.status.Cadence == Periodic && !g.status.IsIncomplete {
-		g.responding = time.Time{} // so that a peer's brief absence does not end a long wait
+	if g.firstResponse.IsZero() {
+		g.firstResponse = now
+	}
+	// To have run after the refusal is not enough: a server that shuts down closes its port first.
+	mustWait := g.IsClosed() && !g.status.Running.After(g.firstResponse)
+	if mustWait && g.status.Cadence == Periodic && !g.status.IsIncomplete {
+		g.limitStart = time.Time{} // so that a peer's brief absence does not end a long wait
 		return false
 	}
-	if g.responding.IsZero() {
-		g.responding = now
+	if g.limitStart.IsZero() {
+		g.limitStart = now
 	}
-	if g.IsClosed() && now.Sub(g.responding) < MaxWait {
+	if mustWait && now.Sub(g.limitStart) < MaxWait {
 		return false
 	}
 	*g = Gate{status: g.status, readmitted: now}

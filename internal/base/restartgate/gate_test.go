@@ -55,3 +55,18 @@ func TestLimitStartsWhenAReportGoesMissing(t *testing.T) {
 		t.Errorf("admitted %v", got)
 	}
 }
+
+func TestProcessMustStillRunAfterItsAddressHasResponded(t *testing.T) {
+	for running, want := range map[int64]bool{1: false, 3: false, 5: false, 7: true} {
+		var g Gate
+		g.RecordRefusal(second(0))
+		g.Admit(second(2))
+		g.RecordRefusal(second(4))
+		g.Admit(second(6))
+		g.Update(Status{Cadence: Periodic, Running: second(running)})
+		got := g.Admit(second(8))
+		if got != want {
+			t.Errorf("running at second %d: admitted %t", running, got)
+		}
+	}
+}
