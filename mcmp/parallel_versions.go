@@ -54,6 +54,19 @@ func (s *Server) handleVersionedApp(ctx context.Context, x *sender, c fsm.Comman
 		return s.handleRemoval(ctx, x, c)
 	case x.versions().inventory != nil:
 		return s.handleInventoryItem(ctx, x, c)
+	case c.Op == fsm.OpStop && x.from.first:
+		return s.handleFirstStop(ctx, x, c)
+	}
+	return s.handleApp(ctx, x, c)
+}
+
+// handleFirstStop handles a STOP-APP that opens a connection. If a response is lost, the client repeats the message
+// on a new connection, possibly to another replica. That must not make the unconfirmed stop of a registration final.
+func (s *Server) handleFirstStop(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
+	s.readState(ctx) // another replica may have received the first attempt
+	_, named := contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
+	if named != nil && named.Unconfirmed != 0 {
+		c.SetForOneVersion()
 	}
 	return s.handleApp(ctx, x, c)
 }

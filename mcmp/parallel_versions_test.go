@@ -303,3 +303,23 @@ func TestParallelVersionsSettleThroughOneProxyAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestStopThatIsRepeatedOnANewConnectionIsStillConfirmed(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		sendOnNewConnection := func(p fsm.Path) {
+			s := w.replicas[len(w.replicas)-1].Server
+			deliver(s, newSilentConn(s), "10.0.0.1", "STOP-APP", "/", "JVMRoute=w1"+appFields(p))
+		}
+		x.idleVersions["/a"] = true
+		x.links[0].fail()
+		w.wantInIntervals("/a", fsm.EffDisabled)
+		sendOnNewConnection("/a")
+		w.wantEffective("/a", fsm.EffDisabled)
+		sendOnNewConnection("/b") // this one repeats nothing
+		w.wantEffective("/b", fsm.EffStopped)
+		for range 4 {
+			w.passInterval()
+		}
+		w.wantInIntervals("/a", fsm.EffEnabled, fsm.EffEnabled, fsm.EffEnabled)
+	})
+}
