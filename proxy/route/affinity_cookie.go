@@ -188,8 +188,9 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 		}
 		switch w, ok := d.table.nodes.get(other); {
 		case !ok || w.balancer == nil:
-			// The entry's worker was removed, so drop the entry. That alone does not require a new
-			// cookie, if a later entry selects d.Node.
+			// The entry's worker was removed, so drop the entry. If a later entry selects d.Node, that
+			// requires a new cookie only if the worker would take the session back when it returns.
+			outdated = outdated || d.table.recentlyHadPath(other, d.Context)
 		case d.competesWith(w, f):
 			outdated = true
 		case len(w.entries) == 0 || d.table.recentlyHadPath(other, d.Context):

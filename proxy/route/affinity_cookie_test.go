@@ -352,3 +352,21 @@ func TestAffinityCookieKeepsOnlyTheEntriesOfOtherBalancers(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestFailoverToALaterEntryDropsThatOfTheRemovedWorker(t *testing.T) {
+	w := newFixture()
+	w.change(t, func(s *fsm.Settings) {
+		s.Applications = []fsm.Application{{Context: "/shop", SessionCookie: "ROUTEID"}}
+	})
+	w.start(t, 1, "localhost", 100, "/shop")
+	w.start(t, 2, "localhost", 100, "/shop")
+	w.start(t, 3, "localhost", 100, "/other")
+	for removed, want := range map[string]string{"w2": "ROUTEID=.w1; Path=/shop; HttpOnly", "w3": ""} {
+		w.apply(t, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: fsm.JVMRoute(removed), Whole: true})
+		f := pathRequest("/shop", "ROUTEID=."+removed+"|.w1")
+		d := Decide(w.table, f)
+		if got := string(d.AppendCookie(nil, f)); got != want {
+			t.Errorf("after the removal of %s: got %q, want %q", removed, got, want)
+		}
+	}
+}
