@@ -33,7 +33,7 @@ var deploymentFaults = []Fault{
 		inject: (*localRunner).rollOutBadRelease, unsupported: requireOneVersion},
 	{Name: "next-release", Text: "a version loses a rollout, and keeps running through a restore, a leader's crash and the next rollout to its domain",
 		inject: (*localRunner).releaseTwice, unsupported: requireOneVersion},
-	{Name: "neighbors", Text: "staging and production deploy at once, beside applications with the same domains or another cookie name, and the leader is killed",
+	{Name: "neighbors", Text: "staging and production deploy at the same time, beside applications with the same domains or another cookie name, and the leader is killed",
 		inject: (*localRunner).deployBesideNeighbors, unsupported: func(c Config) error { return cmp.Or(requireOneVersion(c), requireFeature(feature.Staging)(c)) }},
 }
 
