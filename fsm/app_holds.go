@@ -104,10 +104,6 @@ func (t applier) saveAppHolds(list []AppHold) {
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It
 // considers the worker's Intent i, its domain and the application holds. The application hold wins
 // a tie, because releasing only the worker's hold would have no effect.
-//
-// An application hold for one host name is ignored here if the virtual host has other aliases,
-// because clients must still reach the application under those aliases. In that case the proxy
-// itself blocks the requests for the held host name.
 func (s *State) effectiveHold(n *Node, i *Intent, aliases []string, p Path) Hold {
 	strictest := i.strictestHold(aliases, p)
 	if d := s.lostDomainOf(n, aliases, p); d != nil && d.mode > strictest.Mode && !strictest.IsByRollout() {
@@ -116,11 +112,24 @@ func (s *State) effectiveHold(n *Node, i *Intent, aliases []string, p Path) Hold
 	list := s.AppHolds()
 	at, _ := findAppHold(list, "", p)
 	for ; at < len(list) && list[at].Path == p; at++ {
-		if h := &list[at]; h.Hold.Mode >= strictest.Mode && (h.Alias == "" || !slices.ContainsFunc(aliases, func(a string) bool { return !sameAlias(a, h.Alias) })) {
+		if h := &list[at]; h.Hold.Mode >= strictest.Mode && s.holdsVHost(h, n, aliases) {
 			strictest = h.Hold
 		}
 	}
 	return strictest
+}
+
+// holdsVHost reports whether h applies to all requests for a virtual host of n with the given aliases. Any
+// host of a declared site stands for the whole site. Otherwise, clients must still reach the application under
+// its other aliases, and the proxy itself blocks the requests for the held one.
+func (s *State) holdsVHost(h *AppHold, n *Node, aliases []string) bool {
+	switch {
+	case h.Alias == "":
+		return true
+	case s.hasSites(n.Config.Balancer):
+		return slices.Contains(aliases, CanonicalHost(h.Alias))
+	}
+	return !slices.ContainsFunc(aliases, func(a string) bool { return !sameAlias(a, h.Alias) })
 }
 
 // findAppHold returns the index of an application's hold, or its insertion point, and whether it

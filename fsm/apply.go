@@ -121,8 +121,11 @@ func (t applier) liveNode() *Node {
 	return n
 }
 
-// saveNode stores a modified node and lists it in the result.
+// saveNode stores a modified node and lists it in the result. The node can be in the form of AsRegistered.
 func (t applier) saveNode(n *Node) {
+	if n.registered == nil {
+		t.resolveSites(n, t.Node(n.Route))
+	}
 	n.Modified = t.Time()
 	t.startRamps(n)
 	t.rememberHostsOf(n)

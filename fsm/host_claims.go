@@ -16,7 +16,7 @@ const claimsSchema = 7
 
 // rememberHostsOf records the site names of n, which is about to be stored.
 func (t applier) rememberHostsOf(n *Node) {
-	if !t.RemembersHosts() {
+	if !t.RemembersHosts() || n.registered != nil {
 		return
 	}
 	old := t.Node(n.Route)
@@ -95,6 +95,9 @@ func (s *State) unclaimed(names []string) []string {
 // UnclaimedHosts returns those of a worker's aliases that still count as unknown hosts, in the form of
 // CanonicalHost.
 func (s *State) UnclaimedHosts(n *Node, aliases []string) []string {
+	if n.registered != nil {
+		return nil
+	}
 	return s.unclaimed(s.siteNames(aliases, n.Route, n.Config.Host))
 }
 
@@ -112,7 +115,7 @@ func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Nod
 	own := newHostSet(mapSlice(v.Aliases, CanonicalHost))
 	for r := range s.nodes.all() {
 		other := r.value
-		if other.Route == n.Route || other.Config.Fixed || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
+		if other.Route == n.Route || other.Config.Fixed || other.registered != nil || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
 			continue
 		}
 		// Most workers have the aliases of v, or those of the previous peer.

@@ -67,7 +67,7 @@ func (s *State) hostsInUse() (names []string) {
 		names = append(names, s.siteNamesOf(n)...)
 	}
 	for _, o := range s.Outages() {
-		names = append(names, s.siteNames(o.Aliases, o.Worker, "")...)
+		names = append(names, s.siteNamesOfOutage(o)...)
 	}
 	return names
 }

@@ -22,7 +22,7 @@ type formerSite struct {
 
 // formerSiteOf returns the record for n, which is about to lose contexts, or nil.
 func (s *State) formerSiteOf(n *Node) *formerSite {
-	if s.Schema() < claimsSchema || n.Config.Fixed {
+	if s.Schema() < claimsSchema || n.Config.Fixed || s.hasSites(n.Config.Balancer) {
 		return nil
 	}
 	// An undeployment long ago was not part of this shutdown.

@@ -23,7 +23,7 @@ func (s *State) LocalCopy(nodes []*Node) (*State, Result) {
 	for _, n := range nodes {
 		t := applier{&next, &Command{Op: OpConfig, Origin: FromWorker, Route: n.Route}, &r}
 		if n.Removed == 0 {
-			t.adoptNode(n.clone())
+			t.adoptNode(n)
 		} else if stored := t.liveNode(); stored != nil {
 			t.markRemoved(stored, true)
 		}
@@ -34,8 +34,9 @@ func (s *State) LocalCopy(nodes []*Node) (*State, Result) {
 	return next.freeze(), r
 }
 
-// adoptNode stores n, which must be a copy.
-func (t applier) adoptNode(n *Node) {
+// adoptNode stores a copy of a node of another state.
+func (t applier) adoptNode(original *Node) {
+	n := original.AsRegistered().clone()
 	owner, isTaken := t.byAddress.get(n.Config.address())
 	isAdditional := t.liveNode() == nil && !isTaken
 	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || isAdditional && t.exceedsMaxWorkers(t.byAddress.size+1) {
@@ -47,11 +48,12 @@ func (t applier) adoptNode(n *Node) {
 	if stored := t.liveNode(); stored == nil || stored.Config != n.Config {
 		t.updateBalancer(n.Config)
 	}
+	t.resolveSites(n, original)
 	t.imposeHolds(n)
 	t.recordDepartures(n)
 	t.putNode(n)
 	t.r.nodeChanged(n.Route)
-	if t.RemembersHosts() {
+	if t.RemembersHosts() && n.registered == nil {
 		for i := range n.VHosts {
 			t.claimHosts(n, &n.VHosts[i])
 		}

@@ -63,8 +63,9 @@ type Node struct {
 	Since    int64     // leader time of the registration
 	Modified int64     // leader time of the last change
 
-	sessionHosts []string    // see State.SessionHosts
-	former       *formerSite // nil if the worker has not left a site
+	sessionHosts []string      // see State.SessionHosts
+	former       *formerSite   // nil if the worker has not left a site
+	registered   *registration // nil unless the balancer has declared sites; see AsRegistered
 }
 
 // A VHost is a virtual host of a node.

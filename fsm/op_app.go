@@ -80,7 +80,7 @@ func (s *State) changesContextStatus(c *Command, n *Node) bool {
 	if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 {
 		return false
 	}
-	v := n.vhostFor(c.Aliases[:1])
+	v := n.AsRegistered().vhostFor(c.Aliases[:1])
 	return slices.ContainsFunc(c.Contexts, func(p Path) bool { return v.contextStatus(p) != c.Op.targetStatus() })
 }
 
@@ -96,11 +96,11 @@ func (t applier) applyApp() {
 		t.addEvent(Event{Route: n.Route, Detail: n.Config.URL()})
 		t.markRemoved(n, true)
 	case t.c.Whole:
-		t.setAllStatuses(n)
+		t.setAllStatuses(n.AsRegistered())
 	case t.c.Op == OpRemove:
-		t.undeploy(n)
+		t.undeploy(n.AsRegistered(), n.registeredAliases(t.c.Aliases))
 	default:
-		t.setListedStatuses(n)
+		t.setListedStatuses(n.AsRegistered())
 	}
 	if t.c.Op == OpEnable {
 		t.updateRolloutHolds(n)
@@ -153,7 +153,7 @@ func (t applier) setListedStatuses(old *Node) {
 		t.updateConfirmationRequest(n, old)
 		t.saveNode(n)
 		first := t.c.Aliases[:1]
-		was, is := old.vhostFor(first), n.vhostFor(first)
+		was, is := old.vhostFor(first), n.AsRegistered().vhostFor(first)
 		var changed []Path
 		for _, p := range t.c.Contexts {
 			if now := is.contextStatus(p); now != 0 && now != was.contextStatus(p) {
@@ -214,16 +214,28 @@ func (t applier) addAppEvent(p Path) {
 	if t.stopsOneVersion() {
 		detail += "; keeps its sessions until the worker confirms that no other version runs"
 	}
-	t.addEvent(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
+	t.addEvent(Event{Route: t.c.Route, Context: p, Alias: t.eventAlias(p), Detail: detail})
+}
+
+// eventAlias returns the first host of the site of a context that the command lists, or else its first alias.
+func (t applier) eventAlias(p Path) string {
+	n := t.Node(t.c.Route)
+	planned, _ := t.sites.vhosts.get(n.Config.Balancer)
+	for _, site := range planned {
+		if site.routesTo(p, t.sites) && (!n.registered.hasSeveral || shareAlias(site.hosts, t.c.Aliases)) {
+			return site.hosts[0]
+		}
+	}
+	return t.c.Aliases[0]
 }
 
 // undeploy deletes the command's contexts from the node. A virtual host that loses its last context
 // is also deleted.
-func (t applier) undeploy(old *Node) {
+func (t applier) undeploy(old *Node, aliases []string) {
 	n := old.clone()
 	n.former = t.formerSiteOf(old)
-	gone := append(n.removeLingering(t.c.Aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
-	at := n.findVHost(t.c.Aliases)
+	gone := append(t.removeLingering(n, aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
+	at := n.findVHost(aliases)
 	if at >= 0 {
 		v := &n.VHosts[at]
 		for _, p := range t.c.Contexts {
@@ -238,7 +250,7 @@ func (t applier) undeploy(old *Node) {
 		}
 	}
 	if at < 0 {
-		n.removeMissing(t.c.Aliases, nil, anyMissing)
+		n.removeMissing(aliases, nil, anyMissing)
 	}
 	if len(gone) == 0 && len(n.Missing) == len(old.Missing) {
 		return
@@ -315,7 +327,7 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 		v.Contexts = slices.Insert(v.Contexts, i, Context{Path: p, Status: status})
 		created = true
 	}
-	n.removeLingering(aliases, contexts)
+	t.removeLingering(n, aliases, contexts)
 	if created && (len(n.Linger) == 0 || t.Schema() < 2) {
 		// The worker has resent its applications, so stop asking for them. From schema version 2
 		// on, this requires that no lingering context is left.
@@ -328,9 +340,10 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 }
 
 // removeLingering deletes the lingering contexts that a message lists, and returns their paths.
-func (n *Node) removeLingering(aliases []string, paths []Path) (gone []Path) {
+func (s *State) removeLingering(n *Node, aliases []string, paths []Path) (gone []Path) {
+	ignoresAliases := s.hasSites(n.Config.Balancer)
 	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
-		hit := slices.Contains(paths, l.Path) && shareAlias(l.Aliases, aliases)
+		hit := slices.Contains(paths, l.Path) && (ignoresAliases || shareAlias(l.Aliases, aliases))
 		if hit {
 			gone = append(gone, l.Path)
 		}

@@ -51,7 +51,7 @@ func (t applier) configureNode() {
 	}
 	cfg.Balancer = Lower(cfg.Balancer)
 
-	old := t.Node(t.c.Route)
+	old := t.Node(t.c.Route).AsRegistered()
 	known := old != nil && old.Removed == 0
 	if mess := cmp.Or(t.checkNamedZone(old, cfg.Zone), t.staticConflict(old, &cfg)); mess != "" {
 		t.reject(mess)
@@ -82,7 +82,7 @@ func (t applier) configureNode() {
 	}
 	rewritten := t.updateBalancer(cfg)
 	if old != nil && old.Config.Domain != cfg.Domain {
-		t.leaveDomain(old, t.r)
+		t.leaveDomain(t.Node(old.Route), t.r)
 	}
 	var n *Node
 	what := cfg.URL()

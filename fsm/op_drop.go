@@ -78,9 +78,9 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	linger = (linger || t.Schema() >= 2) && !n.Config.Fixed
 	next := *n
 	next.Removed = t.timestamp()
-	next.Resync = linger && (n.Resync || n.contextCount() > 0)
+	next.Resync = linger && (n.Resync || n.AsRegistered().contextCount() > 0)
 	next.VHosts, next.Linger, next.Missing = nil, nil, nil
-	next.sessionHosts, next.former = nil, nil
+	next.sessionHosts, next.former, next.registered = nil, nil, nil
 	if linger {
 		next.Linger = n.contextsToLinger(next.Removed+lingerMillis, t.Time())
 		if limit := t.Settings().MaxContexts; exceedsLimit(len(next.Linger), limit) {

@@ -263,6 +263,9 @@ func (i *Intent) isByOperator() bool {
 // imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must
 // be a copy.
 func (s *State) imposeHolds(n *Node) {
+	if n.registered == nil && s.hasSites(n.Config.Balancer) {
+		return // holds name the sites, so they wait for resolveSites
+	}
 	i := s.Intent(n.Route)
 	if i == nil {
 		i = &Intent{}

@@ -115,7 +115,7 @@ func (s *State) whyInUse(names []string) string {
 		}
 	}
 	for _, o := range s.Outages() {
-		for _, name := range s.siteNames(o.Aliases, o.Worker, "") {
+		for _, name := range s.siteNamesOfOutage(o) {
 			if listed.has(name) {
 				return name + " still has an outage of " + string(o.Path) + "; first end it with `quorate contexts forget`"
 			}

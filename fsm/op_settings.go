@@ -50,9 +50,10 @@ func (t applier) adoptSettings(s *Settings) {
 	if len(t.Settings().Differences(s)) == 0 {
 		return
 	}
-	old := t.Settings()
+	old, oldSites := t.Settings(), t.sites
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
+	t.resolveAllSites(oldSites)
 	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
 	t.trimTombstones(t.r)
 	t.trimRemoved(t.r)

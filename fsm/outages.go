@@ -60,6 +60,9 @@ func (o *Outage) HasAlias(alias string) bool {
 
 // overlaps reports whether a virtual host with the given aliases serves a host of the outage.
 func (s *State) overlaps(o *Outage, aliases []string) bool {
+	if s.hasSites(o.Balancer) {
+		return shareAlias(o.Aliases, aliases)
+	}
 	return s.Settings().UseAlias == "false" || slices.Contains(aliases, "*") || shareAlias(s.distinctAliases(o.Aliases, o.Worker), aliases)
 }
 
@@ -169,7 +172,7 @@ func (t applier) endServedOutages(n *Node) {
 // endUndeployedOutages ends the outages of the applications that n has just undeployed.
 func (t applier) endUndeployedOutages(n *Node, paths []Path) {
 	for _, p := range paths {
-		undeployed := slices.DeleteFunc(t.overlappingOutages(p, t.c.Aliases), func(o *Outage) bool { return !o.concerns(n) })
+		undeployed := slices.DeleteFunc(t.overlappingOutages(p, append([]string{t.eventAlias(p)}, t.c.Aliases...)), func(o *Outage) bool { return !o.concerns(n) })
 		t.endOutages(undeployed, EventForgetApp, n.Route, "undeployed")
 	}
 }

@@ -74,6 +74,7 @@ const maxMissing = 20
 type capacity struct{ aliases, contexts, nameBytes int }
 
 func (t applier) remainingCapacity(n *Node) capacity {
+	n = n.AsRegistered()
 	r := capacity{remaining(t.Settings().MaxAliases, n.aliasCount()), remaining(t.Settings().MaxContexts, n.contextCount()), maxNameBytes - n.nameBytes()}
 	if t.Schema() < 2 {
 		r.nameBytes = unlimited

@@ -21,7 +21,7 @@ func (t applier) setStatus(c *Context, status Status) {
 }
 
 func (n *Node) hasUnconfirmedStop() bool {
-	return slices.ContainsFunc(n.VHosts, func(v VHost) bool {
+	return slices.ContainsFunc(n.AsRegistered().VHosts, func(v VHost) bool {
 		return slices.ContainsFunc(v.Contexts, func(c Context) bool { return c.Unconfirmed != 0 })
 	})
 }
@@ -44,7 +44,7 @@ func (t applier) recordConfirmationRequest(n *Node) {
 	if !n.hasUnconfirmedStop() {
 		return
 	}
-	n.VHosts = n.clone().VHosts
+	*n = *n.AsRegistered().clone()
 	for _, v := range n.VHosts {
 		for i, c := range v.Contexts {
 			if c.Unconfirmed != 0 {

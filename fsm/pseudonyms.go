@@ -192,6 +192,9 @@ func (n *Node) withPseudonyms(names Names) *Node {
 	c.Route, c.Config, c.Hold = names.renameRoute(n.Route), n.Config.withPseudonyms(names), names.renameHold(n.Hold)
 	c.Source, c.Replica = names.renameSource(n.Source), names("lb", n.Replica)
 	c.sessionHosts, c.former = names.renameHosts(n.sessionHosts), n.former.withPseudonyms(names)
+	if n.registered != nil {
+		c.registered = &registration{n.AsRegistered().withPseudonyms(names).VHosts, n.registered.hasSeveral}
+	}
 	for i := range c.VHosts {
 		v := &c.VHosts[i]
 		v.Aliases = names.renameHosts(v.Aliases)

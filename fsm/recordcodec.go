@@ -155,6 +155,8 @@ func (c *NodeConfig) read(r *reader) {
 func (n *Node) write(w *writer, version uint16) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case n.registered != nil:
+		optional = 4
 	case n.former != nil:
 		optional = 3
 	case len(n.sessionHosts) > 0:
@@ -193,13 +195,17 @@ func (n *Node) write(w *writer, version uint16) {
 	if optional > 1 {
 		writeStrings(w, n.sessionHosts)
 	}
-	if optional > 2 {
+	switch optional {
+	case 3:
 		n.former.write(w)
+	case 4:
+		w.null() // the worker of a declared site has no former one
+		n.registered.write(w)
 	}
 }
 
 func (n *Node) read(r *reader) {
-	optional := r.arrayWithUpTo(14, 3)
+	optional := r.arrayWithUpTo(14, 4)
 	n.Number = r.int()
 	n.Route = JVMRoute(r.str())
 	n.Config.read(r)
@@ -225,8 +231,11 @@ func (n *Node) read(r *reader) {
 	if optional > 1 {
 		n.sessionHosts = readStrings[string](r)
 	}
-	if optional > 2 {
+	if optional > 2 && !r.skipNil() {
 		n.former = readFormerSite(r)
+	}
+	if optional > 3 {
+		n.registered = readRegistration(r)
 	}
 }
 

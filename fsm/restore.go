@@ -205,7 +205,7 @@ func (r *restorePlanner) registerWorkers() {
 		case r.isRunning(owner):
 			r.skipIf(what, "its address belongs to the running worker "+string(owner))
 		default:
-			r.skipIf(what, r.atomically(func() string { return r.register(n) }))
+			r.skipIf(what, r.atomically(func() string { return r.register(n.AsRegistered()) }))
 			if is = r.state.registeredNode(n.Route); is != nil && len(is.Missing) > 0 {
 				r.skipIf(what, is.Missing[0].String())
 			}
@@ -277,7 +277,7 @@ func sameWorker(a, b *Node) bool {
 	}
 	var none Balancer
 	return a.Config.withSessions(&none) == b.Config.withSessions(&none) && (!a.Config.Fixed || a.Load == b.Load) &&
-		slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool {
+		slices.EqualFunc(a.AsRegistered().VHosts, b.AsRegistered().VHosts, func(v, w VHost) bool {
 			return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, func(x, y Context) bool {
 				return x.Path == y.Path && x.Status == y.Status
 			})

@@ -101,8 +101,8 @@ func someHistory(t *testing.T, r *rapid.T, s *State, limited bool) *State {
 	return s
 }
 
-// registration describes everything that a worker has reported about itself.
-func registration(s *State, route JVMRoute) string {
+// registrationCommands describes everything that a worker has reported about itself.
+func registrationCommands(s *State, route JVMRoute) string {
 	n := s.Node(route).clone()
 	n.Hold, n.Modified, n.Linger = Hold{}, 0, nil // a restored hold ends lingering contexts
 	n.sessionHosts = nil                          // they follow from the aliases of other workers
@@ -175,7 +175,7 @@ func checkRestore(t *testing.T, r *rapid.T, now, backup *State, running map[JVMR
 	}
 	for _, route := range []JVMRoute{"w1", "w2", "w3", "w4"} {
 		if running[route] {
-			if was, is := registration(now, route), registration(next, route); was != is {
+			if was, is := registrationCommands(now, route), registrationCommands(next, route); was != is {
 				fail("the running worker was\n%s\nand is\n%s", was, is)
 			}
 			b := balancerAfterRestore(now, next, now.Node(route).Config.Balancer, running)

@@ -36,6 +36,7 @@ type Settings struct {
 	FloatingIPs       []string      // in canonical form; requires schema version 4
 	ACME              ACMESettings  // requires schema version 4
 	Zones             []Zone        // requires schema version 6
+	Sites             []Site        // requires schema version 8
 }
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
@@ -91,6 +92,9 @@ var settingsFields = fieldTable[Settings]{
 		{group: acmeSettingsFields},
 		sinceSchema(zonesSchema, fieldTable[Settings]{
 			newField("zones", func(s *Settings) *[]Zone { return &s.Zones }, zonesCodec, nil, checkZones),
+			sinceSchema(declaredSitesSchema, fieldTable[Settings]{
+				newField("sites", func(s *Settings) *[]Site { return &s.Sites }, sitesCodec, nil, checkSites),
+			}),
 		}),
 	}),
 }
@@ -145,15 +149,18 @@ func (s *Settings) check(version uint16) string {
 	if why := unsupportedApplicationField(s.Applications, version); why != "" {
 		return why
 	}
+	if why := s.checkSiteBalancers(); why != "" {
+		return why
+	}
 	if len(s.ACME.Hosts) > 0 && !s.ACME.AcceptTerms {
 		return "shared.acme.hosts requires shared.acme.accept_terms: true"
 	}
 	return checkRules(s.Rules, version)
 }
 
-// Size estimates the encoded size of the rules, applications, ACME settings and zones.
+// Size estimates the encoded size of the rules, applications, ACME settings, zones and sites.
 func (s *Settings) Size() int {
-	return rulesCodec.size(s.Rules) + applicationsCodec.size(s.Applications) + acmeSettingsFields.size(s) + zonesCodec.size(s.Zones)
+	return rulesCodec.size(s.Rules) + applicationsCodec.size(s.Applications) + acmeSettingsFields.size(s) + zonesCodec.size(s.Zones) + sitesCodec.size(s.Sites)
 }
 
 // Differences describes each key below `shared` that differs between s and b, for example as
@@ -167,6 +174,8 @@ func (s *Settings) Differences(b *Settings) (list []string) {
 				text += describeListChanges(l.key, applicationFields, s.Applications, b.Applications)
 			case "zones":
 				text += describeListChanges(l.key, zoneFields, s.Zones, b.Zones)
+			case "sites":
+				text += describeListChanges(l.key, siteFields, s.Sites, b.Sites)
 			}
 			list = append(list, text)
 		}

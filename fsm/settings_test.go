@@ -85,7 +85,7 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 		d := base.Differences(&want)
 		if len(d) != 1 {
 			t.Errorf("%s: the differences are %q", f.name, d)
-		} else if key, _, _ := strings.Cut(d[0], " "); !slices.Contains([]string{"rules", "applications", "zones"}, key) {
+		} else if key, _, _ := strings.Cut(d[0], " "); !slices.Contains([]string{"rules", "applications", "zones", "sites"}, key) {
 			keys = append(keys, key)
 		}
 

@@ -33,7 +33,21 @@ func (s *State) siteNames(aliases []string, route JVMRoute, address string) []st
 	return siteNames(aliases, route, address, s.declaredInSchema())
 }
 
-func (s *State) siteNamesOf(n *Node) []string { return n.siteNames(s.declaredInSchema()) }
+// siteNamesOf returns the names by which n has a site. The worker of a declared site has none.
+func (s *State) siteNamesOf(n *Node) []string {
+	if s.hasSites(n.Config.Balancer) {
+		return nil
+	}
+	return n.siteNames(s.declaredInSchema())
+}
+
+// siteNamesOfOutage is like siteNamesOf.
+func (s *State) siteNamesOfOutage(o *Outage) []string {
+	if s.hasSites(o.Balancer) {
+		return nil
+	}
+	return s.siteNames(o.Aliases, o.Worker, "")
+}
 
 // declaredInSchema returns the declared hosts that Apply honors.
 func (s *State) declaredInSchema() hostSet {

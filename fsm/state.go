@@ -56,6 +56,7 @@ type State struct {
 	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
 
 	applications applicationIndex // shared.applications by context path and host
+	sites        *siteIndex       // shared.sites
 	declared     hostSet          // the hosts of shared.applications
 
 	hostBytes int           // total length of the remembered host names
@@ -129,6 +130,7 @@ func emptyState() *State {
 		barred:           newTree[record[string]](),
 		hosts:            newTree[record[string]](),
 		departures:       newDepartureRecords(),
+		sites:            indexSites(new(Settings)),
 		lastHost:         new(hostAddition),
 		byNumber:         newTree[JVMRoute](),
 		byAddress:        newTree[JVMRoute](),

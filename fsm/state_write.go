@@ -25,6 +25,7 @@ func (s *State) putSettings(v Settings) {
 	s.settings = record[Settings]{&v, s.digest(kindSettings, "", v.write)}
 	s.sum = s.sum.add(s.settings.sum)
 	s.applications = indexApplications(v.Applications)
+	s.sites = indexSites(&v)
 	s.declared = declaredHosts(v.Applications)
 	s.redactedSettings = nil
 	if clean := v.Redacted(); clean != &v {

@@ -39,7 +39,7 @@ func contextsOf(n *fsm.Node) (list []believedContext) {
 	if n == nil {
 		return nil
 	}
-	for _, v := range n.VHosts {
+	for _, v := range n.AsRegistered().VHosts {
 		if len(v.Aliases) == 0 {
 			continue // they have all moved to another virtual host
 		}
@@ -92,7 +92,7 @@ func (b belief) afterWildcard(op fsm.Op) belief {
 func (b belief) agreesWith(n *fsm.Node) bool {
 	stored := contextsOf(n)
 	differs := func(x believedContext) bool {
-		c := n.Context(x.aliases[0], x.path)
+		c := n.AsRegistered().Context(x.aliases[0], x.path)
 		return c == nil || c.Status != x.status
 	}
 	return b.node.Config == n.Config && len(b.contexts) == len(stored) && !slices.ContainsFunc(b.contexts, differs) &&

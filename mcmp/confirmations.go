@@ -113,7 +113,7 @@ func (s *Server) expectConfirmation(x *sender, n *fsm.Node) {
 	}
 	expected := confirmation{wasEnabled: map[contextName]bool{}, node: x.node, checked: x.checked, requested: time.Now()}
 	for _, c := range x.contexts {
-		stored := n.Context(c.aliases[0], c.path)
+		stored := n.AsRegistered().Context(c.aliases[0], c.path)
 		expected.wasEnabled[contextName{c.aliases[0], c.path}] = c.status == fsm.Enabled || mayRun(stored)
 	}
 	s.registrations.update(x.route, func(known *registration) { known.confirmation = expected })
@@ -145,7 +145,7 @@ func (s *Server) finishInventory(ctx context.Context, x *sender, finished *inven
 	}
 	needsAnother := finished.hasStoppedVersion && pendingRequestOf(n) != 0
 	var stops []fsm.Command
-	for _, v := range finished.shown.VHosts {
+	for _, v := range finished.shown.AsRegistered().VHosts {
 		final := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Replica: s.cfg.Name, Source: x.source, Route: x.route, Aliases: v.Aliases}
 		repeated := final
 		repeated.SetForOneVersion()
@@ -153,7 +153,7 @@ func (s *Server) finishInventory(ctx context.Context, x *sender, finished *inven
 			if c.Unconfirmed == 0 || len(v.Aliases) == 0 {
 				continue
 			}
-			current, runs := n.Context(v.Aliases[0], c.Path), finished.running[contextName{v.Aliases[0], c.Path}]
+			current, runs := n.AsRegistered().Context(v.Aliases[0], c.Path), finished.running[contextName{v.Aliases[0], c.Path}]
 			switch {
 			case current == nil:
 			case !runs && current.Unconfirmed != 0:

@@ -62,6 +62,7 @@ func withoutLocallyDisabled(n, stored *fsm.Node) *fsm.Node {
 	if stored == nil || stored == n {
 		return n
 	}
+	n, stored = n.AsRegistered(), stored.AsRegistered()
 	shown := *n
 	shown.VHosts = slices.Clone(n.VHosts)
 	for i := range shown.VHosts {
@@ -91,6 +92,7 @@ func infoNodes(st *fsm.State) []*fsm.Node { return withoutPartialVHosts(liveNode
 func withoutPartialVHosts(nodes []*fsm.Node) []*fsm.Node {
 	partial := func(v fsm.VHost) bool { return v.Partial }
 	for i, n := range nodes {
+		n = n.AsRegistered()
 		if slices.ContainsFunc(n.VHosts, partial) {
 			shown := *n
 			shown.VHosts = slices.DeleteFunc(slices.Clone(n.VHosts), partial)
@@ -191,6 +193,7 @@ func writeInfoXML(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 func eachAlias(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHost, alias string)) {
 	row := 0
 	for _, n := range nodes {
+		n = n.AsRegistered()
 		for i := range n.VHosts {
 			for _, a := range n.VHosts[i].Aliases {
 				if !n.KeepsHost(a) {
@@ -206,6 +209,7 @@ func eachAlias(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHost,
 func eachContext(nodes []*fsm.Node, visit func(row int, n *fsm.Node, v *fsm.VHost, c *fsm.Context)) {
 	row := 0
 	for _, n := range nodes {
+		n = n.AsRegistered()
 		for i := range n.VHosts {
 			for j := range n.VHosts[i].Contexts {
 				visit(row, n, &n.VHosts[i], &n.VHosts[i].Contexts[j])

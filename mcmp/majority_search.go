@@ -47,7 +47,7 @@ func isDraining(local, stored *fsm.Node) bool {
 	return slices.ContainsFunc(contextsOf(local), func(c believedContext) bool {
 		var was *fsm.Context
 		if stored != nil {
-			was = stored.Context(c.aliases[0], c.path)
+			was = stored.AsRegistered().Context(c.aliases[0], c.path)
 		}
 		wasDisabled := was != nil && was.Status == fsm.Disabled
 		return c.status == fsm.Disabled && !wasDisabled

@@ -34,6 +34,7 @@ func contextNamedBy(c fsm.Command, n *fsm.Node) (contextName, *fsm.Context) {
 	if n == nil || c.Whole || len(c.Contexts) != 1 || len(c.Aliases) == 0 {
 		return contextName{}, nil
 	}
+	n = n.AsRegistered()
 	for _, v := range n.VHosts {
 		if (believedContext{aliases: v.Aliases}).hasAlias(c.Aliases[0]) {
 			return contextName{v.Aliases[0], c.Contexts[0]}, n.Context(v.Aliases[0], c.Contexts[0])

@@ -228,6 +228,10 @@ func (d *Decision) competesWith(w *worker, f *Request) bool {
 	if only := f.matched.RequiredBalancer(); only != "" && only != w.balancer.Name {
 		return false
 	}
+	hasSites := d.table.sites.of(w.balancer.Name) != nil || d.table.sites.of(d.Balancer.Name) != nil
+	if hasSites && w.balancer.Name != d.Balancer.Name {
+		return false
+	}
 	for i := range w.entries {
 		if string(w.entries[i].id.path) == d.Path {
 			return true

@@ -21,6 +21,9 @@ func (x *aliasIndex) build(t *Table) {
 		for i := range w.entries {
 			e := &w.entries[i]
 			for _, alias := range e.aliases.raw {
+				if e.aliases.owner == "" && t.state.SiteAt(alias, e.id.path) != nil {
+					continue // the name belongs to a declared site
+				}
 				id := appid.ID{Host: fsm.CanonicalHost(alias), Path: e.id.path}
 				if e.aliases.matchesAll {
 					id.Host = "*"
@@ -39,6 +42,9 @@ func (t *Table) receiversOf(id appid.ID) []*Context {
 	x := t.byAlias
 	x.once.Do(func() { x.build(t) })
 	catchAll := x.contexts[appid.ID{Host: "*", Path: id.Path}]
+	if t.state.SiteAt(id.Host, id.Path) != nil {
+		catchAll = nil
+	}
 	for alias := range appid.AliasesFor(id.Host) {
 		if named := x.contexts[appid.ID{Host: alias, Path: id.Path}]; len(named) > 0 && alias != "*" {
 			return slices.Concat(named, catchAll)

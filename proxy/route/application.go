@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
@@ -32,11 +33,14 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 		f, m = t.rulesFor(f)
 	}
 	g, filter := t.matchGroup(f, m.RequiredBalancer())
+	if s := filter.site; s != nil && d.Path != "" {
+		return appid.ID{Host: appid.MainHost(t.state, s.Hosts, "", ""), Path: id.Path}
+	}
 	if g != nil {
 		id = appid.ID{Host: filter.mainHost(g), Path: fsm.Path(cmp.Or(d.Path, g.path))}
 	}
 	if !t.expected.isEmpty() {
-		if a := t.missingApp(f, g, m.RequiredBalancer()); a != nil {
+		if a := t.missingApp(f, g, &filter); a != nil {
 			id = appid.ID{Host: a.mainHost, Path: fsm.Path(cmp.Or(d.Path, a.path))}
 		}
 	}
@@ -46,7 +50,11 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 // WouldSelect reports whether the request f would go to an application that is not in the table, given a
 // context path that matches f, and the application's aliases.
 func (t *Table) WouldSelect(f *Request, path string, aliases []string) bool {
-	g, _ := t.matchGroup(f, "")
+	g, filter := t.matchGroup(f, "")
+	if filter.site != nil || t.state.AreSiteHosts(aliases) {
+		isOfSite := filter.site != nil && slices.Contains(aliases, filter.site.Hosts[0])
+		return isOfSite && (g == nil || len(path) > len(g.path))
+	}
 	return t.takesPrecedence(newExpectedApp(t.state, expectedApp{path: path, outage: new(fsm.Outage)}, aliases), f.host, g)
 }
 

@@ -36,13 +36,12 @@ func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions
 // m must be new or Reset, and remains in use as long as f does. Match does not allocate once the
 // buffers of m have grown.
 func (t *Table) Match(f *Request, m *Matched) {
-	f.matched = m.inner()
+	f.matched, f.rulePath = m.inner(), f.Path.Match
 	if len(t.rules.List) == 0 {
 		return
 	}
 	seen := f.forRules()
 	t.rules.Match(seen, f.matched)
-	f.rulePath = f.Path.Match
 	if m.Any() {
 		f.Path = Path(seen.Path)
 		f.hidesContext = f.Path.inner().HasBackslash() && t.backslashChangesContext(f, f.matched)
@@ -52,12 +51,18 @@ func (t *Table) Match(f *Request, m *Matched) {
 // backslashChangesContext reports whether a slash in place of each %5C in the path that the worker
 // receives would select another context.
 func (t *Table) backslashChangesContext(f *Request, m *rules.Matched) bool {
-	find := func(path string) *pathGroup {
-		var filter contextFilter
-		return t.findGroup(&filter, f.host, path, m.RequiredBalancer())
+	g := t.findGroupIn(&contextFilter{}, t.siteOf(f), f.host, f.Path.Match, m.RequiredBalancer())
+	return !m.AllSlashReadings(f.Path.inner(), func(path string) bool { return t.leadsToSameGroup(f, m, path, g) })
+}
+
+// leadsToSameGroup reports whether another reading of the path of f has the same site and the group g.
+func (t *Table) leadsToSameGroup(f *Request, m *rules.Matched, path string, g *pathGroup) bool {
+	own := t.siteOf(f)
+	isRewritten := f.originalPath() != f.Path.Match
+	if !isRewritten && t.sites.find(f.host, path) != own {
+		return false
 	}
-	g := find(f.Path.Match)
-	return !m.AllSlashReadings(f.Path.inner(), func(path string) bool { return find(path) == g })
+	return t.findGroupIn(&contextFilter{}, own, f.host, path, m.RequiredBalancer()) == g
 }
 
 // rulesFor returns the request with the path that the worker will receive, and the rules that match
@@ -77,7 +82,7 @@ func (t *Table) isUnambiguous(f *Request, m *rules.Matched, g *pathGroup) bool {
 	if m != nil && m.IsAmbiguous() {
 		return false
 	}
-	return t.findGroup(&contextFilter{}, f.host, f.Path.Collapsed, m.RequiredBalancer()) == g
+	return t.leadsToSameGroup(f, m, f.Path.Collapsed, g)
 }
 
 // ByRules reports whether the rules alone determine the response, and if so fills in d. This lets

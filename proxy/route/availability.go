@@ -228,7 +228,7 @@ func (s *survey) route(f *Request) sampleResult {
 	}
 	g, filter := t.matchGroup(f, balancer)
 	if d.Balancer == nil && d.Why == NoWorker { // first, because a host without workers matches the contexts of all others
-		if a := t.missingApp(f, g, balancer); a != nil {
+		if a := t.missingApp(f, g, &filter); a != nil {
 			key := findingKey{missing: a}
 			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
 			return sampleResult{failure: s.findings[key]}
@@ -244,7 +244,7 @@ func (s *survey) route(f *Request) sampleResult {
 
 // matchGroup returns the group that matches f, without an index, or nil.
 func (t *Table) matchGroup(f *Request, balancer string) (g *pathGroup, filter contextFilter) {
-	if g = t.findGroup(&filter, f.host, f.Path.Match, balancer); g != nil && g.index != nil {
+	if g = t.findGroupIn(&filter, t.siteOf(f), f.host, f.Path.Match, balancer); g != nil && g.index != nil {
 		g = t.narrowToHost(g, &filter, f)
 	}
 	return g, filter

@@ -81,6 +81,7 @@ func (t *Table) newBuilder() builder {
 // applySettings compiles the shared settings and rules.
 func (b *builder) applySettings() {
 	b.settings = b.state.Settings()
+	b.sites = compileSites(b.settings.Sites)
 	b.applyZones()
 	b.resolveAllApplications()
 	b.nodes.each(func(r string, w *worker) { b.noteSessionHosts(fsm.JVMRoute(r), w.node.Record()) })
@@ -170,7 +171,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		next.names = unique.Make(sessionNamesOf(n))
 	}
 	hasSameSettings := old.balancer == next.balancer && old.cookie == next.cookie && old.names == next.names
-	if had && old.node == next.node && hasSameSettings && old.matchesNode(n) {
+	if had && old.node == next.node && hasSameSettings && old.matchesNode(n, b.ownerOf(n)) {
 		next = old // the contexts are unchanged, so reuse the compiled worker
 	} else {
 		if next.balancer != nil {
@@ -201,14 +202,14 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 }
 
 // matchesNode reports whether the entries of w still match the contexts of n.
-func (w *worker) matchesNode(n *fsm.Node) bool {
+func (w *worker) matchesNode(n *fsm.Node, owner string) bool {
 	if n.Removed != 0 || len(n.Linger) > 0 || len(n.VHosts) != len(w.vhosts) {
 		return false
 	}
 	rest := w.entries
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		if len(v.Contexts) > len(rest) || !slices.Equal(w.vhosts[i].raw, v.Aliases) {
+		if len(v.Contexts) > len(rest) || w.vhosts[i].owner != owner || !slices.Equal(w.vhosts[i].raw, v.Aliases) {
 			return false
 		}
 		for j := range v.Contexts {
@@ -233,7 +234,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	w.vhosts = make([]*aliasSet, 0, len(n.VHosts)+len(n.Linger))
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		names := w.addVHost(v.Aliases, n.Config.Fixed, old, &b.recent)
+		names := b.addVHost(w, v.Aliases, n, old)
 		host := new(appid.MainHost(b.state, v.Aliases, n.Route, n.Config.Host))
 		for j := range v.Contexts {
 			c := &v.Contexts[j]
@@ -245,7 +246,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	for i := range n.Linger {
 		l := &n.Linger[i]
 		if i == 0 || !l.SameAliases(&n.Linger[i-1]) {
-			names = w.addVHost(l.Aliases, n.Config.Fixed, old, &b.recent)
+			names = b.addVHost(w, l.Aliases, n, old)
 			host = new(appid.MainHost(b.state, l.Aliases, n.Route, n.Config.Host))
 		}
 		s := lingering
@@ -292,16 +293,19 @@ func (w *worker) hasCurrentContext(n *fsm.Node, a *aliasSet, p fsm.Path) bool {
 // addVHost appends and returns the alias set of the next virtual host. It reuses the set of the old
 // worker or the most recently created set if either is equal, because most workers have the same
 // aliases.
-func (w *worker) addVHost(as []string, fixed bool, old *worker, recent **aliasSet) *aliasSet {
+func (b *builder) addVHost(w *worker, as []string, n *fsm.Node, old *worker) *aliasSet {
 	var a *aliasSet
+	fixed := n.Config.Fixed
 	switch i := len(w.vhosts); {
+	case b.ownerOf(n) != "":
+		a = b.sites.aliasesOf(as, n.Config.Balancer)
 	case i < len(old.vhosts) && old.vhosts[i].isBuiltFrom(as, fixed):
 		a = old.vhosts[i]
-	case *recent != nil && (*recent).isBuiltFrom(as, fixed):
-		a = *recent
+	case b.recent != nil && b.recent.isBuiltFrom(as, fixed):
+		a = b.recent
 	default:
 		a = newAliases(as, fixed)
-		*recent = a
+		b.recent = a
 	}
 	w.vhosts = append(w.vhosts, a)
 	return a
@@ -359,6 +363,7 @@ func compareFirst(a, b []entry) int {
 
 func (b *builder) insertEntry(to *Balancer, x *entry) {
 	b.resolveApplication(to, x)
+	b.countSiteUsage(x, +1)
 	if x.names.Value().isCustom() {
 		b.customNameCount++
 	}
@@ -377,6 +382,7 @@ func (b *builder) removeEntry(from *Balancer, x *entry) {
 	if !ok {
 		return
 	}
+	b.countSiteUsage(x, -1)
 	if x.names.Value().isCustom() {
 		b.customNameCount--
 	}

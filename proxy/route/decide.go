@@ -124,6 +124,9 @@ func (d *Decision) Decide(t *Table, f *Request) {
 // decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	d.decideForHost(t, f, f.host, tr)
+	if t.claims.unclaimed.size+t.claims.sessionHosts.size == 0 || t.siteOf(f) != nil {
+		return
+	}
 	if t.claims.unclaimed.size > 0 {
 		d.refuseOtherSites(t, f, tr)
 	}
@@ -145,7 +148,7 @@ func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 		// loads of both lookups.
 		e.setBalancer(f, t.balancers[0])
 	}
-	g := t.findGroup(&e.filter, host, f.Path.Match, m.RequiredBalancer())
+	g := t.findGroupIn(&e.filter, t.siteOf(f), host, f.Path.Match, m.RequiredBalancer())
 
 	d.applyRules(t, f, m, g, tr)
 	if d.Why != None {
@@ -243,13 +246,15 @@ func (d *Decision) findApplication(e *selection, f *Request, g *pathGroup, tr *t
 	hold, closed := t.appHoldFor(f, &e.filter, g)
 	var missing *expectedApp
 	if !t.expected.isEmpty() {
-		missing = t.missingApp(f, g, e.filter.balancer)
+		missing = t.missingApp(f, g, &e.filter)
 	}
 	switch {
 	case closed:
 		d.respondOnHold(hold, tr)
 	case missing != nil:
 		d.respondMissing(missing, tr)
+	case g == nil && e.filter.site != nil && !t.hasWorkers(e.filter.site):
+		d.respondWithoutSiteWorker(e.filter.site, tr)
 	case g == nil:
 		d.respondLocally(NoContext, cmp.Or(t.settings.NoContextStatus, http.StatusNotFound))
 	default:

@@ -41,6 +41,13 @@ func (e *selection) recentlyHadApplication(host string) bool {
 			continue
 		}
 		admitsHost := e.table.servedHost(d, host)
+		if s := e.filter.site; s != nil || e.table.sites.of(d.Balancer) != nil {
+			if s == nil || d.Balancer != s.Balancer {
+				continue
+			}
+			// The departure can be older than the site, or than its current names.
+			admitsHost = !e.table.state.AreSiteHosts(d.Aliases)
+		}
 		for i := range e.hostGroups {
 			p := &e.hostGroups[i]
 			isSameSite := e.filter.admits(p) && (admitsHost || slices.Equal(d.Aliases, p.aliases.raw))

@@ -79,6 +79,7 @@ func (tr *trace) add(step, format string, args ...any) {
 
 func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGroup) {
 	tr.group, tr.filter = g, *s
+	tr.addSite(t, f, s)
 	if s.byHost {
 		switch _, known := t.aliases.get(s.alias); {
 		case !known && t.remembers(s.alias):
@@ -94,7 +95,7 @@ func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGrou
 		default:
 			tr.add("host", "%s: only applications with the alias %s are considered", f.host, hostname.Display(s.alias))
 		}
-	} else if t.isUnclaimed(f.host) {
+	} else if s.site == nil && t.isUnclaimed(f.host) {
 		tr.add("host", "%s counts as an unknown host until a worker with this alias accepts new sessions", f.host)
 	} else if others := t.workersForOtherHosts(s, f.Path.Match); len(others) > 0 {
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
@@ -130,7 +131,7 @@ func (t *Table) workersForOtherHosts(s *contextFilter, path string) (list []stri
 		}
 		g = g.flattened()
 		for i := range g.hostGroups {
-			if p := &g.hostGroups[i]; p.aliases.exclusive && !p.aliases.has(s.alias) {
+			if p := &g.hostGroups[i]; p.aliases.exclusive && p.aliases.owner == "" && !p.aliases.has(s.alias) {
 				for _, c := range slices.Concat(p.enabled, p.notEnabled) {
 					list = append(list, c.node.Route)
 				}

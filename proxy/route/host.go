@@ -17,6 +17,7 @@ type aliasSet struct {
 	matchesAll bool     // the names include "*", which matches every host
 	namesSite  bool     // not all names are default aliases or machine names
 	exclusive  bool     // the virtual host serves only these names, as an operator configured for a static worker
+	owner      string   // the balancer, if these are the hosts of a declared site
 }
 
 func newAliases(as []string, fixed bool) *aliasSet {
@@ -42,7 +43,7 @@ func newAliases(as []string, fixed bool) *aliasSet {
 // isBuiltFrom reports whether newAliases, called with the same arguments, would return a set that
 // is equal to a and has the same spelling.
 func (a *aliasSet) isBuiltFrom(as []string, fixed bool) bool {
-	return a.exclusive == (fixed && !a.matchesAll) && slices.Equal(a.raw, as)
+	return a.owner == "" && a.exclusive == (fixed && !a.matchesAll) && slices.Equal(a.raw, as)
 }
 
 // has reports whether the set contains name or "*". It does not expand domain wildcards.

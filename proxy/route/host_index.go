@@ -27,6 +27,9 @@ func (b *builder) countAliases(vhosts []*aliasSet, delta int) {
 		if v.exclusive {
 			b.exclusiveCount += delta
 		}
+		if v.owner != "" {
+			continue
+		}
 		before := b.sets.size
 		if b.sets.add(b.cow, v.key, delta); b.sets.size == before {
 			continue // the set is neither new nor unused now, so the host name index does not change
@@ -142,6 +145,12 @@ type lookupMemory [2 * maxScannedGroups]*pathGroup
 // index themselves.
 func (t *Table) subgroupsFor(g *pathGroup, s *contextFilter, memory *lookupMemory) []*pathGroup {
 	x, n := g.index, 0
+	if s.site != nil {
+		if sub, ok := x.exclusive.get(s.site.vhost.key); ok {
+			memory[0], n = sub, 1
+		}
+		return memory[:n]
+	}
 	add := func(_ string, sub *pathGroup) {
 		if !slices.Contains(memory[:n], sub) {
 			memory[n] = sub

@@ -58,11 +58,19 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 			return nil, false // the request is for an application nested below the held one
 		}
 		here := g != nil && len(c.Path) == len(g.path)
-		if isWithinContext(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || hostname.Matches(c.hosts, f.host) || here && s.admitsOnlyAlias(g, c.hosts[0])) {
+		if isWithinContext(f.Path.Match, string(c.Path)) && c.coversHost(f.host, s, g, here) {
 			return c.AppHold, c.Hold.Mode == fsm.HoldAll || !here
 		}
 	}
 	return nil, false
+}
+
+// coversHost reports whether the hold applies to a request within its path. isDeployed is set if g has that path.
+func (h *heldApp) coversHost(host string, s *contextFilter, g *pathGroup, isDeployed bool) bool {
+	if s.site != nil {
+		return s.site.isHeldBy(h, host, isDeployed)
+	}
+	return len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || (isDeployed && s.admitsOnlyAlias(g, h.hosts[0]))
 }
 
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a

@@ -98,7 +98,9 @@ func (e *expectedApps) updateRequired(s *fsm.State) {
 	e.byHost = map[string]*expectedApp{}
 	for _, a := range slices.Backward(slices.Concat(e.required, optional)) {
 		for _, host := range a.hosts {
-			e.byHost[host] = a
+			if s.SiteAt(hostname.Display(host), fsm.Path(a.path)) == nil { // a declared site claims only its path
+				e.byHost[host] = a
+			}
 		}
 	}
 }
@@ -147,10 +149,15 @@ func hostBit(host string) uint64 { return 1 << (hashOf(host) % 64) }
 func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required)+len(e.byHost) == 0 }
 
 // missingApp returns the expected application with the longest path to which the request belongs, if
-// no worker has that application. g is the group that matched the request, or nil, and balancer is
-// the balancer that a rule requires, or "".
-func (t *Table) missingApp(f *Request, g *pathGroup, balancer string) *expectedApp {
-	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
+// no worker has that application. g is the group that matched the request, or nil, and s is its filter.
+func (t *Table) missingApp(f *Request, g *pathGroup, s *contextFilter) *expectedApp {
+	path, balancer := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)], s.balancer
+	if s.site != nil {
+		return t.missingOfSite(s.site, path, g)
+	}
+	if g != nil && t.siteOf(f) != nil {
+		return nil // a rule has selected another balancer for the request of a declared site
+	}
 	for {
 		// If the host is a known alias, only a longer path can take precedence. Stopping here keeps
 		// their requests fast while thousands of other hosts have an outage at the same path.
@@ -188,7 +195,7 @@ func (t *Table) missingAppAt(list []*expectedApp, path, host string, g *pathGrou
 		bits = math.MaxUint64
 	}
 	for _, a := range list[first:end] {
-		if a.hostBits&bits != 0 && a.isIn(balancer) && t.takesPrecedence(a, host, g) {
+		if a.hostBits&bits != 0 && a.isIn(balancer) && t.sites.of(a.balancer) == nil && t.takesPrecedence(a, host, g) {
 			return a
 		}
 	}

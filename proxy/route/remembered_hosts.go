@@ -99,6 +99,9 @@ func (b *builder) rememberHost(spelling string) {
 }
 
 func (t *Table) siteNamesOf(n *fsm.Node) (names []string) {
+	if t.ownerOf(n) != "" {
+		return nil
+	}
 	for _, v := range n.VHosts {
 		names = append(names, t.state.SiteNames(v.Aliases, n.Route, n.Config.Host)...)
 	}

@@ -63,3 +63,11 @@ func (f *Request) Reuse(host string, cookies []string, scratch []byte) []byte {
 func (f *Request) Avoid(n *Node) {
 	f.tried = append(f.tried, n)
 }
+
+// originalPath returns the path as it was before any rule rewrote it.
+func (f *Request) originalPath() string {
+	if f.matched == nil {
+		return f.Path.Match
+	}
+	return f.rulePath
+}

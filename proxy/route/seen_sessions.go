@@ -62,7 +62,7 @@ func (d *Decision) RecordSession(f *Request, created string, at time.Duration) {
 // eachContext calls visit for the contexts of a worker at a path. An empty route selects all
 // workers, and an empty path all contexts.
 func (t *Table) eachContext(r fsm.JVMRoute, id appid.ID, visit func(*Context)) {
-	if t.useAlias == aliasNever {
+	if t.useAlias == aliasNever && t.state.SiteAt(id.Host, id.Path) == nil {
 		id.Host = ""
 	}
 	if r == "" && id.Host != "" && id.Path != "" {

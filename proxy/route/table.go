@@ -40,6 +40,8 @@ type Table struct {
 
 	balancers  []*Balancer // in order of creation
 	rules      rules.Set
+	sites      *siteTable // nil if shared.sites is empty
+	siteUsage  counterMap // see countSiteUsage
 	useAlias   aliasMode
 	zones      zoneTable
 	roundRobin *roundRobinState
@@ -204,16 +206,25 @@ func (t *Table) SetSuspect(n *Node, on bool) (changed bool) { return n.setSuspec
 
 // A contextFilter selects the host groups that can serve a request.
 type contextFilter struct {
-	alias          string // the known alias that matches the request's host
-	byHost         bool   // admit only virtual hosts that have the alias above
-	checkExclusive bool   // admit an exclusive virtual host only if it has the alias, even if byHost is false
-	balancer       string // admit only this balancer; "" admits all
+	alias          string        // the known alias that matches the request's host
+	byHost         bool          // admit only virtual hosts that have the alias above
+	checkExclusive bool          // admit an exclusive virtual host only if it has the alias, even if byHost is false
+	balancer       string        // admit only this balancer; "" admits all
+	site           *declaredSite // admit only the virtual host of this declared site; nil admits that of none
 }
 
 // findGroup returns the group of the longest matching context, or nil. It also fills in the filter
 // s from shared.use_alias and the balancer argument, which is the balancer that a rule requires, or
 // "".
 func (t *Table) findGroup(s *contextFilter, host, path, balancer string) *pathGroup {
+	return t.findGroupIn(s, t.sites.find(host, path), host, path, balancer)
+}
+
+// findGroupIn is like findGroup for a path that a rule may have rewritten. The request's site can be nil.
+func (t *Table) findGroupIn(s *contextFilter, own *declaredSite, host, path, balancer string) *pathGroup {
+	if t.isDeclaredRoute(own, balancer) {
+		return t.findSiteGroup(s, own, host, path, balancer)
+	}
 	s.balancer = balancer
 	var g *pathGroup
 	if t.exclusiveCount == 0 {
@@ -242,6 +253,9 @@ func (g *pathGroup) allHaveAlias(host string) bool {
 }
 
 func (s *contextFilter) admits(p *hostGroup) bool {
+	if s.site != nil || p.aliases.owner != "" {
+		return s.site != nil && s.site.vhost.equal(p.aliases)
+	}
 	return (!s.byHost && !(s.checkExclusive && p.aliases.exclusive) || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
 }
 

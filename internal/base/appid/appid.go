@@ -58,11 +58,14 @@ func namesHost(aliases []string, host string) bool {
 //
 // The result depends neither on requests nor on other workers. Of several names, it is the one that
 // workers of the same site most likely have in common: "shop.example" rather than "www.shop.example",
-// "*.shop.example" or "node7".
+// "*.shop.example" or "node7". For a declared site, it is the first.
 func MainHost(s *fsm.State, aliases []string, worker fsm.JVMRoute, address string) string {
 	names := s.SiteNames(aliases, worker, address)
 	if len(names) == 0 {
 		return ""
+	}
+	if s.AreSiteHosts(aliases) {
+		return names[0]
 	}
 	rank := func(name string) int {
 		switch {

@@ -32,6 +32,7 @@ var statusOps = map[fsm.Status]fsm.Op{fsm.Enabled: fsm.OpEnable, fsm.Disabled: f
 
 // messagesBetween returns the messages with which a worker would change one registration into another.
 func messagesBetween(was, is *fsm.Node) (messages []fsm.Command) {
+	was, is = was.AsRegistered(), is.AsRegistered()
 	add := func(c fsm.Command) {
 		c.Origin, c.Route, c.Source = fsm.FromWorker, is.Route, is.Source
 		messages = append(messages, c)
@@ -100,6 +101,7 @@ func contextOf(n *fsm.Node, aliases []string, p fsm.Path) fsm.Context {
 // mustStartOver reports whether the mod_cluster client would remove its whole stored registration before it
 // sends the local one. It does so if it has other aliases, or none of the contexts.
 func mustStartOver(local, stored *fsm.Node) bool {
+	local, stored = local.AsRegistered(), stored.AsRegistered()
 	return len(local.VHosts) > 0 && slices.ContainsFunc(stored.VHosts, func(v fsm.VHost) bool {
 		return !slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return contextOf(local, v.Aliases, c.Path).Status != 0 })
 	})

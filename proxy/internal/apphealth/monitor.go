@@ -157,7 +157,8 @@ func groupByApplication(members []*member, state *fsm.State) (groups [][]*member
 		anyHost := first
 		anyHost.host = "*"
 		own, candidates := []key{anyHost}, []key{first}
-		if hosts := x.Hosts(); byHost && len(hosts) > 0 {
+		hasSites := len(state.SitesOf(x.Balancer())) > 0
+		if hosts := x.Hosts(); (byHost || hasSites) && len(hosts) > 0 {
 			own = nil
 			for _, host := range state.DistinctAliases(hosts, fsm.JVMRoute(x.Node.Route)) {
 				own = append(own, key{first.path, first.balancer, host, first.settings})

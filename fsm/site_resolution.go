@@ -1,0 +1,253 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A worker whose balancer has declared sites is stored in two forms. Its registration has the virtual hosts
+// that it has sent, and its messages change only those. Node.VHosts is resolved from the registration: it
+// has a virtual host for each site, with the site's hosts as aliases, and the contexts to which the site routes.
+// All readers of Node.VHosts therefore agree on the site. Lingering contexts exist only in the resolved form.
+
+// A registration holds the virtual hosts of a worker, without holds and slow starts. It is immutable.
+type registration struct {
+	vhosts []VHost
+
+	// hasSeveral is set once the worker has had several virtual hosts. During its shutdown, the last one
+	// must not receive the requests of the others.
+	hasSeveral bool
+}
+
+// AsRegistered returns n with the virtual hosts that the worker has sent, instead of those of its declared
+// sites. It returns n itself if n is nil, or if its balancer has no site.
+func (n *Node) AsRegistered() *Node {
+	if n == nil || n.registered == nil {
+		return n
+	}
+	sent := *n
+	sent.VHosts, sent.registered = n.registered.vhosts, nil
+	return &sent
+}
+
+// vhostFor returns the virtual host that serves a site with the given hosts, or nil.
+func (r *registration) vhostFor(hosts []string) *VHost {
+	if len(r.vhosts) == 1 && !r.hasSeveral {
+		return &r.vhosts[0]
+	}
+	var byWildcard *VHost
+	for _, host := range hosts {
+		for i := range r.vhosts {
+			for _, alias := range r.vhosts[i].Aliases {
+				switch alias = CanonicalHost(alias); {
+				case alias == host:
+					return &r.vhosts[i]
+				case byWildcard == nil && (alias == "*" || coversHost(alias, host)):
+					byWildcard = &r.vhosts[i]
+				}
+			}
+		}
+	}
+	return byWildcard
+}
+
+// resolveSites converts n, a copy in the form of AsRegistered, to the form in which it is stored. The
+// previous record of the worker, which can be nil, supplies the IDs and slow starts.
+func (s *State) resolveSites(n, previous *Node) {
+	planned, hasSites := s.sites.vhosts.get(n.Config.Balancer)
+	hadSites := previous != nil && previous.registered != nil
+	if !hasSites && !hadSites {
+		return
+	}
+	*n = *n.clone()
+	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
+		return !slices.ContainsFunc(planned, func(v *siteVHost) bool { return slices.Equal(v.hosts, l.Aliases) && v.routesTo(l.Path, s.sites) })
+	})
+	if previous == nil || previous.Number != n.Number {
+		previous = new(Node)
+	}
+	if hasSites {
+		n.endGuesses()
+		n.registered = newRegistration(n.VHosts, previous.registered)
+		n.VHosts = s.sites.resolve(planned, n.registered)
+		n.continueVHosts(previous)
+	}
+	s.imposeHolds(n)
+}
+
+// endGuesses removes the host names that n, which must be a copy, serves without having registered them.
+func (n *Node) endGuesses() {
+	if n.former != nil {
+		n.dropKeptHosts(n.former.names)
+	}
+	n.former, n.sessionHosts = nil, nil
+}
+
+// newRegistration takes ownership of vhosts. The previous registration can be nil.
+func newRegistration(vhosts []VHost, previous *registration) *registration {
+	for _, v := range vhosts {
+		for i := range v.Contexts {
+			v.Contexts[i].Hold, v.Contexts[i].Ramp = Hold{}, Ramp{}
+		}
+	}
+	hadSeveral := previous != nil && previous.hasSeveral
+	return &registration{vhosts: vhosts, hasSeveral: len(vhosts) > 1 || (hadSeveral && len(vhosts) > 0)}
+}
+
+// resolve returns the virtual hosts of a worker for the sites of its balancer, without IDs.
+func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHost) {
+	hasSite := func(p Path) bool {
+		return slices.ContainsFunc(planned, func(v *siteVHost) bool { return v.routesTo(p, x) })
+	}
+	for _, site := range planned {
+		source := r.vhostFor(site.hosts)
+		if source == nil {
+			continue
+		}
+		v := VHost{Aliases: site.hosts}
+		for _, c := range source.Contexts {
+			if site.routesTo(c.Path, x) || (site.isSelectedByRule(c.Path) && !hasSite(c.Path)) {
+				v.Contexts = append(v.Contexts, c)
+			}
+		}
+		if len(v.Contexts) > 0 {
+			vhosts = append(vhosts, v)
+		}
+	}
+	return vhosts
+}
+
+// continueVHosts gives each resolved virtual host of n the ID and the slow starts of its predecessor, or
+// else a new ID. Replicas keep health, sessions and requests in flight by that ID.
+func (n *Node) continueVHosts(previous *Node) {
+	isTaken := make([]bool, len(previous.VHosts))
+	predecessorOf := func(v *VHost) int {
+		if len(previous.VHosts) == 1 && (len(n.VHosts) == 1 || previous.registered == nil) && !isTaken[0] {
+			return 0
+		}
+		for at := range previous.VHosts {
+			if old := &previous.VHosts[at]; !isTaken[at] && shareAlias(old.Aliases, v.Aliases) && old.sharesPathWith(*v) {
+				return at
+			}
+		}
+		return -1
+	}
+	lastID := 0
+	for _, old := range previous.VHosts {
+		lastID = max(lastID, old.ID)
+	}
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		if at := predecessorOf(v); at >= 0 {
+			isTaken[at] = true
+			v.continueFrom(&previous.VHosts[at])
+		} else {
+			lastID++
+			v.ID = lastID
+		}
+	}
+	slices.SortFunc(n.VHosts, func(a, b VHost) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+func (v *VHost) continueFrom(old *VHost) {
+	v.ID = old.ID
+	for i := range v.Contexts {
+		if at, existed := old.find(v.Contexts[i].Path); existed {
+			v.Contexts[i].Ramp = old.Contexts[at].Ramp
+		}
+	}
+}
+
+// resolveAllSites follows a change of the settings. The argument is the index of the old ones.
+func (t applier) resolveAllSites(before *siteIndex) {
+	for _, old := range t.Nodes() {
+		if old.registered == nil && !t.hasSites(old.Config.Balancer) {
+			continue
+		}
+		n := *old.AsRegistered()
+		t.resolveSites(&n, old)
+		if (n.registered == nil) == (old.registered == nil) && sameApps(&n, old) {
+			continue
+		}
+		t.rememberHosts(t.siteNamesOf(&n))
+		t.putNode(&n)
+		t.r.nodeChanged(n.Route)
+	}
+	t.resolveOutages(before)
+}
+
+// resolveOutages gives each outage the hosts of the sites that now route to its application. It ends the outage
+// if there is none, because no worker could.
+func (t applier) resolveOutages(before *siteIndex) {
+	for _, o := range t.Outages() {
+		planned, hasSites := t.sites.vhosts.get(o.Balancer)
+		if _, hadSites := before.vhosts.get(o.Balancer); !hasSites && !hadSites {
+			continue
+		}
+		var site *siteVHost
+		for _, v := range planned {
+			if v.routesTo(o.Path, t.sites) && (site == nil || shareAlias(v.hosts, o.Aliases)) {
+				site = v
+			}
+		}
+		switch {
+		case site == nil:
+			t.endOutages([]*Outage{o}, EventForgetApp, "", "shared.sites has changed")
+		case !slices.Equal(site.hosts, o.Aliases):
+			renamed := *o
+			renamed.Aliases = site.hosts
+			t.dropOutages([]*Outage{o})
+			if !slices.ContainsFunc(t.overlappingOutages(o.Path, site.hosts), func(other *Outage) bool { return other.Balancer == o.Balancer }) {
+				t.putOutages(&renamed)
+			}
+		}
+	}
+}
+
+// registeredAliases translates the hosts of one of the sites of n to the aliases that the worker has sent for
+// it. It returns any other aliases unchanged.
+func (n *Node) registeredAliases(aliases []string) []string {
+	if n.registered == nil || n.AsRegistered().findVHost(aliases) >= 0 || n.findVHost(aliases) < 0 {
+		return aliases
+	}
+	if source := n.registered.vhostFor(n.vhostFor(aliases).Aliases); source != nil {
+		return source.Aliases
+	}
+	return aliases
+}
+
+// UnroutedContexts returns the virtual hosts that n has registered, with only the contexts to which no site
+// of its balancer routes. It returns nil if there are none, or if the balancer has no site.
+func (s *State) UnroutedContexts(n *Node) []VHost {
+	if n.registered == nil {
+		return nil
+	}
+	rest := n.AsRegistered().clone()
+	for _, site := range n.VHosts {
+		if source := n.registered.vhostFor(site.Aliases); source != nil {
+			v := &rest.VHosts[rest.vhostIndexByID(source.ID)]
+			v.Contexts = slices.DeleteFunc(v.Contexts, func(c Context) bool { return site.contextStatus(c.Path) != 0 })
+		}
+	}
+	var unrouted []VHost
+	for _, v := range rest.VHosts {
+		if len(v.Contexts) > 0 {
+			unrouted = append(unrouted, v)
+		}
+	}
+	return unrouted
+}
+
+func (r *registration) write(w *writer) {
+	w.array(2)
+	w.array(len(r.vhosts))
+	for i := range r.vhosts {
+		r.vhosts[i].write(w)
+	}
+	w.bool(r.hasSeveral)
+}
+
+func readRegistration(r *reader) *registration {
+	r.array(2)
+	return &registration{vhosts: readList(r, func() (v VHost) { v.read(r); return }), hasSeveral: r.bool()}
+}

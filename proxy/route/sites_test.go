@@ -1,0 +1,175 @@
+package route
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// joinBalancer registers a worker in a balancer.
+func (w *fixture) joinBalancer(t fataler, route, balancer, aliases string, paths ...string) {
+	config := nodeConfig(9000 + len(w.table.State().Nodes()))
+	config.Balancer = balancer
+	w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route), Config: config},
+		appCommand(fsm.OpEnable, route, aliases, paths...), statusCommand(route, 100))
+}
+
+func (w *fixture) declareSite(t *testing.T, hosts, path, balancer string) {
+	w.change(t, func(s *fsm.Settings) {
+		s.Sites = append(slices.Clip(s.Sites), fsm.Site{Hosts: strings.Split(hosts, ","), Path: path, Balancer: balancer})
+	})
+}
+
+// companyWithSites has declared sites, and workers without a site that register their names.
+func companyWithSites(t *testing.T) *fixture {
+	w := newFixture()
+	w.apply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	w.joinBalancer(t, "plain", "", "localhost", "/", "/wiki")
+	w.joinBalancer(t, "impostor", "other", "shop.example,www.shop.example", "/", "/cart")
+	w.joinBalancer(t, "shop1", "shop", "localhost", "/")
+	w.declareSite(t, "www.shop.example,shop.example", "/", "shop")
+	w.declareSite(t, "*.blog.example", "/", "blog")
+	w.declareSite(t, "vip.blog.example", "/news", "vip")
+	w.declareSite(t, "portal.example", "/billing", "billing")
+	w.declareSite(t, "empty.example", "/", "empty")
+	w.joinBalancer(t, "blog1", "blog", "localhost", "/news")
+	w.joinBalancer(t, "vip1", "vip", "localhost", "/news")
+	w.joinBalancer(t, "billing1", "billing", "portal.example", "/", "/billing", "/v2")
+	return w
+}
+
+func urlRequest(url string, cookies ...string) *Request {
+	host, path, _ := strings.Cut(url, "/")
+	return new(NewFacts(host, pathRequest("/"+path).Path, cookies))
+}
+
+// wantDestinations checks the worker or the status for each URL, whatever worker the session ID names.
+func (w *fixture) wantDestinations(t *testing.T, want map[string]string) {
+	t.Helper()
+	for _, table := range []*Table{w.table, Compile(w.table.State(), Options{})} {
+		for url, receiver := range want {
+			for _, route := range []string{"", "plain", "shop1", "billing1", "blog1"} {
+				d := Decide(table, urlRequest(url, "JSESSIONID=1."+route))
+				got := strconv.Itoa(d.Status)
+				if d.Node != nil {
+					got = d.Node.Route
+				}
+				if got != receiver {
+					t.Errorf("%s with a session of %q: got %s, want %s", url, route, got, receiver)
+				}
+			}
+		}
+	}
+}
+
+func TestDeclaredSitesReachOnlyTheirBalancer(t *testing.T) {
+	for _, useAlias := range []string{"auto", "true", "false"} {
+		for _, neighbors := range []int{0, 2 * maxScannedGroups} {
+			w := companyWithSites(t)
+			w.change(t, func(s *fsm.Settings) { s.UseAlias = useAlias })
+			for i := range neighbors {
+				name := fmt.Sprint("team", i)
+				w.declareSite(t, name+".example", "/", name)
+				w.joinBalancer(t, name, name, "localhost", "/", "/news")
+			}
+			w.wantDestinations(t, map[string]string{
+				"shop.example/cart":           "shop1",
+				"WWW.Shop.Example.:8443/wiki": "shop1",
+				"a.b.blog.example/news":       "blog1",
+				"vip.blog.example/news/1":     "vip1",
+				"vip.blog.example/newsletter": "404",
+				"portal.example/billing;x/y":  "billing1",
+				"portal.example//billing":     "400",
+				"empty.example/wiki":          "503",
+				"localhost/billing":           "plain",
+			})
+		}
+	}
+}
+
+func TestSiteClaimsOnlyItsPath(t *testing.T) {
+	w := companyWithSites(t)
+	w.change(t, func(s *fsm.Settings) {
+		s.Applications = []fsm.Application{{Context: "/billing", Hosts: []string{"portal.example"}, MinWorkers: 1}}
+	})
+	w.wantDestinations(t, map[string]string{"portal.example/wiki": "plain", "portal.example/billing2": "plain"})
+}
+
+func TestWelcomePageDoesNotServeASiteWithAPath(t *testing.T) {
+	w := companyWithSites(t)
+	w.apply(t, appCommand(fsm.OpRemove, "billing1", "portal.example", "/billing"))
+	w.wantDestinations(t, map[string]string{"portal.example/billing": "503"})
+}
+
+func TestOutageOfASiteConcernsNoOtherRequest(t *testing.T) {
+	w := companyWithSites(t)
+	w.joinBalancer(t, "shop2", "shop", "localhost", "/cart2")
+	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "shop2"}, fsm.Command{Op: fsm.OpExpire, Route: "impostor"})
+	w.wantDestinations(t, map[string]string{"shop.example/cart2": "503", "shop.example/cart": "shop1", "unknown/cart2": "plain"})
+}
+
+func TestRulesOnDeclaredSites(t *testing.T) {
+	w := companyWithSites(t)
+	w.joinBalancer(t, "wiki1", "wiki", "localhost", "/wiki")
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{
+			{Hosts: []string{"shop.example"}, PathPrefix: "/wiki", Action: "route", Balancer: "wiki"},
+			{Hosts: []string{"shop.example", "intranet"}, PathPrefix: "/billing", Action: "route", Balancer: "billing"},
+			{Hosts: []string{"portal.example"}, PathPrefix: "/billing/new", ReplacePrefix: "/v2"},
+			{Hosts: []string{"portal.example"}, PathPrefix: "/sneak", ReplacePrefix: "/billing"},
+		}
+	})
+	w.wantDestinations(t, map[string]string{
+		"shop.example/wiki":          "wiki1",
+		"shop.example/billing":       "billing1",
+		"intranet/billing":           "billing1",
+		"portal.example/billing/new": "billing1",
+		"portal.example/v2":          "plain",
+		"portal.example/sneak":       "plain",
+	})
+}
+
+func TestMaintenanceCoversExactlyOneSite(t *testing.T) {
+	w := companyWithSites(t)
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Alias: "shop.example", Context: "/"},
+		fsm.Command{Op: fsm.OpHold, Alias: "*.blog.example", Context: "/news"},
+		fsm.Command{Op: fsm.OpHold, Alias: "portal.example", Context: "/"})
+	w.wantDestinations(t, map[string]string{"a.blog.example/news": "503", "vip.blog.example/news": "vip1", "portal.example/billing": "billing1"})
+	if d := Decide(w.table, urlRequest("www.shop.example/")); d.Why != OnHold {
+		t.Errorf("the site's other name: got %v, want the maintenance page", d.Why)
+	}
+}
+
+func TestFirstHostIdentifiesADeclaredSite(t *testing.T) {
+	w := companyWithSites(t)
+	for url, want := range map[string]string{"shop.example/x": "www.shop.example/", "empty.example/x": "empty.example/"} {
+		f := urlRequest(url)
+		var d Decision
+		if allocations := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) }); allocations > 0 {
+			t.Errorf("%s: %v allocations", url, allocations)
+		}
+		if got := w.table.ApplicationOf(f, &d).String(); got != want {
+			t.Errorf("%s: got %s, want %s", url, got, want)
+		}
+	}
+}
+
+func TestTableAndStateAgreeOnTheSite(t *testing.T) {
+	w := companyWithSites(t)
+	w.declareSite(t, "*.example", "/billing/old", "archive")
+	for _, host := range []string{"", "example", "shop.example", "blog.example", "x.blog.example", "vip.blog.example", "portal.example"} {
+		for _, path := range []string{"/", "/news", "/news/", "/billing", "/billing/old", "/billing/older", "/billing/old/1"} {
+			var got *fsm.Site
+			if s := w.table.sites.find(host, path); s != nil {
+				got = s.Site
+			}
+			if want := w.table.State().SiteAt(host, fsm.Path(path)); got != want {
+				t.Errorf("%s%s: got %v, want %v", host, path, got, want)
+			}
+		}
+	}
+}
