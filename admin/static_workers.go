@@ -23,13 +23,14 @@ type Fixed struct {
 
 // Added is the response to POST /api/v1/workers.
 type Added struct {
-	Index    uint64   `json:"index"`    // the log index of the change; 0 if the worker already existed unchanged
-	Route    string   `json:"route"`    // the name of the worker
-	URL      string   `json:"url"`      // its URL
-	Contexts []string `json:"contexts"` // its context paths
-	Replaced bool     `json:"replaced"` // an existing worker with this name was changed
-	Trouble  string   `json:"trouble"`  // a warning: why this replica cannot reach the worker; empty if it can
-	Also     []string `json:"also"`     // a warning: other static workers with the same address and application
+	Index    uint64   `json:"index"`              // the log index of the change; 0 if the worker already existed unchanged
+	Route    string   `json:"route"`              // the name of the worker
+	URL      string   `json:"url"`                // its URL
+	Contexts []string `json:"contexts"`           // its context paths
+	Replaced bool     `json:"replaced"`           // an existing worker with this name was changed
+	Trouble  string   `json:"trouble"`            // a warning: why this replica cannot reach the worker; empty if it can
+	Also     []string `json:"also"`               // a warning: other static workers with the same address and application
+	Warnings []string `json:"warnings,omitempty"` // the sites whose requests a worker without `hosts` can receive
 	// FileDiffers is a warning that `shared.workers` in this replica's configuration file omits the
 	// worker or defines it differently. Applying that file would revert the change.
 	FileDiffers bool     `json:"file_differs"`

@@ -62,7 +62,9 @@ func (p *Proxy) ApplicationErrors() []errorrate.Application {
 	now := time.Now()
 	list := p.stats.hour.ApplicationErrors(now, now.Sub(p.started))
 	for i := range list {
-		if a := &list[i]; !p.undeployed.has(appid.ID{Host: a.Host, Path: fsm.Path(a.Context)}) {
+		a := &list[i]
+		id := appid.ID{Host: a.Host, Path: fsm.Path(a.Context)}
+		if !p.undeployed.has(id) && !p.displaced.isUnreachable(p.Table(), id) {
 			requests := a.Classified()
 			requests.Move(outcome.Vanished, outcome.NoWorker) // it is back
 			a.SetClassified(requests)

@@ -66,6 +66,7 @@ type Proxy struct {
 	parking    *parking.Lot
 
 	undeployed demandCounters
+	displaced  demandCounters
 	exhaustion exhaustion
 }
 
@@ -108,6 +109,7 @@ func New(c Config) (*Proxy, error) {
 	}
 	p.requests.running = make([]runningList, p.stats.shards)
 	p.observers = p.newObservers()
+	p.displaced = demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{}}
 	p.undeployed = demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{}}
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
@@ -199,6 +201,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.started))
 		p.workers.sweepTargets(now)
+		p.displaced.sweep(now, p.Table().State())
 		p.undeployed.sweep(now, p.Table().State())
 		if now.Sub(pruned) >= pruneInterval {
 			pruned = now

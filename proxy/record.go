@@ -129,7 +129,11 @@ func (r *record) describeResult(x *exchange) {
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
 	if d.Why == route.NoContext || res.status == http.StatusNotFound && d.Node != nil {
-		if id, ok := x.p.undeployed.find(table, &x.facts, r.application.Path); ok {
+		id, ok := x.p.undeployed.find(table, &x.facts, r.application.Path)
+		if !ok && d.Node == nil {
+			id, ok = x.p.displaced.find(table, &x.facts, "")
+		}
+		if ok {
 			r.Outcome, r.application = outcome.Vanished, id
 		}
 	}

@@ -93,6 +93,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		p.undeployed.followWorker(r, p.Table().State(), t.State(), p.stats)
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
+	p.displaced.followClaims(p.Table(), t, p.stats)
 	p.auth.SetRules(t.State().Settings())
 	p.cfg.Concurrency.Update(t.State().Settings())
 	p.table.Store(t)

@@ -88,6 +88,9 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 	if len(did.Also) > 0 {
 		g.printWarning(strings.Join(did.Also, ", ") + " has the same address, so the backend receives the requests for each of these workers")
 	}
+	for _, warning := range did.Warnings {
+		g.printWarning(warning)
+	}
 	if did.FileDiffers {
 		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
 	}

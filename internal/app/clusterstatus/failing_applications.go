@@ -151,6 +151,10 @@ func failingProblems(a *analysis) (list []admin.Problem) {
 		if f.Cause != outcome.Unknown {
 			cause = f.Cause.String()
 		}
+		if hosts := displacingHosts(a.Table, &f); len(hosts) > 0 {
+			cause = problem.CauseHostClaimed
+			detail += describeDisplacement(hosts, f.Context)
+		}
 		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Host: f.Host, Cause: cause,
 			Since: f.Since, Summary: summary, Detail: detail})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
@@ -121,4 +122,25 @@ func TestLastHostProblemPointsToFurtherNames(t *testing.T) {
 func TestKeptHostIsNoProblemIfAliasesAreIgnored(t *testing.T) {
 	s := tomcatSites.app(fsm.OpRemove, "w1", "localhost,a.example", "/").app(fsm.OpEnable, "w1", "localhost", "/").settings(ignoreAliases)
 	wantEqual(t, "problems", unregisteredHostProblems(analyze(inputOf(s.state(t)))), nil)
+}
+
+func TestDisplacedApplicationShowsTheSiteToDeclare(t *testing.T) {
+	wiki := scenario{}.worker("w1", "blue", "localhost,portal.example", "/wiki")
+	both := wiki.worker("w2", "blue", "localhost", "/billing")
+	for name, c := range map[string]struct {
+		scenario
+		outcome           outcome.Kind
+		cause, wantDetail string
+	}{
+		"displaced":     {both, outcome.Vanished, problem.CauseHostClaimed, `{hosts: ["portal.example"], path: /billing, balancer: NAME}`},
+		"several names": {both.worker("w3", "blue", "git.example", "/git"), outcome.Vanished, problem.CauseHostClaimed, `{hosts: ["HOST"]`},
+		"undeployed":    {wiki, outcome.Vanished, "vanished", ""},
+		"own errors":    {both, outcome.WorkerError, "worker_error", ""},
+	} {
+		a := analyze(inputOf(c.state(t)))
+		a.status.Workers.Failing = []admin.FailingApplication{{Context: "/billing", Cause: c.outcome}}
+		if got := failingProblems(a)[0]; got.Cause != c.cause || !strings.Contains(got.Detail, c.wantDetail) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
@@ -122,4 +123,23 @@ func hostLimitProblems(a *analysis) []admin.Problem {
 	const summary = "the limit of remembered host names is reached"
 	return []admin.Problem{{Code: problem.HostsFull, Summary: summary,
 		Detail: summary + ", so a new site's requests can reach another site while it has no worker"}}
+}
+
+// displacingHosts returns the claimed host names that do not reach f, if f has vanished for its clients although
+// workers without a site name have it.
+func displacingHosts(t *route.Table, f *admin.FailingApplication) []string {
+	id := failingID(f)
+	if f.Cause != outcome.Vanished || id.Host != "" || t.ApplicationAt("unknown.invalid", id.Path) != id {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(t.State().Hosts()), func(host string) bool { return t.ApplicationAt(host, id.Path).Path != "" })
+}
+
+// describeDisplacement continues the description of a failing application with the site to declare.
+func describeDisplacement(hosts []string, path string) string {
+	host := "HOST" // the counts do not show which one the clients use
+	if len(hosts) == 1 {
+		host = hosts[0]
+	}
+	return fmt.Sprintf("; other workers have claimed %s, and shared.sites lacks {hosts: [%q], path: %s, balancer: NAME}", textfmt.Some(hosts, 3), host, path)
 }

@@ -54,10 +54,12 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		if err := o.checkConflicts(ctx, now, w); err != nil {
 			return out, err
 		}
-		if out.Index, err = o.proposeAtomically(ctx, now, sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name))), by, source, false); err != nil {
+		commands := sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))
+		out.Index, err = o.proposeAtomically(ctx, now, commands, by, source, false)
+		if err != nil {
 			return out, err
 		}
-		out.Replaced = known
+		out.Replaced, out.Warnings = known, sharedsettings.CatchAllWarnings(now, commands)
 	}
 	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))
 	if o.needsTLS(ctx, w) {

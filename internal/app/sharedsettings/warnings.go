@@ -23,7 +23,7 @@ func Warnings(s *fsm.State, commands []fsm.Command) []string {
 		c.Origin = fsm.FromOperator
 		s, _ = fsm.Preview(s, c)
 	}
-	return slices.Concat(ruleWarnings(s), applicationWarnings(s), zoneWarnings(s))
+	return slices.Concat(ruleWarnings(s), applicationWarnings(s), zoneWarnings(s), CatchAllWarnings(s, commands))
 }
 
 // zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an

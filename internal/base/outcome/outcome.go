@@ -63,7 +63,7 @@ var table = [NumKinds]struct {
 	Overloaded:   {"overloaded", failsUser | blamesVersion, "a concurrency limit or a connection pool was full"},
 	NoWorker:     {"no_worker", failsUser, "the application had no available worker"},
 	NoFailover:   {"no_failover", failsUser, "the session's worker was unavailable, and failover is disabled"},
-	Vanished:     {"vanished", failsUser, "no worker has the application any more"},
+	Vanished:     {"vanished", failsUser, "no worker has the application any more for that host"},
 	ProxyError:   {"proxy_error", failsUser, "the replica or an authentication service failed"},
 	ClientLeft:   {"client_left", 0, "the client disconnected without a long wait, or stalled its download"},
 	Maintenance:  {"maintenance", 0, "the application was in maintenance mode"},

@@ -7,17 +7,18 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 
-// Causes of problems, as returned by `GET /api/v1/status`. Those of ApplicationFailing are the names of outcomes.
+// Causes of problems, as returned by `GET /api/v1/status`. Those of ApplicationFailing are CauseHostClaimed and the names of outcomes.
 const (
-	CauseHeld      = "held"
-	CauseStopped   = "stopped"
-	CauseDown      = "down"
-	CauseCutOff    = "cut_off"
-	CauseLost      = "lost"
-	CauseMissing   = "missing"
-	CauseMisrouted = "misrouted"
-	CauseExpired   = "expired"
-	CauseOnlySite  = "only_site"
+	CauseHeld        = "held"
+	CauseStopped     = "stopped"
+	CauseDown        = "down"
+	CauseCutOff      = "cut_off"
+	CauseLost        = "lost"
+	CauseMissing     = "missing"
+	CauseMisrouted   = "misrouted"
+	CauseExpired     = "expired"
+	CauseOnlySite    = "only_site"
+	CauseHostClaimed = "host_claimed"
 )
 
 const (
@@ -51,6 +52,8 @@ var causes = []struct {
 	{ApplicationFailing, outcome.ProxyError.String(), noEffect, listFailed + " The workers are not the cause: check the authentication service and the files that the application's rules use.", ""},
 	{ApplicationFailing, outcome.Vanished.String(), noEffect, "Deploy the application again. If a deployment has failed, the worker's log says why.",
 		"If the application is retired, add a `reject` or `redirect` rule for its host and path with `quorate config apply`."},
+	{ApplicationFailing, CauseHostClaimed, noEffect, "Workers of another application have registered the host name as an alias. Add it to this application's workers too.",
+		"Or give them their own balancer, and declare the site in `shared.sites` with `quorate config apply`."},
 
 	{HostUnregistered, CauseOnlySite, onClients, "Start a worker with that alias. If the site is retired, add a `reject` or `redirect` rule for the host.",
 		"If the running workers are meant to serve the name, run `quorate hosts forget HOST`."},

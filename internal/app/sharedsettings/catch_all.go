@@ -1,0 +1,50 @@
+package sharedsettings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// CatchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands
+// have registered it. That is intended for a shared login service, so it is no reason for a refusal.
+func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
+	if len(s.Hosts()) == 0 {
+		return nil
+	}
+	isChecked := map[fsm.Path]bool{}
+	for _, c := range commands {
+		if c.Op != fsm.OpEnable || !slices.Contains(c.Aliases, "*") {
+			continue
+		}
+		for _, path := range c.Contexts {
+			if isChecked[path] || len(list) == maxWarnings {
+				continue
+			}
+			isChecked[path] = true
+			if hosts := hostsServing(s, path); len(hosts) > 0 {
+				list = append(list, fmt.Sprintf("%s has no hosts, so it can receive the requests and cookies for %s of %s. To prevent that, set its hosts (--alias), "+
+					"or declare each site in shared.sites with its own balancer: {hosts: [%q], balancer: NAME}", c.Route, path, textfmt.Some(hosts, 10), hosts[0]))
+			}
+		}
+	}
+	return list
+}
+
+// hostsServing returns the main names of the sites by alias that have an application at or above path, sorted.
+func hostsServing(s *fsm.State, path fsm.Path) (hosts []string) {
+	for _, n := range s.Nodes() {
+		for _, id := range appid.On(s, n) {
+			encloses := id.Path == "/" || strings.HasPrefix(string(path)+"/", string(id.Path)+"/")
+			if id.Host != "" && encloses {
+				hosts = append(hosts, id.Host)
+			}
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
