@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -135,7 +134,8 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 		c.writeReply(rep, req.method == "HEAD")
 		return false
 	}
-	if deny == "" && !c.server.hasValidToken(req.path) {
+	granted, hasValidToken := c.server.grantFor(req.path)
+	if deny == "" && !hasValidToken {
 		deny = "the path does not start with a token from mcmp.tokens_file"
 	}
 	if deny != "" {
@@ -148,7 +148,7 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if err := c.r.readBody(req, c.server.cfg.MaxMessage); err != nil {
 		return c.rejectAndClose(ctx, req.method, err)
 	}
-	req.first = c.first
+	req.first, req.grant = c.first, granted
 	req.proxy.accepted, _ = netip.ParseAddrPort(c.LocalAddr().String())
 	if req.worker {
 		req.workerConn = c
@@ -183,16 +183,6 @@ func (c *conn) buildReply(ctx context.Context, req *request) (rep reply) {
 		}
 	}()
 	return c.server.handleMessage(context.WithoutCancel(ctx), c.source, method, req)
-}
-
-// hasValidToken reports whether the first path segment is a valid token, or no token is required.
-func (s *Server) hasValidToken(path string) bool {
-	tokens := *s.tokens.Load()
-	if len(tokens) == 0 {
-		return true
-	}
-	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return tokens[sha256.Sum256([]byte(segment))]
 }
 
 // awaitRequest sets the deadline for the first byte of the next request. It returns false if the

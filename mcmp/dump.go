@@ -4,17 +4,20 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/quorate/quorate/fsm"
 )
 
 // handleDump replies to DUMP with the tables in the format of mod_proxy_cluster.
-func (s *Server) handleDump(ctx context.Context, asXML bool) reply {
+func (s *Server) handleDump(ctx context.Context, asXML bool, g grant) reply {
 	st, rep := s.readState(ctx)
+	balancers := slices.DeleteFunc(st.Balancers(), func(b *fsm.Balancer) bool { return !g.covers(b.Name) })
+	nodes := slices.DeleteFunc(liveNodes(st), g.excludes)
 	if rep.xml = asXML; asXML {
-		rep.setBody(func(w io.Writer) { dumpXML(w, st) })
+		rep.setBody(func(w io.Writer) { dumpXML(w, balancers, nodes) })
 	} else {
-		rep.setBody(func(w io.Writer) { dumpText(w, st) })
+		rep.setBody(func(w io.Writer) { dumpText(w, balancers, nodes) })
 	}
 	return rep
 }
@@ -26,12 +29,11 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-func dumpText(w io.Writer, st *fsm.State) {
-	for i, l := range st.Balancers() {
+func dumpText(w io.Writer, balancers []*fsm.Balancer, nodes []*fsm.Node) {
+	for i, l := range balancers {
 		fmt.Fprintf(w, "balancer: [%d] Name: %s Sticky: %d [%s]/[%s] remove: %d force: %d Timeout: %d maxAttempts: %d\n",
 			i, l.Name, boolToInt(l.Sticky), l.Cookie, l.PathParam, boolToInt(l.StickyDrop), boolToInt(l.StickyForce), l.WaitWorker, l.MaxAttempts)
 	}
-	nodes := liveNodes(st)
 	for _, n := range nodes {
 		c := &n.Config
 		fmt.Fprintf(w, "node: [%d:%d],Balancer: %s,JVMRoute: %s,LBGroup: [%s],Host: %s,Port: %d,Type: %s,"+
@@ -47,16 +49,15 @@ func dumpText(w io.Writer, st *fsm.State) {
 	})
 }
 
-func dumpXML(w io.Writer, st *fsm.State) {
+func dumpXML(w io.Writer, balancers []*fsm.Balancer, nodes []*fsm.Node) {
 	io.WriteString(w, xmlHeader+"<Dump><Balancers>")
-	for i, l := range st.Balancers() {
+	for i, l := range balancers {
 		fmt.Fprintf(w, `<Balancer id="%d" name="%s"><StickySession><Enabled>%d</Enabled><Cookie>%s</Cookie><Path>%s</Path>`+
 			`<Remove>%d</Remove><Force>%d</Force></StickySession><Timeout>%d</Timeout><MaxAttempts>%d</MaxAttempts></Balancer>`,
 			i, escapeXML(l.Name), boolToInt(l.Sticky), escapeXML(l.Cookie), escapeXML(l.PathParam),
 			boolToInt(l.StickyDrop), boolToInt(l.StickyForce), l.WaitWorker, l.MaxAttempts)
 	}
 	io.WriteString(w, "</Balancers><Nodes>")
-	nodes := liveNodes(st)
 	for _, n := range nodes {
 		c := &n.Config
 		fmt.Fprintf(w, `<Node id="%d"><Balancer>%s</Balancer><JVMRoute>%s</JVMRoute><LBGroup>%s</LBGroup>`+

@@ -35,7 +35,7 @@ func (s *Server) finishPostponed(ctx context.Context, from *conn) {
 	}
 	c := from.postponed[0]
 	isDuplicate := func(r Refused) bool {
-		return r.ofConfig && r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
+		return r.ofConfig && !r.exceedsGrant && r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
 	}
 	if slices.ContainsFunc(s.Refused(), isDuplicate) {
 		return
@@ -59,6 +59,9 @@ func (s *Server) applyPostponed(ctx context.Context, from *conn, next fsm.Comman
 		}
 	}
 	for _, c := range removals {
+		if err := s.checkPostponed(ctx, from.postponedBy, c); err != nil {
+			return err
+		}
 		_, err := s.handleApp(ctx, s.senderOf(c, &request{worker: true, workerConn: from}), c)
 		if err != nil {
 			return err

@@ -31,7 +31,8 @@ type Error struct {
 	Field, Value string // the offending field and its value
 	Holder       string // the conflicting worker, as in "app-1 is at http://10.0.0.3:8080"
 
-	reason string // the Mess text without its Type prefix
+	reason       string // the Mess text without its Type prefix
+	exceedsGrant bool   // the token is not valid for the balancer or the holder
 }
 
 func (e *Error) Error() string { return e.Mess }

@@ -61,13 +61,13 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	case methodInfo:
 		return s.handleInfo(ctx, xml, m.Command.Source, req), nil
 	case methodDump:
-		return s.handleDump(ctx, xml), nil
+		return s.handleDump(ctx, xml, req.grant), nil
 	case methodVersion:
 		return s.handleVersion(xml), nil
 	case methodPing:
-		return s.handlePing(ctx, m.Ping)
+		return s.handlePing(ctx, m.Ping, req.grant)
 	}
-	return s.handleUpdate(ctx, m, req)
+	return s.handleGrantedUpdate(ctx, m, req)
 }
 
 // handleUpdate handles the messages that can change the state: STATUS, CONFIG and *-APP.
@@ -79,6 +79,7 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	}
 	if x.mustPostpone(m.Command) {
 		x.from.postponed = append(x.from.postponed, m.Command)
+		x.from.postponedBy = req.grant
 		return reply{stale: x.from.infoStale}, nil
 	}
 	if x.from != nil && len(x.from.postponed) > 0 {

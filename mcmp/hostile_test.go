@@ -120,7 +120,7 @@ func (r *testServer) checkInvariants(t *testing.T, line string) {
 			t.Errorf("%.80s: INFO shows %q, which is not registered", line, n.Name)
 		}
 	}
-	for _, x := range [][]byte{infoXML(infoNodes(st), r.server.cfg.Counters).bytes(), bodyWriter(func(w io.Writer) { dumpXML(w, st) }).bytes()} {
+	for _, x := range [][]byte{infoXML(infoNodes(st), r.server.cfg.Counters).bytes(), bodyWriter(func(w io.Writer) { dumpXML(w, st.Balancers(), liveNodes(st)) }).bytes()} {
 		for d := xml.NewDecoder(strings.NewReader(string(x))); ; {
 			if _, err := d.Token(); errors.Is(err, io.EOF) {
 				break

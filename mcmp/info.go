@@ -41,6 +41,7 @@ func (s *Server) handleInfo(ctx context.Context, asXML bool, source string, req 
 	default:
 		nodes = liveNodes(st)
 	}
+	nodes = slices.DeleteFunc(nodes, req.grant.excludes)
 	if rep.stale && startsRegistration {
 		for i, n := range nodes {
 			nodes[i] = withoutLocallyDisabled(n, stored.Node(n.Route))

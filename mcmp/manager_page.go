@@ -34,7 +34,7 @@ func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
 func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
 	rep := reply{}
 	if method == methodDump {
-		rep = s.handleDump(ctx, asXML)
+		rep = s.handleDump(ctx, asXML, grant{})
 	} else {
 		rep = s.handleInfo(ctx, asXML, "", new(request))
 	}

@@ -24,7 +24,8 @@ type Refused struct {
 	Why    string // for example "Port field has bad value (Port=0)"
 	At     time.Time
 
-	ofConfig bool // the rejected message was CONFIG, or had the conflict that a CONFIG would have
+	ofConfig     bool // the rejected message was CONFIG, or had the conflict that a CONFIG would have
+	exceedsGrant bool // see Error
 }
 
 const (
@@ -104,7 +105,10 @@ func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method st
 	if what != "" {
 		why += " (" + what + ")"
 	}
-	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(), ofConfig: ofConfig})
+	s.refusals.add(Refused{
+		Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(),
+		ofConfig: ofConfig, exceedsGrant: e.exceedsGrant,
+	})
 }
 
 // logRefusal logs a rejected message, at most once a minute for each combination of source, worker,

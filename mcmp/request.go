@@ -39,6 +39,7 @@ type request struct {
 	length    int64  // body length; -1 if chunked
 	body      []byte
 
+	grant      grant // that of its token
 	proxy      proxyAddress
 	workerConn *conn // the connection, if the request is from the mod_cluster client
 }

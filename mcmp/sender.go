@@ -16,9 +16,10 @@ import (
 
 // A dialog is what a connection of the mod_cluster client has revealed about its sender.
 type dialog struct {
-	info      *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
-	infoStale bool          // no quorum has confirmed that reply
-	postponed []fsm.Command // see early_removals.go
+	info        *fsm.State    // what the INFO of a registration has shown; nil after the STATUS that ends it
+	infoStale   bool          // no quorum has confirmed that reply
+	postponed   []fsm.Command // see early_removals.go
+	postponedBy grant         // that of the last postponed message
 
 	engines map[fsm.JVMRoute]engine
 }

@@ -3,7 +3,6 @@ package mcmp
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -41,7 +40,9 @@ type Counters struct {
 // all must be safe for concurrent use.
 type Config struct {
 	Listeners []Listener
-	Tokens    []string // if not empty, the first path segment of a request must be one of these
+	// Tokens, if not empty, lists the valid first path segments of a request. An item "TOKEN balancer=NAME"
+	// is valid for the workers of that balancer, and an item "TOKEN" for the balancers that no item names.
+	Tokens []string
 
 	MaxMessage     int64         // maximum body size in bytes; default 1 MiB
 	IdleTimeout    time.Duration // maximum time between two messages; default 5 min
@@ -126,7 +127,7 @@ const (
 type Server struct {
 	cfg                Config
 	log                *slog.Logger
-	tokens             atomic.Pointer[map[[sha256.Size]byte]bool] // hashes of the valid tokens; empty if none is required
+	tokens             atomic.Pointer[tokenTable]
 	rate               *sourceLimiter
 	refusalLog         *logThrottle // throttles the warning "message refused"
 	addressMismatchLog *logThrottle // throttles "worker address is not its source", by route and address
@@ -184,27 +185,11 @@ func New(c Config) (*Server, error) {
 		lingering:          make(chan struct{}, max(1, cmp.Or(c.MaxConnections, baseConnections)/10)),
 		conns:              map[*conn]struct{}{},
 	}
-	s.setTokens(c.Tokens)
+	if err := s.setTokens(c.Tokens); err != nil {
+		return nil, err
+	}
 	s.loadResyncs()
 	return s, nil
-}
-
-// SetTokens replaces the tokens of a running Server. It cannot enable or disable token
-// authentication.
-func (s *Server) SetTokens(tokens []string) error {
-	if len(*s.tokens.Load()) == 0 || len(tokens) == 0 {
-		return errors.New("mcmp: token authentication cannot be enabled or disabled without a restart")
-	}
-	s.setTokens(tokens)
-	return nil
-}
-
-func (s *Server) setTokens(tokens []string) {
-	set := make(map[[sha256.Size]byte]bool, len(tokens))
-	for _, t := range tokens {
-		set[sha256.Sum256([]byte(t))] = true
-	}
-	s.tokens.Store(&set)
 }
 
 // checkAccessControl returns an error for a listener on which anyone on the network could register

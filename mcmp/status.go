@@ -154,13 +154,16 @@ func (s *Server) checkWorker(ctx context.Context, n *fsm.Node) bool {
 }
 
 // handlePing replies to a PING for this replica, a node or an address.
-func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
+func (s *Server) handlePing(ctx context.Context, p Ping, g grant) (reply, error) {
 	if p == (Ping{}) {
 		return s.stateReply("PING-RSP", "", true), nil
 	}
 	st, rep := s.readState(ctx)
 	if rep.stale {
 		st = s.cfg.Local()
+	}
+	if err := cmp.Or(g.checkPing(st, p), g.checkPing(s.cfg.Local(), p)); err != nil {
+		return reply{}, err
 	}
 	if p.Route != "" {
 		n := localstate.Live(st, p.Route)

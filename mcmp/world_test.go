@@ -250,6 +250,7 @@ func deliver(s *Server, c *conn, source, method, target, body string) (text stri
 
 func deliverThrough(proxy proxyAddress, s *Server, c *conn, source, method, target, body string) (text string, rep reply) {
 	req := &request{path: target, body: []byte(body), proxy: proxy}
+	req.grant, _ = s.grantFor(target)
 	if c != nil {
 		req.worker, req.workerConn, req.first = true, c, c.first
 		defer func() { c.first, c.silentSince = false, time.Now() }()

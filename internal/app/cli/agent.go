@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -213,11 +214,15 @@ func (g *globals) agentCredentials() (token string, conf *tls.Config, err error)
 	if err != nil {
 		return "", nil, fmt.Errorf("--token-file: %w", err)
 	}
-	for n, token := range textfile.Lines(text) {
-		if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' || r == '/' || r == '?' }) {
+	for n, written := range textfile.Lines(text) {
+		line, err := workertoken.Parse(written)
+		if err != nil {
+			return "", nil, fmt.Errorf("--token-file: %s:%d: %w", g.tokenFile, n, err)
+		}
+		if strings.ContainsFunc(line.Token, func(r rune) bool { return r <= ' ' || r > '~' || r == '/' || r == '?' }) {
 			return "", nil, fmt.Errorf("--token-file: %s:%d: must be a token without spaces, / or ?", g.tokenFile, n)
 		}
-		return token, conf, nil
+		return line.Token, conf, nil
 	}
 	return "", nil, fmt.Errorf("--token-file: %s contains no token", g.tokenFile)
 }

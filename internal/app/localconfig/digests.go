@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -63,7 +64,7 @@ func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 	}
 	if read.Taken[mcmpTokensKey] {
 		tokens := joinAsSet(read.MCMP)
-		l.contents[mcmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens)
+		l.contents[mcmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens) + boundBalancers(read.MCMP)
 	}
 	if secret, err := ajpSecret(cfg); err == nil {
 		l.contents[ajpSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
@@ -97,6 +98,17 @@ func (l *Digests) ifKeyed(value string) string {
 		return ""
 	}
 	return value
+}
+
+// boundBalancers lists the balancers that the lines of mcmp.tokens_file name, which are not confidential.
+func boundBalancers(lines []string) string {
+	var names []string
+	for _, text := range lines {
+		if line, err := workertoken.Parse(text); err == nil && line.Balancer != "" {
+			names = append(names, line.Balancer)
+		}
+	}
+	return joinAsSet(names)
 }
 
 // joinAsSet joins lines so that their order and repetitions do not matter.

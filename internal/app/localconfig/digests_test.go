@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 
@@ -72,5 +73,32 @@ func TestKeyedDigestsCoverEachCredential(t *testing.T) {
 	c.MCMP.Listeners = nil
 	if got := slices.Sorted(maps.Keys(digests())); !slices.Equal(got, []string{adminTokensKey}) {
 		t.Errorf("without any listeners: %q", got)
+	}
+}
+
+func TestDigestsCoverTheBindingsOfTokens(t *testing.T) {
+	c := configWithCredentials(t)
+	for _, isKeyed := range []bool{true, false} {
+		digest := func(text string) string {
+			if err := os.WriteFile(c.MCMP.TokensFile, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			read, err := ReadCredentials(c, c)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !isKeyed {
+				read.Secrets = nil
+			}
+			var l Digests
+			l.Update(c, &read)
+			return l.Published().ByKey[mcmpTokensKey]
+		}
+		bound := digest("one balancer=shop")
+		for text, wantSame := range map[string]bool{"one\t balancer=Shop": true, "one": false, "one balancer=blog": false, "two balancer=shop": !isKeyed} {
+			if isSame := digest(text) == bound; isSame != wantSame {
+				t.Errorf("%q, keyed %t: same is %t", text, isKeyed, isSame)
+			}
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/quorate/quorate/mcmp/advertise"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -82,7 +83,7 @@ func readSecretsFile(key, file string) ([]raftnode.Secret, error) {
 	})
 }
 
-// MCMPTokens reads mcmp.tokens_file, which holds one token per line.
+// MCMPTokens reads mcmp.tokens_file, and returns its lines in canonical form.
 func MCMPTokens(c *config.Config) ([]string, error) {
 	return ReadKeyFile("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
 		text, err := textfile.Text(file)
@@ -90,8 +91,12 @@ func MCMPTokens(c *config.Config) ([]string, error) {
 			return nil, err
 		}
 		var tokens []string
-		for _, line := range textfile.Lines(text) {
-			tokens = append(tokens, line)
+		for n, written := range textfile.Lines(text) {
+			line, err := workertoken.Parse(written)
+			if err != nil {
+				return nil, &textfile.ContentError{Path: file, Line: n, Err: err}
+			}
+			tokens = append(tokens, line.Text())
 		}
 		if len(tokens) == 0 {
 			return nil, errors.New("contains no token")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -55,5 +56,16 @@ func TestDerivedKeysKeepTheOrderOfTheSecrets(t *testing.T) {
 	writeFile(t, "cluster.secret_file", "")
 	if _, err := ACMEKeyring(c); err == nil {
 		t.Error("the keyring ignores an invalid cluster secret")
+	}
+}
+
+func TestInvalidBindingIsReportedWithItsLine(t *testing.T) {
+	c := configWithCredentials(t)
+	if err := os.WriteFile(c.MCMP.TokensFile, []byte("# teams\nold # revoked\ns3cret balancer=shop,blog\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	err := CheckFiles(c)
+	if err == nil || !strings.Contains(err.Error(), "line 3: must be TOKEN balancer=NAME") || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("got %v, want the line without its token", err)
 	}
 }

@@ -1,0 +1,57 @@
+// Package workertoken parses the lines of mcmp.tokens_file.
+package workertoken
+
+import (
+	"errors"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+const bindingPrefix = "balancer="
+
+// A Line is "TOKEN" or "TOKEN balancer=NAME".
+type Line struct {
+	Token    string
+	Balancer string // in lower case; empty for a plain token
+}
+
+// Parse parses a line that is not a comment. Errors contain no part of it.
+//
+// Unless its second word starts with "balancer=", the whole line is a plain token. Files from before
+// bindings can have lines such as "TOKEN revoked", which match no request and must not start to.
+func Parse(text string) (Line, error) {
+	words := strings.FieldsFunc(text, isBlank)
+	if len(words) < 2 || !strings.HasPrefix(words[1], bindingPrefix) {
+		return Line{Token: text}, nil
+	}
+	line := Line{Token: words[0], Balancer: fsm.Lower(strings.TrimPrefix(words[1], bindingPrefix))}
+	switch {
+	case len(words) > 2 || !isBalancerName(line.Balancer):
+		return Line{}, errors.New("must be TOKEN balancer=NAME, with one unquoted name; use another line for each further balancer or comment")
+	case !line.CanMatch():
+		return Line{}, errors.New("the token must not contain / or ?")
+	}
+	return line, nil
+}
+
+// CanMatch reports whether the token is free of the characters that end a path segment.
+func (l Line) CanMatch() bool { return !strings.ContainsAny(l.Token, " \t/?") }
+
+// Text returns the canonical form of the line, which includes the secret.
+func (l Line) Text() string {
+	if l.Balancer == "" {
+		return l.Token
+	}
+	return l.Token + " " + bindingPrefix + l.Balancer
+}
+
+func isBlank(r rune) bool { return r == ' ' || r == '\t' }
+
+// isBalancerName reports whether a CONFIG can register the name unchanged.
+func isBalancerName(name string) bool {
+	hasForbidden := strings.ContainsAny(name, `,<>"'\`) || strings.ContainsFunc(name, unicode.IsControl)
+	return name != "" && len(name) <= fsm.MaxBalancer && utf8.ValidString(name) && !hasForbidden
+}
