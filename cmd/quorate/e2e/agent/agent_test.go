@@ -266,6 +266,17 @@ func TestMistakesGetOneMessageWithTheFlag(t *testing.T) {
 	w.awaitView(serving)
 }
 
+func TestBoundToken(t *testing.T) {
+	t.Parallel()
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	if err := os.WriteFile(tokens, []byte("shop-secret balancer=shop\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := startCluster(t, 3, "mcmp.tokens_file="+tokens)
+	goServer.worker(c, "w1", "--token-file", tokens, "--balancer", "shop").up()
+	goServer.worker(c, "stray", "--token-file", tokens).start().awaitLog("change the worker's balancer or token")
+}
+
 func TestMutualTLS(t *testing.T) {
 	t.Parallel()
 	cert, key := e2ekit.WriteCertificate(t, "127.0.0.1")

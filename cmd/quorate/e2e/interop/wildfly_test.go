@@ -114,7 +114,8 @@ type wildfly struct {
 }
 
 // proxyProperties lets system properties override some defaults of the mod_cluster subsystem.
-const proxyProperties = `status-interval="${statusInterval:10}" ping="${ping:10}" max-attempts="${maxAttempts:1}"`
+const proxyProperties = `status-interval="${statusInterval:10}" ping="${ping:10}" max-attempts="${maxAttempts:1}"` +
+	` balancer="${balancer:mycluster}" proxy-url="${proxyURL:/}"`
 
 // startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
 // shop application is deployed. listener selects the connector to register. If ports is nil, new

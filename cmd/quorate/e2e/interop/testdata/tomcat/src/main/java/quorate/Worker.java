@@ -40,7 +40,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
- * The properties ping and maxAttempts set the mod_cluster settings of the same names.
+ * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
@@ -91,6 +91,8 @@ public final class Worker {
         config.setLoadBalancingGroup(System.getProperty("domain"));
         config.setPing(Integer.getInteger("ping", config.getPing()));
         config.setMaxAttempts(Integer.getInteger("maxAttempts", config.getMaxAttempts()));
+        config.setBalancer(System.getProperty("balancer", config.getBalancer()));
+        config.setProxyURL(System.getProperty("proxyURL", config.getProxyURL()));
         int at = args[2].lastIndexOf('@');
         config.setAdvertise(at >= 0);
         if (at >= 0) {
