@@ -96,7 +96,7 @@ type ClusterTLS struct {
 type MCMP struct {
 	Listeners       []MCMPListener       `key:"listeners" also:"port|address|listen|bind" default:"127.0.0.1:6666" doc:"Addresses on which workers register. List them in the workers' proxyList"`
 	AllowedCIDRs    Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can send MCMP messages. auto: only loopback on a loopback listener; otherwise any network, with a token or client certificate"`
-	TokensFile      string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Worker tokens, one per line. The path of a worker's proxyURL must start with a token"`
+	TokensFile      string               `key:"tokens_file" file:"secret" reload:"yes" doc:"Worker tokens, one per line: TOKEN, or TOKEN balancer=NAME to bind it to a balancer. The path of a worker's proxyURL must start with a token"`
 	MaxMessageBytes Size                 `key:"max_message_bytes" default:"1MiB" min:"1KiB" doc:"Maximum body size of an MCMP message"`
 	IdleTimeout     time.Duration        `key:"idle_timeout" default:"5m" min:"60s" doc:"How long an idle MCMP connection stays open"`
 	ReplyBudget     time.Duration        `key:"reply_budget" default:"5s" doc:"Maximum time to respond to an MCMP message. Must be above 0 and below the workers' timeout of 20s"`
