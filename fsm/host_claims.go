@@ -11,7 +11,7 @@ import (
 // accepts new sessions, and the others keep their sessions.
 
 // claimsSchema is the first schema version in which a host name can be unclaimed, kept or given up, and in
-// which a declared name is always that of a site.
+// which a listed name is always that of a site.
 const claimsSchema = 7
 
 // rememberHostsOf records the site names of n, which is about to be stored.
@@ -35,8 +35,8 @@ func (t applier) rememberHostsOf(n *Node) {
 	}
 }
 
-// claimDeclaredHosts remembers the names that a change of the settings or the schema version has settled.
-func (t applier) claimDeclaredHosts() {
+// claimListedHosts remembers the names that a change of the settings or the schema version has settled.
+func (t applier) claimListedHosts() {
 	if t.Schema() < claimsSchema {
 		return
 	}
@@ -81,7 +81,7 @@ func (t applier) claimHosts(n *Node, v *VHost) {
 
 // mayGuess reports whether the operator has left it open which workers serve a host name of n.
 func (s *State) mayGuess(n *Node, name string) bool {
-	return s.Schema() >= claimsSchema && s.Settings().UseAlias != "true" && !n.Config.Fixed && !s.declared.has(name)
+	return s.Schema() >= claimsSchema && s.Settings().UseAlias != "true" && !n.Config.Fixed && !s.listed.has(name)
 }
 
 // unclaimed returns those of the site names that are not remembered, although they could be.
@@ -153,9 +153,9 @@ func (s *State) SessionHosts(n *Node) []string {
 	if len(n.sessionHosts) == 0 {
 		return nil
 	}
-	isDeclaredSite := len(s.siteNamesOf(n)) > len(n.SiteNames()) // under a name that was taken for its machine's
+	isListedSite := len(s.siteNamesOf(n)) > len(n.SiteNames()) // under a name that was taken for its machine's
 	return slices.DeleteFunc(slices.Clone(n.sessionHosts), func(name string) bool {
-		return isDeclaredSite || !s.mayGuess(n, name) || restrictsOtherHosts(s.Settings().Rules, name)
+		return isListedSite || !s.mayGuess(n, name) || restrictsOtherHosts(s.Settings().Rules, name)
 	})
 }
 

@@ -54,18 +54,18 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"beside another site":      {"UP w3 localhost,b.x /; " + plain + adds, "a.x b.x"},
 		"a site at another path":   {"UP w3 b.x /wiki; " + plain + adds, "b.x w1:unclaimed:a.x"},
 		"a static worker":          {plain + "STATIC w1 localhost,a.x /", "a.x"},
-		"declared":                 {"DECLARE a.x; " + plain + adds, "a.x"},
-		"declared while unclaimed": {plain + adds + "; DECLARE a.x", "a.x"},
-		"declared after the claim": {claimed + "; DECLARE a.x", "a.x"},
+		"listed":                   {"LIST a.x; " + plain + adds, "a.x"},
+		"listed while unclaimed":   {plain + adds + "; LIST a.x", "a.x"},
+		"listed after the claim":   {claimed + "; LIST a.x", "a.x"},
 		"use_alias":                {"USE-ALIAS true; " + plain + adds, "a.x"},
 		"a later worker":           {claimed + "; UP w3 localhost /", "a.x w2:sessions:a.x"},
 		"the peer restarts":        {claimed + "; LEAVE w2; UP w2 localhost /", "a.x"},
 		"the peer gains a site":    {claimed + "; UP w2 b.x /wiki", "a.x b.x"},
 
-		"a declared machine name":   {"UP w1 localhost,shop2 /; DECLARE shop2", "shop2"},
-		"a declared numbered name":  {"DECLARE b2b.x; " + plain + "UP w1 localhost,b2b.x /; EXPIRE w1", "b2b.x outage:w1"},
-		"a declared name, no dot":   {"DECLARE intranet; " + plain + "UP w1 localhost,intranet /; EXPIRE w1", "intranet outage:w1"},
-		"a declared default alias":  {"DECLARE localhost; " + plain + "LOAD w2", ""},
+		"a listed machine name":     {"UP w1 localhost,shop2 /; LIST shop2", "shop2"},
+		"a listed numbered name":    {"LIST b2b.x; " + plain + "UP w1 localhost,b2b.x /; EXPIRE w1", "b2b.x outage:w1"},
+		"a listed name, no dot":     {"LIST intranet; " + plain + "UP w1 localhost,intranet /; EXPIRE w1", "intranet outage:w1"},
+		"a listed default alias":    {"LIST localhost; " + plain + "LOAD w2", ""},
 		"taken back":                {claimed + "; " + returns, ""},
 		"taken back after a crash":  {"UP w1 localhost,a.x /,/b; EXPIRE w1; UP w1 localhost /; UP w1 localhost /b", ""},
 		"the first of two":          {pair + returns, "a.x w1:kept:a.x"},
@@ -83,15 +83,15 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"undeployed one long ago":   {"UP w1 localhost,a.x /,/b; REMOVE w1 a.x /b" + strings.Repeat("; LOAD w1", 5) + "; " + returns, ""},
 		"the peer deploys more":     {claimed + "; UP w2 localhost /admin", "a.x"},
 		"the peer changes balancer": {claimed + "; UP w2 localhost / green", "a.x"},
-		"the peer is declared":      {"UP w2 localhost,shop2 /; " + adds + "; LOAD w1; DECLARE shop2", "a.x shop2"},
+		"the peer is listed":        {"UP w2 localhost,shop2 /; " + adds + "; LOAD w1; LIST shop2", "a.x shop2"},
 		"several peers":             {"UP w3 localhost /; UP w4 localhost / green; " + claimed, "a.x w3:sessions:a.x w2:sessions:a.x"},
 		"two virtual hosts":         {"UP w1 localhost /; UP w1 a.x /; REMOVE w1 localhost /; " + returns, "a.x"},
-		"a declared name stays":     {"DECLARE a.x; " + adds + "; " + returns, "a.x"},
+		"a listed name stays":       {"LIST a.x; " + adds + "; " + returns, "a.x"},
 		"another site exists":       {"UP w3 b.x /wiki; LEAVE w3; " + adds + "; " + returns, "a.x b.x w1:kept:a.x"},
-		"another site is declared":  {"DECLARE b.x; " + adds + "; " + returns, "a.x w1:kept:a.x"},
+		"another site is listed":    {"LIST b.x; " + adds + "; " + returns, "a.x w1:kept:a.x"},
 		"restarts again much later": {pair + returns + "; UP w1 localhost /b" + strings.Repeat("; LOAD w2", 5) + "; " + returns, "a.x w1:kept:a.x"},
-		"forgotten while away":      {"DECLARE b.x; " + adds + "; LEAVE w1; FORGET-HOST a.x; UP w1 localhost /", ""},
-		"one of two is forgotten":   {"DECLARE c.x; UP w1 localhost,a.x,b.x /; " + returns + "; FORGET-HOST a.x", "b.x w1:kept:b.x"},
+		"forgotten while away":      {"LIST b.x; " + adds + "; LEAVE w1; FORGET-HOST a.x; UP w1 localhost /", ""},
+		"one of two is forgotten":   {"LIST c.x; UP w1 localhost,a.x,b.x /; " + returns + "; FORGET-HOST a.x", "b.x w1:kept:b.x"},
 		"returns with two hosts":    {pair + "LEAVE w1; UP w1 localhost /b; UP w1 default-host /c; UP w1 localhost /", "a.x"},
 		"added in another order":    {plain + "UP w3 a.x,localhost /; " + adds + "; LOAD w1", "a.x w2:sessions:a.x"},
 		"a twin has another site":   {plain + "UP w3 localhost,a.x /; UP w3 b.x /wiki; " + adds, "a.x b.x"},
@@ -114,7 +114,7 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 }
 
 func TestSchema6ClaimsAtOnceAndGivesNothingUp(t *testing.T) {
-	s := runOutageScript(t, raisedState(t, 6), "DECLARE shop2; UP w2 localhost,shop2 /; UP w1 localhost,a.x /; LEAVE w1; UP w1 localhost /")
+	s := runOutageScript(t, raisedState(t, 6), "LIST shop2; UP w2 localhost,shop2 /; UP w1 localhost,a.x /; LEAVE w1; UP w1 localhost /")
 	if got := describeHostNames(s); got != "a.x" {
 		t.Errorf("got %q", got)
 	}
@@ -159,7 +159,7 @@ func TestKeptHostRespectsTheAliasLimit(t *testing.T) {
 		settings := *s.Settings()
 		settings.MaxAliases = 2
 		s, _ = Preview(s, Command{Op: OpSettings, Settings: &settings})
-		s = runOutageScript(t, s, "DECLARE b.x; UP w1 localhost,a.x /; LEAVE w1; UP w1 "+aliases+" /")
+		s = runOutageScript(t, s, "LIST b.x; UP w1 localhost,a.x /; LEAVE w1; UP w1 "+aliases+" /")
 		if got := describeHostNames(s); got != want {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
 		}

@@ -93,7 +93,7 @@ func (t applier) giveUpHosts(n *Node) {
 		return
 	}
 	names := n.former.names
-	isOnlySite := t.hosts.size == len(names) && len(t.declared) == 0 && slices.Equal(t.Hosts(), names)
+	isOnlySite := t.hosts.size == len(names) && len(t.listed) == 0 && slices.Equal(t.Hosts(), names)
 	if isOnlySite && t.mayGuess(n, names[0]) && newHostSet(t.siteNamesOf(n)).hasAll(names) && t.whyInUse(names) == "" {
 		t.forgetHosts(names, "because no worker registers it any more")
 	}

@@ -60,7 +60,7 @@ func (t applier) applySchema() {
 		t.rememberHosts(t.hostsInUse())
 		t.rememberHosts(t.c.initialHosts())
 	}
-	t.claimDeclaredHosts()
+	t.claimListedHosts()
 	if was < derivedSchema && c.Schema >= derivedSchema {
 		t.convertRolloutHolds()
 	}

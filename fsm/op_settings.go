@@ -61,7 +61,7 @@ func (t applier) adoptSettings(s *Settings) {
 	for _, n := range t.Nodes() {
 		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
 	}
-	t.claimDeclaredHosts()
+	t.claimListedHosts()
 	t.trimFloatingHolders()
 	t.adaptACMERecords(old.ACME)
 }

@@ -33,7 +33,7 @@ func runOutageScript(t *testing.T, s *State, script string) *State {
 			c.Op, c.Load = OpStatus, 50
 		case "DRAIN", "RELEASE":
 			c.Op, c.Origin, c.By = map[string]Op{"DRAIN": OpDrain, "RELEASE": OpRelease}[words[0]], FromOperator, "ops"
-		case "DECLARE":
+		case "LIST":
 			settings := *s.Settings()
 			settings.Applications = []Application{{Context: "/", Hosts: splitList(words[1])}}
 			c = Command{Op: OpSettings, Settings: &settings}

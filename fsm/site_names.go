@@ -12,9 +12,9 @@ import (
 // can contain duplicates.
 func (n *Node) SiteNames() []string { return n.siteNames(nil) }
 
-func (n *Node) siteNames(declared hostSet) (names []string) {
+func (n *Node) siteNames(listed hostSet) (names []string) {
 	for i := range n.VHosts {
-		names = append(names, siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, declared)...)
+		names = append(names, siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, listed)...)
 	}
 	return names
 }
@@ -25,12 +25,12 @@ func (o *Outage) SiteNames() []string { return siteNames(o.Aliases, o.Worker, ""
 // SiteNames returns those of a worker's aliases that belong to a site. Unlike Node.SiteNames, it includes
 // the hosts of shared.applications, whatever their spelling. The address is the worker's host.
 func (s *State) SiteNames(aliases []string, route JVMRoute, address string) []string {
-	return siteNames(aliases, route, address, s.declared)
+	return siteNames(aliases, route, address, s.listed)
 }
 
 // siteNames is SiteNames for Apply.
 func (s *State) siteNames(aliases []string, route JVMRoute, address string) []string {
-	return siteNames(aliases, route, address, s.declaredInSchema())
+	return siteNames(aliases, route, address, s.listedInSchema())
 }
 
 // siteNamesOf returns the names by which n has a site. The worker of a declared site has none.
@@ -38,7 +38,7 @@ func (s *State) siteNamesOf(n *Node) []string {
 	if s.hasSites(n.Config.Balancer) {
 		return nil
 	}
-	return n.siteNames(s.declaredInSchema())
+	return n.siteNames(s.listedInSchema())
 }
 
 // siteNamesOfOutage is like siteNamesOf.
@@ -49,15 +49,15 @@ func (s *State) siteNamesOfOutage(o *Outage) []string {
 	return s.siteNames(o.Aliases, o.Worker, "")
 }
 
-// declaredInSchema returns the declared hosts that Apply honors.
-func (s *State) declaredInSchema() hostSet {
+// listedInSchema returns the listed hosts that Apply honors.
+func (s *State) listedInSchema() hostSet {
 	if s.Schema() < claimsSchema {
 		return nil
 	}
-	return s.declared
+	return s.listed
 }
 
-func declaredHosts(list []Application) hostSet {
+func listedHosts(list []Application) hostSet {
 	var names []string
 	for i := range list {
 		names = append(names, mapSlice(list[i].Hosts, CanonicalHost)...)
@@ -65,14 +65,14 @@ func declaredHosts(list []Application) hostSet {
 	return newHostSet(slices.DeleteFunc(names, namesNoSite))
 }
 
-// siteNames omits "*" and the default aliases. It omits undeclared machine names only from a server's
+// siteNames omits "*" and the default aliases. It omits unlisted machine names only from a server's
 // default virtual host, because elsewhere a name such as "shop2" is as likely to be that of a site.
-func siteNames(aliases []string, route JVMRoute, address string, declared hostSet) []string {
+func siteNames(aliases []string, route JVMRoute, address string, listed hostSet) []string {
 	names := mapSlice(aliases, CanonicalHost)
 	isDefaultVHost := slices.ContainsFunc(names, isDefaultAlias)
 	address = CanonicalHost(address)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return namesNoSite(name) || isDefaultVHost && IsMachineName(name, route, address) && !declared.has(name)
+		return namesNoSite(name) || isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name)
 	})
 }
 
@@ -98,14 +98,14 @@ func DistinctAliases(aliases []string, route JVMRoute) []string {
 
 // DistinctAliases is like the function of that name, but a host of shared.applications always makes a site.
 func (s *State) DistinctAliases(aliases []string, route JVMRoute) []string {
-	return distinctAliases(aliases, route, s.declared)
+	return distinctAliases(aliases, route, s.listed)
 }
 
-func distinctAliases(aliases []string, route JVMRoute, declared hostSet) []string {
+func distinctAliases(aliases []string, route JVMRoute, listed hostSet) []string {
 	isSite := func(alias string) bool {
 		name := CanonicalHost(alias)
 		label, _, qualified := strings.Cut(name, ".")
-		return declared.has(name) || qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
+		return listed.has(name) || qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
 	}
 	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
 	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {
@@ -119,7 +119,7 @@ func (s *State) distinctAliases(aliases []string, route JVMRoute) []string {
 	if s.Schema() < sitesSchema {
 		return aliases
 	}
-	return distinctAliases(aliases, route, s.declaredInSchema())
+	return distinctAliases(aliases, route, s.listedInSchema())
 }
 
 // CanonicalHost returns an alias in lower case, without a port or trailing dots.
@@ -134,4 +134,4 @@ func CanonicalHost(alias string) string {
 }
 
 // DeclaresHost reports whether shared.applications lists a site's name in the form of CanonicalHost.
-func (s *State) DeclaresHost(name string) bool { return s.declared.has(name) }
+func (s *State) DeclaresHost(name string) bool { return s.listed.has(name) }

@@ -57,7 +57,7 @@ type State struct {
 
 	applications applicationIndex // shared.applications by context path and host
 	sites        *siteIndex       // shared.sites
-	declared     hostSet          // the hosts of shared.applications
+	listed       hostSet          // the hosts of shared.applications
 
 	hostBytes int           // total length of the remembered host names
 	lastHost  *hostAddition // see HostsAddedSince

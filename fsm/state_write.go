@@ -26,7 +26,7 @@ func (s *State) putSettings(v Settings) {
 	s.sum = s.sum.add(s.settings.sum)
 	s.applications = indexApplications(v.Applications)
 	s.sites = indexSites(&v)
-	s.declared = declaredHosts(v.Applications)
+	s.listed = listedHosts(v.Applications)
 	s.redactedSettings = nil
 	if clean := v.Redacted(); clean != &v {
 		s.redactedSettings = &record[Settings]{clean, s.digest(kindSettings, "", clean.write)}

@@ -50,7 +50,7 @@ func TestApplicationProbe(t *testing.T) {
 		return c.writePackets(ajptest.Head(code, "X-Long", strings.Repeat("x", 3000)), ajptest.End)
 	}).worker, isAJP)
 	for _, name := range []fsm.JVMRoute{"http", "https", "ajp"} {
-		r.declareHosts(name, "shop.example")
+		r.registerAliases(name, "shop.example")
 	}
 	_, plainPort, _ := net.SplitHostPort(plain.addr)
 	probed := 0

@@ -45,7 +45,7 @@ func TestOwnSessionCookie(t *testing.T) {
 
 	// Repeat over HTTP/2 with TLS.
 	ask, _ := http.NewRequest("GET", "https://"+secure+"/", nil)
-	ask.Host = "localhost" // static workers serve only their declared hosts
+	ask.Host = "localhost" // static workers serve only their own hosts
 	ask.Header.Set("Cookie", "JSESSIONID=1.w1")
 	resp, err := client.Do(ask)
 	if err != nil {

@@ -43,10 +43,10 @@ func dnsName(host string) string {
 // is upstream.tls.server_name, or else that host.
 //
 // With full verification, the certificate must be valid either for the default name or for the name
-// sent in the handshake. The latter counts only if the declared function, which can be nil, accepts
+// sent in the handshake. The latter counts only if the isAlias function, which can be nil, accepts
 // it: clients choose that name, so trusting it would let any certificate holder impersonate the
 // worker.
-func (c *UpstreamTLS) forWorker(host string, declared func(name string) bool) *tls.Config {
+func (c *UpstreamTLS) forWorker(host string, isAlias func(name string) bool) *tls.Config {
 	defaultName := cmp.Or(c.ServerName, strings.Trim(host, "[]"))
 	conf := &tls.Config{
 		ServerName:         defaultName,
@@ -67,7 +67,7 @@ func (c *UpstreamTLS) forWorker(host string, declared func(name string) bool) *t
 		switch {
 		case c.Verify == "ca":
 			options.DNSName = ""
-		case s.ServerName != "" && declared != nil && leaf.VerifyHostname(s.ServerName) == nil && declared(s.ServerName):
+		case s.ServerName != "" && isAlias != nil && leaf.VerifyHostname(s.ServerName) == nil && isAlias(s.ServerName):
 			options.DNSName = s.ServerName
 		}
 		if _, err := leaf.Verify(options); err != nil {

@@ -32,11 +32,11 @@ func startSNIWorker(t *testing.T, r *rig, aliases []string, certs ...testcert.Ce
 		return respondWithName("<"+name+">")(c, q)
 	})
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
-	r.declareHosts("w1", aliases...)
+	r.registerAliases("w1", aliases...)
 	return w
 }
 
-func (r *rig) declareHosts(worker fsm.JVMRoute, aliases ...string) {
+func (r *rig) registerAliases(worker fsm.JVMRoute, aliases ...string) {
 	r.t.Helper()
 	r.apply(fsm.Command{Op: fsm.OpEnable, Route: worker, Aliases: append([]string{"localhost"}, aliases...), Contexts: []fsm.Path{"/"}})
 }
@@ -86,7 +86,7 @@ func TestServerNameOverrides(t *testing.T) {
 	}
 }
 
-// A certificate must be valid for the worker's own name or for a host that the worker declares, never
+// A certificate must be valid for the worker's own name or for a host that the worker registers, never
 // merely for a name that the client chose.
 func TestVerificationWithServerName(t *testing.T) {
 	ca := testcert.New("ca")
@@ -97,12 +97,12 @@ func TestVerificationWithServerName(t *testing.T) {
 		status  int
 		sent    string
 	}{
-		"the worker's own name":           {nil, []testcert.Certificate{own}, 200, "<shop.example>"},
-		"a declared host":                 {[]string{"Shop.Example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
-		"a declared wildcard":             {[]string{"*.example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
-		"an undeclared host":              {[]string{"blog.example", "*"}, []testcert.Certificate{shop}, 503, ""},
-		"a declared host from another CA": {[]string{"shop.example"}, []testcert.Certificate{testcert.New("shop.example")}, 503, ""},
-		"fallback to the default name":    {nil, []testcert.Certificate{own, shop}, 200, "<>"},
+		"the worker's own name":             {nil, []testcert.Certificate{own}, 200, "<shop.example>"},
+		"a registered host":                 {[]string{"Shop.Example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
+		"a registered wildcard":             {[]string{"*.example"}, []testcert.Certificate{shop}, 200, "<shop.example>"},
+		"an unregistered host":              {[]string{"blog.example", "*"}, []testcert.Certificate{shop}, 503, ""},
+		"a registered host from another CA": {[]string{"shop.example"}, []testcert.Certificate{testcert.New("shop.example")}, 503, ""},
+		"fallback to the default name":      {nil, []testcert.Certificate{own, shop}, 200, "<>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := startProxy(t, func(conf *Config) { conf.Upstream.TLS.RootCAs = ca.Pool() })
@@ -158,7 +158,7 @@ func TestHealthCheckHost(t *testing.T) {
 				return false
 			})
 			r.register("w1", w)
-			r.declareHosts("w1", c.aliases...)
+			r.registerAliases("w1", c.aliases...)
 			err := r.Check(t.Context(), "w1")
 			var probes []string
 			for _, q := range w.requests() {

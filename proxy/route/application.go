@@ -84,7 +84,7 @@ func (b *builder) resolveAllApplications() {
 		n := w.node.Record()
 		var host *string
 		for i, x := range w.entries {
-			if i == 0 || x.aliases != w.entries[i-1].aliases { // a declaration can change the identity
+			if i == 0 || x.aliases != w.entries[i-1].aliases { // listing a host can change the identity
 				host = new(appid.MainHost(b.state, x.aliases.raw, n.Route, n.Config.Host))
 			}
 			x.host = host

@@ -71,7 +71,7 @@ func (p *Policy) withApplication(a *fsm.Application) *Policy {
 	next := *p
 	next.derivedFrom, next.application = p, a
 	if a.RouteCookie != "" {
-		next.Cookie, next.isCookieDeclared = a.RouteCookie, true
+		next.Cookie, next.isCookieConfigured = a.RouteCookie, true
 	}
 	if a.Failover != nil {
 		next.Force = p.Sticky && !*a.Failover

@@ -162,7 +162,7 @@ func TestUnservedListsALimitedNumberOfHosts(t *testing.T) {
 	}
 }
 
-func TestUnservedHostIsNotSecondaryOnceItIsDeclared(t *testing.T) {
+func TestUnservedHostIsNotSecondaryOnceItIsListed(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "a.example,b.example", 100, "/shop")
 	w.start(t, 2, "b.example", 100, "/shop")

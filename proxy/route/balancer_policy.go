@@ -36,7 +36,7 @@ type Policy struct {
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 
 	// These are set if a setting gives the name, which then overrides that of the workers.
-	isCookieDeclared, isPathParamDeclared bool
+	isCookieConfigured, isPathParamConfigured bool
 
 	// withoutOwnCookie is the policy of the sites without static workers, if OwnCookie comes from such workers.
 	withoutOwnCookie *Policy
@@ -68,10 +68,10 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 	overrideIfSet(&p.MaxAttempts, s.MaxAttempts)
 	overrideIfSet(&wait, s.WaitWorker)
 	if a.Cookie != "" {
-		p.Cookie, p.isCookieDeclared = a.Cookie, true
+		p.Cookie, p.isCookieConfigured = a.Cookie, true
 	}
 	if a.PathParam != "" {
-		p.PathParam, p.isPathParamDeclared = a.PathParam, true
+		p.PathParam, p.isPathParamConfigured = a.PathParam, true
 	}
 	if a.Mode == "none" || p.Cookie == "" || p.PathParam == "" {
 		p.Sticky = false

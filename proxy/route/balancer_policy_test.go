@@ -26,7 +26,7 @@ func TestSharedSettingsOverrideConfig(t *testing.T) {
 			s.MaxAttempts, s.WaitWorker = &two, &two
 		}, func(p *Policy) {
 			*p = Policy{Cookie: "C", PathParam: "P", Sticky: true, WaitWorker: 2 * time.Second, MaxAttempts: 2, Delimiter: "."}
-			p.isCookieDeclared, p.isPathParamDeclared = true, true
+			p.isCookieConfigured, p.isPathParamConfigured = true, true
 		}},
 	} {
 		b := fsm.Balancer{Cookie: "SID", PathParam: "sid", Sticky: true, StickyForce: true, StickyDrop: true, WaitWorker: 5, MaxAttempts: 1}

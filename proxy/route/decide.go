@@ -124,14 +124,8 @@ func (d *Decision) Decide(t *Table, f *Request) {
 // decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	d.decideForHost(t, f, f.host, tr)
-	if t.claims.unclaimed.size+t.claims.sessionHosts.size == 0 || t.siteOf(f) != nil {
-		return
-	}
-	if t.claims.unclaimed.size > 0 {
-		d.refuseOtherSites(t, f, tr)
-	}
-	if t.claims.sessionHosts.size > 0 {
-		d.keepEarlierSession(t, f, tr)
+	if t.claims.isInProgress() && t.siteOf(f) == nil {
+		d.applyClaims(t, f, tr)
 	}
 }
 
@@ -148,7 +142,12 @@ func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 		// loads of both lookups.
 		e.setBalancer(f, t.balancers[0])
 	}
-	g := t.findGroupIn(&e.filter, t.siteOf(f), host, f.Path.Match, m.RequiredBalancer())
+	var g *pathGroup
+	if t.sites == nil { // saves a call
+		g = t.guessGroup(&e.filter, host, f.Path.Match, m.RequiredBalancer())
+	} else {
+		g = t.findGroupIn(&e.filter, t.siteOf(f), host, f.Path.Match, m.RequiredBalancer())
+	}
 
 	d.applyRules(t, f, m, g, tr)
 	if d.Why != None {

@@ -24,8 +24,8 @@
 //     capacity and ejection play no part in that.
 //  5. balance: any other request is balanced.
 //
-// While an alias is being added to a site, refuseOtherSites then keeps its requests from other sites, and
-// keepEarlierSession returns a session to a worker that lacks it.
+// The candidates are the workers of the request's declared site (sites.go). If it has none, guessGroup infers
+// them from the aliases (guess_site.go).
 //
 // # The order of selection
 //

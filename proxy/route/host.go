@@ -62,28 +62,3 @@ func (a *aliasSet) equal(b *aliasSet) bool { return a == b || a.key == b.key }
 
 // maxDomainLength is the maximum length of a domain name. A longer host matches no wildcard.
 const maxDomainLength = 253
-
-// aliasForHost returns the known alias that matches host: the host itself or else, as in Tomcat, the
-// most specific wildcard.
-func (t *Table) aliasForHost(host string) (name string, known bool) {
-	known = t.isKnownAlias(host)
-	if known || t.wildcardCount+t.remembered.wildcards == 0 || len(host) > maxDomainLength {
-		return host, known
-	}
-	for dot := 0; dot < len(host); dot++ {
-		if host[dot] == '.' && t.isKnownAlias(host[dot:]) {
-			return host[dot:], true
-		}
-	}
-	return host, false
-}
-
-// isKnownAlias reports whether a normalized name is remembered, or is an alias of a worker and is not
-// waiting to be claimed.
-func (t *Table) isKnownAlias(name string) bool {
-	_, registered := t.aliases.get(name)
-	if registered && t.claims.unclaimed.size > 0 {
-		return !t.isUnclaimed(name)
-	}
-	return registered || t.remembered.vacant > 0 && t.remembers(name)
-}

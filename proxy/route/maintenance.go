@@ -79,17 +79,6 @@ func isWithinContext(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
 }
 
-// admitsOnlyAlias reports whether the given name is the only alias of every virtual host of g that
-// the filter admits. A hold on that alias then covers the request, whatever its Host header.
-func (s *contextFilter) admitsOnlyAlias(g *pathGroup, name string) bool {
-	for i := range g.hostGroups {
-		if p := &g.hostGroups[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {
-			return false
-		}
-	}
-	return true
-}
-
 // respondOnHold sets d to the maintenance response for h.
 func (d *Decision) respondOnHold(h *fsm.AppHold, tr *trace) {
 	d.Path, d.OnHold, d.RetryAfter = string(h.Path), h, maintenanceRetry

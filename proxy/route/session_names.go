@@ -75,10 +75,10 @@ func (u *nameUse) policy(base *Policy) *Policy {
 		return cached.result
 	}
 	next := *base
-	if !base.isCookieDeclared {
+	if !base.isCookieConfigured {
 		next.Cookie = u.cookie
 	}
-	if !base.isPathParamDeclared {
+	if !base.isPathParamConfigured {
 		next.PathParam = u.pathParam
 	}
 	result := &next

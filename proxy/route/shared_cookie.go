@@ -38,7 +38,7 @@ func (w *worker) policyAt(vhost int, path fsm.Path) *Policy {
 
 // sessionCookie returns the name under which the worker starts sessions in a context with the policy p.
 func (w *worker) sessionCookie(p *Policy) string {
-	if p.isCookieDeclared {
+	if p.isCookieConfigured {
 		return p.Cookie
 	}
 	return w.names.Value().cookie

@@ -225,31 +225,7 @@ func (t *Table) findGroupIn(s *contextFilter, own *declaredSite, host, path, bal
 	if t.isDeclaredRoute(own, balancer) {
 		return t.findSiteGroup(s, own, host, path, balancer)
 	}
-	s.balancer = balancer
-	var g *pathGroup
-	if t.exclusiveCount == 0 {
-		g = t.longestMatch(path, s)
-		if t.useAlias == aliasNever || t.useAlias == aliasAuto && t.sets.size <= 1 && t.remembered.vacant == 0 ||
-			g != nil && g.index == nil && g.allHaveAlias(host) {
-			return g // filtering by alias would not change the result
-		}
-	}
-	name, known := t.aliasForHost(host)
-	s.alias, s.checkExclusive, s.byHost = name, t.exclusiveCount > 0, t.useAlias == aliasAlways || t.useAlias == aliasAuto && known
-	if s.checkExclusive || s.byHost {
-		g = t.longestMatch(path, s)
-	}
-	return g
-}
-
-// allHaveAlias reports whether every virtual host of g has the given host as an alias.
-func (g *pathGroup) allHaveAlias(host string) bool {
-	for i := range g.hostGroups {
-		if !g.hostGroups[i].aliases.has(host) {
-			return false
-		}
-	}
-	return true
+	return t.guessGroup(s, host, path, balancer)
 }
 
 func (s *contextFilter) admits(p *hostGroup) bool {

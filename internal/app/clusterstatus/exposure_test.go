@@ -41,7 +41,7 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		drainBlue  = "`quorate drain blue --context a.example/ --keep 1 --no-wait`"
 		holdGreen  = "`quorate hold green --context a.example/billing`"
 	)
-	declare := func(list ...fsm.Application) func(*fsm.Settings) {
+	withItems := func(list ...fsm.Application) func(*fsm.Settings) {
 		return func(s *fsm.Settings) { s.Applications = list }
 	}
 	both := blueAndGreen("/", "/billing")
@@ -65,7 +65,7 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		{"equal domain in staging", lost.stickyWorker("green-2", "staging", "a.example", "/", "/billing"), drainGreen},
 		{"equal domain of another site", lost.stickyWorker("green-2", "prod", "b.example", "/", "/billing"), drainGreen},
 		{"nested path", blueAndGreen("/a", "/a/b").rollOut(t, "/a/b"), "drain green --context a.example/a "},
-		{"common affinity cookie", siblings.settings(declare(fsm.Application{Context: "/bill", SessionCookie: "R"}, fsm.Application{Context: "/billing", SessionCookie: "R"})),
+		{"common affinity cookie", siblings.settings(withItems(fsm.Application{Context: "/bill", SessionCookie: "R"}, fsm.Application{Context: "/billing", SessionCookie: "R"})),
 			"drain green --context a.example/bill "},
 
 		{"last worker of the root", onlyGreenRoot, holdGreen},
@@ -84,7 +84,7 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		{"rollout of the root", both.rollOut(t, "/"), ""},
 		{"sibling path", siblings, ""},
 		{"root of another site", siblings.app(fsm.OpEnable, "green", "b.example", "/"), ""},
-		{"own cookie name", lost.settings(declare(fsm.Application{Context: "/billing", RouteCookie: "BILLING"})), ""},
+		{"own cookie name", lost.settings(withItems(fsm.Application{Context: "/billing", RouteCookie: "BILLING"})), ""},
 		{"not sticky", lost.settings(func(s *fsm.Settings) { s.Affinity.Sticky = new(false) }), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

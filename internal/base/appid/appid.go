@@ -83,16 +83,16 @@ func MainHost(s *fsm.State, aliases []string, worker fsm.JVMRoute, address strin
 	})
 }
 
-// IsMachineName reports whether a name in lower case seems to be that of a worker's machine, and is not declared.
+// IsMachineName reports whether a name in lower case seems to be that of a worker's machine, and is not listed.
 func IsMachineName(s *fsm.State, name string, worker fsm.JVMRoute, address string) bool {
 	return fsm.IsMachineName(name, worker, fsm.CanonicalHost(address)) && !s.DeclaresHost(name)
 }
 
-// undeclared is a state that declares no hosts.
-var undeclared = fsm.New()
+// unlisted is a state that lists no hosts.
+var unlisted = fsm.New()
 
 // MainOf is MainHost for a list of names that does not come from a worker.
-func MainOf(hosts ...string) string { return MainHost(undeclared, hosts, "", "") }
+func MainOf(hosts ...string) string { return MainHost(unlisted, hosts, "", "") }
 
 // IsSiteName reports whether a host name can identify a site, unlike "localhost", "default-host" or "*".
 func IsSiteName(host string) bool { return MainOf(host) != "" }

@@ -44,7 +44,7 @@ func TestMainHostIsTheNameThatWorkersShare(t *testing.T) {
 		"app-1.b.c www.shop.example":       "www.shop.example",
 		"wiki localhost":                   "wiki",
 	} {
-		if got := MainHost(undeclared, strings.Fields(aliases), "app-1", "10.0.0.1"); got != want {
+		if got := MainHost(unlisted, strings.Fields(aliases), "app-1", "10.0.0.1"); got != want {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
 		}
 	}
@@ -99,7 +99,7 @@ func TestSelectRefusesOnlyDifferentWorkersUnderDifferentHosts(t *testing.T) {
 	}
 }
 
-func TestDeclaredNameIsASiteWhateverItsSpelling(t *testing.T) {
+func TestListedNameIsASiteWhateverItsSpelling(t *testing.T) {
 	for _, name := range []string{"shop.example", "b2b.example", "intranet", "shop2", "app-1"} {
 		settings := fsm.DefaultSettings()
 		settings.Applications = []fsm.Application{{Context: "/", Hosts: []string{name}}}

@@ -22,12 +22,12 @@ func (d Deployment) MainHost() string {
 	if d.Site != "" {
 		return d.Site
 	}
-	return MainHost(undeclared, d.Aliases, d.Worker, d.Address)
+	return MainHost(unlisted, d.Aliases, d.Worker, d.Address)
 }
 
 // SiteNames returns the aliases that name a site.
 func (d Deployment) SiteNames() []string {
-	names := undeclared.SiteNames(d.Aliases, d.Worker, d.Address)
+	names := unlisted.SiteNames(d.Aliases, d.Worker, d.Address)
 	if d.Site != "" && !slices.Contains(names, d.Site) {
 		names = append(names, d.Site)
 	}
@@ -44,7 +44,7 @@ func DeploymentsOf(n *fsm.Node, path fsm.Path) (list []Deployment) {
 	return list
 }
 
-// SitesOf is like DeploymentsOf, but also sets Site, which Select needs to honor the declarations of s.
+// SitesOf is like DeploymentsOf, but also sets Site, which Select needs to honor the listed hosts of s.
 func SitesOf(s *fsm.State, n *fsm.Node, path fsm.Path) []Deployment {
 	list := DeploymentsOf(n, path)
 	for i, d := range list {

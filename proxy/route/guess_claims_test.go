@@ -44,7 +44,7 @@ func TestSessionIDReachesNoOtherSite(t *testing.T) {
 		want   string
 	}{
 		"use_alias": {func(s *fsm.Settings) { s.UseAlias = "true" }, "w1"},
-		"declared": {func(s *fsm.Settings) {
+		"listed": {func(s *fsm.Settings) {
 			s.Applications = []fsm.Application{{Context: "/", Hosts: []string{"sso.example"}}}
 		}, "w1"},
 		"a rule for other hosts": {rule(fsm.Rule{Hosts: []string{"intranet"}, AllowClients: []string{"10.0.0.0/8"}}), "w1"},
@@ -69,7 +69,7 @@ func TestSessionIDReachesNoOtherSite(t *testing.T) {
 	}
 }
 
-func TestDeclaredHostReachesNoOtherSite(t *testing.T) {
+func TestListedHostReachesNoOtherSite(t *testing.T) {
 	for aliases, want := range map[string]string{"localhost": "w1", "localhost,www.shop.example": "w1", "localhost,git.example": "503"} {
 		w := newFixture()
 		w.start(t, 1, aliases, 100, "/")
@@ -78,7 +78,7 @@ func TestDeclaredHostReachesNoOtherSite(t *testing.T) {
 	}
 }
 
-func TestDeclarationMakesAMachineNameASite(t *testing.T) {
+func TestListingMakesAMachineNameASite(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "localhost,shop2", 100, "/")
 	w.start(t, 2, "localhost", 100, "/")
@@ -124,7 +124,7 @@ func TestFallbackBalancers(t *testing.T) {
 	}
 }
 
-func TestDeclaredHostIgnoresSitesThatItCannotReach(t *testing.T) {
+func TestListedHostIgnoresSitesThatItCannotReach(t *testing.T) {
 	for name, c := range map[string]struct {
 		isStatic bool
 		want     string
@@ -245,10 +245,10 @@ func TestExplainSaysWhyAnotherSiteIsNotUsed(t *testing.T) {
 		t.Errorf("the unclaimed name is explained as:\n%s", steps)
 	}
 	wantSteps(t, w.table, hostRequest("wiki.test/"), "context",
-		"shared.applications declares this host for /, and other sites must not receive its requests")
+		"shared.applications lists this host for /, and other sites must not receive its requests")
 }
 
-func TestDeclaredWildcardReachesASiteInItsDomain(t *testing.T) {
+func TestListedWildcardReachesASiteInItsDomain(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "eu.shop.example", 100, "/")
 	w.setApplications(t, fsm.Application{Context: "/", Hosts: []string{"*.shop.example"}})

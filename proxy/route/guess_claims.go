@@ -47,6 +47,18 @@ func (b *builder) noteSessionHosts(r fsm.JVMRoute, n *fsm.Node) {
 	}
 }
 
+func (c *hostClaims) isInProgress() bool { return c.unclaimed.size+c.sessionHosts.size > 0 }
+
+// applyClaims corrects d if the request's host is being added to a site.
+func (d *Decision) applyClaims(t *Table, f *Request, tr *trace) {
+	if t.claims.unclaimed.size > 0 {
+		d.refuseOtherSites(t, f, tr)
+	}
+	if t.claims.sessionHosts.size > 0 {
+		d.keepEarlierSession(t, f, tr)
+	}
+}
+
 // refuseOtherSites replaces d if it sends the request for an unclaimed name to another site.
 func (d *Decision) refuseOtherSites(t *Table, f *Request, tr *trace) {
 	if d.Node == nil || d.Context.ID().Host == "" {

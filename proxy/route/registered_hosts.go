@@ -12,7 +12,7 @@ import (
 // DeclaresHost reports whether one of the worker's aliases matches host, which must be in lower case
 // and without a port. The catch-all alias "*" does not count.
 func (n *Node) DeclaresHost(host string) bool {
-	for name := range n.declaredNames() {
+	for name := range n.registeredNames() {
 		if hostname.Matches([]string{name}, host) {
 			return true
 		}
@@ -23,7 +23,7 @@ func (n *Node) DeclaresHost(host string) bool {
 // PublicHost returns a Host header value that the worker is registered to serve: its first exact alias,
 // or else "www" in the domain of its first wildcard alias. It ignores the aliases of a stock Tomcat or
 // WildFly, and returns "" if the worker has no others.
-func (n *Node) PublicHost() (host string) { return publicHost(n.declaredNames()) }
+func (n *Node) PublicHost() (host string) { return publicHost(n.registeredNames()) }
 
 func publicHost(names iter.Seq[string]) (host string) {
 	for name := range names {
@@ -40,9 +40,9 @@ func publicHost(names iter.Seq[string]) (host string) {
 	return host
 }
 
-// declaredNames yields the worker's aliases except "*", normalized by hostname.NormalizeAlias, in
+// registeredNames yields the worker's aliases except "*", normalized by hostname.NormalizeAlias, in
 // registration order.
-func (n *Node) declaredNames() iter.Seq[string] {
+func (n *Node) registeredNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, vhost := range n.Record().VHosts {
 			if !yieldNames(vhost.Aliases, yield) {
@@ -52,7 +52,7 @@ func (n *Node) declaredNames() iter.Seq[string] {
 	}
 }
 
-// yieldNames implements declaredNames for one virtual host. It returns false if yield does.
+// yieldNames implements registeredNames for one virtual host. It returns false if yield does.
 func yieldNames(aliases []string, yield func(string) bool) bool {
 	for _, alias := range aliases {
 		if name := hostname.NormalizeAlias(alias); name != "*" && name != "" && !yield(name) {

@@ -19,7 +19,7 @@ func TestPublicHostPrefersTheFirstExactAlias(t *testing.T) {
 	}
 }
 
-func TestWorkerDeclaresTheAliasesOfAllVirtualHostsExceptTheCatchAll(t *testing.T) {
+func TestWorkerHasTheAliasesOfAllVirtualHostsExceptTheCatchAll(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "*,a.example", 100, "/")
 	w.start(t, 1, "*.b.example", 100, "/")

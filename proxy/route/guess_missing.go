@@ -1,0 +1,84 @@
+package route
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+)
+
+// takesPrecedence reports whether a request for host would go to a instead of g if a had a worker.
+func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool {
+	longer := g == nil || len(a.path) > len(g.path)
+	switch {
+	case a.outage == nil && len(a.hosts) > 0 && !hostname.Matches(a.hosts, host):
+		return false
+	case a.outage == nil && len(a.hosts) == 0:
+		// If workers have the application for other hosts, their aliases determine its hosts.
+		if !longer {
+			return false
+		}
+		own, deployed := t.paths.get(a.path)
+		return !deployed || a.balancer != "" && !t.admitsGroup(own, &contextFilter{balancer: a.balancer})
+	case t.useAlias == aliasNever:
+		return longer
+	}
+	if !hostname.Matches(a.hosts, host) {
+		_, known := t.aliasForHost(host)
+		return longer && (t.ignoresHost(known) || slices.Contains(a.hosts, "*"))
+	}
+	// If the host is neither registered nor remembered, g may be another host's application.
+	return longer || !t.belongsToHost(host, g)
+}
+
+// missingSite returns an item that names host, if no worker has that name and g belongs to another site.
+// The item then protects the name at every path, unless a rule requires another balancer. Workers without a
+// site name count as another site only with min_workers, because they usually are the site.
+func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expectedApp {
+	if g == nil || t.useAlias != aliasAuto {
+		return nil
+	}
+	a := t.expected.itemListing(host)
+	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || a.required == 0 && !t.hasRival(a, g, balancer) {
+		return nil
+	}
+	return a
+}
+
+// itemListing returns an item that names host, exactly or with a wildcard, or nil.
+func (e *expectedApps) itemListing(host string) *expectedApp {
+	if len(e.byHost) == 0 || len(host) > maxDomainLength {
+		return nil
+	}
+	a := e.byHost[host]
+	for dot := 0; a == nil && dot < len(host); dot++ {
+		if host[dot] == '.' {
+			a = e.byHost[host[dot:]]
+		}
+	}
+	return a
+}
+
+// hasRival reports whether g has a site that unknown hosts can reach, and that has none of the hosts of a,
+// with or without "www".
+func (t *Table) hasRival(a *expectedApp, g *pathGroup, balancer string) bool {
+	filter := contextFilter{checkExclusive: true, balancer: balancer}
+	isOwn := func(name string) bool {
+		isVariant := func(host string) bool { return strings.TrimPrefix(host, "www.") == strings.TrimPrefix(name, "www.") }
+		return hostname.Matches(a.hosts, name) || slices.ContainsFunc(a.hosts, isVariant)
+	}
+	return slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool {
+		site := p.anyContext().ID().Host
+		return filter.admits(&p) && site != "" && !t.isUnclaimed(site) && !slices.ContainsFunc(p.aliases.names, isOwn)
+	})
+}
+
+// belongsToHost reports whether g, which has matched a request, is meant for host: the name is a known
+// alias, or g serves all hosts.
+func (t *Table) belongsToHost(host string, g *pathGroup) bool {
+	if _, known := t.aliasForHost(host); known {
+		return true
+	}
+	_, hasCatchAll := t.aliases.get("*")
+	return hasCatchAll && slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool { return p.aliases.matchesAll })
+}
