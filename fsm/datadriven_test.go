@@ -387,6 +387,9 @@ func checkNode(t testing.TB, s *State, n *Node) {
 	if s.Balancer(n.Config.Balancer) == nil {
 		t.Fatalf("%s has no balancer %s", n.Route, n.Config.Balancer)
 	}
+	if n.registered != nil {
+		checkNode(t, s, n.AsRegistered())
+	}
 	seen := map[string]bool{}
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
@@ -397,7 +400,7 @@ func checkNode(t testing.TB, s *State, n *Node) {
 			t.Fatalf("%s: vhosts out of order", n.Route)
 		}
 		for _, a := range v.Aliases {
-			if seen[Lower(a)] {
+			if seen[Lower(a)] && n.registered == nil { // sites with different paths can share a host
 				t.Fatalf("%s: alias %s twice", n.Route, a)
 			}
 			seen[Lower(a)] = true

@@ -179,8 +179,8 @@ func (t applier) applyRelease() {
 		}
 		names, all := []string{t.c.Alias}, n == nil
 		if n != nil {
-			if at := n.findVHost(names); at >= 0 {
-				names, all = n.VHosts[at].Aliases, true
+			if v := n.vhostOfContext(t.c.Alias, t.c.Context); v != nil {
+				names, all = v.Aliases, true
 			}
 		}
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
@@ -314,4 +314,15 @@ func (n *Node) countVHostsWith(p Path) (count int) {
 		}
 	}
 	return count
+}
+
+// vhostOfContext returns the virtual host of n with an alias, or nil. Declared sites can share a host, so it
+// prefers the one that has a context at p.
+func (n *Node) vhostOfContext(alias string, p Path) *VHost {
+	for i := range n.VHosts {
+		if v := &n.VHosts[i]; v.aliasIndex(alias) >= 0 && v.contextStatus(p) != 0 {
+			return v
+		}
+	}
+	return n.vhostFor([]string{alias})
 }

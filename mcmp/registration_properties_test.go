@@ -44,7 +44,7 @@ var propertyPaths = []fsm.Path{"/a", "/b", "/c"}
 // act makes an instance do something that leaves its address unchanged.
 func (x *instance) act(random *rand.Rand) {
 	if !x.isRunning {
-		x.settings = pick(random, "", "", "&StickySessionForce=No", "&Timeout=5", "&Maxattempts=3", "&Balancer=other", "&Domain=d")
+		x.settings = pick(random, "", "", "&StickySessionForce=No", "&Timeout=5", "&Maxattempts=3", "&Balancer=other", "&Domain=d", "&Balancer=declared")
 		x.start()
 		return
 	}

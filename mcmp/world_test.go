@@ -47,7 +47,17 @@ type replica struct {
 	updater route.Updater
 }
 
-func (w *world) newLog() *sharedLog { return &sharedLog{states: []*fsm.State{newState(w.t)}} }
+// newLog returns a log in which the balancer "declared" has a site, which routes to only some of propertyPaths.
+func (w *world) newLog() *sharedLog {
+	s := newState(w.t)
+	settings := *s.Settings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"declared.example"}, Path: "/a", Balancer: "declared"}}
+	s, result := fsm.Preview(s, fsm.Command{Op: fsm.OpSettings, Settings: &settings})
+	if result.Mess != "" {
+		w.t.Fatal(result.Mess)
+	}
+	return &sharedLog{states: []*fsm.State{s}}
+}
 
 func (w *world) addReplica(log *sharedLog) *replica {
 	r := &replica{log: log, table: route.Compile(log.states[0], route.Options{})}
@@ -179,7 +189,7 @@ func (w *world) passInterval() {
 func (w *world) contextsAt(r *replica, worker fsm.JVMRoute) map[fsm.Path]fsm.Status {
 	all := map[fsm.Path]fsm.Status{}
 	if n := w.tableOf(r).Record(worker); n != nil {
-		for _, v := range n.VHosts {
+		for _, v := range n.AsRegistered().VHosts {
 			for _, c := range v.Contexts {
 				all[c.Path] = c.Status
 			}

@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// teamSites returns the settings command for sites of the balancer "team", each written as HOST,HOST/PATH.
+func teamSites(urls ...string) Command {
+	settings := DefaultSettings()
+	for _, url := range urls {
+		hosts, path, _ := strings.Cut(url, "/")
+		settings.Sites = append(settings.Sites, Site{Hosts: strings.Split(hosts, ","), Path: "/" + path, Balancer: "team"})
+	}
+	return Command{Op: OpSettings, Settings: &settings}
+}
+
+func configInBalancer(balancer string) Command {
+	return Command{Op: OpConfig, Origin: FromWorker, Route: "w1", Config: &NodeConfig{Type: "http", Host: "10.0.0.1", Port: 8080, Balancer: balancer}}
+}
+
+func teamMessage(op Op, alias string, paths ...Path) Command {
+	return Command{Op: op, Origin: FromWorker, Route: "w1", Aliases: []string{alias}, Contexts: paths}
+}
+
+func listVHosts(vhosts []VHost) string {
+	var list []string
+	for _, v := range vhosts {
+		for _, c := range v.Contexts {
+			list = append(list, strings.Join(v.Aliases, ",")+string(c.Path))
+		}
+	}
+	slices.Sort(list)
+	return strings.Join(list, " ")
+}
+
+func TestSitesSelectTheContextsOfAWorker(t *testing.T) {
+	wildFly := []Command{teamMessage(OpEnable, "localhost", "/", "/a", "/a/b", "/ab")}
+	twoHosts := []Command{teamMessage(OpEnable, "X", "/"), teamMessage(OpEnable, "y", "/", "/a")}
+	for name, c := range map[string]struct {
+		sites            []string
+		rules            []Rule
+		messages         []Command
+		routed, unrouted string
+	}{
+		"whole host":                 {[]string{"x,y/"}, nil, wildFly, "x,y/ x,y/a x,y/a/b x,y/ab", ""},
+		"path":                       {[]string{"x/a"}, nil, wildFly, "x/a x/a/b", "localhost/ localhost/ab"},
+		"part of a context":          {[]string{"x/ab/admin"}, nil, wildFly, "x/ab", "localhost/ localhost/a localhost/a/b"},
+		"nested sites":               {[]string{"x/", "x,y/a"}, nil, wildFly, "x,y/a x,y/a/b x/ x/ab", ""},
+		"rewrite":                    {[]string{"x/shop"}, []Rule{{PathPrefix: "/shop", ReplacePrefix: "/ab"}}, wildFly, "x/ x/ab", "localhost/a localhost/a/b"},
+		"another host's rewrite":     {[]string{"x/ab"}, []Rule{{Hosts: []string{"y"}, PathPrefix: "/ab", ReplacePrefix: "/"}}, wildFly, "x/ab", "localhost/ localhost/a localhost/a/b"},
+		"rule for the balancer":      {[]string{"x/a"}, []Rule{{PathPrefix: "/ab", Action: "route", Balancer: "team"}}, wildFly, "x/a x/a/b x/ab", "localhost/"},
+		"several virtual hosts":      {[]string{"www,x/", "z/"}, nil, twoHosts, "www,x/", "y/ y/a"},
+		"their shutdown":             {[]string{"x/"}, nil, append(twoHosts, teamMessage(OpRemove, "x", "/")), "", "y/ y/a"},
+		"removal by the site's name": {[]string{"x/a"}, nil, append(wildFly, teamMessage(OpRemove, "x", "/a")), "x/a/b", "localhost/ localhost/ab"},
+	} {
+		declare := teamSites(c.sites...)
+		declare.Settings.Rules = c.rules
+		s := mustAccept(t, mustAccept(t, raisedState(t, declaredSitesSchema), declare, configInBalancer("team")), c.messages...)
+		n := s.Node("w1")
+		if routed, unrouted := listVHosts(n.VHosts), listVHosts(s.UnroutedContexts(n)); routed != c.routed || unrouted != c.unrouted {
+			t.Errorf("%s: got %q and unrouted %q, want %q and %q", name, routed, unrouted, c.routed, c.unrouted)
+		}
+		if len(s.Hosts()) > 0 {
+			t.Errorf("%s: %q are remembered", name, s.Hosts())
+		}
+	}
+}
+
+func TestInvalidSitesAreRejected(t *testing.T) {
+	ofDefault := teamSites("x/")
+	ofDefault.Settings.DefaultBalancer = "Team"
+	for want, c := range map[string]Command{
+		"x/a twice": teamSites("x/a", "y,x/a"), "invalid hosts": teamSites("*/"), "invalid path": teamSites("x/a/"), "default_balancer": ofDefault,
+	} {
+		if _, why := try(t, raisedState(t, declaredSitesSchema), c); !strings.Contains(why, want) {
+			t.Errorf("got %q, want %q", why, want)
+		}
+	}
+	if _, r := Preview(raisedState(t, 7), teamSites("x/")); r.Mess != needsUpgrade("sites") {
+		t.Errorf("schema 7: got %q", r.Mess)
+	}
+}
+
+func TestChangeOfNamesKeepsTheSlowStartAndTheID(t *testing.T) {
+	withSlowStart := func(urls ...string) Command {
+		c := teamSites(urls...)
+		c.Settings.Applications = []Application{{Context: "/", SlowStart: 60_000}}
+		return c
+	}
+	s := mustAccept(t, raisedState(t, declaredSitesSchema), withSlowStart(), configInBalancer("team"),
+		teamMessage(OpEnable, "localhost", "/"), Command{Op: OpStatus, Route: "w1", Load: 50})
+	want := s.Node("w1").VHosts[0]
+	for _, c := range []Command{withSlowStart("x/"), withSlowStart("z/", "x,y/"), teamMessage(OpEnable, "localhost", "/a")} {
+		s = mustAccept(t, s, c)
+		if got := s.Node("w1").vhostFor([]string{"x"}); got.ID != want.ID || got.Contexts[0].Ramp != want.Contexts[0].Ramp {
+			t.Errorf("got %+v, want the ID and the ramp of %+v", got, want)
+		}
+	}
+}
+
+func TestOutageFollowsTheSite(t *testing.T) {
+	register := []Command{configInBalancer("team"), teamMessage(OpEnable, "localhost", "/", "/a")}
+	s := mustAccept(t, mustAccept(t, raisedState(t, declaredSitesSchema), register...), Command{Op: OpExpire, Route: "w1"}, teamSites("x/a"))
+	if got := describeOutages(s); got != "x/a" {
+		t.Errorf("after the declaration: got %q", got)
+	}
+	if got := describeOutages(mustAccept(t, s, register...)); got != "" {
+		t.Errorf("after the worker's return: got %q", got)
+	}
+}
+
+// Whatever the sites, a worker must find what it has registered, or it would register again endlessly.
+func TestSitesNeverChangeARegistration(t *testing.T) {
+	describe := func(n *Node) string {
+		if n == nil {
+			return ""
+		}
+		return fmt.Sprint(n.AsRegistered().VHosts)
+	}
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		plain := mustAccept(t, raisedState(t, declaredSitesSchema), teamSites())
+		s := plain
+		for step := range 40 {
+			c := randomSiteCommand(random)
+			s, _ = Preview(s, c)
+			if c.Op != OpSettings {
+				plain, _ = Preview(plain, c)
+			}
+			n := s.registeredNode("w1")
+			if got, want := describe(n), describe(plain.registeredNode("w1")); got != want {
+				t.Fatalf("seed %d, step %d: registered %s, want %s", seed, step, got, want)
+			}
+			if _, r := Preview(s, c); r.Changed && c.Op != OpStatus {
+				t.Fatalf("seed %d, step %d: repeating %s changes the state", seed, step, c.Op)
+			}
+			if n != nil && (n.registered != nil) != s.hasSites(n.Config.Balancer) {
+				t.Fatalf("seed %d, step %d: the worker is not resolved with the current sites", seed, step)
+			}
+		}
+		read, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, s)))
+		if err != nil || read.Hash() != s.HashFromNothing() || describe(read.Node("w1")) != describe(s.Node("w1")) {
+			t.Fatalf("seed %d: the snapshot differs: %v", seed, err)
+		}
+		empty := raisedState(t, declaredSitesSchema)
+		restored := empty.PreviewAll(empty.PlanRestore(s, func(JVMRoute) bool { return false }).Commands)
+		if !sameWorker(restored.registeredNode("w1"), s.registeredNode("w1")) {
+			t.Fatalf("seed %d: the restore differs", seed)
+		}
+	}
+}
+
+func randomSiteCommand(random *rand.Rand) Command {
+	alias := []string{"localhost", "localhost", "*.example"}[random.IntN(3)]
+	path := []Path{"/", "/a", "/a/b"}[random.IntN(3)]
+	choices := []Command{
+		teamSites(), teamSites("x.example/"), teamSites("y.example,x.example/a", "z/"),
+		configInBalancer("team"), configInBalancer("team"), configInBalancer("other"),
+		teamMessage(OpEnable, alias, path), teamMessage(OpEnable, alias, path), teamMessage(OpEnable, alias, path),
+		teamMessage(OpStop, alias, path), teamMessage(OpRemove, alias, path),
+		{Op: OpDisable, Route: "w1", Whole: true}, {Op: OpRemove, Route: "w1", Whole: true},
+		{Op: OpStatus, Route: "w1", Load: 50}, {Op: OpExpire, Route: "w1"},
+	}
+	return choices[random.IntN(len(choices))]
+}
