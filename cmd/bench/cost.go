@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	costScenarios = "browser,get1k,rules,h2,traced,limited,zoned,ajp-get1k"
+	costScenarios = "browser,get1k,rules,h2,traced,limited,zoned,sites,ajp-get1k"
 	costWarmUp    = 2000  // requests that both replicas serve
 	costRequests  = 30000 // additional requests of the second replica
 	costTimeout   = 5 * time.Minute

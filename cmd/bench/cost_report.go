@@ -19,10 +19,10 @@ import (
 const maxCostIncrease = 3
 
 // These scenarios are get1k with every request traced, with concurrency limits, and with zones.
-const tracedScenario, limitedScenario, zonedScenario = "traced", "limited", "zoned"
+const tracedScenario, limitedScenario, zonedScenario, sitesScenario = "traced", "limited", "zoned", "sites"
 
 // variantLimits replaces maxCostIncrease for the scenarios that use the baseline of get1k.
-var variantLimits = map[string]int{tracedScenario: 30, limitedScenario: maxCostIncrease + 5, zonedScenario: maxCostIncrease + 2}
+var variantLimits = map[string]int{tracedScenario: 30, limitedScenario: maxCostIncrease + 5, zonedScenario: maxCostIncrease + 2, sitesScenario: maxCostIncrease + 2}
 
 // of returns the baseline of a scenario.
 func (c costs) of(name string) cost {

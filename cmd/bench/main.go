@@ -176,7 +176,7 @@ func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File,
 func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(errs)
-	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except traced, limited, zoned, h2-streams, idle-poll and idle-tls): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
+	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except traced, limited, zoned, sites, h2-streams, idle-poll and idle-tls): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
 	peers := f.String("peers", "", "comma-separated proxies to measure (default all installed): "+namesOf(allPeers(), func(p *peer) string { return p.name }))
 	pinning := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both (unpinned only for the main scenarios); everyday, many-clients and idle-trio are never pinned")
 	f.IntVar(&b.rounds, "rounds", 0, "rounds per scenario (default: depends on the scenario)")

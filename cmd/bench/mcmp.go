@@ -37,7 +37,7 @@ func registerWorkers(ctx context.Context, address, kind string, groups []group, 
 	for _, g := range groups {
 		for i, w := range g.Workers {
 			host, port, _ := net.SplitHostPort(w.Address)
-			config := fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%s&StickySessionForce=No&Type=%s", w.Name, host, port, kind)
+			config := fmt.Sprintf("JVMRoute=%s&Balancer=mycluster&Host=%s&Port=%s&StickySessionForce=No&Type=%s", w.Name, host, port, kind)
 			if zoned && i%2 == 1 {
 				config += "&Zone=dc2"
 			}

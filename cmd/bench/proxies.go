@@ -47,6 +47,7 @@ type setup struct {
 	Idle        bool     // the load is thousands of idle connections
 	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Zoned       bool     // every second worker is in another zone than the replica
+	ManySites   bool     // the workers serve 1,000 declared sites
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
 }

@@ -173,6 +173,7 @@ func (b *bench) setupFor(s series, sc *scenario, workers []worker) setup {
 		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
 		Static: sc.job.isStatic(), Gzip: sc.job.Gzip, Limited: sc.name == limitedScenario, Zoned: sc.name == zonedScenario,
+		ManySites: sc.name == sitesScenario,
 		FixedRate: sc.job.Rate > 0, GRPC: sc.job.Path == pathCall,
 		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage || sc.job.Path == pathBrowser,
 	}

@@ -158,6 +158,7 @@ func allScenarios() []*scenario {
 		{name: "grpc", title: "gRPC, a unary call", job: with(get(pathCall), func(j *Job) { h2(j); j.Method = "POST" })},
 		{name: tracedScenario, title: "GET 1 KB, traced in make cost", job: small, optional: true},
 		{name: limitedScenario, title: "GET 1 KB, with concurrency limits in quorate", job: small, optional: true},
+		{name: sitesScenario, title: "GET 1 KB, with 1,000 declared sites in quorate", job: small, optional: true},
 		{name: zonedScenario, title: "GET 1 KB, with two zones in quorate", job: small, optional: true},
 		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
 			job: with(small, func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 1, 100 })},

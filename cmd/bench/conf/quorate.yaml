@@ -18,6 +18,14 @@ shared: {rules: [{compress: true}]}
 shared: {applications: [{context: /app, concurrency: {per_worker: 1000, total: 2000}}]}
 {{- else if .Zoned}}
 shared: {zones: [{name: dc1, networks: [127.0.0.0/8]}, {name: dc2}]}
+{{- else if .ManySites}}
+shared:
+  default_balancer: unused
+  sites:
+    - {hosts: [localhost], balancer: mycluster}
+{{- range 999}}
+    - {hosts: [site{{.}}.example, www.site{{.}}.example], balancer: mycluster}
+{{- end}}
 {{- end}}
 {{- if .Packet}}
 upstream: {ajp: {max_packet_bytes: {{.Packet}}}}
