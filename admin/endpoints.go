@@ -345,7 +345,7 @@ var (
 	// The record changes no worker. It lets the cluster compare the updated workers with the others, and
 	// another command resume the deployment.
 	StartRoll = endpoint.Endpoint[RollStartRequest, RollResult]{
-		Name: "StartRoll", Method: http.MethodPost, Path: "/api/v1/rolls/start", Role: roleDrain, MaxBody: fsm.MaxCommandBytes,
+		Name: "StartRoll", Method: http.MethodPost, Path: "/api/v1/rolls/start", Role: roleDrain, DryRunRole: roleView, MaxBody: fsm.MaxCommandBytes,
 	}
 
 	// UpdateRoll records the progress of a rolling deployment, or that it has stopped.

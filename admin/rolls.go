@@ -44,6 +44,7 @@ func (k RollKey) ID() appid.ID { return appid.ID{Host: k.Alias, Path: fsm.Path(k
 type RollPlan struct {
 	RollKey
 	Balancer    string `json:"balancer,omitempty"`     // the balancer of the application; by default, that of the workers
+	ToBalancer  string `json:"to_balancer,omitempty"`  // the balancer to which the workers [move](deploying.md#moving-workers-to-another-balancer)
 	Script      string `json:"script,omitempty"`       // a digest of the command line
 	Artifacts   string `json:"artifacts,omitempty"`    // a digest of the archives that the command line names
 	OnlyContext bool   `json:"only_context,omitempty"` // only the application is drained, not the whole worker
@@ -100,7 +101,11 @@ func (r *Roll) Progress() string {
 	if r.Failure != "" {
 		state = "stopped: " + r.Failure
 	}
-	count := fmt.Sprintf("%d of %s updated", updated, textfmt.Plural(len(r.Workers), "worker", "workers"))
+	change := "updated"
+	if r.ToBalancer != "" {
+		change = "moved to the balancer " + r.ToBalancer
+	}
+	count := fmt.Sprintf("%d of %s %s", updated, textfmt.Plural(len(r.Workers), "worker", "workers"), change)
 	return strings.Join(textfmt.NonEmpty(count, textfmt.Some(withdrawn, 5), state), "; ")
 }
 
@@ -124,6 +129,8 @@ type RollStartRequest struct {
 	RollPlan
 	Workers  []RollWorkerRequest `json:"workers"`            // the workers that take part
 	Replaces int64               `json:"replaces,omitempty"` // the earlier run of the application, if there is one
+
+	DryRun bool `query:"dry_run" json:"-"`
 }
 
 // RollUpdateRequest is the body of POST /api/v1/rolls/update.
@@ -168,7 +175,7 @@ func (q *RollStartRequest) Command() (fsm.Command, error) {
 		return fsm.Command{}, err
 	}
 	r.Script, r.Artifacts, r.OnlyContext, r.Domain, r.IsExplicit = q.Script, q.Artifacts, q.OnlyContext, q.Domain, q.Explicit
-	r.SkipsJudgement, r.Balancer = q.SkipJudgement, fsm.Lower(q.Balancer)
+	r.SkipsJudgement, r.Balancer, r.ToBalancer = q.SkipJudgement, fsm.Lower(q.Balancer), fsm.Lower(q.ToBalancer)
 	return r.StartCommand(q.Replaces), nil
 }
 
@@ -193,8 +200,14 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 
 // startRoll stores the record of a rolling deployment. If the record cannot say yet that the judgement is
 // skipped, the reason of its event does.
-func startRoll(c *call, q *RollStartRequest) (RollResult, error) {
-	if err := q.checkBalancer(c.state); err != nil {
+func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
+	var err error
+	if q.ToBalancer != "" {
+		err = s.checkMove(c.state, q)
+	} else {
+		err = q.checkBalancer(c.state)
+	}
+	if err != nil {
 		return RollResult{}, err
 	}
 	canRecord := func(r fsm.Roll) bool { return c.state.NotYet(new(r.StartCommand(0))) == "" }
@@ -208,7 +221,60 @@ func startRoll(c *call, q *RollStartRequest) (RollResult, error) {
 		}
 		q.Balancer = ""
 	}
+	if q.DryRun {
+		_, err := q.preview(c.state)
+		return RollResult{}, err
+	}
 	return c.proposeRoll(q, reason)
+}
+
+// preview returns the state with the record of q.
+func (q *RollStartRequest) preview(st *fsm.State) (*fsm.State, error) {
+	command, err := q.Command()
+	if err != nil {
+		return nil, err
+	}
+	command.Origin = fsm.FromOperator
+	if why := st.NotYet(&command); why != "" {
+		return nil, endpoint.Errorf(endpoint.Refused, "%s", why)
+	}
+	next, result := fsm.Preview(st, command)
+	if result.Code != fsm.OK {
+		return nil, endpoint.Errorf(endpoint.Refused, "%s", result.Mess)
+	}
+	return next, nil
+}
+
+// recordOf returns the record of a run at the path of q, or an empty one.
+func (q *RollStartRequest) recordOf(st *fsm.State, run int64) *fsm.Roll {
+	for _, r := range st.Rolls() {
+		if string(r.Path) == q.Context && r.Run == run {
+			return r
+		}
+	}
+	return new(fsm.Roll)
+}
+
+// checkMove refuses a change of the balancer that would affect clients. One that has begun can always
+// continue or go back.
+func (s *Server) checkMove(st *fsm.State, q *RollStartRequest) error {
+	from, to := fsm.Lower(q.Balancer), fsm.Lower(q.ToBalancer)
+	if from == "" || from == to {
+		return invalidField("balancer", "balancer is %q: must be the balancer that the workers leave for %q", q.Balancer, q.ToBalancer)
+	}
+	next, err := q.preview(st)
+	if err != nil {
+		return err
+	}
+	earlier := q.recordOf(st, q.Replaces)
+	hasBegun := (earlier.Balancer == from && earlier.ToBalancer == to) || (earlier.Balancer == to && earlier.ToBalancer == from)
+	if hasBegun || s.cfg.CheckMove == nil {
+		return nil
+	}
+	if why := s.cfg.CheckMove(next, q.recordOf(next, q.Run)); why != "" {
+		return endpoint.Errorf(endpoint.Refused, "the workers cannot move to the balancer %s: %s", to, why)
+	}
+	return nil
 }
 
 // checkBalancer sets the default of q.Balancer. It refuses workers of several balancers, unless an operator has
@@ -218,10 +284,7 @@ func (q *RollStartRequest) checkBalancer(st *fsm.State) error {
 	if err != nil {
 		return err
 	}
-	var earlier fsm.Roll
-	if at := slices.IndexFunc(st.Rolls(), func(x *fsm.Roll) bool { return x.Path == r.Path && x.Run == q.Replaces }); at >= 0 {
-		earlier = *st.Rolls()[at]
-	}
+	earlier := q.recordOf(st, q.Replaces)
 	switch names := st.BalancersOf(r); {
 	case len(names) == 0:
 		q.Balancer = cmp.Or(q.Balancer, earlier.Balancer)
@@ -229,7 +292,9 @@ func (q *RollStartRequest) checkBalancer(st *fsm.State) error {
 		return invalidField("balancer", "balancer is %q, but the workers are in %s: list only its workers", q.Balancer, strings.Join(names, ", "))
 	case len(names) == 1:
 		q.Balancer = names[0]
-	case !q.Explicit && len(st.BalancersOf(&earlier)) < 2:
+	case earlier.Balancer != "" && slices.Equal(names, st.BalancersOf(earlier)): // a worker has returned in another one
+		q.Balancer = earlier.Balancer
+	case !q.Explicit && len(st.BalancersOf(earlier)) < 2:
 		return invalidField("balancer", "%s is in several balancers, so select the workers of one with --balancer or --worker; %s", q.ID(), ThereAre("", names))
 	}
 	return nil

@@ -107,3 +107,26 @@ func TestRollIsRecordedAsFarAsTheSchemaAllows(t *testing.T) {
 		wantEqual(t, "the reason", start(6, skips).wantStatus(200).commands[0].Reason, want)
 	}
 }
+
+func TestMoveIsCheckedOnlyBeforeItBegins(t *testing.T) {
+	const start, move = "POST /api/v1/rolls/start", `{"context": "/shop", "run": %d, "replaces": %d, "balancer": %q, "to_balancer": %q}`
+	obstacle := ""
+	configure := func(c *Config) {
+		c.Roll = func(*fsm.Roll) Roll { return Roll{} }
+		c.CheckMove = func(*fsm.State, *fsm.Roll) string { return obstacle }
+	}
+	first := fmt.Sprintf(move, 1, 0, "common", "Shop")
+	wantContains(t, newClusterAt(t, 7).openAPI(t, configure).call(start, first).wantRejected(409, "").Detail, "quorate upgrade finalize")
+
+	f := newClusterAt(t, 8)
+	a := f.openAPI(t, configure)
+	a.call(start, fmt.Sprintf(move, 1, 0, "shop", "shop")).wantRejected(400, "balancer")
+	a.call(start+"?dry_run=true", first).wantStatus(200)
+	wantEqual(t, "the records after a dry run", len(f.state().Rolls()), 0)
+	a.call(start, first).wantStatus(200)
+
+	obstacle = "it has a site"
+	a.call(start, fmt.Sprintf(move, 2, 1, "common", "shop")).wantStatus(200)
+	wantContains(t, a.call(start, fmt.Sprintf(move, 3, 2, "common", "staging")).wantRejected(409, "").Detail, obstacle)
+	a.call(start, fmt.Sprintf(move, 3, 2, "shop", "common")).wantStatus(200)
+}

@@ -93,7 +93,7 @@ func (s *Server) apiRoutes() []route {
 	if s.cfg.Roll != nil {
 		table = append(table,
 			serve(s, ListRolls, s.listRolls),
-			serve(s, StartRoll, startRoll),
+			serve(s, StartRoll, s.startRoll),
 			serve(s, UpdateRoll, changeRoll[*RollUpdateRequest]),
 			serve(s, EndRoll, changeRoll[*RollEndRequest]))
 	}

@@ -81,6 +81,8 @@ type Config struct {
 	// CheckKeep, which can be nil, returns why a drain or hold would leave an application with fewer than keep
 	// workers, or "". The other workers count as drained too.
 	CheckKeep func(c *fsm.Command, keep int, others []string) string
+	// CheckMove, which can be nil, returns why a rolling deployment of a state must not move its workers, or "".
+	CheckMove func(*fsm.State, *fsm.Roll) string
 	// Shields, which can be nil, returns the drains and holds that keep visitors from a worker's losing versions.
 	Shields func(*fsm.State, fsm.JVMRoute) []Shield
 	// Responds, which can be nil, probes a worker from this replica.

@@ -35,7 +35,7 @@ func (t applier) checkKeep(n *Node) string {
 	if t.c.keep() <= 0 || n == nil || t.Schema() < 5 {
 		return ""
 	}
-	others := slices.DeleteFunc(t.nodesExcept(t.c.unavailable()), func(o *Node) bool { return o == n || o.Config.Balancer != n.Config.Balancer })
+	others := slices.DeleteFunc(t.nodesExcept(t.c.unavailable()), func(o *Node) bool { return o == n || !t.ShareBalancer(n, o) })
 	for _, v := range n.VHosts {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
@@ -65,6 +65,12 @@ func (t applier) checkKeep(n *Node) string {
 		}
 	}
 	return ""
+}
+
+// ShareBalancer reports whether two workers are in the same balancer, or were until an unfinished rolling
+// deployment moved one of them. Only then can one replace the other.
+func (s *State) ShareBalancer(a, b *Node) bool {
+	return a.Config.Balancer == b.Config.Balancer || s.hasMovedFrom(a, b.Config.Balancer) || s.hasMovedFrom(b, a.Config.Balancer)
 }
 
 // hostsToKeep returns the aliases of a virtual host of n, one of which a substitute must have. A numbered

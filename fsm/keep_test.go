@@ -115,3 +115,37 @@ func TestKeepHasNoEffectBeforeSchema5(t *testing.T) {
 		t.Error(r.Mess)
 	}
 }
+
+func TestKeepCountsAnotherBalancerOnlyForTheWorkersOfAMove(t *testing.T) {
+	both := []RollWorker{{Route: "w1", Port: 8080}, {Route: "w2", Port: 8080}}
+	for name, c := range map[string]struct {
+		roll   Roll
+		counts bool
+	}{
+		"moved":               {Roll{Balancer: "common", ToBalancer: "shop", Workers: both}, true},
+		"not announced":       {Roll{Balancer: "common", Workers: both}, false},
+		"another destination": {Roll{Balancer: "common", ToBalancer: "store", Workers: both}, false},
+		"another source":      {Roll{Balancer: "staging", ToBalancer: "shop", Workers: both}, false},
+		"not part of it":      {Roll{Balancer: "common", ToBalancer: "shop", Workers: both[:1]}, false},
+	} {
+		c.roll.Path, c.roll.Run = "/shop", 1
+		s := mustAccept(t, raisedState(t, 8), workerCommands("w1", "common", "a", 100, "/shop")...)
+		s = mustAccept(t, s, append(workerCommands("w2", "shop", "a", 100, "/shop"), c.roll.StartCommand(0))...)
+		for _, w := range both {
+			if _, why := try(t, s, Command{Op: OpDrain, Route: w.Route, Load: 1}); (why == "") != c.counts {
+				t.Errorf("%s: drain of %s: got %q", name, w.Route, why)
+			}
+		}
+		outage := &Outage{Path: "/shop", Balancer: "common", Aliases: []string{"a"}, Worker: "w1", Status: Enabled}
+		if got := s.isSubstitute(outage, s.Node("w2")); got != c.counts {
+			t.Errorf("%s: w2 prevents an outage: %t", name, got)
+		}
+	}
+}
+
+func TestMoveRequiresSchema8(t *testing.T) {
+	start := (&Roll{Path: "/shop", Run: 1, ToBalancer: "shop"}).StartCommand(0)
+	if raisedState(t, 7).NotYet(&start) == "" {
+		t.Error("schema version 7 accepts a move")
+	}
+}

@@ -24,13 +24,16 @@ var rollOp = operation{
 }
 
 // A Roll is the progress of a rolling deployment. The command that runs the deployment writes it, and
-// another one can resume from it. It does not affect routing. It is immutable, and requires schema version 6.
+// another one can resume from it. It is immutable, and requires schema version 6.
 type Roll struct {
 	// The selector of the application.
 	Path  Path
 	Alias string
 	// Balancer requires schema version 8, and defaults to that of the workers. It is "" if they are in several.
 	Balancer string
+	// ToBalancer is the balancer to which the workers move, or "". It requires schema version 8. While the
+	// record exists, the moved workers share the requests of those in Balancer. No other field affects routing.
+	ToBalancer string
 
 	Run         int64  // identifies the command that is running the deployment
 	Script      string // a digest of the command line that updates a worker
@@ -142,7 +145,18 @@ func (r *Roll) String() string {
 			updated++
 		}
 	}
-	return strconv.Itoa(updated) + " of " + formatCount(len(r.Workers), "worker") + " updated"
+	count := strconv.Itoa(updated) + " of " + formatCount(len(r.Workers), "worker")
+	if r.ToBalancer != "" {
+		return count + " moved to the balancer " + r.ToBalancer
+	}
+	return count + " updated"
+}
+
+// hasMovedFrom reports whether an unfinished rolling deployment has moved n out of a balancer.
+func (s *State) hasMovedFrom(n *Node, balancer string) bool {
+	return slices.ContainsFunc(s.rolls, func(r *Roll) bool {
+		return r.Balancer == balancer && r.ToBalancer == n.Config.Balancer && r.Worker(n.Route) != nil
+	})
 }
 
 type rollAction uint8
@@ -265,7 +279,7 @@ func (c *Command) skipsJudgement() bool {
 // hasRollBalancer reports whether c names the balancer of a rolling deployment.
 func (c *Command) hasRollBalancer() bool {
 	change := rollChangePayload.get(c)
-	return change != nil && change.roll.Balancer != ""
+	return change != nil && (change.roll.Balancer != "" || change.roll.ToBalancer != "")
 }
 
 // updateRoll stores r, which must be a copy, with the workers and the failure of the change.
@@ -327,6 +341,7 @@ var rollFields = fieldTable[Roll]{
 		sinceSchema(balancersSchema, fieldTable[Roll]{
 			newField("balancer", func(r *Roll) *string { return &r.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
 			newField("replaced_run", func(r *Roll) *int64 { return &r.replacedRun }, numberCodec[int64](), 0, nil),
+			newField("to_balancer", func(r *Roll) *string { return &r.ToBalancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
 		}),
 	}),
 }

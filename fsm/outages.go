@@ -75,7 +75,7 @@ func (o *Outage) concerns(n *Node) bool {
 // substitutes reports whether the virtual host v of n has the outage's application.
 func (s *State) substitutes(o *Outage, n *Node, v *VHost) bool {
 	status := v.contextStatus(o.Path)
-	return status != 0 && status <= o.Status && o.concerns(n) && s.overlaps(o, v.Aliases)
+	return status != 0 && status <= o.Status && (o.concerns(n) || s.hasMovedFrom(n, o.Balancer)) && s.overlaps(o, v.Aliases)
 }
 
 // isSubstitute reports whether n has the outage's application.

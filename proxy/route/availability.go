@@ -251,14 +251,19 @@ func (t *Table) matchGroup(f *Request, balancer string) (g *pathGroup, filter co
 }
 
 // listContexts returns the contexts of g that the filter admits and that belong to the chosen balancer,
-// if there is one. Undeployed contexts are omitted.
+// if there is one, or to its partners. Undeployed contexts are omitted.
 func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balancer) (list []Deployment) {
 	if g == nil {
 		return nil
 	}
+	var partners []string
+	if chosen != nil {
+		partners = s.table.partnersOf(chosen, g, filter)
+	}
 	for i := range g.hostGroups {
 		p := &g.hostGroups[i]
-		if !filter.admits(p) || chosen != nil && p.balancer != chosen {
+		isChosen := chosen == nil || p.balancer == chosen || slices.Contains(partners, p.balancer.Name)
+		if !isChosen || !filter.admits(p) {
 			continue
 		}
 		for j := range len(p.enabled) + len(p.notEnabled) {

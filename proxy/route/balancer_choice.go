@@ -80,6 +80,9 @@ func (t *Table) chooseAmongBalancers(e *selection, f *Request, g *pathGroup) boo
 			}
 		}
 	}
+	if best != balancerIneligible && best != balancerSticky {
+		e.addPartners(g)
+	}
 	return best != balancerIneligible
 }
 

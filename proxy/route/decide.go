@@ -326,6 +326,9 @@ func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
 	if e.table.trials.byPath != nil {
 		d.joinRoll(e, f)
 	}
+	if e.table.trials.moves != nil {
+		d.Balancer = e.balancerOf(d.Node)
+	}
 }
 
 func (d *Decision) respondLocally(why Reason, status int) { d.Why, d.Status = why, status }

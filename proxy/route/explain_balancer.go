@@ -27,6 +27,9 @@ func (tr *trace) addBalancer(e *selection) {
 		reason = "it has the session's worker"
 	}
 	tr.add("balancer", "%s, because %s; %s is also in %s", e.balancer.Name, reason, tr.group.path, textfmt.Some(slices.Compact(others), 3))
+	if partners := e.table.partnersOf(e.balancer, tr.group, &e.filter); partners != nil && e.filter.balancer == "" {
+		tr.add("balancer", "it shares its requests with %s, because a rolling deployment is moving workers between them", textfmt.Some(partners, 3))
+	}
 }
 
 // whyUnknown explains why the session's route belongs to no worker of the chosen balancer.

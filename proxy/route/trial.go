@@ -38,6 +38,7 @@ type trials struct {
 
 	byPath         map[string][]*trial // nil if there are none
 	ofWholeWorkers []*trial            // the rolls that restart workers
+	moves          []*fsm.Roll         // the rolls that change the balancer, including those that have stopped
 }
 
 func isSameSlice[T any](a, b []T) bool {
@@ -55,6 +56,9 @@ func (all *trials) update(s *fsm.State) {
 		all.add(x.Path, &trial{rollout: compileRollout(x, s.Schema()), id: x.ID, step: x.Step, isSplit: x.Percent() > 0 && x.Percent() < 100}, earlier)
 	}
 	for _, x := range s.Rolls() {
+		if x.ToBalancer != "" {
+			all.moves = append(all.moves, x)
+		}
 		isPending := func(w fsm.RollWorker) bool { return w.Stage == fsm.RollPending }
 		if x.Failure == "" {
 			all.add(x.Path, &trial{roll: x, id: x.Run, isSplit: slices.ContainsFunc(x.Workers, isPending)}, earlier)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/roll"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -64,6 +65,7 @@ sessions, --idle 0s moves the users instead of waiting for them.`,
 	f := c.Flags()
 	f.StringVar(&r.selector, "context", "", "the `APPLICATION`, such as /shop or shop.example/")
 	f.StringVar(&r.Balancer, "balancer", "", "balancer `NAME`, if several have the application")
+	f.StringVar(&r.ToBalancer, "to-balancer", "", "COMMAND moves each worker to the balancer `NAME`")
 	f.StringVar(&r.Domain, "domain", "", "only the workers of the domain `NAME`")
 	f.StringSliceVar(&r.Options.Workers, "worker", nil, "only the workers with these `NAMES`")
 	f.IntVar(&r.Parallel, "parallel", 1, "take up to `N` workers at a time")
@@ -86,12 +88,13 @@ sessions, --idle 0s moves the users instead of waiting for them.`,
 	c.MarkFlagsMutuallyExclusive("domain", "worker")
 	c.MarkFlagsMutuallyExclusive("abandon", "resume", "start-over")
 	c.MarkFlagsMutuallyExclusive("abandon", "dry-run")
+	c.MarkFlagsMutuallyExclusive("to-balancer", "only-context")
 	g.addClientFlags(c)
 	return c
 }
 
 func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
-	r.Application = appid.Parse(r.selector)
+	r.Application, r.ToBalancer = appid.Parse(r.selector), fsm.Lower(r.ToBalancer)
 	if !cmd.Flags().Changed("observe") {
 		r.Observe = 4 * r.Settle
 	}
@@ -109,6 +112,8 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 		return errors.New("--domain and --worker must not be empty")
 	case cmd.Flags().Changed("balancer") && r.Balancer == "":
 		return errors.New("--balancer must not be empty")
+	case cmd.Flags().Changed("to-balancer") && r.ToBalancer == "":
+		return errors.New("--to-balancer must not be empty")
 	}
 	for _, path := range r.Expendable {
 		if !strings.HasPrefix(path, "/") {
@@ -169,6 +174,9 @@ func (r *roller) run(ctx context.Context, in roll.Invocation) error {
 		return err
 	}
 	r.Printf("Deployed %s to %s in %s.", r.title(d), textfmt.Plural(result.Updated, "worker", "workers"), textfmt.Duration(time.Since(began)))
+	if d.ToBalancer != "" {
+		r.Printf("The workers are now in the balancer %s.", d.ToBalancer)
+	}
 	switch {
 	case r.SkipJudgement:
 		r.Printf("The new version was not judged (--skip-judgement).")

@@ -118,7 +118,7 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}, peers[target.Context]}
 		for _, d := range slices.Concat(s.groups...) {
 			switch o := a.obstaclesOf(d); {
-			case d.Node == target.Node || d.Balancer() != target.Balancer() || !isInService(o):
+			case d.Node == target.Node || !a.table.State().ShareBalancer(d.Node.Record(), target.Node.Record()) || !isInService(o):
 			case a.isNoWorse(d, target):
 				s.fit[d.Node.Route] = true
 			default:

@@ -17,7 +17,7 @@ type Invocation struct {
 }
 
 // DerivedFlags are the names of the flags that the advice derives from the Options.
-var DerivedFlags = []string{"context", "balancer", "domain", "worker", "only-context", "skip-judgement", "resume", "start-over"}
+var DerivedFlags = []string{"context", "balancer", "to-balancer", "domain", "worker", "only-context", "skip-judgement", "resume", "start-over"}
 
 // command returns a quorate command for the operator's cluster.
 func (d *Deployment) command(words ...string) textfmt.CommandLine {
@@ -27,7 +27,8 @@ func (d *Deployment) command(words ...string) textfmt.CommandLine {
 // rollCommand returns the operator's command, with the given flags instead of --resume or --start-over.
 func (d *Deployment) rollCommand(flags ...string) textfmt.CommandLine {
 	words := slices.Concat([]string{"workers", "roll", "--context", d.Application.String()}, flags, d.Invocation.Flags)
-	return d.command(words...).Flag("--balancer", d.Balancer).Flag("--domain", d.Domain).Flag("--worker", strings.Join(d.Workers, ",")).
+	return d.command(words...).Flag("--balancer", d.Balancer).Flag("--to-balancer", d.ToBalancer).
+		Flag("--domain", d.Domain).Flag("--worker", strings.Join(d.Workers, ",")).
 		Switch("--only-context", d.OnlyContext).Switch("--skip-judgement", d.SkipJudgement).Operands(d.Invocation.Script...).Separated()
 }
 
@@ -98,9 +99,9 @@ func (d *Deployment) offerRemedy(failure error) string {
 
 // advice describes the state of the workers after a failure, and how to continue or revert.
 func (d *Deployment) advice(failure error) (text string) {
-	if len(d.inStage(admin.RollPending)) == len(d.workers) {
+	if d.hasNoProgress() {
 		text = "Nothing was changed.\n" + d.offerRemedy(failure) + offer("To try again", d.rollCommand())
-		if errors.Is(failure, ErrRefused) && !d.OnlyContext {
+		if errors.Is(failure, ErrRefused) && !d.OnlyContext && d.ToBalancer == "" {
 			text += offer(ifNoRestart, d.rollCommand("--only-context"))
 		}
 		return text + d.offerOutage(failure, d.rollCommand())
@@ -114,7 +115,7 @@ func (d *Deployment) advice(failure error) (text string) {
 	if withdrawn := namesOf(d.withdrawn()); withdrawn != nil {
 		text += "Still drained: " + strings.Join(withdrawn, ", ") + ".\n"
 	}
-	return text + d.offerRemedy(failure) + d.offerResume(failure) + d.offerStartOver() + d.offerAbandon(d.isRecorded)
+	return text + d.offerRemedy(failure) + d.offerResume(failure) + d.offerMove(failure) + d.offerStartOver() + d.offerAbandon(d.isRecorded)
 }
 
 const ifNoRestart = "If your script does not restart the workers"

@@ -17,7 +17,7 @@ func (d *Deployment) selectBalancers(s *snapshot, rolls []admin.Roll, continues 
 	d.balancers, d.earlier = textfmt.NonEmpty(fsm.Lower(d.Balancer)), nil
 	selected, _ := d.selectFrom(s) // addWorkers reports an ambiguous site
 	if d.Balancer == "" {
-		d.balancers = balancersOf(selected)
+		d.balancers = d.withoutDestination(balancersOf(selected))
 	}
 	wanted := d.balancers
 	if continues && d.Balancer == "" && d.Domain == "" && d.Workers == nil {
@@ -52,6 +52,9 @@ func (d *Deployment) findRecords(s *snapshot, rolls []admin.Roll, balancers []st
 	isWanted := func(name string) bool { return slices.Contains(balancers, name) }
 	for _, r := range rolls {
 		known := recordedBalancers(s, r)
+		if r.ToBalancer != "" {
+			known = append(known, r.ToBalancer)
+		}
 		if len(balancers) > 0 && len(known) > 0 && !slices.ContainsFunc(known, isWanted) {
 			continue
 		}
@@ -100,7 +103,7 @@ func (d *Deployment) balancersWithApplication(s *snapshot) []string {
 
 // isInBalancer reports whether w, which is nil if it is not registered, can be in a balancer of the deployment.
 func (d *Deployment) isInBalancer(w *admin.Worker) bool {
-	return w == nil || len(d.balancers) == 0 || slices.Contains(d.balancers, w.Balancer)
+	return w == nil || len(d.balancers) == 0 || slices.Contains(d.balancers, d.homeOf(w))
 }
 
 func (d *Deployment) ambiguityError(balancers []string) error {

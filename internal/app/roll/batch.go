@@ -97,7 +97,7 @@ func (d *Deployment) drain(ctx context.Context, s *snapshot, w *worker, patient 
 		})
 		return d.changeIfPresent(ctx, w, Drain)
 	}
-	w.served = s.servicesOf(d.targetOf(w), accepts)
+	w.served, w.balancer = s.servicesOf(d.targetOf(w), accepts), s.byName[w.Route].Balancer
 	err := d.drainKeeping(ctx, s, w, Change{Patient: patient})
 	if err != nil {
 		err = fmt.Errorf("%s: %w", w.Route, err)
@@ -228,7 +228,7 @@ func (d *Deployment) finish(ctx context.Context, w *worker, deadline time.Time) 
 		if c := contextOf(r.byName[w.Route], d.path(), w.Alias); c != nil && c.Hold != nil && !d.OnlyContext {
 			note = d.Application.String() + " stays " + describeHold(c.Hold)
 		}
-		return d.findFault(r.snapshot, []*worker{w}), nil
+		return d.findFault(r.snapshot, []*worker{w}), d.checkBalancer(w, r.byName[w.Route])
 	})
 	if err != nil {
 		return err

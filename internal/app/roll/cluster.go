@@ -15,6 +15,7 @@ import (
 type Options struct {
 	Application appid.ID
 	Balancer    string   // required if several have the application, unless the other options select one
+	ToBalancer  string   // if set, the command moves each worker to this balancer
 	Domain      string   // if set, only the workers of this domain take part
 	Workers     []string // if set, only these take part
 	Parallel    int

@@ -26,6 +26,7 @@ type Deployment struct {
 	earlier    *admin.Roll // the record that this run replaces, or nil
 	workers    map[string]*worker
 	balancers  []string          // those whose workers take part; see selectBalancers
+	source     string            // the balancer that the workers leave for ToBalancer, or ""
 	hosts      map[string]bool   // see isOfSameSite
 	shortage   string            // the result of findShortage at the last poll
 	verdict    admin.RollVerdict // the latest judgement
@@ -44,6 +45,13 @@ func (d *Deployment) Preview(ctx context.Context) ([]string, error) {
 	s, err := d.plan(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if d.ToBalancer != "" {
+		q := d.startRequest()
+		q.Run, q.DryRun = 1, true
+		if err := d.Cluster.StartRoll(ctx, q); err != nil {
+			return nil, err
+		}
 	}
 	queue, expectsMore := d.queue(s), len(d.drainedAfterHarm()) > 0
 	for _, w := range queue {

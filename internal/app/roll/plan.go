@@ -22,6 +22,8 @@ type worker struct {
 	reason string    // of the drain or hold that the deployment has set on it, or "" if there is none
 	began  time.Time // when it was drained
 	served []service // the applications that accepted new sessions on it before that
+
+	balancer string // its balancer before that, or "" if an earlier run has drained it
 }
 
 func namesOf(workers []*worker) (names []string) {

@@ -56,6 +56,9 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 	if err := d.selectBalancers(s, list.Rolls, d.takesOver()); err != nil {
 		return err
 	}
+	if err := d.planMove(); err != nil {
+		return err
+	}
 	next, wasOnlyContext := d.loadMarkers(s, holds)
 	if d.earlier != nil {
 		d.loadHolds(holds)
@@ -71,6 +74,8 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 		return refuse(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(withdrawn, ", ")))
 	case !d.takesOver() && isActive:
 		return refuse(fmt.Errorf("another run is in progress, or was interrupted: %s", d.earlier.Progress()))
+	case !d.takesOver() && d.earlier != nil && d.earlier.ToBalancer != "": // this run would miss the moved workers
+		return refuse(fmt.Errorf("another run is unfinished: %s", d.earlier.Progress()))
 	case !d.takesOver():
 		return nil
 	case (d.earlier != nil || withdrawn != nil) && d.OnlyContext != wasOnlyContext:
@@ -136,7 +141,7 @@ func (d *Deployment) wasReleased() bool {
 // resumeRecord takes over the selection and the other workers of the recorded run.
 func (d *Deployment) resumeRecord(s *snapshot) {
 	r := d.earlier
-	isSameVersion := !d.StartOver && r.Artifacts == d.Artifacts
+	isSameVersion := !d.StartOver && r.Artifacts == d.Artifacts && r.ToBalancer == d.ToBalancer
 	// A worker that was drained after harm returns as it is, unless the command could repair it.
 	for _, w := range d.inStage(admin.RollUpdated) {
 		if !isSameVersion || r.Script != d.Script || d.findFault(s, []*worker{w}) != "" {
@@ -160,7 +165,7 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 		case x == nil:
 			d.Output.Printf("Warning: %s is not registered, so it is left out. It may not have the new version.", w.Route)
 		default:
-			if w.Stage == admin.RollUpdated && !d.StartOver {
+			if w.Stage == admin.RollUpdated && !d.StartOver && r.Artifacts != d.Artifacts {
 				d.Output.Printf("%s is updated again, because the files that the command names have changed.", w.Route)
 			}
 			d.workers[w.Route] = d.newWorker(x, admin.RollPending)
@@ -224,12 +229,16 @@ func (d *Deployment) startRecord(ctx context.Context) error {
 		}
 		return nil
 	}
+	return d.Cluster.StartRoll(ctx, d.startRequest())
+}
+
+func (d *Deployment) startRequest() admin.RollStartRequest {
 	q := admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: d.key(), Script: d.Script, Artifacts: d.Artifacts, OnlyContext: d.OnlyContext, Domain: d.Domain,
-		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement}, Workers: recordsOf(d.all())}
+		Explicit: d.Workers != nil, SkipJudgement: d.SkipJudgement, Balancer: d.source, ToBalancer: d.ToBalancer}, Workers: recordsOf(d.all())}
 	if d.earlier != nil {
 		q.Replaces = d.earlier.Run
 	}
-	return d.Cluster.StartRoll(ctx, q)
+	return q
 }
 
 // setStage changes the stage of workers, and stores it.
@@ -243,12 +252,18 @@ func (d *Deployment) setStage(ctx context.Context, stage string, workers ...*wor
 	return d.Cluster.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: d.key(), Workers: recordsOf(workers)})
 }
 
+// hasNoProgress reports whether there is nothing to resume. Workers that an earlier run has moved need the record.
+func (d *Deployment) hasNoProgress() bool {
+	continuesMove := d.source != "" && d.earlier != nil
+	return len(d.inStage(admin.RollPending)) == len(d.workers) && !continuesMove
+}
+
 // endRecord deletes the record, or stores why the deployment has stopped if there is something to resume.
 func (d *Deployment) endRecord(ctx context.Context, failure error) error {
 	switch {
 	case !d.isRecorded:
 		return nil
-	case failure == nil || len(d.inStage(admin.RollPending)) == len(d.workers):
+	case failure == nil || d.hasNoProgress():
 		return d.Cluster.EndRoll(ctx, admin.RollEndRequest{RollKey: d.key()})
 	}
 	firstLine, _, _ := strings.Cut(failure.Error(), "\n")
@@ -286,6 +301,9 @@ func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, advice st
 	d.isRecorded, d.Application, d.run, d.OnlyContext = true, d.earlier.ID(), d.earlier.Run, d.earlier.OnlyContext
 	d.loadHolds(holds)
 	d.releaseUntouched(ctx)
+	if d.earlier.ToBalancer != "" {
+		d.Output.Printf("Warning: the workers stay where they are, and only one of the balancers %s and %s receives new sessions.", d.earlier.Balancer, d.earlier.ToBalancer)
+	}
 	advice = offer("The next roll updates them first. To release them as they are", d.releaseCommands()...)
 	return namesOf(d.withdrawn()), advice, d.endRecord(ctx, nil)
 }

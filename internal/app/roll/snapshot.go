@@ -13,10 +13,11 @@ import (
 type snapshot struct {
 	admin.Workers
 	byName map[string]*admin.Worker
+	homeOf func(*admin.Worker) string // see Deployment.homeOf
 }
 
 func newSnapshot(list admin.Workers) *snapshot {
-	s := &snapshot{list, map[string]*admin.Worker{}}
+	s := &snapshot{list, map[string]*admin.Worker{}, func(w *admin.Worker) string { return w.Balancer }}
 	for i := range list.Workers {
 		if w := &list.Workers[i]; !w.Provisional {
 			s.byName[w.Route] = w
@@ -73,17 +74,18 @@ func serves(w *admin.Worker, c *admin.Context) bool {
 type service struct {
 	admin.Context
 	balancer string
-	onlyOn   string // the worker, if it has no other application at that path
+	worker   string
+	isAlone  bool // the worker has no other application at that path
 }
 
 func (x *service) String() string { return x.Host + x.Path }
 
 // on returns the context of w that serves the same requests as x, or nil.
 func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
-	if w == nil || w.Balancer != x.balancer {
+	if w == nil || (w.Route != x.worker && s.homeOf(w) != x.balancer) {
 		return nil
 	}
-	if w.Route == x.onlyOn && len(deploymentsAt(x.Path, w)) == 1 { // the update may have changed its aliases
+	if w.Route == x.worker && x.isAlone && len(deploymentsAt(x.Path, w)) == 1 { // the update may have changed its aliases
 		return contextOf(w, x.Path, "")
 	}
 	hosts := fsm.DistinctAliases(x.Aliases, "")
@@ -118,11 +120,7 @@ func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Con
 	}
 	for i := range w.Contexts {
 		if c := &w.Contexts[i]; (t.Context == "" || c == contextOf(w, t.Context, t.Alias)) && isCounted(w, c) {
-			x := service{Context: *c, balancer: w.Balancer}
-			if len(deploymentsAt(c.Path, w)) == 1 {
-				x.onlyOn = w.Route
-			}
-			list = append(list, x)
+			list = append(list, service{Context: *c, balancer: s.homeOf(w), worker: w.Route, isAlone: len(deploymentsAt(c.Path, w)) == 1})
 		}
 	}
 	return list

@@ -42,7 +42,9 @@ type report struct {
 
 func (d *Deployment) snapshot(ctx context.Context) (*snapshot, error) {
 	list, err := d.Cluster.Workers(ctx)
-	return newSnapshot(list), err
+	s := newSnapshot(list)
+	s.homeOf = d.homeOf
+	return s, err
 }
 
 var errTakenOver = errors.New("another command has taken over or ended the deployment")

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/stateview"
@@ -36,6 +37,7 @@ func (s *Server) openAdmin() error {
 		UnservedWithout:  s.workers.unservedWithout,
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
+		CheckMove:        clusterstatus.CheckMove,
 		Shields:          s.shields,
 		Responds:         s.proxy.Responds,
 		Failed:           s.workers.failedFor,

@@ -25,7 +25,7 @@ func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 		RollKey: admin.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
 		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
 	}}
-	out.Balancer = r.Balancer
+	out.Balancer, out.ToBalancer = r.Balancer, r.ToBalancer
 	if names := s.BalancersOf(r); r.Balancer == "" && len(names) == 1 { // the record has none before schema version 8
 		out.Balancer = names[0]
 	}

@@ -1,0 +1,138 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// CheckMove returns why the workers of r cannot move to r.ToBalancer without an effect on their clients, or "".
+// The state must contain r.
+func CheckMove(s *fsm.State, r *fsm.Roll) string {
+	if why := checkDestination(s, r); why != "" {
+		return why
+	}
+	var moves []fsm.Command
+	for _, w := range r.Workers {
+		n := s.Node(w.Route)
+		if n == nil || n.Removed != 0 || n.Config.Balancer == r.ToBalancer {
+			continue
+		}
+		if why := checkMovingWorker(s, r, n); why != "" {
+			return why
+		}
+		config := n.Config
+		config.Balancer = r.ToBalancer
+		move := fsm.Command{Op: fsm.OpConfig, Route: n.Route, Config: &config}
+		if config.Fixed {
+			move.Origin = fsm.FromOperator
+		}
+		moves = append(moves, move)
+	}
+	remains := map[receiver]bool{}
+	for _, x := range receiversIn(s.PreviewAll(moves)) {
+		remains[x] = true
+	}
+	for _, x := range receiversIn(s) {
+		if !remains[x] {
+			return fmt.Sprintf("%s would no longer receive the requests for %s; first remove the rule that sends them to its balancer, "+
+				"or give any other balancer with that application its own site or rule", x.worker, x.application)
+		}
+	}
+	return ""
+}
+
+// checkDestination returns why the destination of r is in use for something else, or "".
+func checkDestination(s *fsm.State, r *fsm.Roll) string {
+	if slices.ContainsFunc(s.Settings().Rules, func(x fsm.Rule) bool { return fsm.Lower(x.Balancer) == r.ToBalancer }) {
+		return "a rule selects that balancer; choose another one, or remove the rule until the workers have moved"
+	}
+	for _, n := range s.Nodes() {
+		if n.Removed == 0 && n.Config.Balancer == r.ToBalancer && r.Worker(n.Route) == nil && sharesPath(s, r, n) {
+			return fmt.Sprintf("its worker %s has one of their context paths, and could receive their requests; choose another balancer, "+
+				"or list %[1]s together with the other workers in --worker", n.Route)
+		}
+	}
+	return ""
+}
+
+// sharesPath reports whether n has a context path of a worker of r.
+func sharesPath(s *fsm.State, r *fsm.Roll, n *fsm.Node) bool {
+	for _, w := range r.Workers {
+		member := s.Node(w.Route)
+		isShared := func(c fsm.Context) bool { return member != nil && member.Context("", c.Path) != nil }
+		if slices.ContainsFunc(n.VHosts, func(v fsm.VHost) bool { return slices.ContainsFunc(v.Contexts, isShared) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkMovingWorker describes a record or setting that applies to n only in its present balancer, or returns "".
+func checkMovingWorker(s *fsm.State, r *fsm.Roll, n *fsm.Node) string {
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			if why := cmp.Or(checkVersion(s, n, &v, &c), checkSettings(s, r, &v, c.Path)); why != "" {
+				return why
+			}
+		}
+	}
+	return ""
+}
+
+func checkVersion(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) string {
+	switch {
+	case s.RolloutOn(n, v.Aliases, c.Path) != nil:
+		return fmt.Sprintf("%s would leave the rollout of %s; first end that with `quorate rollout finish`", n.Route, c.Path)
+	case c.Hold.IsByRollout():
+		return fmt.Sprintf("%s has the version of %s that lost a rollout, which could return to service; stop it, or select the other workers with --domain or --worker", n.Route, c.Path)
+	}
+	return ""
+}
+
+func checkSettings(s *fsm.State, r *fsm.Roll, v *fsm.VHost, p fsm.Path) string {
+	itemsFor := func(balancer string) (items []fsm.Application) {
+		for i := range s.MatchingApplications(p, v.Aliases, balancer) {
+			if item := s.Settings().Applications[i]; item.Balancer != "" {
+				items = append(items, item)
+			}
+		}
+		return items
+	}
+	switch items := itemsFor(r.Balancer); {
+	case slices.ContainsFunc(items, func(a fsm.Application) bool { return a.MinWorkers > 0 }):
+		return fmt.Sprintf("min_workers of %s counts only the balancer %s; first remove min_workers or balancer from that item of shared.applications", p, r.Balancer)
+	case items != nil && itemsFor(r.ToBalancer) == nil:
+		return fmt.Sprintf("settings of %s apply only to the balancer %s; first copy that item of shared.applications for %s", p, r.Balancer, r.ToBalancer)
+	}
+	return ""
+}
+
+// A receiver is a worker that new sessions of an application can reach. An empty host stands for any.
+type receiver struct {
+	worker      string
+	application appid.ID
+}
+
+func receiversIn(s *fsm.State) (list []receiver) {
+	// Without an available worker, every sample request fails, and lists the contexts that it matches.
+	for _, u := range proxy.TableOf(s).Unserved(func(route.Deployment) bool { return false }) {
+		for _, d := range u.Deployments {
+			if u.Misrouted || !d.Enabled {
+				continue
+			}
+			for _, host := range u.Hosts {
+				if appid.IsSiteName(host) {
+					list = append(list, receiver{d.Node.Route, appid.ID{Host: host, Path: d.Context.Path}})
+				}
+			}
+			list = append(list, receiver{d.Node.Route, appid.ID{Path: d.Context.Path}})
+		}
+	}
+	return list
+}
