@@ -348,9 +348,10 @@ type Shared struct {
 	Affinity              Affinity            `key:"affinity" doc:"Sticky sessions. Unless noted otherwise, auto uses the value that the workers register"`
 	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Maximum number of retries per request if upstream.retry.max is auto. auto: the workers' Maxattempts setting"`
 	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits for an available worker, in whole seconds. auto: the workers' WaitWorker setting"`
-	Zones                 []Zone              `key:"zones" also:"datacenters|sites" doc:"Data centers or availability zones. New sessions stay in the zone of their replica, and voters are spread over the zones"`
+	Zones                 []Zone              `key:"zones" also:"datacenters" doc:"Data centers or availability zones. New sessions stay in the zone of their replica, and voters are spread over the zones"`
 	FloatingIPs           []string            `key:"floating_ips" also:"virtual_ips|vips|floating_ip" doc:"IP addresses that the cluster keeps on one healthy replica each. Requires Linux and one layer-2 network"`
 	ACME                  SharedACME          `key:"acme" doc:"Automatic certificates from an ACME certificate authority (CA), such as Let's Encrypt"`
+	Sites                 []Site              `key:"sites" also:"vhosts|virtual_hosts" brief:"yes" doc:"Host names and paths that belong to one balancer. Their requests reach only that balancer, and other requests do not reach it"`
 	Rules                 []Rule              `key:"rules" brief:"yes" doc:"Routing, access control and header rules, evaluated in order. Each setting is taken from the first matching rule that defines it"`
 	Applications          []Application       `key:"applications" also:"apps|contexts" brief:"yes" doc:"Settings of individual applications. If several items match a context, the most specific one applies"`
 	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`

@@ -24,6 +24,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkTraffic()
 	l.checkFileSettings()
 	l.checkUpstream()
+	l.checkSites()
 	l.checkRules()
 	l.checkApplications()
 	l.checkWorkers()

@@ -79,6 +79,7 @@ shared:                           # the same on all replicas: held in the log. R
   workers: []
   applications: []
   zones: []
+  sites: []
   floating_ips: []
   acme: {hosts: [], email: "", accept_terms: false, directory: auto, profile: "", challenges: auto, eab_key_id: ""}
 

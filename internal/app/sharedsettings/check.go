@@ -1,6 +1,7 @@
 package sharedsettings
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,11 +24,11 @@ func (c *body) check(prune bool) error {
 	if err := c.checkRules(); err != nil {
 		return err
 	}
-	limits := c.Shared.Limits
+	known := c.Shared
 	if !prune {
-		limits = c.Over(config.Shared{}).Limits
+		known = c.Over(config.Shared{})
 	}
-	return checkWorkerLimits(c.Config, limits)
+	return cmp.Or(checkSiteBalancers(c.Config, known), checkWorkerLimits(c.Config, known.Limits))
 }
 
 // Check implements admin.SettingsVersions.Check.

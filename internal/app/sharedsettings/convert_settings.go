@@ -58,6 +58,9 @@ func FromConfig(h config.Shared, voters int) *fsm.Settings {
 	for _, a := range h.Applications {
 		s.Applications = append(s.Applications, applicationInLog(a))
 	}
+	for _, site := range h.Sites {
+		s.Sites = append(s.Sites, fsm.Site{Hosts: site.Hosts, Path: site.Path, Balancer: site.Balancer})
+	}
 	for _, z := range h.Zones {
 		s.Zones = append(s.Zones, fsm.Zone{Name: z.Name, Networks: networksInLog(z.Networks)})
 	}
@@ -104,6 +107,9 @@ func ToConfig(s *fsm.Settings) config.Shared {
 	}
 	for _, a := range s.Applications {
 		h.Applications = append(h.Applications, applicationInFile(a))
+	}
+	for _, site := range s.Sites {
+		h.Sites = append(h.Sites, config.Site{Hosts: site.Hosts, Path: site.Path, Balancer: site.Balancer})
 	}
 	for _, z := range s.Zones {
 		h.Zones = append(h.Zones, config.Zone{Name: z.Name, Networks: networksInFile(z.Networks)})

@@ -21,7 +21,7 @@ import (
 
 // CheckShared returns an error if a new cluster would reject the shared section.
 func CheckShared(c *config.Config) error {
-	if err := cmp.Or(checkRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
+	if err := cmp.Or(checkSiteBalancers(c, c.Shared), checkRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
 		return err
 	}
 	form := formCommand(c, len(c.Shared.Rules))

@@ -32,6 +32,9 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 	}
 	held := ToConfig(now)
 	want := conf.Over(held)
+	if err := checkSiteBalancers(conf.Config, want); err != nil {
+		return nil, nil, InvalidKeyError(err)
+	}
 	if !want.Voters.Given || standalone {
 		want.Voters = held.Voters
 	}

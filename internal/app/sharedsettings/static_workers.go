@@ -40,7 +40,7 @@ func RegistrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
 		Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10, Sticky: true, PathParam: "jsessionid", MaxAttempts: 1,
 	}}}
 	if was != nil {
-		for _, v := range was.VHosts {
+		for _, v := range was.AsRegistered().VHosts {
 			var gone []fsm.Path
 			for _, c := range v.Contexts {
 				if !slices.Equal(v.Aliases, hosts) || !slices.Contains(paths, c.Path) {
@@ -72,7 +72,7 @@ func StaticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]confi
 		}
 		w := config.Worker{Name: string(n.Route), URL: c.URL(), Balancer: c.Balancer, Domain: c.Domain, Zone: c.Zone, Load: n.Load,
 			SessionCookie: c.Cookie, ResponseTimeout: time.Duration(c.Timeout) * time.Millisecond}
-		for _, v := range n.VHosts {
+		for _, v := range n.AsRegistered().VHosts {
 			for _, k := range v.Contexts {
 				w.Contexts = append(w.Contexts, string(k.Path))
 			}
