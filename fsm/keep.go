@@ -40,7 +40,7 @@ func (t applier) checkKeep(n *Node) string {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
 		}
-		hosts := t.hostsToKeep(n, t.claimedAliases(n, v.Aliases))
+		isSameSite := t.siteMatcher(n, v.Aliases)
 		for _, c := range v.Contexts {
 			// Taking a context that already accepts no new sessions costs nothing.
 			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
@@ -55,7 +55,7 @@ func (t applier) checkKeep(n *Node) string {
 			}
 			left := 0
 			for i := 0; i < len(others) && left < t.c.keep(); i++ {
-				if t.acceptsSessionsFor(others[i], c.Path, hosts) {
+				if t.acceptsSessionsFor(others[i], c.Path, isSameSite) {
 					left++
 				}
 			}
@@ -71,6 +71,20 @@ func (t applier) checkKeep(n *Node) string {
 // deployment moved one of them. Only then can one replace the other.
 func (s *State) ShareBalancer(a, b *Node) bool {
 	return a.Config.Balancer == b.Config.Balancer || s.hasMovedFrom(a, b.Config.Balancer) || s.hasMovedFrom(b, a.Config.Balancer)
+}
+
+// siteMatcher returns a function that reports whether a virtual host of another worker serves the same site
+// as that of n with the given aliases. A declared site depends neither on guesses nor on shared.use_alias.
+func (s *State) siteMatcher(n *Node, aliases []string) func(*Node, *VHost) bool {
+	if s.hasSites(n.Config.Balancer) {
+		return func(other *Node, v *VHost) bool {
+			return other.Config.Balancer == n.Config.Balancer && slices.Equal(v.Aliases, aliases)
+		}
+	}
+	hosts := s.hostsToKeep(n, s.claimedAliases(n, aliases))
+	return func(_ *Node, v *VHost) bool {
+		return s.Settings().UseAlias == "false" || slices.Contains(v.Aliases, "*") || slices.Contains(hosts, "*") || shareAlias(v.Aliases, hosts)
+	}
 }
 
 // hostsToKeep returns the aliases of a virtual host of n, one of which a substitute must have. A numbered
@@ -119,11 +133,10 @@ func (s *State) nodesExcept(list []JVMRoute) []*Node {
 	})
 }
 
-// acceptsSessionsFor reports whether n accepts new sessions at p for a host with one of the aliases.
-func (s *State) acceptsSessionsFor(n *Node, p Path, aliases []string) bool {
+// acceptsSessionsFor reports whether n accepts new sessions at p for a site; see siteMatcher.
+func (s *State) acceptsSessionsFor(n *Node, p Path, isSameSite func(*Node, *VHost) bool) bool {
 	return n.Load >= 0 && slices.ContainsFunc(n.VHosts, func(v VHost) bool {
 		at, ok := v.find(p)
-		return ok && n.Effective(&v.Contexts[at]) == EffEnabled && !s.Withholds(n, v.Aliases, p) &&
-			(s.Settings().UseAlias == "false" || slices.Contains(v.Aliases, "*") || slices.Contains(aliases, "*") || shareAlias(v.Aliases, aliases))
+		return ok && n.Effective(&v.Contexts[at]) == EffEnabled && !s.Withholds(n, v.Aliases, p) && isSameSite(n, &v)
 	})
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // workerCommands registers a worker with a load factor, and with contexts on one virtual host.
 func workerCommands(route JVMRoute, balancer, alias string, load int, paths ...Path) []Command {
@@ -147,5 +150,22 @@ func TestMoveRequiresSchema8(t *testing.T) {
 	start := (&Roll{Path: "/shop", Run: 1, ToBalancer: "shop"}).StartCommand(0)
 	if raisedState(t, 7).NotYet(&start) == "" {
 		t.Error("schema version 7 accepts a move")
+	}
+}
+
+func TestKeepSeparatesDeclaredSitesWhateverUseAliasIs(t *testing.T) {
+	for _, useAlias := range []string{"auto", "true", "false"} {
+		settings := DefaultSettings()
+		settings.UseAlias = useAlias
+		settings.Sites = []Site{{Hosts: []string{"a.example"}, Path: "/", Balancer: "team"}, {Hosts: []string{"b.example"}, Path: "/", Balancer: "team"}}
+		s := mustAccept(t, raisedState(t, 8), slices.Concat([]Command{{Op: OpSettings, Settings: &settings}},
+			workerCommands("w1", "team", "localhost", 100, "/shop"),
+			workerCommands("w2", "team", "a.example", 100, "/shop"),
+			workerCommands("w2", "team", "b.example", 100, "/other"))...)
+		for host, want := range map[string]string{"a.example": "", "b.example": "b.example/shop would have 0 available workers, and must keep 1"} {
+			if _, got := try(t, s, Command{Op: OpDrain, Route: "w1", Alias: host, Context: "/shop", Load: 1}); got != want {
+				t.Errorf("use_alias %s, %s: got %q, want %q", useAlias, host, got, want)
+			}
+		}
 	}
 }

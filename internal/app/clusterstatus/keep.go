@@ -174,7 +174,8 @@ func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][][]
 	for d := range t.Deployments() {
 		for _, target := range idle[d.Context.Path] {
 			isShared := func(host string) bool { return slices.Contains(target.Hosts(), host) }
-			if ignoresHosts(t) || d.Hosts() == nil || target.Hosts() == nil || slices.ContainsFunc(d.Hosts(), isShared) {
+			mergesSites := ignoresHosts(t) && len(t.State().SitesOf(target.Balancer())) == 0
+			if mergesSites || d.Hosts() == nil || target.Hosts() == nil || slices.ContainsFunc(d.Hosts(), isShared) {
 				peers[target.Context][0] = append(peers[target.Context][0], d)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // CheckMove returns why the workers of r cannot move to r.ToBalancer without an effect on their clients, or "".
 // The state must contain r.
 func CheckMove(s *fsm.State, r *fsm.Roll) string {
-	if why := checkDestination(s, r); why != "" {
+	if why := checkBalancers(s, r); why != "" {
 		return why
 	}
 	var moves []fsm.Command
@@ -47,8 +47,14 @@ func CheckMove(s *fsm.State, r *fsm.Roll) string {
 	return ""
 }
 
-// checkDestination returns why the destination of r is in use for something else, or "".
-func checkDestination(s *fsm.State, r *fsm.Roll) string {
+// checkBalancers returns why the two balancers of r cannot share requests, or "".
+func checkBalancers(s *fsm.State, r *fsm.Roll) string {
+	for _, name := range []string{r.ToBalancer, r.Balancer} {
+		if sites := s.SitesOf(name); len(sites) > 0 {
+			return fmt.Sprintf("the balancer %s has the site %s, so it shares no requests with another one; move workers before you declare "+
+				"the sites of either balancer, or start new workers in %s and change shared.sites", name, sites[0].Hosts[0]+sites[0].Path, r.ToBalancer)
+		}
+	}
 	if slices.ContainsFunc(s.Settings().Rules, func(x fsm.Rule) bool { return fsm.Lower(x.Balancer) == r.ToBalancer }) {
 		return "a rule selects that balancer; choose another one, or remove the rule until the workers have moved"
 	}

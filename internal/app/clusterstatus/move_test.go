@@ -19,6 +19,10 @@ func (s scenario) move(workers ...fsm.JVMRoute) scenario {
 	return s.then(r.StartCommand(0))
 }
 
+func (s scenario) withSite(host, balancer string) scenario {
+	return s.settings(func(x *fsm.Settings) { x.Sites = []fsm.Site{{Hosts: []string{host}, Path: "/", Balancer: balancer}} })
+}
+
 func TestMoveIsRefusedIfItAffectsClients(t *testing.T) {
 	two := blueAndGreen("/")
 	staging := two.worker("s1", "staging", "a.example", "/")
@@ -44,6 +48,9 @@ func TestMoveIsRefusedIfItAffectsClients(t *testing.T) {
 		"min_workers for the source":  {items(fsm.Application{Context: "/", Balancer: "prod", MinWorkers: 2}), "min_workers of /"},
 		"settings for the source":     {items(fsm.Application{Context: "/", Balancer: "prod"}), "apply only to the balancer prod"},
 		"settings for both":           {items(fsm.Application{Context: "/", Balancer: "prod"}, fsm.Application{Context: "/", Balancer: "shop"}), ""},
+		"staging has a site":          {staging.withSite("staging.example", "staging"), ""},
+		"the source has a site":       {two.withSite("a.example", "prod"), "prod has the site a.example/"},
+		"the destination has a site":  {two.withSite("b.example", "shop"), "shop has the site b.example/"},
 		"a rollout":                   {two.rollOut(t, "/"), "would leave the rollout"},
 		"a losing version":            {two.rollOut(t, "/", fsm.RolloutRollBack, fsm.RolloutFinish), "green has the version of / that lost"},
 	} {
@@ -70,6 +77,8 @@ func TestOnlyMovedWorkersShareRequestsAndCountForKeep(t *testing.T) {
 		"a session":          {moving, "JSESSIONID=1.w2", "shop/w2", true},
 		"failover to shop":   {moving.down("w1"), "JSESSIONID=1.w1", "shop/w2", true},
 		"failover from shop": {moving.down("w2"), "JSESSIONID=1.w2", "prod/w1", false},
+		"declared halfway":   {moving.withSite("a.example", "shop"), "JSESSIONID=1.w1", "shop/w2", true},
+		"another site":       {moving.withSite("b.example", "shop"), "JSESSIONID=1.w2", "prod/w1", false},
 		"a rule":             {moving.rules(fsm.Rule{Action: "route", Balancer: "prod"}), "", "prod/w1", false},
 	} {
 		in := inputOf(c.state(t))
