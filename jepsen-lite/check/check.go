@@ -66,6 +66,7 @@ var Checks = []Check{
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
 	{"sites", "a request for a stopped or moving site never reaches another site, a rollout affects only its own site and balancer, a site keeps its cookie name, and a losing version gets no new sessions", checkSites},
+	{"declared-sites", "the requests of a declared site reach only its balancer, and no others do, whatever the aliases, sessions and faults", checkDeclaredSites},
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},
 	{"bad-versions", "a command that deploys a bad version never exits with 0, and updates no further worker", checkBadVersions},

@@ -179,6 +179,7 @@ func registrationOf(n *fsm.Node, status func(*fsm.Context) fmt.Stringer) *histor
 		return nil
 	}
 	r := &history.Registration{Address: fmt.Sprintf("%s:%d", n.Config.Host, n.Config.Port), Load: n.Load}
+	n = n.AsRegistered()
 	for i := range n.VHosts {
 		for k := range n.VHosts[i].Contexts {
 			c := &n.VHosts[i].Contexts[k]

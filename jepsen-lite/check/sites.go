@@ -40,3 +40,19 @@ func checkSites(f *analysis) Verdict {
 	}
 	return newVerdict(checked, "requests for a site that was stopped, moved or rolled out", findings).orLeftOut("no site was stopped, moved or rolled out")
 }
+
+// checkDeclaredSites verifies that no request has crossed between declared sites. No fault is an excuse.
+func checkDeclaredSites(f *analysis) Verdict {
+	checked := 0
+	var findings []string
+	for o := range f.operationsOf(history.DeclaredSite) {
+		if o.Worker == "" {
+			continue
+		}
+		checked++
+		if !slices.Contains(strings.Fields(o.Want), o.Worker) {
+			findings = append(findings, fmt.Sprintf("%s of another site received %s", o.Worker, o))
+		}
+	}
+	return newVerdict(checked, "responses to requests that could cross between sites", findings).orLeftOut("no declared site was served")
+}

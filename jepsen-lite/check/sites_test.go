@@ -50,3 +50,20 @@ func TestMovingSiteMustReachNoOtherSite(t *testing.T) {
 		x.run(t, checkSites)
 	}
 }
+
+func TestRequestMustNotCrossBetweenDeclaredSites(t *testing.T) {
+	servedBy := func(workers ...string) func(*runBuilder) {
+		return func(s *runBuilder) {
+			for _, w := range workers {
+				s.add(history.Operation{Kind: history.DeclaredSite, Who: "visitor", Via: "lb1", Worker: w, Want: "kiosk1 mall1"})
+			}
+		}
+	}
+	for _, x := range []checkerCase{
+		{"served or refused", "", servedBy("mall1", "", "kiosk1"), nil},
+		{"forwarded to another site", "impostor1 of another site received", servedBy("impostor1"), nil},
+	} {
+		x.run(t, checkDeclaredSites)
+	}
+	expectOnEmptyRun(t, checkDeclaredSites, LeftOut)
+}

@@ -81,6 +81,9 @@ const (
 	// MovingSite is a request to the replica o.Via for a site whose only worker, o.Want, is changing its
 	// address. o.Worker is the worker that responded, and must be o.Want or empty.
 	MovingSite Kind = "moving site"
+	// DeclaredSite is a request to the replica o.Via that a declaration confines to the space-separated
+	// workers in o.Want. o.Worker is the worker that responded, and must be one of them or empty.
+	DeclaredSite Kind = "declared site"
 	// RunningSite is a request to the replica o.Via for a site that must be served.
 	// o.Worker is the worker that responded, and must be among the space-separated names in o.Want.
 	RunningSite Kind = "running site"
@@ -221,7 +224,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

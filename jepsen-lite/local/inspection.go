@@ -96,7 +96,7 @@ func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
 		add(workload.Probe{Who: "visitor-of-" + w.machineName(), Host: w.machineName(), Path: w.spec.App + "/", Want: []string{w.Name}})
 	}
 	for _, x := range append([]feature.Probe{{Path: shop.app + "/"}}, l.operator.settings.Probes...) {
-		p := workload.Probe{Who: x.Who, Path: x.Path, Cookie: x.Cookie}
+		p := workload.Probe{Who: x.Who, Host: x.Host, Path: x.Path, Cookie: x.Cookie}
 		switch names := workersOf(shop); {
 		case x.Status != 0:
 			p.Want = []string{strconv.Itoa(x.Status)}

@@ -71,6 +71,7 @@ type localRunner struct {
 
 	// Only the nemesis goroutine accesses the next two fields after the start.
 	workers []*worker // the workers of feature.Shop in the default balancer, which most faults target
+	tenants []*worker // see feature.Tenants
 	others  []*worker // the remaining workers, except for the deployers
 
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
@@ -107,9 +108,9 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Zones })
 	}
 	var set []string
-	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge`
+	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge` and `sites`
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return name == feature.Tracing || name == feature.ExpectedFailures
+			return name == feature.Tracing || name == feature.ExpectedFailures || name == feature.DeclaredSites
 		})
 	} else if slices.Contains(l.features, feature.Tracing) {
 		collector, err := localcluster.StartCollector()
@@ -178,7 +179,7 @@ func (l *localRunner) runWorkloadAndFaults(ctx context.Context) error {
 		return err
 	}
 	l.workload.Stop()
-	l.recordBeliefs(ctx, l.registeringWorkers())
+	l.recordBeliefs(ctx, slices.Concat(l.registeringWorkers(), l.tenants))
 	l.measureSlots(ctx)
 	return nil
 }
@@ -213,11 +214,17 @@ func (l *localRunner) startCluster(ctx context.Context) error {
 	if err := l.startWorkers(ctx, others, &l.others); err != nil {
 		return err
 	}
-	return l.setUpOperator(ctx)
+	if err := l.setUpOperator(ctx); err != nil {
+		return err
+	}
+	if l.features.Has(feature.DeclaredSites) {
+		return l.startWorkers(ctx, feature.Tenants, &l.tenants)
+	}
+	return nil
 }
 
 func (l *localRunner) killWorkers() {
-	for _, w := range l.allWorkers() {
+	for _, w := range slices.Concat(l.allWorkers(), l.tenants) {
 		w.crash()
 	}
 	for _, s := range l.deployerServers {
@@ -235,6 +242,9 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 	}
 	if l.features.Has(feature.ExpectedFailures) {
 		l.workload.Go(func() { l.runExemptClient(ctx) })
+	}
+	if l.features.Has(feature.DeclaredSites) {
+		l.workload.Go(func() { l.visitDeclaredSites(ctx) })
 	}
 	l.workload.Go(func() { l.runOperator(ctx) })
 	l.workload.Go(func() { l.runObserver(ctx) })

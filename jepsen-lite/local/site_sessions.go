@@ -56,7 +56,7 @@ func (s *localSessions) addOnceServed(r *localcluster.Replica, worker, app strin
 // awaitServed waits until the replica sends a session of the worker's application to that worker.
 func (s *localSessions) awaitServed(ctx context.Context, r *localcluster.Replica, worker, app string) error {
 	return localcluster.Wait(ctx, r.Name+" to route to "+worker, func() error {
-		got, err := s.send(r, app, "", "local."+worker)
+		got, err := s.send(r, feature.HostOf(worker), app, "", "local."+worker)
 		if err == nil && got != worker {
 			err = fmt.Errorf("%s responded", got)
 		}
@@ -75,18 +75,18 @@ func (s *localSessions) stop() {
 
 func (s *localSessions) newSession(r *localcluster.Replica, worker, app string) sites.Session {
 	return sites.Session{Replica: r.Name, Worker: worker, App: app, Send: func(id, session string) (string, error) {
-		return s.send(r, app, id, session)
+		return s.send(r, feature.HostOf(worker), app, id, session)
 	}}
 }
 
 // send sends a request of a session and returns the worker that responded. Stopping the sessions
 // does not cancel it, so that it has a real outcome.
-func (s *localSessions) send(r *localcluster.Replica, app, id, session string) (worker string, err error) {
+func (s *localSessions) send(r *localcluster.Replica, host, app, id, session string) (worker string, err error) {
 	request, err := http.NewRequest(http.MethodGet, "http://"+r.Traffic+app+"/", nil)
 	if err != nil {
 		return "", err
 	}
-	request.Host = feature.Host
+	request.Host = host
 	request.Header.Set("X-Id", id)
 	request.AddCookie(&http.Cookie{Name: sessionCookie, Value: session})
 	response, err := s.client.Do(request)

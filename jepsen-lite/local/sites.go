@@ -43,7 +43,7 @@ func (l *localRunner) startLocations() ([]*location, error) {
 	for _, r := range l.replicas {
 		all = append(all, &location{replica: r})
 	}
-	for i, w := range l.registeringWorkers() {
+	for i, w := range slices.Concat(l.registeringWorkers(), l.tenants) {
 		at := all[i%len(all)]
 		at.workers = append(at.workers, w)
 	}

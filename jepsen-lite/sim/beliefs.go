@@ -56,7 +56,7 @@ func describeStored(n *fsm.Node) string {
 		return sites.NoLoadFactor
 	}
 	var contexts []string
-	for _, v := range n.VHosts {
+	for _, v := range n.AsRegistered().VHosts {
 		for _, c := range v.Contexts {
 			contexts = append(contexts, string(c.Path)+" "+c.Status.String())
 		}

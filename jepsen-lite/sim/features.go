@@ -30,7 +30,7 @@ const (
 // simulatedFeatures lists the features of the simulation. The others depend on the HTTP proxy, which
 // it does not include.
 var simulatedFeatures = feature.Set{feature.Rules, feature.StaticWorkers, feature.AffinityCookies, feature.TwoBalancers,
-	feature.Domains, feature.SlowStart, feature.Weights, feature.Zones}
+	feature.Domains, feature.SlowStart, feature.Weights, feature.Zones, feature.DeclaredSites}
 
 // selectFeatures returns the features of a seed for the value of --features.
 func selectFeatures(text string, seed uint64) (feature.Set, error) {
@@ -45,8 +45,8 @@ func selectFeatures(text string, seed uint64) (feature.Set, error) {
 	return slices.DeleteFunc(set, needsProxy), nil
 }
 
-// randomSettings returns shared settings with the features of this run. The values that vary have
-// no effect on which workers can serve a request.
+// randomSettings returns shared settings with the features of this run. Apart from one name of a
+// declared site, the values that vary have no effect on which workers can serve a request.
 func (sr *simRunner) randomSettings(rng *rand.Rand) *fsm.Settings {
 	s := sr.baseSettings()
 	s.MaxAliases += rng.IntN(20)
@@ -68,6 +68,9 @@ func (sr *simRunner) randomSettings(rng *rand.Rand) *fsm.Settings {
 	}
 	if sr.features.Has(feature.Zones) {
 		s.Zones = simulatedZones()
+	}
+	if sr.features.Has(feature.DeclaredSites) {
+		s.Sites = feature.RandomSites(rng)
 	}
 	return &s
 }

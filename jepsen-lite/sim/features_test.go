@@ -30,7 +30,7 @@ func TestWorkersRestartWithAllFeatures(t *testing.T) {
 		t.Errorf("the run recorded the features %s", about.Features)
 	}
 	for _, v := range check.All(recorded) {
-		if slices.Contains([]string{"convergence", "reports", "panics"}, v.Check) && v.Result != check.Held {
+		if slices.Contains([]string{"convergence", "reports", "panics", "declared-sites"}, v.Check) && v.Result != check.Held {
 			t.Errorf("%s: %s %s", v.Check, v.Result, v.Findings)
 		}
 	}

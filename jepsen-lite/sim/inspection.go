@@ -58,7 +58,7 @@ func (sr *simRunner) probes() []workload.Probe {
 			list = append(list, p)
 		}
 	}
-	return list
+	return append(list, sr.declaredSiteProbes()...)
 }
 
 // witness implements workload.Witness for a simulated replica.

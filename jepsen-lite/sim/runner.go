@@ -69,6 +69,7 @@ type simRunner struct {
 	goneWorkers     []history.Operation // the downtime of those workers, which lasts until the end of the run
 	newHosts        int                 // the number of addresses that unusedHost has returned
 	deployerServers []*workerServer     // the deployers' web servers
+	tenants         []*worker           // see feature.Tenants
 	staticServers   []*workerServer
 	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock
 	workersRestart  atomic.Bool   // a fault is restarting workers
@@ -172,6 +173,12 @@ func (sr *simRunner) start(ctx context.Context) error {
 	}
 	if err := sr.poll(ctx, stepTimeout, sr.allRegistered); err != nil {
 		return err
+	}
+	if sr.features.Has(feature.DeclaredSites) {
+		if err := sr.startTenants(ctx); err != nil {
+			return err
+		}
+		sr.workload.Go(sr.visitDeclaredSites)
 	}
 	if sr.env.registrationWorkers {
 		if err := sr.startRegistrationWorkers(); err != nil {

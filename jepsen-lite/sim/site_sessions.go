@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
@@ -68,7 +69,7 @@ func (sr *simRunner) runLocalSession(ctx context.Context, r *Replica, worker, pa
 		Replica: r.Name, Worker: worker, App: path,
 		HasEnded: func() bool { return only != acrossRestarts && only != r.process.Load() },
 		Send: func(id, session string) (string, error) {
-			answer, err := r.forward(clientRequest{method: "GET", host: "localhost", target: path + "/", cookie: "JSESSIONID=" + session,
+			answer, err := r.forward(clientRequest{method: "GET", host: feature.HostOf(worker), target: path + "/", cookie: "JSESSIONID=" + session,
 				request: request{id: id, takes: time.Millisecond, session: session}})
 			return history.SessionWorker(answer), err
 		},

@@ -29,7 +29,7 @@ func (sr *simRunner) sites() []site {
 	for i, r := range sr.replicas {
 		list[i].replica = r
 	}
-	for _, group := range [][]*worker{sr.workers, sr.siteWorkers} {
+	for _, group := range [][]*worker{sr.workers, sr.tenants, sr.siteWorkers} {
 		for i, w := range group {
 			s := &list[i%len(list)]
 			s.workers = append(s.workers, w)
@@ -97,6 +97,6 @@ func (s site) names() sites.Names {
 
 // runningWorkers returns the workers that behave like mod_cluster's Java client.
 func (sr *simRunner) runningWorkers() []*worker {
-	all := slices.Concat(sr.workers, sr.siteWorkers, []*worker{sr.pod, sr.tomcat})
+	all := slices.Concat(sr.workers, sr.tenants, sr.siteWorkers, []*worker{sr.pod, sr.tomcat})
 	return slices.DeleteFunc(all, func(w *worker) bool { return w == nil })
 }

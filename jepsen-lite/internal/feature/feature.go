@@ -32,6 +32,7 @@ const (
 	Zones               = "zones"
 	ExpectedFailures    = "expected-failures"
 	Staging             = "staging"
+	DeclaredSites       = "declared-sites"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -116,6 +117,7 @@ var All = []Feature{
 	{Name: Staging, Text: "a rule selects the staging balancer of the fault neighbors", configure: func(s *Settings) {
 		s.rule(`path_prefix: %s, when: [{cookie: staging, equals: "1"}], action: route, balancer: %s`, Billing, StagingBalancer)
 	}},
+	{Name: DeclaredSites, Text: "declared sites gain and lose a name, while a worker of another balancer registers their host", configure: addDeclaredSites},
 }
 
 // HasChecks reports whether any application has a health check.

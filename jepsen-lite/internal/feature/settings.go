@@ -14,6 +14,7 @@ import (
 // set, the request is sent with a session of Shop, and must reach that session's worker.
 type Probe struct {
 	Who, Path, Cookie string
+	Host              string // default Host
 
 	Status   int    // the status code with which quorate responds
 	ServedBy string // the worker that serves the request
