@@ -47,7 +47,7 @@ type setup struct {
 	Idle        bool     // the load is thousands of idle connections
 	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Zoned       bool     // every second worker is in another zone than the replica
-	ManySites   bool     // the workers serve 1,000 declared sites
+	ManySites   bool     // 1,000 sites are declared; the workers serve 20, enough for the routing table to index them
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
 }

@@ -22,10 +22,9 @@ type declaredSite struct {
 
 // siteTable holds the declared sites. It is immutable.
 type siteTable struct {
-	byHost       map[string]map[string]*declaredSite // by normalized host, and then by path
+	byHost       map[string][]*declaredSite // by normalized host; sorted by path
 	byBalancer   map[string][]*declaredSite
 	hasWildcards bool
-	longestPath  int
 }
 
 // compileSites returns nil for an empty list.
@@ -33,19 +32,18 @@ func compileSites(list []fsm.Site) *siteTable {
 	if len(list) == 0 {
 		return nil
 	}
-	x := &siteTable{byHost: map[string]map[string]*declaredSite{}, byBalancer: map[string][]*declaredSite{}}
+	x := &siteTable{byHost: map[string][]*declaredSite{}, byBalancer: map[string][]*declaredSite{}}
 	for i := range list {
 		s := &declaredSite{Site: &list[i], position: i, vhost: newSiteAliases(list[i].Hosts, list[i].Balancer)}
 		s.usageKey = s.vhost.key + s.Path
 		x.byBalancer[s.Balancer] = append(x.byBalancer[s.Balancer], s)
-		x.longestPath = max(x.longestPath, len(s.Path))
 		for _, name := range s.vhost.names {
-			if x.byHost[name] == nil {
-				x.byHost[name] = map[string]*declaredSite{}
-			}
-			x.byHost[name][s.Path] = s
+			x.byHost[name] = append(x.byHost[name], s)
 			x.hasWildcards = x.hasWildcards || strings.HasPrefix(name, ".")
 		}
+	}
+	for _, sites := range x.byHost {
+		slices.SortFunc(sites, func(a, b *declaredSite) int { return a.comparePath(b.Path) })
 	}
 	return x
 }
@@ -85,21 +83,25 @@ func (x *siteTable) find(host, path string) *declaredSite {
 }
 
 func (x *siteTable) longestPathOf(name, path string) *declaredSite {
-	byPath := x.byHost[name]
-	if byPath == nil {
-		return nil
-	}
-	end := len(path)
-	if end > x.longestPath {
-		end = strings.LastIndexByte(path[:x.longestPath+1], '/')
-	}
-	for ; end > 1; end = strings.LastIndexByte(path[:end], '/') {
-		if s := byPath[path[:end]]; s != nil {
-			return s
+	for sites := x.byHost[name]; len(sites) > 0; {
+		if last := sites[len(sites)-1]; isWithinContext(path, last.Path) {
+			return last
 		}
+		// Only a site that sorts before the path can enclose it.
+		at, found := slices.BinarySearchFunc(sites, path, (*declaredSite).comparePath)
+		if found {
+			return sites[at]
+		}
+		end := strings.LastIndexByte(path[:min(len(path), fsm.MaxContext+1)], '/')
+		if len(path) <= 1 {
+			return nil
+		}
+		sites, path = sites[:at], path[:max(1, end)]
 	}
-	return byPath["/"]
+	return nil
 }
+
+func (s *declaredSite) comparePath(path string) int { return strings.Compare(s.Path, path) }
 
 // of returns the sites of a balancer. It accepts a nil table.
 func (x *siteTable) of(balancer string) []*declaredSite {
@@ -135,7 +137,7 @@ func (t *Table) isDeclaredRoute(own *declaredSite, balancer string) bool {
 func (t *Table) findSiteGroup(s *contextFilter, own *declaredSite, host, path, balancer string) *pathGroup {
 	if own != nil && (balancer == "" || balancer == own.Balancer) {
 		*s = own.filter()
-		return t.longestMatch(path, s)
+		return t.longestMatchOfSite(path, s)
 	}
 	if others := t.sites.of(balancer); others != nil {
 		return t.findAmongSites(s, others, host, path)
@@ -148,6 +150,34 @@ func (t *Table) findSiteGroup(s *contextFilter, own *declaredSite, host, path, b
 	}
 	s.byHost = false
 	return t.longestMatch(path, s)
+}
+
+// longestMatchOfSite is like longestMatch for the filter of a site. It returns a group without an index, which
+// saves each request a second lookup.
+func (t *Table) longestMatchOfSite(path string, s *contextFilter) *pathGroup {
+	end := 0
+	if len(t.depths) > 0 && len(path) > 1 {
+		end = t.deepestEnd(path)
+	}
+	for ; end > 0; end = strings.LastIndexByte(path[:end], '/') {
+		if g := t.groupOfSite(path[:end], s); g != nil {
+			return g
+		}
+	}
+	return t.groupOfSite("/", s)
+}
+
+// groupOfSite returns a group with the site's contexts at a path, or nil if it has none.
+func (t *Table) groupOfSite(path string, s *contextFilter) *pathGroup {
+	g, exists := t.paths.get(path)
+	switch {
+	case exists && g.index != nil:
+		own, _ := g.index.exclusive.get(s.site.vhost.key)
+		return own
+	case exists && s.admitsAny(g):
+		return g
+	}
+	return nil
 }
 
 // findAmongSites finds the longest context among the sites of a balancer that a rule has selected. Of several

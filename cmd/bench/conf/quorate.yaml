@@ -24,7 +24,7 @@ shared:
   sites:
     - {hosts: [localhost], balancer: mycluster}
 {{- range 999}}
-    - {hosts: [site{{.}}.example, www.site{{.}}.example], balancer: mycluster}
+    - {hosts: [site{{.}}.example, www.site{{.}}.example], balancer: {{if lt . 19}}mycluster{{else}}team{{.}}{{end}} }
 {{- end}}
 {{- end}}
 {{- if .Packet}}

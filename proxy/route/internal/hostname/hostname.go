@@ -27,13 +27,17 @@ func Normalize(h string, scratch []byte) (string, []byte) {
 		}
 		return h, scratch // unreachable: http1.ValidHost rejects such a host
 	}
-	if end := strings.LastIndexByte(h, ':'); end >= 0 {
-		h = h[:end]
+	var found uint8
+	for i := range len(h) {
+		found |= byteClasses[h[i]]
+	}
+	if found&colon != 0 {
+		h = h[:strings.LastIndexByte(h, ':')]
 	}
 	for strings.HasSuffix(h, ".") { // strings.TrimRight costs every request a call
 		h = h[:len(h)-1]
 	}
-	if !hasUpper(h) {
+	if found&upperCase == 0 {
 		return h, scratch
 	}
 	start := len(scratch)
@@ -46,14 +50,20 @@ func Normalize(h string, scratch []byte) (string, []byte) {
 	return bytesconv.UnsafeString(scratch[start:]), scratch
 }
 
-func hasUpper(s string) bool {
-	for i := range len(s) {
-		if 'A' <= s[i] && s[i] <= 'Z' {
-			return true
-		}
+// The classes of the bytes that Normalize must act on.
+const (
+	colon = 1 << iota
+	upperCase
+)
+
+// byteClasses lets Normalize find both classes in one pass.
+var byteClasses = func() (classes [256]uint8) {
+	classes[':'] = colon
+	for c := 'A'; c <= 'Z'; c++ {
+		classes[c] = upperCase
 	}
-	return false
-}
+	return classes
+}()
 
 // NormalizeAlias returns the normalized form of a worker's alias or a rule's host. It accepts the
 // forms that operators write: with a port, IPv6 with or without brackets, and internationalized
