@@ -353,6 +353,8 @@ type Worker struct {
 
 	Fixed         bool   `json:"fixed,omitempty"`          // it is a [static worker](workers.md#static-workers)
 	SessionCookie string `json:"session_cookie,omitempty"` // the affinity cookie that quorate sets for a static worker
+
+	HasSites bool `json:"has_sites,omitempty"` // its balancer has declared sites, so `shared.use_alias` does not apply to it
 }
 
 // ShownStatus returns the status for people. It is "unknown" if it depends on observations that the history lacks.

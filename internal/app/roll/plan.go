@@ -115,7 +115,7 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	})
 	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
-	if d.Application.Host != "" || !s.AnyHost {
+	if d.Application.Host != "" || slices.ContainsFunc(selected, s.separatesHosts) {
 		var err error
 		deployments, err = d.Application.Select(deployments)
 		// A deployment that changes the aliases has two identities until it is complete.

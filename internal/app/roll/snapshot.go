@@ -26,6 +26,9 @@ func newSnapshot(list admin.Workers) *snapshot {
 	return s
 }
 
+// separatesHosts reports whether the host of a request selects among the applications of w.
+func (s *snapshot) separatesHosts(w *admin.Worker) bool { return !s.AnyHost || w.HasSites }
+
 // contextOf returns the context of a worker with a path and, unless that is "", an alias. The worker can be nil.
 func contextOf(w *admin.Worker, path, alias string) *admin.Context {
 	if w == nil {
@@ -92,7 +95,7 @@ func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
 	isHost := func(alias string) bool { return alias == "*" || slices.Contains(hosts, alias) }
 	for i := range w.Contexts {
 		c := &w.Contexts[i]
-		if c.Path == x.Path && (s.AnyHost || slices.Contains(hosts, "*") || c.Host == x.Host || slices.ContainsFunc(c.Aliases, isHost)) {
+		if c.Path == x.Path && (!s.separatesHosts(w) || slices.Contains(hosts, "*") || c.Host == x.Host || slices.ContainsFunc(c.Aliases, isHost)) {
 			return c
 		}
 	}

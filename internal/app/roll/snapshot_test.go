@@ -49,3 +49,16 @@ func TestAbsentWorkerAndHeldContextServeNothing(t *testing.T) {
 		t.Errorf("an absent worker has %+v", got)
 	}
 }
+
+func TestDeclaredSitesStaySeparateWithoutUseAlias(t *testing.T) {
+	worker := func(name, host string) admin.Worker {
+		return admin.Worker{Route: name, HasSites: true, Contexts: []admin.Context{{Path: "/shop", Host: host, Aliases: []string{host}}}}
+	}
+	s := newSnapshot(admin.Workers{AnyHost: true, Workers: []admin.Worker{worker("w1", "a.example"), worker("w2", "b.example")}})
+	if c := s.on(s.byName["w2"], &service{Context: s.byName["w1"].Contexts[0]}); c != nil {
+		t.Errorf("%s replaces a.example", c.Host)
+	}
+	if selected, err := newFakeCluster().deployment().selectFrom(s); err == nil {
+		t.Errorf("/shop selects %d workers, although it is ambiguous", len(selected))
+	}
+}
