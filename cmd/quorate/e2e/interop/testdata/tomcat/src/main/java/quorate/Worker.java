@@ -99,7 +99,7 @@ public final class Worker {
             config.setAdvertiseSecurityKey(args[2].substring(0, at));
             config.setAdvertiseSocketAddress(address(args[2].substring(at + 1)));
             config.setAdvertiseInterface(NetworkInterface.getByInetAddress(InetAddress.getLoopbackAddress()));
-        } else {
+        } else if (!args[2].isEmpty()) { // otherwise an agent registers this server
             List<InetSocketAddress> proxies = new ArrayList<>();
             for (String proxy : args[2].split(",")) {
                 proxies.add(address(proxy));
