@@ -316,6 +316,8 @@ type Intent struct {
 	Hold    Hold   `json:"hold"`             // the drain or hold
 	Domain  string `json:"domain,omitempty"` // the last domain of a worker that is not registered, if it is still known
 	Zone    string `json:"zone,omitempty"`   // its last zone, if it is still known
+
+	ListedNames bool `json:"listed_names,omitempty"` // it also covers the application's other host names, because `shared.applications` lists them together
 }
 
 // Worker is one registered application server.

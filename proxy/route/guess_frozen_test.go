@@ -19,7 +19,7 @@ import (
 // The digest of the decisions in the first frozenClusters clusters.
 const (
 	frozenClusters = 1000
-	frozenDigest   = "72421ad6b2a775771656d63714f9078eb8354157300eb6aaf66eac81374da231"
+	frozenDigest   = "0e4f4d97891c9569ea0b10b3990bd45ad59b45c593c9afbfc984e03bf52ae5a2"
 )
 
 // TestGuessesAreFrozen pins which workers can receive a request without shared.sites. Installations depend on

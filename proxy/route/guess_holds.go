@@ -1,10 +1,12 @@
 package route
 
-// admitsOnlyAlias reports whether the given name is the only alias of every virtual host of g that
-// the filter admits. A hold on that alias then covers the request, whatever its Host header.
-func (s *contextFilter) admitsOnlyAlias(g *pathGroup, name string) bool {
+// admitsOnlyHeld reports whether the host name of h stands for every virtual host of g that the filter admits.
+// The hold then covers the request, whatever its Host header.
+func (t *Table) admitsOnlyHeld(s *contextFilter, g *pathGroup, h *heldApp) bool {
 	for i := range g.hostGroups {
-		if p := &g.hostGroups[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {
+		p := &g.hostGroups[i]
+		isOnlyAlias := len(p.aliases.names) == 1 && p.aliases.names[0] == h.hosts[0]
+		if s.admits(p) && !isOnlyAlias && !h.listed.Includes(t.state, p.candidateAt(0).node.Record(), p.aliases.raw) {
 			return false
 		}
 	}

@@ -27,8 +27,25 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 		_, known := t.aliasForHost(host)
 		return longer && (t.ignoresHost(known) || slices.Contains(a.hosts, "*"))
 	}
+	if longer {
+		return g == nil || !t.hasCloserSite(a, host)
+	}
 	// If the host is neither registered nor remembered, g may be another host's application.
-	return longer || !t.belongsToHost(host, g)
+	return !t.belongsToHost(host, g)
+}
+
+// hasCloserSite reports whether host resolves to a listed alias that is more specific than the wildcard by
+// which a matches it.
+func (t *Table) hasCloserSite(a *expectedApp, host string) bool {
+	if slices.Contains(a.hosts, "*") {
+		return false
+	}
+	for name := host; name != "" && !slices.Contains(a.hosts, name); name = parentWildcard(name) {
+		if t.isKnownAlias(name) {
+			return t.expected.byHost[name] != nil
+		}
+	}
+	return false
 }
 
 // missingSite returns an item that names host, if no worker has that name and g belongs to another site.

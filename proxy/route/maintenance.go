@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
@@ -18,27 +19,30 @@ import (
 
 // maintenance lists the drained and held applications, longest path first.
 type maintenance struct {
-	source []fsm.AppHold // the holds from fsm.State.AppHolds, kept to detect whether they have changed
-	list   []heldApp
+	source   []fsm.AppHold // the holds from fsm.State.AppHolds, kept to detect whether they have changed
+	settings *fsm.Settings
+	list     []heldApp
 }
 
 // A heldApp is an application that is drained or held on all workers.
 type heldApp struct {
 	*fsm.AppHold
-	hosts []string // the hold's normalized alias; empty means all hosts
+	hosts  []string // the hold's normalized alias; empty means all hosts
+	listed appid.ListedSite
 }
 
-// updatedFor returns the list for a newer state, or m itself if the holds have not changed.
+// updatedFor returns the list for a newer state, or m itself if the holds and the settings have not changed.
 func (m maintenance) updatedFor(s *fsm.State) maintenance {
 	now := s.AppHolds()
-	if len(now) == len(m.source) && unsafe.SliceData(now) == unsafe.SliceData(m.source) {
+	if len(now) == len(m.source) && unsafe.SliceData(now) == unsafe.SliceData(m.source) && s.Settings() == m.settings {
 		return m
 	}
-	next := maintenance{source: now}
+	next := maintenance{source: now, settings: s.Settings()}
 	for i := range now {
 		c := heldApp{AppHold: &now[i]}
 		if c.Alias != "" {
 			c.hosts = []string{hostname.NormalizeAlias(c.Alias)}
+			c.listed = appid.ListedSiteOf(s, c.AppHold)
 		}
 		next.list = append(next.list, c)
 	}
@@ -58,7 +62,7 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 			return nil, false // the request is for an application nested below the held one
 		}
 		here := g != nil && len(c.Path) == len(g.path)
-		if isWithinContext(f.Path.Match, string(c.Path)) && c.coversHost(f.host, s, g, here) {
+		if isWithinContext(f.Path.Match, string(c.Path)) && c.coversHost(t, f.host, s, g, here) {
 			return c.AppHold, c.Hold.Mode == fsm.HoldAll || !here
 		}
 	}
@@ -66,11 +70,11 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 }
 
 // coversHost reports whether the hold applies to a request within its path. isDeployed is set if g has that path.
-func (h *heldApp) coversHost(host string, s *contextFilter, g *pathGroup, isDeployed bool) bool {
+func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGroup, isDeployed bool) bool {
 	if s.site != nil {
 		return s.site.isHeldBy(h, host, isDeployed)
 	}
-	return len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || (isDeployed && s.admitsOnlyAlias(g, h.hosts[0]))
+	return len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || (isDeployed && t.admitsOnlyHeld(s, g, h))
 }
 
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a

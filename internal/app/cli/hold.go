@@ -222,7 +222,14 @@ func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
 		others = append(others, d.SiteNames()...)
 	}
 	others = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(others))), func(name string) bool { return strings.EqualFold(name, i.Alias) })
-	if i.Alias != "" && len(others) > 0 {
+	coversOthers := func(h admin.Intent) bool {
+		return h.ListedNames && h.Context == i.Path && h.Alias == fsm.Lower(i.Alias)
+	}
+	switch {
+	case i.Alias == "" || len(others) == 0:
+	case slices.ContainsFunc(list.Applications, coversOthers):
+		g.printWarning("this also affects requests for " + textfmt.Some(others, 5))
+	default:
 		g.printWarning("this affects only requests for " + i.Alias + "; the application is also served as " + textfmt.Some(others, 5))
 	}
 }

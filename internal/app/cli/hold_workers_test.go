@@ -85,6 +85,15 @@ func TestDryRunOfAHoldDescribesItsEffect(t *testing.T) {
 	})
 }
 
+func TestHoldOfAListedSiteNamesItsOtherHosts(t *testing.T) {
+	g, output := stubs{}.connect()
+	w := shopWorker("w1", "a.example", "www.example")
+	holds := []admin.Intent{{Context: "/shop", Alias: "a.example", ListedNames: true}}
+	target := holdTarget{Path: "/shop", Alias: "a.example"}
+	target.warnAboutScope(g, admin.Workers{Workers: []admin.Worker{w}, Applications: holds})
+	wantText(t, output, "quorate: warning: this also affects requests for www.example\n")
+}
+
 func TestHoldOfOneHostNamesTheOtherHosts(t *testing.T) {
 	for alias, want := range map[string]string{
 		"":          "",

@@ -7,6 +7,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 )
@@ -142,5 +144,23 @@ func TestDisplacedApplicationShowsTheSiteToDeclare(t *testing.T) {
 		if got := failingProblems(a)[0]; got.Cause != c.cause || !strings.Contains(got.Detail, c.wantDetail) {
 			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+func TestMaintenanceOfOneNameExcusesItsWholeSite(t *testing.T) {
+	hosts := []string{"a.example", "www.a.example"}
+	held := scenario{}.worker("w1", "blue", "localhost,a.example,www.a.example", "/").worker("w2", "green", "b.example", "/").
+		then(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Alias: "www.a.example", Context: "/"})
+	wantEqual(t, "unlisted", isHeldOnAllWorkers(held.state(t), "/", hosts), false)
+	for name, change := range map[string]func(*fsm.Settings){
+		"listed":   func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/", Hosts: hosts}} },
+		"declared": func(s *fsm.Settings) { s.Sites = []fsm.Site{{Hosts: hosts, Path: "/", Balancer: "blue"}} },
+	} {
+		s := held.settings(change).state(t)
+		wantEqual(t, name+", failed checks are expected", isHeldListedSite(s, appid.Parse("a.example/")), name == "listed")
+		wantEqual(t, name+", those of another site", isHeldListedSite(s, appid.Parse("b.example/")), false)
+		wantEqual(t, name+", in the API", stateview.ApplicationsOf(s)[0].ListedNames, name == "listed")
+		wantEqual(t, name, isHeldOnAllWorkers(s, "/", hosts), true)
+		wantEqual(t, name+", another site", isHeldOnAllWorkers(s, "/", []string{"b.example"}), false)
 	}
 }

@@ -176,8 +176,28 @@ func exactHost(hosts []string) (exact string) {
 // given hosts, so that it is unavailable on purpose.
 func isHeldOnAllWorkers(s *fsm.State, path string, hosts []string) bool {
 	return slices.ContainsFunc(s.AppHolds(), func(h fsm.AppHold) bool {
-		isOtherHost := func(host string) bool { return fsm.Lower(host) != h.Alias }
-		coversHosts := len(hosts) > 0 && !slices.ContainsFunc(hosts, isOtherHost)
-		return string(h.Path) == path && (h.Alias == "" || coversHosts)
+		if string(h.Path) != path {
+			return false
+		}
+		isOtherHost := func(host string) bool { return !holdCoversHost(s, &h, host) }
+		return h.Alias == "" || (len(hosts) > 0 && !slices.ContainsFunc(hosts, isOtherHost))
+	})
+}
+
+// holdCoversHost reports whether h names the host, or another host of the same site.
+func holdCoversHost(s *fsm.State, h *fsm.AppHold, host string) bool {
+	if fsm.Lower(host) == h.Alias {
+		return true
+	}
+	if site := s.SiteAt(host, h.Path); site != nil {
+		return slices.Contains(site.Hosts, fsm.CanonicalHost(h.Alias))
+	}
+	return appid.ListedSiteOf(s, h).IncludesHost(s, host)
+}
+
+// isHeldListedSite reports whether an application is held under all of its names, although its health checks continue.
+func isHeldListedSite(s *fsm.State, id appid.ID) bool {
+	return slices.ContainsFunc(s.AppHolds(), func(h fsm.AppHold) bool {
+		return h.Path == id.Path && h.Hold.Mode == fsm.HoldAll && appid.ListedSiteOf(s, &h).IncludesHost(s, id.Host)
 	})
 }

@@ -16,9 +16,12 @@ func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
 	if len(s.Hosts()) == 0 {
 		return nil
 	}
-	isChecked := map[fsm.Path]bool{}
+	isChecked, hasSites := map[fsm.Path]bool{}, map[fsm.JVMRoute]bool{}
 	for _, c := range commands {
-		if c.Op != fsm.OpEnable || !slices.Contains(c.Aliases, "*") {
+		if c.Op == fsm.OpConfig {
+			hasSites[c.Route] = len(s.SitesOf(fsm.Lower(c.Config.Balancer))) > 0
+		}
+		if c.Op != fsm.OpEnable || !slices.Contains(c.Aliases, "*") || hasSites[c.Route] {
 			continue
 		}
 		for _, path := range c.Contexts {
@@ -38,9 +41,12 @@ func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
 // hostsServing returns the main names of the sites by alias that have an application at or above path, sorted.
 func hostsServing(s *fsm.State, path fsm.Path) (hosts []string) {
 	for _, n := range s.Nodes() {
+		if len(s.SitesOf(n.Config.Balancer)) > 0 {
+			continue
+		}
 		for _, id := range appid.On(s, n) {
 			encloses := id.Path == "/" || strings.HasPrefix(string(path)+"/", string(id.Path)+"/")
-			if id.Host != "" && encloses {
+			if id.Host != "" && encloses && s.SiteAt(id.Host, path) == nil {
 				hosts = append(hosts, id.Host)
 			}
 		}

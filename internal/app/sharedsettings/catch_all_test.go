@@ -33,3 +33,18 @@ func TestStaticWorkerWithoutHostsNamesTheSitesThatItAffects(t *testing.T) {
 		}
 	}
 }
+
+func TestDeclaredSiteEndsTheWarningAboutAStaticWorker(t *testing.T) {
+	for _, balancer := range []string{"shop", "api"} {
+		settings := fsm.DefaultSettings()
+		settings.Sites = []fsm.Site{{Hosts: []string{balancer + ".example"}, Path: "/", Balancer: balancer}}
+		s := statetest.MustApply(t, statetest.Newest(t),
+			fsm.Command{Op: fsm.OpConfig, Route: "shop-1", Config: &fsm.NodeConfig{Balancer: "shop", Type: "http", Host: "10.0.0.1", Port: 80}},
+			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/"}},
+			fsm.Command{Op: fsm.OpSettings, Settings: &settings})
+		w := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Balancer: "api"}
+		if got := CatchAllWarnings(s, RegistrationCommands(w, nil)); len(got) > 0 {
+			t.Errorf("with a site for %s: got %q", balancer, got)
+		}
+	}
+}

@@ -179,7 +179,8 @@ func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
 // ApplicationsOf lists the applications that operators drain or hold on all workers.
 func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
 	for _, h := range s.AppHolds() {
-		list = append(list, admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold)})
+		allNames := appid.ListedSiteOf(s, &h).IncludesHost(s, h.Alias)
+		list = append(list, admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), ListedNames: allNames})
 	}
 	return list
 }

@@ -1,0 +1,71 @@
+package route
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestWildcardApplicationDoesNotBlockACloserListedSite(t *testing.T) {
+	w := newFixture()
+	w.setApplications(t, fsm.Application{Context: "/api", Hosts: []string{"*.example", "own.example"}, MinWorkers: 1},
+		fsm.Application{Context: "/", Hosts: []string{"docs.example", "*.blog.example", "own.example"}})
+	w.start(t, 1, "*.example", 100, "/api")
+	w.start(t, 2, "docs.example,*.blog.example,own.example,unlisted.example", 100, "/")
+	want := map[string]string{"docs.example/api": "w2", "a.blog.example/api": "w2", "acme.example/api": "w1",
+		"own.example/api": "503", "unlisted.example/api": "503"}
+	w.checkOutcomes(t, want)
+
+	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
+	want["acme.example/api"] = "503"
+	w.checkOutcomes(t, want)
+}
+
+func TestMaintenancePageCoversAllNamesOfAListedSite(t *testing.T) {
+	for _, op := range []fsm.Op{fsm.OpDrain, fsm.OpHold} {
+		w := newFixture()
+		w.setApplications(t, fsm.Application{Context: "/", Hosts: []string{"shop.example", "www.shop.example", "wiki.example"}})
+		w.start(t, 1, "localhost,node1,shop.example,www.shop.example", 100, "/")
+		w.start(t, 2, "localhost,wiki.example", 100, "/")
+		w.apply(t, fsm.Command{Op: op, Alias: "shop.example", Context: "/"})
+		for url, want := range map[string]bool{"www.shop.example/": true, "www.shop.example/;jsessionid=A.w1": op == fsm.OpHold,
+			"wiki.example/": false} {
+			if d := Decide(w.table, hostRequest(url)); (d.Why == OnHold) != want {
+				t.Errorf("%s, %s: got %s", op, url, d.describeOutcome())
+			}
+		}
+	}
+}
+
+func TestMaintenanceOfAListedNameSparesOtherTenantsAndEnvironments(t *testing.T) {
+	for name, c := range map[string]struct {
+		aliases string
+		rules   []fsm.Rule
+		want    string
+	}{
+		"one site":          {"a.example,b.example", nil, "503"},
+		"a further tenant":  {"a.example,b.example,c.example", nil, "w1"},
+		"a numbered tenant": {"a.example,b.example,shop2", nil, "w1"},
+		"all hosts":         {"a.example,b.example,*", nil, "w1"},
+		"staging":           {"a.example,b.example", []fsm.Rule{{Hosts: []string{"a.example"}, Action: "route", Balancer: "staging"}}, "w1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newFixture()
+			w.start(t, 1, c.aliases, 100, "/")
+			w.apply(t, fsm.Command{Op: fsm.OpHold, Alias: "a.example", Context: "/"})
+			w.changeSettings(t, func(s *fsm.Settings) {
+				s.Rules, s.Applications = c.rules, []fsm.Application{{Context: "/", Hosts: []string{"a.example", "b.example"}}}
+			})
+			f := hostRequest("b.example/")
+			w.table.Match(f, new(Matched))
+			var d Decision
+			allocations := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
+			if d.Node != w.table.Node(c.want) || (d.Why == OnHold) != (c.want == "503") || allocations > 0 {
+				t.Errorf("got %s with %v allocations, want %s", d.describeOutcome(), allocations, c.want)
+			}
+			if _, why := w.table.Unready("w1", "/", true); why != "" {
+				t.Errorf("a rolling deployment would wait: %s", why)
+			}
+		})
+	}
+}
