@@ -41,7 +41,8 @@ func (s *State) targetsAllWorkers(c *Command) bool {
 // applyAppHold applies a drain or hold of an application on all workers.
 func (t applier) applyAppHold(want Hold) {
 	want.All = true
-	next := AppHold{Alias: Lower(t.c.Alias), Path: t.c.Context, Hold: want, Page: t.c.Page}
+	alias := t.AppHoldAlias(Lower(t.c.Alias), t.c.Context)
+	next := AppHold{Alias: alias, Path: t.c.Context, Hold: want, Page: t.c.Page}
 	list := slices.Clone(t.AppHolds())
 	at, known := findAppHold(list, next.Alias, next.Path)
 	if known {
@@ -73,8 +74,9 @@ func (t applier) applyAppHold(want Hold) {
 // workers remain.
 func (t applier) applyAppRelease() {
 	list := t.AppHolds()
+	alias := t.AppHoldAlias(Lower(t.c.Alias), t.c.Context)
 	left := slices.DeleteFunc(slices.Clone(list), func(h AppHold) bool {
-		return h.Path == t.c.Context && (t.c.Alias == "" || h.Alias == Lower(t.c.Alias))
+		return h.Path == t.c.Context && (alias == "" || h.Alias == alias || h.Alias == Lower(t.c.Alias))
 	})
 	if len(left) < len(list) {
 		t.saveAppHolds(left)

@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // Retention periods in milliseconds of leader time: for the tombstone that records a removed node's
 // domain, and for lingering contexts. The removed node itself is retained for Settings.RemoveDelay.
 const (
@@ -61,7 +63,7 @@ func (s *State) purgeNode(n *Node, r *Result) {
 	if old := s.Intent(n.Route); old != nil {
 		i := *old
 		i.Left, i.Placement = s.timestamp(), s.placementToRemember(n)
-		if len(i.rolloutHolds()) > 0 {
+		if len(i.rolloutHolds()) > 0 || slices.ContainsFunc(i.Contexts, func(h ContextHold) bool { return h.Alias != "" }) {
 			s.rememberBalancer(&i, n.Config.Balancer)
 		}
 		s.putIntent(&i)

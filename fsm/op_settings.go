@@ -34,12 +34,23 @@ func (s *State) validateOptionalSettings(c *Command) string {
 // applySettings applies OpSettings and records the differences in the history.
 func (t applier) applySettings() {
 	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {
+		changesSites := !t.Settings().hasSameSites(t.c.Settings)
+		if changesSites {
+			refusal := t.carryRecordsOver(t.c.Settings)
+			if refusal != "" {
+				t.reject(refusal)
+				return
+			}
+		}
 		detail := strings.Join(d, ", ")
 		if t.Schema() >= 3 {
 			detail += describeListChanges("rules", ruleFields, t.Settings().Rules, t.c.Settings.Rules)
 		}
 		t.adoptSettings(t.c.Settings)
 		t.addEvent(Event{Detail: detail})
+		if changesSites {
+			t.refreshHolds()
+		}
 	}
 }
 

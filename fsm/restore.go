@@ -24,6 +24,7 @@ type Restore struct {
 	Commands []Command // intended for one entry; the state accepts each of them
 	Changes  []string  // one line for each change, except for added ACME records
 	Skipped  []string  // one line for each part of the backup that cannot be restored, with the reason
+	Refusal  string    // why nothing can be restored: the backup's records depend on sites that the state refuses
 }
 
 // PlanRestore plans the restore of a backup into s. The isRunning callback reports whether a
@@ -48,7 +49,14 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 			r.sessions.put(n.Config.Balancer, s.Balancer(n.Config.Balancer))
 		}
 	}
-	r.restoreSettings()
+	if s.Settings().hasSameSites(backup.Settings()) {
+		r.skipIf("shared settings", r.restoreSettings())
+	} else {
+		rejection := r.restoreOtherSites()
+		if rejection != "" {
+			return Restore{Refusal: rejection}
+		}
+	}
 	r.dropWorkers()
 	r.dropWorkers() // the removals can have changed the session settings of the remaining workers
 	// The holds of absent workers come first, because a placeholder needs room below the worker limit.
@@ -161,13 +169,25 @@ func (s *State) registeredNode(r JVMRoute) *Node {
 	return nil
 }
 
-func (r *restorePlanner) restoreSettings() {
+func (r *restorePlanner) restoreSettings() (rejection string) {
 	want := r.backup.Settings().clone()
 	if r.backup.Schema() < 2 && r.state.Schema() >= 2 {
 		want = want.Raised(r.state.Settings())
 	}
 	want.Voters = r.state.Settings().Voters
-	r.skipIf("shared settings", r.add(Command{Op: OpSettings, Settings: &want}))
+	return r.add(Command{Op: OpSettings, Settings: &want})
+}
+
+// restoreOtherSites restores settings that change shared.sites. The further steps compare records by their new names.
+func (r *restorePlanner) restoreOtherSites() (rejection string) {
+	rejection = r.restoreSettings()
+	if rejection != "" { // the application holds are about to be replaced, so they are no obstacle
+		r.endHolds(r.state.appHoldCommands, nil)
+		rejection = r.restoreSettings()
+	}
+	r.original = new(*r.state.freeze())
+	r.laterReleases = findLaterReleases(r.original, r.backup)
+	return rejection
 }
 
 // dropWorkers removes the workers that are not running and differ from the backup. The session

@@ -108,7 +108,7 @@ func (t applier) updateRolloutHolds(old *Node) {
 	}
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		if !t.c.Whole && !shareAlias(v.Aliases, t.c.Aliases) {
+		if !t.c.Whole && !shareAlias(n.sourceOf(v).Aliases, t.c.Aliases) {
 			continue
 		}
 		for _, c := range v.Contexts {

@@ -30,7 +30,7 @@ func (s *State) separates(a, b string) bool {
 	return s.separatesBalancers() && areDifferentBalancers(a, b)
 }
 
-// balancerOf returns the balancer of a worker that is registered, has been removed recently or has lost by name, or else "".
+// balancerOf returns the balancer of a worker that is registered, has been removed recently or has it in its Intent, or else "".
 func (s *State) balancerOf(route JVMRoute) string {
 	if n := s.Node(route); n != nil {
 		return n.Config.Balancer
@@ -44,7 +44,7 @@ func (s *State) balancerOf(route JVMRoute) string {
 	return ""
 }
 
-// rememberBalancer stores the balancer of a loser in i, which must be a copy, if the worker has no node.
+// rememberBalancer stores the balancer of a worker in i, which must be a copy, if the worker has no node.
 func (s *State) rememberBalancer(i *Intent, balancer string) {
 	if s.Schema() >= balancersSchema && i.Left != 0 {
 		i.balancer = balancer

@@ -204,6 +204,14 @@ func (t applier) resolveOutages(before *siteIndex) {
 	}
 }
 
+// sourceOf returns the registered virtual host from which v, one of n, is resolved. Without sites, that is v.
+func (n *Node) sourceOf(v *VHost) *VHost {
+	if n.registered == nil {
+		return v
+	}
+	return cmp.Or(n.registered.vhostFor(v.Aliases), v)
+}
+
 // registeredAliases translates the hosts of one of the sites of n to the aliases that the worker has sent for
 // it. It returns any other aliases unchanged.
 func (n *Node) registeredAliases(aliases []string) []string {

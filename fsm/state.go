@@ -85,7 +85,7 @@ type Intent struct {
 	Weight   Weight        // the weight override, or the zero value
 
 	Placement Placement // that of the deleted node, if the cluster had zones; lets an operator release a whole zone
-	balancer  string    // that of a worker without a node that has lost a rollout, or ""; requires schema version 8
+	balancer  string    // that of a worker without a node that has lost a rollout or is held by alias, or ""; requires schema version 8
 }
 
 // A ContextHold is an operator's drain or hold of one context of a worker.

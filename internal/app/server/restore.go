@@ -44,6 +44,9 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 		return admin.Restored{}, admin.InvalidRequestError{Err: err}
 	}
 	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
+	if plan.Refusal != "" {
+		return admin.Restored{}, &admin.Refused{Detail: plan.Refusal}
+	}
 	restored := now.PreviewAll(plan.Commands)
 	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
 		Diff: sharedsettings.Diff(now, restored), Impact: o.impact(now, restored)}

@@ -1,0 +1,69 @@
+package fsm
+
+import "slices"
+
+// SiteOfContext resolves an operator's selector for an application. If it belongs to a declared site, the results
+// are the host under which its holds and deployments are stored, and the site's balancer. Otherwise, they are the
+// given host and "".
+func (s *State) SiteOfContext(host string, context Path) (name, balancer string) {
+	v := s.sites.vhostOfContext(host, context)
+	if v == nil {
+		return host, ""
+	}
+	return s.sites.nameOf(v, context), v.balancer
+}
+
+// AppHoldAlias returns the alias under which the drain or hold of an application on all workers is stored. Unlike
+// SiteOfContext, it keeps a host that only a wildcard matches, so that one tenant can be held.
+func (s *State) AppHoldAlias(host string, context Path) string {
+	if v := s.sites.vhostOfName(CanonicalHost(host), context); v != nil {
+		return s.sites.nameOf(v, context)
+	}
+	return host
+}
+
+// vhostOfContext is like siteAt, but also finds a context outside the path of its site, such as the target of a rewrite.
+func (x *siteIndex) vhostOfContext(host string, context Path) *siteVHost {
+	host = CanonicalHost(host)
+	v := x.vhostOfName(host, context)
+	for dot := 0; v == nil && dot < len(host); dot++ {
+		if host[dot] == '.' {
+			v = x.vhostOfName("*"+host[dot:], context)
+		}
+	}
+	return v
+}
+
+func (x *siteIndex) vhostOfName(name string, context Path) *siteVHost {
+	if site := x.longestPathOf(name, string(context)); site != nil {
+		return x.vhostOfSite(site)
+	}
+	sites, _ := x.byHost.get(name)
+	for _, site := range sites {
+		if v := x.vhostOfSite(site); v.routesTo(context, x) {
+			return v
+		}
+	}
+	return nil
+}
+
+func (x *siteIndex) vhostOfSite(site *Site) *siteVHost {
+	planned, _ := x.vhosts.get(site.Balancer)
+	return planned[slices.IndexFunc(planned, func(v *siteVHost) bool { return slices.Equal(v.hosts, site.Hosts) })]
+}
+
+// nameOf returns the first host of v, unless the context belongs to another site under that host.
+func (x *siteIndex) nameOf(v *siteVHost, context Path) string {
+	at := slices.IndexFunc(v.hosts, func(host string) bool { return x.vhostOfName(host, context) == v })
+	return v.hosts[max(at, 0)]
+}
+
+// vhostsWith returns the virtual hosts of a balancer's sites that can have a context.
+func (x *siteIndex) vhostsWith(balancer string, context Path) []*siteVHost {
+	planned, _ := x.vhosts.get(balancer)
+	return filtered(planned, func(v *siteVHost) bool { return v.routesTo(context, x) || v.isSelectedByRule(context) })
+}
+
+func filtered[T any](list []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(element T) bool { return !keep(element) })
+}
