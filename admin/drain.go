@@ -103,6 +103,7 @@ func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain,
 		return Drain{}, err
 	}
 	route := resolveRoute(state, worker)
+	q.resolveSite(state, route)
 	if err := checkTarget(state, route, fsm.OpDrain, q); err != nil {
 		return Drain{}, err
 	}

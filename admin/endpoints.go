@@ -271,6 +271,11 @@ var (
 		Name: "GetApplicationDrain", Method: http.MethodGet, Path: "/api/v1/contexts/drain", Role: roleView,
 	}
 
+	// ResolveSelector returns the declared site that the name of an application selects.
+	ResolveSelector = endpoint.Endpoint[SelectorRequest, Selector]{
+		Name: "ResolveSelector", Method: http.MethodGet, Path: "/api/v1/contexts/resolve", Role: roleView,
+	}
+
 	// ForgetOutage ends the [outage](applications.md#outages) of an application that will not return.
 	//
 	// Without a matching outage, the response is 409 if the application has a registered worker or

@@ -86,6 +86,7 @@ func (s *Server) changeApplication(op fsm.Op) handler[IntentRequest, Drain] {
 }
 
 func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentRequest) (Drain, error) {
+	q.resolveSite(c.state, route)
 	if err := checkTarget(c.state, route, op, q); err != nil {
 		return Drain{}, err
 	}

@@ -78,6 +78,9 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 	if len(c.state.OutagesAt(path)) == 0 {
 		path = contextPath(q.Context)
 	}
+	if !slices.ContainsFunc(c.state.OutagesAt(path), func(o *fsm.Outage) bool { return o.HasAlias(q.Alias) }) {
+		q.Alias, _ = c.state.SiteOfContext(q.Alias, path)
+	}
 	command := fsm.Command{Op: fsm.OpForget, Context: path, Alias: q.Alias}
 	if err := cmp.Or(checkSchema(c.state, &command), checkOutage(c.state, path, q.Alias)); err != nil {
 		return Forgotten{}, err

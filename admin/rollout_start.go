@@ -109,8 +109,10 @@ func (q *RolloutRequest) setOptions(st *fsm.State, r *fsm.Rollout) error {
 	return nil
 }
 
-// selectDeployments returns the deployments of the one application that q names, and sets r.Balancer.
+// selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.
 func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
+	id, balancer := appid.Resolve(st, appid.ID{Host: r.Alias, Path: r.Path}, q.Balancer)
+	r.Alias = id.Host
 	var deployments []appid.Deployment
 	var known []appid.ID
 	for _, n := range st.Nodes() {
@@ -118,11 +120,10 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 			continue
 		}
 		known = append(known, appid.On(st, n)...)
-		if q.Balancer == "" || strings.EqualFold(q.Balancer, n.Config.Balancer) {
+		if balancer == "" || strings.EqualFold(balancer, n.Config.Balancer) {
 			deployments = append(deployments, appid.SitesOf(st, n, r.Path)...)
 		}
 	}
-	id := appid.ID{Host: r.Alias, Path: r.Path}
 	if r.Alias != "" || st.Settings().UseAlias != "false" {
 		var err error
 		deployments, err = id.Select(deployments)
@@ -143,8 +144,8 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 		return nil, invalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, ThereAre("", balancers))
 	case len(balancers) == 0 && len(deployments) > 0 && deployments[0].MainHost() != "":
 		return nil, invalidField("alias", "a wildcard alias serves %s, so specify %s", id, appid.ID{Host: deployments[0].MainHost(), Path: r.Path})
-	case len(balancers) == 0 && hasPath && q.Balancer != "":
-		return nil, invalidField("alias", "no worker has %q in the balancer %q; known names: %s", id, q.Balancer, appid.Suggest(id, known))
+	case len(balancers) == 0 && hasPath && balancer != "":
+		return nil, invalidField("alias", "no worker has %q in the balancer %q; known names: %s", id, balancer, appid.Suggest(id, known))
 	case len(balancers) == 0 && hasPath:
 		return nil, invalidField("alias", "%s", appid.DescribeUnknown(id, known))
 	case len(balancers) == 0:
@@ -157,7 +158,8 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 // limitToSite restricts r to the site of the deployments, so that other sites at its path take no part,
 // even if they register later. It leaves r alone if no restriction covers all deployments.
 func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) {
-	if appid.IsSiteName(r.Alias) || st.Settings().UseAlias == "false" {
+	ignoresHosts := st.Settings().UseAlias == "false" && len(st.SitesOf(r.Balancer)) == 0
+	if appid.IsSiteName(r.Alias) || ignoresHosts {
 		return
 	}
 	tried := map[string]bool{}

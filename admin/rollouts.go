@@ -209,8 +209,9 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 	id := appid.Parse(q.Context)
 	id.Path = contextPath(string(id.Path))
+	id, balancer := appid.Resolve(st, id, q.Balancer)
 	found := slices.DeleteFunc(appid.SelectRollouts(st, id), func(r *fsm.Rollout) bool {
-		return q.Balancer != "" && !strings.EqualFold(q.Balancer, r.Balancer)
+		return balancer != "" && !strings.EqualFold(balancer, r.Balancer)
 	})
 	if len(found) == 0 {
 		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %s; %s", appid.InBalancer(strconv.Quote(q.Context), q.Balancer),

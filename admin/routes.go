@@ -61,6 +61,7 @@ func (s *Server) apiRoutes() []route {
 		serve(s, HoldApplication, s.changeApplication(fsm.OpHold)),
 		serve(s, ReleaseApplication, s.changeApplication(fsm.OpRelease)),
 		serve(s, GetApplicationDrain, s.getApplicationDrain),
+		serve(s, ResolveSelector, resolveSelector),
 		serve(s, ForgetOutage, s.forgetOutage),
 
 		serve(s, GetSettings, s.getSettings),

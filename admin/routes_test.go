@@ -128,7 +128,7 @@ func exampleRequest(pattern string) (method, target, body string) {
 		body = `{"context": "/gone"}`
 	case "/api/v1/hosts/forget":
 		body = `{"hosts": ["old.example"]}`
-	case "/api/v1/contexts/drain":
+	case "/api/v1/contexts/drain", "/api/v1/contexts/resolve":
 		if method == "GET" {
 			target += "?context=/shop"
 		} else {
@@ -157,6 +157,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/status":                           {"view", ""},
 	"GET /api/v1/workers":                          {"view", ""},
 	"GET /api/v1/workers/{route}/drain":            {"view", ""},
+	"GET /api/v1/contexts/resolve":                 {"view", ""},
 	"GET /api/v1/contexts/drain":                   {"view", ""},
 	"GET /api/v1/traffic":                          {"view", ""},
 	"GET /api/v1/certificates":                     {"view", ""},

@@ -58,6 +58,7 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	}
 	route, id := resolveRoute(state, q.Route), appid.Parse(q.Context)
 	id = appid.ID{Host: cmp.Or(id.Host, q.Alias), Path: contextPath(string(id.Path))}
+	id = appid.ResolveOn(state, id, route)
 	var result Readiness
 	if id.Host != "" && id.Path != "" && s.cfg.ReadinessOf != nil {
 		result = s.cfg.ReadinessOf(c.request.Context(), route, id, q.IfReleased)

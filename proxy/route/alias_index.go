@@ -13,18 +13,19 @@ import (
 type aliasIndex struct {
 	once     sync.Once
 	contexts map[appid.ID][]*Context
+	ofSites  map[appid.ID][]*Context // only those of declared sites
 }
 
 func (x *aliasIndex) build(t *Table) {
-	x.contexts = map[appid.ID][]*Context{}
+	x.contexts, x.ofSites = map[appid.ID][]*Context{}, map[appid.ID][]*Context{}
 	t.nodes.each(func(_ string, w *worker) {
 		for i := range w.entries {
 			e := &w.entries[i]
 			for _, alias := range e.aliases.raw {
-				if e.aliases.owner == "" && t.state.SiteAt(alias, e.id.path) != nil {
-					continue // the name belongs to a declared site
-				}
 				id := appid.ID{Host: fsm.CanonicalHost(alias), Path: e.id.path}
+				if e.aliases.owner != "" {
+					x.ofSites[id] = append(x.ofSites[id], e.context)
+				}
 				if e.aliases.matchesAll {
 					id.Host = "*"
 				}
@@ -36,15 +37,15 @@ func (x *aliasIndex) build(t *Table) {
 	})
 }
 
-// receiversOf returns the contexts that can receive the requests for a selector with a host: those
-// with the closest alias, and those with the alias "*".
+// receiversOf returns the contexts that can receive the requests for a selector with a host: those of its declared
+// site. If there are none, they are those with the closest alias or the alias "*", which a rule can also select.
 func (t *Table) receiversOf(id appid.ID) []*Context {
 	x := t.byAlias
 	x.once.Do(func() { x.build(t) })
-	catchAll := x.contexts[appid.ID{Host: "*", Path: id.Path}]
-	if t.state.SiteAt(id.Host, id.Path) != nil {
-		catchAll = nil
+	if resolved, _ := appid.Resolve(t.state, id, ""); len(x.ofSites[resolved]) > 0 {
+		return x.ofSites[resolved]
 	}
+	catchAll := x.contexts[appid.ID{Host: "*", Path: id.Path}]
 	for alias := range appid.AliasesFor(id.Host) {
 		if named := x.contexts[appid.ID{Host: alias, Path: id.Path}]; len(named) > 0 && alias != "*" {
 			return slices.Concat(named, catchAll)

@@ -50,6 +50,9 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
+		case path == admin.ResolveSelector.Path:
+			respond(w, r, http.StatusNotFound)
+			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
 			answer = admin.Drain{Context: "/shop", Idle: 90}
 		case r.Method == "DELETE":

@@ -34,6 +34,8 @@ type holdTarget struct {
 
 	group  workerGroup // selects the workers instead of arguments
 	dryRun bool
+
+	siteBalancer string // that of the declared site of the application, if it has one; see resolveSite
 }
 
 // An intent is a drain, a hold or a release, with its endpoints.
@@ -157,6 +159,9 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
+	if i.siteBalancer != "" && d.Alias != "" {
+		i.Alias = d.Alias
+	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
 	if h := d.Hold; op != releaseIntent && h != nil && (h.ByRollout || isUnmarkedLoss(h)) {
 		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
@@ -188,6 +193,12 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	if i.worker == "" {
 		list, err := g.client.workers(ctx)
 		if err != nil {
+			return
+		}
+		if i.siteBalancer != "" {
+			if err := i.checkSiteHasApplication(list.Workers); err != nil {
+				g.printWarning(err.Error())
+			}
 			return
 		}
 		rows := applicationsOf(list.Workers)

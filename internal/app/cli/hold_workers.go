@@ -16,10 +16,14 @@ import (
 // selectWorkers returns the workers that the arguments or the group select, or "" for all workers. With
 // orAway, a group includes its held workers that have unregistered.
 func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []string, orAway bool) ([]string, error) {
-	if i.group.name() == "" && len(args) == 0 {
-		return []string{""}, nil
-	} else if i.group.name() == "" {
+	if i.group.name() == "" && len(args) > 0 {
 		return args, nil
+	}
+	if err := i.resolveSite(ctx, g); err != nil {
+		return nil, err
+	}
+	if i.group.name() == "" {
+		return []string{""}, nil
 	}
 	if err := i.group.checkExists(ctx, g); err != nil {
 		return nil, err
@@ -32,7 +36,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	if orAway {
 		names = i.selectAway(g, list.Away) // its warning also applies if the balancer has no registered worker
 	}
-	list.Workers, err = i.group.limitToBalancer(list.Workers)
+	list.Workers, err = i.group.limitToBalancer(i.ofSite(list.Workers))
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +61,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 		}
 	}
 	if names == nil && i.Path != "" && len(serving) == 0 {
-		return nil, checkApplicationExists(list.Workers, i.application())
+		return nil, cmp.Or(i.checkSiteHasApplication(list.Workers), checkApplicationExists(list.Workers, i.application()))
 	}
 	if names == nil {
 		return nil, i.group.emptyError(cmp.Or(i.Alias+i.Path, "the cluster"), groups)
@@ -71,6 +75,34 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	slices.SortFunc(names, textfmt.Natural)
 	return slices.Compact(names), nil
+}
+
+// resolveSite limits the target to the declared site of its application, if there is one.
+func (i *holdTarget) resolveSite(ctx context.Context, g *globals) error {
+	id, balancer, err := g.resolveSite(ctx, i.application(), i.group.balancer)
+	if err != nil || balancer == "" {
+		return err
+	}
+	if i.group.name() != "" { // for all workers, the response has the host
+		i.Alias = id.Host
+	}
+	if i.group.balancer == "" {
+		i.siteBalancer = balancer
+	}
+	return nil
+}
+
+// ofSite omits the workers that are not in the balancer of the target's declared site.
+func (i *holdTarget) ofSite(workers []admin.Worker) []admin.Worker {
+	return slices.DeleteFunc(slices.Clone(workers), func(w admin.Worker) bool { return i.siteBalancer != "" && w.Balancer != i.siteBalancer })
+}
+
+// checkSiteHasApplication returns an error if the target has a declared site, none of whose workers has the application.
+func (i *holdTarget) checkSiteHasApplication(workers []admin.Worker) error {
+	if i.siteBalancer == "" || len(workersOf(i.ofSite(workers), i.application())) > 0 {
+		return nil
+	}
+	return fmt.Errorf("no worker has %q in the balancer %q of its site; see `quorate contexts`", i.application(), i.siteBalancer)
 }
 
 // checkOneBalancer returns an error if the target is an application, and its domain exists in several

@@ -204,6 +204,7 @@ func (i *holdTarget) describeService(workers []admin.Worker) string {
 		return "it is not currently registered"
 	}
 	usable := 0
+	workers = i.ofSite(workers)
 	serving := workersOf(workers, i.application())
 	for _, x := range applicationsOf(workers) {
 		if serving[x.Workers[0].Route] && i.application().Selects(x.Aliases, fsm.Path(x.Path)) {

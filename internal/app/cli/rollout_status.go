@@ -46,8 +46,12 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 
 // showRollouts prints all rollouts, or those that the selector in args and the balancer match. With wait, it follows the only one.
 func (g *globals) showRollouts(ctx context.Context, args []string, balancer string, wait bool) error {
-	list, err := g.rolloutsAt(ctx, strings.Join(args, ""))
-	list = slices.DeleteFunc(list, func(r admin.Rollout) bool { return balancer != "" && !strings.EqualFold(balancer, r.Balancer) })
+	id, selected, err := g.resolveSite(ctx, appid.Parse(strings.Join(args, "")), balancer)
+	if err != nil {
+		return err
+	}
+	list, err := g.rolloutsAt(ctx, id.String())
+	list = slices.DeleteFunc(list, func(r admin.Rollout) bool { return selected != "" && !strings.EqualFold(selected, r.Balancer) })
 	if err == nil && len(list) == 0 && balancer != "" {
 		err = g.checkBalancerExists(ctx, balancer)
 	}

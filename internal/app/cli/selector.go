@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -23,6 +25,18 @@ func splitSelector(path, alias *string) error {
 	}
 	*path, *alias = string(id.Path), id.Host
 	return nil
+}
+
+// resolveSite returns the result of appid.Resolve on a replica.
+func (g *globals) resolveSite(ctx context.Context, id appid.ID, balancer string) (appid.ID, string, error) {
+	if id.Host == "" || !strings.HasPrefix(string(id.Path), "/") {
+		return id, balancer, nil
+	}
+	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
+	if statusCodeOf(err) == http.StatusNotFound { // an older replica has no declared sites
+		return id, balancer, nil
+	}
+	return appid.ID{Host: site.Host, Path: id.Path}, site.Balancer, err
 }
 
 // deploymentsAt lists the virtual hosts of the workers that have a context at path.

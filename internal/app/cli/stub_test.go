@@ -55,12 +55,12 @@ func respond(w http.ResponseWriter, r *http.Request, response any) {
 	}
 }
 
-// stubs is a replica. It responds with 409 to the requests for which it has no stub.
+// stubs is a replica from before shared.sites. It responds with 409 to the requests for which it has no stub.
 type stubs []stub
 
 func (all stubs) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}}, all...) {
+	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}, on(admin.ResolveSelector, http.StatusNotFound)}, all...) {
 		var requests atomic.Int32
 		mux.HandleFunc(s.pattern, func(w http.ResponseWriter, r *http.Request) {
 			respond(w, r, s.responses[min(int(requests.Add(1)), len(s.responses))-1])

@@ -151,6 +151,13 @@ func invocationOf(cmd *cobra.Command, script []string) roll.Invocation {
 }
 
 func (r *roller) run(ctx context.Context, in roll.Invocation) error {
+	id, balancer, err := r.g.resolveSite(ctx, r.Application, r.Balancer)
+	if err != nil {
+		return err
+	}
+	if balancer != r.ToBalancer { // otherwise, the workers have yet to join the site
+		r.Application, r.Balancer = id, balancer
+	}
 	d := &roll.Deployment{Options: r.Options, Invocation: in, Cluster: newRollCluster(r), Output: r}
 	if r.abandon {
 		return r.abandonRun(ctx, d)

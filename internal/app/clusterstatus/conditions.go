@@ -68,7 +68,11 @@ func (a *analysis) heldApplications() (list []admin.Event) {
 			verb = "drained"
 		}
 		why := strings.Join(textfmt.NonEmpty(verb+" on all workers by "+h.Hold.By, h.Hold.Reason), ": ")
+		_, balancerOfSite := a.State.SiteOfContext(h.Alias, h.Path)
 		for _, w := range a.workers {
+			if balancerOfSite != "" && balancerOfSite != w.node.Config.Balancer {
+				continue
+			}
 			for _, d := range appid.SitesOf(a.State, w.node, h.Path) {
 				id := appid.ID{Host: d.Site, Path: h.Path}
 				if isListed[id] || !(appid.ID{Host: h.Alias, Path: h.Path}).Selects(d.Aliases, h.Path) {

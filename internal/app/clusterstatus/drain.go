@@ -60,6 +60,11 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JV
 			all = append(all, appid.DeploymentsOf(n, id.Path)...)
 		}
 	}
+	_, balancer := appid.Resolve(s, id, "")
+	ofSite := slices.DeleteFunc(slices.Clone(all), func(d appid.Deployment) bool { return s.Node(d.Worker).Config.Balancer != balancer })
+	if len(ofSite) > 0 { // otherwise, a rule can send the path to another balancer
+		all = ofSite
+	}
 	for _, d := range id.Receivers(all) {
 		workers = append(workers, d.Worker)
 	}

@@ -52,7 +52,7 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	case w.About == "":
 		about = func(*admin.Event) bool { return true }
 	case w.isApplication(s):
-		id := appid.Parse(w.About)
+		id, balancerOfSite := appid.Resolve(s, appid.Parse(w.About), "")
 		has := map[string]bool{}
 		for _, n := range s.Nodes() {
 			has[string(n.Route)] = HasApplication(n, id)
@@ -65,6 +65,9 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 		about = func(e *admin.Event) bool {
 			if e.Route == "" {
 				return IsAbout(e, id)
+			}
+			if n := s.Node(fsm.JVMRoute(e.Route)); n != nil && balancerOfSite != "" && n.Config.Balancer != balancerOfSite {
+				return false
 			}
 			return has[e.Route] && (e.Context == "" || e.Context == string(id.Path))
 		}

@@ -13,13 +13,17 @@ import (
 func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) error {
 	known := slices.DeleteFunc(slices.Clone(recorded), func(id appid.ID) bool { return id.Path == "" })
 	var deployments []appid.Deployment
+	hosts := map[string]bool{selector.Host: true}
 	for _, s := range b.states {
+		resolved, balancerOfSite := appid.Resolve(s, selector, "")
+		hosts[resolved.Host] = true
 		for _, n := range s.Nodes() {
 			known = append(known, appid.On(s, n)...)
-			deployments = append(deployments, appid.SitesOf(s, n, selector.Path)...)
+			if balancerOfSite == "" {
+				deployments = append(deployments, appid.SitesOf(s, n, selector.Path)...)
+			}
 		}
 	}
-	hosts := map[string]bool{selector.Host: true}
 	deployments, _ = selector.Select(deployments) // only a bare path can be ambiguous, and it selects all hosts
 	for _, d := range deployments {
 		hosts[d.MainHost()] = true

@@ -42,6 +42,7 @@ func (s *Server) searchOwnRequests(v url.Values) (requestlog.Result, error) {
 	if err != nil {
 		return requestlog.Result{}, err
 	}
+	q.ResolveSite(s.proxy.Table().State())
 	return s.proxy.Requests(q).From(s.cfg.Replica.Name, q), nil
 }
 

@@ -219,6 +219,9 @@ func (q *Query) Matches(r *Request) bool {
 	return true
 }
 
+// ResolveSite lets any host of a declared site select the requests for all of its hosts.
+func (q *Query) ResolveSite(s *fsm.State) { q.application, _ = appid.Resolve(s, q.application, "") }
+
 // selectsApplicationOf reports whether r is for the selected application. The host can be that of the
 // application's identity, or the requested one.
 func (q *Query) selectsApplicationOf(r *Request) bool {

@@ -4,6 +4,9 @@ import (
 	"net/url"
 	"slices"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestInFlightExcludesFiltersOfCompletedRequests(t *testing.T) {
@@ -48,6 +51,18 @@ func TestMergeAcceptsEmptyAndUnfilteredResultsWithoutOutcomes(t *testing.T) {
 	for text, part := range map[string]Result{"outcome=failed": {}, "": {Matched: 1, Requests: []Request{{ID: "1"}}}} {
 		if got := Merge(mustParse(t, text, epoch), "", []Result{part}); got.Missing != nil || got.Matched != part.Matched {
 			t.Errorf("%q: got %+v", text, got)
+		}
+	}
+}
+
+func TestAnyHostOfADeclaredSiteSelectsAllItsRequests(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"shop.example", "www.shop.example"}, Path: "/", Balancer: "shop"}}
+	q := Query{application: appid.Parse("www.shop.example/")}
+	q.ResolveSite(fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, Settings: &settings}}))
+	for host, want := range map[string]bool{"shop.example": true, "other.example": false} {
+		if got := q.selectsApplicationOf(&Request{Context: "/", Site: host, Host: host}); got != want {
+			t.Errorf("%s: got %t", host, got)
 		}
 	}
 }
