@@ -2,7 +2,9 @@ package company
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"os"
@@ -61,8 +63,8 @@ func (c *cluster) reset(l layout) {
 	if l.isUpgrading {
 		schema.Version--
 	}
-	c.mustApply(schema)
-	c.mustApply(fsm.Command{Op: fsm.OpSettings, Settings: l.settings()})
+	c.mustApply(fsm.Command{Op: fsm.OpForm, ClusterID: "company"}, schema)
+	c.must(c.applySettings(l.settings()))
 }
 
 func (c *cluster) state() *fsm.State { return c.table.State() }
@@ -85,6 +87,22 @@ func (c *cluster) mustApply(commands ...fsm.Command) {
 			c.t.Fatalf("%s of %q: %s", commands[i].Op, commands[i].Route, r.Mess)
 		}
 	}
+}
+
+// applySettings returns an error if the state machine refuses the settings.
+func (c *cluster) applySettings(s *fsm.Settings) error {
+	results, err := c.apply(fsm.Command{Op: fsm.OpSettings, Settings: s})
+	c.must(err)
+	if results[0].Code != fsm.OK {
+		return errors.New(results[0].Mess)
+	}
+	return nil
+}
+
+// applyLocally applies a worker's message that no quorum has confirmed.
+func (c *cluster) applyLocally(message fsm.Command) {
+	changed, _ := c.updater.Override(c.table, message)
+	c.table = cmp.Or(changed, c.table)
 }
 
 // send applies the messages of a worker.
@@ -142,13 +160,18 @@ func (c *cluster) adminConfig() admin.Config {
 			return c.readiness(ctx, r, appid.ID{Path: p}, ifReleased)
 		},
 		Operate: admin.Operations{
-			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
-			Propose: c.propose,
-			Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
-				return admin.Drain{Route: string(r), Context: string(p), Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
+			Read:      func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
+			Propose:   c.propose,
+			DrainedOf: c.drained,
+			Drained: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
+				return c.drained(ctx, r, appid.ID{Path: p})
 			},
 		},
 	}
+}
+
+func (c *cluster) drained(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
+	return admin.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host, Hold: stateview.HoldOf(c.state().EffectiveIntent(r).Hold)}
 }
 
 func (c *cluster) propose(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {

@@ -15,7 +15,7 @@ func (w *world) startRollout(x *instance, o options) {
 		return
 	}
 	c := &canary{onFailure: o.mode(), seen: map[*instance]bool{}}
-	words := []string{"rollout start", a.selector, "--manual --no-wait --steps 50,100"}
+	words := []string{"rollout start", w.selectorOf(a), "--manual --no-wait --steps 50,100"}
 	if o.byName {
 		c.workers = []string{x.worker.name}
 		words = append(words, "--to-workers", x.worker.name)
@@ -76,7 +76,7 @@ func (a *application) noteDeployed() {
 func (w *world) changeRollout(a *application, action string, mustSucceed bool) bool {
 	twin := w.twinOf(a)
 	isAmbiguous := twin != nil && (twin.canary != nil || twin.isUnknown)
-	_, err := w.quorate(appendIf([]string{"rollout", action, a.selector}, isAmbiguous, "--balancer "+a.balancer)...)
+	_, err := w.quorate(appendIf([]string{"rollout", action, w.selectorOf(a)}, isAmbiguous, "--balancer "+a.balancer)...)
 	if mustSucceed {
 		w.expectSuccess(err)
 	}
@@ -182,9 +182,12 @@ func (w *world) planRoll(x *instance, o options) {
 	if !a.isDeployed() {
 		return
 	}
-	words := appendIf([]string{"workers roll --dry-run -o json --context", a.selector}, twin != nil && !o.byName, "--balancer "+a.balancer)
+	words := appendIf([]string{"workers roll --dry-run -o json --context", w.selectorOf(a)}, twin != nil && !o.byName, "--balancer "+a.balancer)
 	output, err := w.quorate(append(words, "-- SCRIPT")...)
 	if err != nil {
+		if w.isDeclared && strings.Contains(err.Error(), "--balancer") {
+			w.expectSuccess(err)
+		}
 		return
 	}
 	var plan struct{ Workers []string }

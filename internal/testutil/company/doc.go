@@ -12,6 +12,9 @@
 // neighbor, or a false success, is therefore a violation. The test shrinks one scenario for each kind of
 // violation, and prints its commands.
 //
+// A second test, in isolation_test.go, declares random sites. Its workers register any alias, path and cookie
+// name, also without a quorum, and no spelling of a request may reach the balancer of another site.
+//
 // The model must not call the product. Where it cannot promise a result, it names one of the exceptions in
 // exceptions_test.go. Add a kind of site in layout_test.go, and a command in scenario_test.go.
 //

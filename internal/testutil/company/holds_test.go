@@ -34,7 +34,7 @@ func (w *world) setMode(m mode, target string, waits bool, updateModel func()) {
 		}
 		w.counts[checkedClaim]++
 		mayAccept := func(x *instance) bool {
-			if x.app.maintenance != inService && len(w.aliasesOf(x.app.site)) > 1 {
+			if x.app.maintenance != inService && !w.isDeclared && len(w.aliasesOf(x.app.site)) > 1 {
 				w.except(maintenanceOfOneName)
 				return true
 			}
@@ -121,7 +121,7 @@ func (w *world) setZone(x *instance, m mode, waits bool) {
 
 func (w *world) setContext(x *instance, m mode, waits bool) {
 	if x.isDeployed {
-		w.setMode(m, x.worker.name+" --context "+x.app.selector, waits, func() { w.setInstance(x, m) })
+		w.setMode(m, x.worker.name+" --context "+w.selectorOf(x.app), waits, func() { w.setInstance(x, m) })
 	}
 }
 
@@ -131,7 +131,7 @@ func (w *world) setVersion(x *instance, m mode, waits bool) {
 		return
 	}
 	a := x.app
-	target := appendIf([]string{"--domain", x.worker.domain, "--context", a.selector}, w.twinOf(a) != nil, "--balancer "+a.balancer)
+	target := appendIf([]string{"--domain", x.worker.domain, "--context", w.selectorOf(a)}, w.twinOf(a) != nil, "--balancer "+a.balancer)
 	w.setMode(m, strings.Join(target, " "), waits, func() {
 		for _, y := range a.instances {
 			switch {
@@ -184,8 +184,8 @@ func (w *world) setApplication(x *instance, m mode, _ bool) {
 	if !x.isDeployed {
 		return
 	}
-	selector := x.app.path
-	if w.hasNames {
+	selector := w.selectorOf(x.app)
+	if w.hasNames && !w.isDeclared {
 		selector = x.app.String()
 	}
 	w.setMode(m, "--context "+selector, false, func() {

@@ -43,6 +43,8 @@ type layout struct {
 	hasNames    bool // the workers register the host names of their sites, and not localhost
 	isForced    bool // the workers register StickySessionForce
 	isUpgrading bool // the cluster still has the previous schema version
+	isDeclared  bool // the sites are in shared.sites
+	renamings   int  // how often their names have changed
 }
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
@@ -103,7 +105,9 @@ func (l layout) settings() *fsm.Settings {
 	for _, name := range zones {
 		s.Zones = append(s.Zones, fsm.Zone{Name: name})
 	}
-	if l.hasStaging() {
+	if l.isDeclared {
+		s.Sites = l.declarations()
+	} else if l.hasStaging() {
 		s.Rules = []fsm.Rule{
 			{Hosts: []string{"staging.www.example", "staging.outlet.example"}, Action: "route", Balancer: staging},
 			{PathPrefix: "/", Action: "route", Balancer: production},
@@ -136,7 +140,7 @@ func (l layout) simplifications() (list []layout) {
 }
 
 func (l layout) String() string {
-	text := fmt.Sprintf("host names: %t, forced stickiness: %t, previous schema: %t", l.hasNames, l.isForced, l.isUpgrading)
+	text := fmt.Sprintf("declared: %t, host names: %t, forced stickiness: %t, previous schema: %t", l.isDeclared, l.hasNames, l.isForced, l.isUpgrading)
 	for _, t := range l.teams {
 		text += fmt.Sprintf("\nteam %s: %v in %s, %s, %d per domain", t.name, t.sites, t.balancer, t.cookie, t.size)
 	}

@@ -33,7 +33,6 @@ func (r restriction) or(other restriction) restriction {
 type application struct {
 	site
 	balancer  string
-	selector  string // as in "Naming an application" in sites.md
 	instances []*instance
 
 	maintenance mode // on all workers

@@ -41,6 +41,10 @@ var operations = map[string]operation{
 	"backup":   (*world).takeBackup,
 	"restore":  (*world).restore,
 	"finalize": (*world).finalize,
+
+	"intrude":   (*world).intrude,
+	"rename":    (*world).rename,
+	"redeclare": (*world).redeclare,
 }
 
 // A procedure is what one person does, in order, with one instance.
@@ -96,7 +100,8 @@ type scenario struct {
 	steps []step
 }
 
-// randomScenario runs some deployments, mostly one after another, and scatters chores over them.
+// randomScenario runs some deployments, mostly one after another, and scatters chores over them. Every fourth
+// company has declared its sites.
 func randomScenario(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 0))
 	s := scenario{layout: randomLayout(r)}
@@ -111,6 +116,12 @@ func randomScenario(seed uint64) scenario {
 		s.scatter(r, pick(r, chores), 0)
 	}
 	s.scatter(r, procedure{"finalize"}, 0)
+	if seed%4 == 0 {
+		s.layout = s.declared()
+		for _, chore := range siteChores {
+			s.scatter(r, chore, 0)
+		}
+	}
 	return s
 }
 

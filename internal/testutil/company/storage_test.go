@@ -57,11 +57,12 @@ type backup struct {
 	apps      map[*application]application
 	workers   map[*worker]orders
 	instances map[*instance]instance
+	renamings int
 }
 
 func (w *world) takeBackup(*instance, options) {
 	w.note("quorate backup state.qb")
-	w.backup = &backup{w.cluster.snapshot(), map[*application]application{}, map[*worker]orders{}, map[*instance]instance{}}
+	w.backup = &backup{w.cluster.snapshot(), map[*application]application{}, map[*worker]orders{}, map[*instance]instance{}, w.renamings}
 	for _, a := range w.apps {
 		saved := *a
 		saved.lostDomains = maps.Clone(a.lostDomains)
@@ -84,6 +85,7 @@ func (w *world) restore(*instance, options) {
 	for _, entry := range fsm.Parts(plan.Commands) {
 		w.cluster.mustApply(entry...)
 	}
+	w.renamings = w.backup.renamings
 	for _, n := range w.workers {
 		n.orders = w.backup.workers[n]
 		if w.backup.state.Schema() < w.cluster.state().Schema() { // the origin of its drains and holds is unknown

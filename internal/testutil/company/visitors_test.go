@@ -35,7 +35,7 @@ func (w *world) visitAll() {
 	for _, s := range w.browsers {
 		from := s.on.app
 		for _, a := range w.apps {
-			if a != from && a.host == from.host && a.balancer == from.balancer && a.isChecked() {
+			if a != from && a.hostIn(a.balancer) == from.hostIn(from.balancer) && a.isChecked() {
 				w.arrive(a, from, s.cookies)
 			}
 		}

@@ -82,7 +82,7 @@ func (w *world) start(x *instance, _ options) {
 
 func (w *world) undeploy(x *instance, _ options) {
 	if x.isDeployed {
-		w.note("%s undeploys %s", x.worker.name, x.app.selector)
+		w.note("%s undeploys %s", x.worker.name, w.selectorOf(x.app))
 		w.sendFor(x, fsm.OpRemove)
 		x.isDeployed = false
 	}
@@ -90,7 +90,7 @@ func (w *world) undeploy(x *instance, _ options) {
 
 func (w *world) deploy(x *instance, _ options) {
 	if x.worker.isRunning {
-		w.note("%s deploys %s", x.worker.name, x.app.selector)
+		w.note("%s deploys %s", x.worker.name, w.selectorOf(x.app))
 		w.sendFor(x, fsm.OpStop)
 		w.enable(x)
 	}

@@ -60,11 +60,7 @@ func play(c *cluster, s scenario, counts map[string]int) *world {
 func (w *world) addTeam(t team) {
 	var apps []*application
 	for _, s := range t.sites {
-		a := &application{site: s, balancer: t.balancer, selector: s.path, lostDomains: map[string]restriction{}}
-		if w.hasNames {
-			a.selector = s.host + s.path
-		}
-		apps = append(apps, a)
+		apps = append(apps, &application{site: s, balancer: t.balancer, lostDomains: map[string]restriction{}})
 	}
 	w.apps = append(w.apps, apps...)
 	for _, domain := range domains {
@@ -85,10 +81,10 @@ func (w *world) findInstance(worker string, s site) *instance {
 	return nil
 }
 
-// twinOf returns the same site in the other balancer, or nil.
+// twinOf returns the application with the same selector in the other balancer, or nil.
 func (w *world) twinOf(a *application) *application {
 	for _, other := range w.apps {
-		if other != a && other.site == a.site {
+		if other != a && other.site == a.site && !w.isDeclared {
 			return other
 		}
 	}
