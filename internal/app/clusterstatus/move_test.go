@@ -77,8 +77,8 @@ func TestOnlyMovedWorkersShareRequestsAndCountForKeep(t *testing.T) {
 		"a session":          {moving, "JSESSIONID=1.w2", "shop/w2", true},
 		"failover to shop":   {moving.down("w1"), "JSESSIONID=1.w1", "shop/w2", true},
 		"failover from shop": {moving.down("w2"), "JSESSIONID=1.w2", "prod/w1", false},
-		"declared halfway":   {moving.withSite("a.example", "shop"), "JSESSIONID=1.w1", "shop/w2", true},
-		"another site":       {moving.withSite("b.example", "shop"), "JSESSIONID=1.w2", "prod/w1", false},
+		"declared halfway":   {halfway.withSite("a.example", "shop").move("w1", "w2"), "JSESSIONID=1.w1", "shop/w2", true},
+		"another site":       {halfway.withSite("b.example", "shop").move("w1", "w2"), "JSESSIONID=1.w2", "prod/w1", false},
 		"a rule":             {moving.rules(fsm.Rule{Action: "route", Balancer: "prod"}), "", "prod/w1", false},
 	} {
 		in := inputOf(c.state(t))
