@@ -23,6 +23,7 @@ var flagNames = map[string]nameSource{
 	"alias":        aliasNames,
 	"allow-outage": contextPaths,
 	"balancer":     balancerNames,
+	"to-balancer":  balancerNames,
 	"context":      contextPaths,
 	"wait-for":     contextPaths,
 	"domain":       domainNames,
