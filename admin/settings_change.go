@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // SettingsVersions holds the callbacks that compare and look up versions of the shared settings.
@@ -63,6 +64,7 @@ type SettingsRequest struct {
 	DryRun bool   `query:"dry_run" json:"-"`
 	Reason string `query:"reason" json:"-"`
 	Prune  bool   `query:"prune" json:"-"` // resets the settings that the body omits
+	Force  bool   `query:"force" json:"-"` // applies a change of `shared.sites` even if it has an `impact`
 	// IfIndex is the `base_index` of a dry run. If the settings have changed since, the response is 409 with
 	// their diff.
 	IfIndex *string `query:"if_index" json:"-"`
@@ -178,6 +180,12 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 		return out, nil
 	}
 	out.Impact = s.impactOf(st, commands...)
+	if len(out.Impact) > 0 && !q.Force && slices.ContainsFunc(out.Changes, changesSites) {
+		if !q.DryRun {
+			return out, refuseSites(out.Impact)
+		}
+		out.Doubts = append(out.Doubts, "shared.sites: this change takes applications from their clients, so it requires --force")
+	}
 	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
 	st.Guard(&commands[0])
 	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, st, commands, c.user.name, c.source(), q.DryRun)
@@ -224,3 +232,14 @@ func (s *Server) planSettings(st *fsm.State, text []byte, redact bool, out *Sett
 }
 
 func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
+
+func changesSites(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.sites") }
+
+// refuseSites returns the error for a change of sites that makes the given applications unavailable.
+func refuseSites(lost []string) error {
+	return &Refused{
+		Detail: "after this change of shared.sites, clients would no longer reach " + textfmt.Some(lost, 20),
+		Hint: "Declare a site for each of them, or first move their workers to the site's balancer. " +
+			"--dry-run shows the details, and --force (force=true in the API) applies the change anyway",
+	}
+}

@@ -22,7 +22,7 @@ function showDifference(place, answer) {
     diff.appendChild(document.createElement({ '-': 'del', '+': 'ins' }[text[0]] ?? 'span')).textContent = text + '\n'
   }
   const lost = (answer.impact ?? []).map(name => `${name} becomes unavailable: no worker accepts its new sessions after this change`)
-  place.replaceChildren(diff, ...[...answer.unmet, ...lost].map(what => line(what)))
+  place.replaceChildren(diff, ...[...answer.unmet, ...answer.doubts, ...lost].map(what => line(what)))
   if (!answer.changes.length) place.replaceChildren(line('No change: the setting already has this value.'))
 }
 
@@ -34,6 +34,7 @@ document.addEventListener('submit', async e => {
   const apply = form.seen === body
   const asked = new URLSearchParams({ dry_run: !apply, reason: form.elements.reason.value })
   if (apply) asked.set('if_index', form.baseIndex)
+  if (apply && form.needsForce) asked.set('force', true)
   form.seen = null // after an error, the change needs another preview
   form.querySelector('.does').textContent = 'Preview change'
   const open = placeOf(form)
@@ -47,7 +48,8 @@ document.addEventListener('submit', async e => {
   if (!answer.changes.length) return
   form.seen = body
   form.baseIndex = answer.base_index
-  form.querySelector('.does').textContent = 'Apply to all replicas'
+  form.needsForce = form.dataset.setting === 'shared.sites' && answer.impact?.length > 0
+  form.querySelector('.does').textContent = form.needsForce ? 'Force on all replicas' : 'Apply to all replicas'
 })
 
 document.addEventListener('input', e => {

@@ -250,15 +250,22 @@ func (t *Table) matchGroup(f *Request, balancer string) (g *pathGroup, filter co
 	return g, filter
 }
 
-// listContexts returns the contexts of g that the filter admits and that belong to the chosen balancer,
+// listContexts is Table.contextsIn, charged to the budget.
+func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balancer) []Deployment {
+	list := s.table.contextsIn(g, filter, chosen)
+	s.budget -= len(list) / contextsPerSample
+	return list
+}
+
+// contextsIn returns the contexts of g that the filter admits and that belong to the chosen balancer,
 // if there is one, or to its partners. Undeployed contexts are omitted.
-func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balancer) (list []Deployment) {
+func (t *Table) contextsIn(g *pathGroup, filter *contextFilter, chosen *Balancer) (list []Deployment) {
 	if g == nil {
 		return nil
 	}
 	var partners []string
 	if chosen != nil {
-		partners = s.table.partnersOf(chosen, g, filter)
+		partners = t.partnersOf(chosen, g, filter)
 	}
 	for i := range g.hostGroups {
 		p := &g.hostGroups[i]
@@ -272,7 +279,6 @@ func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balan
 			}
 		}
 	}
-	s.budget -= len(list) / contextsPerSample
 	return list
 }
 

@@ -60,7 +60,7 @@ static workers that it does not list are removed.`,
 			if endpoint.CodeOf(err) == endpoint.SettingsChanged {
 				return textfmt.WithHint(fmt.Errorf("config apply: %w", err), "`quorate config history` shows the author. Review that change, and repeat the dry run")
 			} else if err != nil {
-				return fmt.Errorf("config apply: %w", err)
+				return fmt.Errorf("config apply: %s%w", placeOfRefusal(conf, err), err)
 			}
 			return change.report(g, raw, did)
 		}),
@@ -71,12 +71,24 @@ static workers that it does not list are removed.`,
 	return c
 }
 
+// placeOfRefusal returns "FILE:LINE: " if the replica has refused a setting of conf, and otherwise "". The replica
+// cannot know the line, because it receives only the shared section.
+func placeOfRefusal(conf *config.Config, err error) string {
+	refusal, ok := errors.AsType[*endpoint.Error](err)
+	if !ok || refusal.Field == "" || !conf.Given(refusal.Field) {
+		return ""
+	}
+	located, _ := errors.AsType[config.Errors](conf.Refused(map[string]string{refusal.Field: refusal.Detail}))
+	return located.List[0].Place + ": "
+}
+
 // A settingsChange is a request to change the shared settings.
 type settingsChange struct{ admin.SettingsRequest }
 
 func (s *settingsChange) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.Reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().BoolVar(&s.DryRun, "dry-run", false, "only show the changes; exit with 3 if there are any")
+	c.Flags().BoolVar(&s.Force, "force", false, "change shared.sites even if clients lose an application")
 	c.Flags().Func("if-index", "refuse if the settings have changed since the dry run that printed `N`", func(v string) error {
 		if n, err := strconv.ParseUint(v, 10, 64); err != nil || n == 0 {
 			return errors.New("must be the index that a dry run has printed")

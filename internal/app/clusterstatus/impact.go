@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/siteimpact"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -13,6 +14,9 @@ import (
 
 // Impact returns the sorted applications that a change from one state to another takes from their clients.
 func (w View) Impact(before, after *fsm.State) (names []appid.ID) {
+	if siteimpact.ChangesSites(before, after) {
+		return siteimpact.Of(before, after).Lost
+	}
 	for _, l := range w.whatIf(before, after) {
 		names = append(names, l.name)
 	}

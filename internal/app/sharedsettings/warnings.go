@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/siteimpact"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/base/zones"
 	"github.com/quorate/quorate/proxy"
@@ -19,11 +20,12 @@ const maxWarnings = 3
 // commands have been applied. They depend on the registered workers, so the configuration check cannot
 // find them.
 func Warnings(s *fsm.State, commands []fsm.Command) []string {
+	before := s
 	for _, c := range commands {
 		c.Origin = fsm.FromOperator
 		s, _ = fsm.Preview(s, c)
 	}
-	return slices.Concat(ruleWarnings(s), applicationWarnings(s), zoneWarnings(s), CatchAllWarnings(s, commands))
+	return slices.Concat(siteimpact.Of(before, s).Warnings, ruleWarnings(s), applicationWarnings(s), zoneWarnings(s), CatchAllWarnings(s, commands))
 }
 
 // zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an
@@ -102,7 +104,7 @@ func ruleWarnings(s *fsm.State) (list []string) {
 	}
 	missing := map[string]bool{}
 	for i, r := range rules {
-		if name := fsm.Lower(r.Balancer); name != "" && s.Balancer(name) == nil && !missing[name] && len(missing) < maxWarnings {
+		if name := fsm.Lower(r.Balancer); name != "" && s.Balancer(name) == nil && s.SitesOf(name) == nil && !missing[name] && len(missing) < maxWarnings {
 			missing[name] = true
 			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker belongs to this balancer, so clients receive %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
 		}
