@@ -9,15 +9,24 @@ import (
 
 // Hosts is the response to GET /api/v1/hosts.
 type Hosts struct {
-	Hosts      []Host `json:"hosts"`      // the remembered host names
+	Hosts      []Host `json:"hosts"`      // the declared and the remembered host names
 	Replicated bool   `json:"replicated"` // false until the upgrade is finalized; each replica then has its own list
 }
 
-// Host is a remembered host name, whose requests never reach another site.
+// Host is a declared or remembered host name, whose requests never reach another site.
 type Host struct {
 	Name       string `json:"name"`           // the host name
-	Registered bool   `json:"registered"`     // a worker has the name as an alias
+	Registered bool   `json:"registered"`     // a worker has the name as an alias, or belongs to the balancer of one of its sites
 	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#returning-to-a-site-without-a-name)
+
+	Sites []HostSite `json:"sites,omitempty"` // the items of `shared.sites` that have the name
+}
+
+// HostSite is a declared site of a host name.
+type HostSite struct {
+	Path     string `json:"path"`     // the path of the site
+	Balancer string `json:"balancer"` // its balancer
+	Workers  int    `json:"workers"`  // the number of workers in that balancer
 }
 
 // ForgottenHosts is the response to POST /api/v1/hosts/forget.

@@ -32,7 +32,7 @@ type Unavailable struct {
 	Hosts    []string `json:"hosts"`              // examples of the affected hosts; can be empty
 	Partial  bool     `json:"partial,omitempty"`  // the path is served for other hosts, clients or replicas
 	Rule     string   `json:"rule,omitempty"`     // the rule that routes the affected requests, if any
-	Balancer string   `json:"balancer,omitempty"` // the balancer that this rule selects
+	Balancer string   `json:"balancer,omitempty"` // the balancer that this rule selects, or that of a declared site without workers
 	Replica  string   `json:"replica,omitempty"`  // set if only the named replica's clients are affected
 	Workers  []string `json:"workers"`            // the workers that have the application, or had it last
 	Why      string   `json:"why"`                // the cause, such as `app-1 held`

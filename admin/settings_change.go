@@ -189,6 +189,9 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
 	st.Guard(&commands[0])
 	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, st, commands, c.user.name, c.source(), q.DryRun)
+	if refusal, ok := errors.AsType[*Refused](err); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
+		return out, errorResponse(err).In("shared.sites") // so that the CLI can add the line
+	}
 	if err != nil || s.cfg.Versions == nil {
 		return out, err
 	}

@@ -342,6 +342,8 @@ type Worker struct {
 	Usable       bool            `json:"usable"`            // it is [available](health-checks.md#when-a-worker-is-available) for at least one application
 	Missing      []Missing       `json:"missing,omitempty"` // its aliases and applications that exceed the [registration limits](protocol.md#registration-limits)
 
+	Unrouted []Unrouted `json:"unrouted,omitempty"` // its contexts that `shared.sites` keeps requests from
+
 	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
 
 	Awaited bool `json:"awaited,omitempty"` // its address responds, and this replica [waits for its `STATUS`](health-checks.md#restarted-workers)
@@ -370,6 +372,13 @@ func (w *Worker) ShownStatus() string {
 // Address returns the URL at which the proxy reaches the worker, such as ajp://10.0.1.21:8009.
 func (w *Worker) Address() string {
 	return w.Type + "://" + net.JoinHostPort(strings.Trim(w.Host, "[]"), strconv.Itoa(w.Port))
+}
+
+// Unrouted is a context of a worker that receives no requests under the listed aliases, because of shared.sites.
+type Unrouted struct {
+	Path    string   `json:"path"`    // the context path
+	Aliases []string `json:"aliases"` // the affected aliases among the first 100 that the worker has registered
+	Why     string   `json:"why"`     // the explanation for people
 }
 
 // Missing lists the applications and host names of a worker that were rejected because they exceed
@@ -426,6 +435,8 @@ type Context struct {
 	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none
 	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain or hold is stricter
 	Requests  int64    `json:"requests"`               // the requests in flight on this replica
+
+	Displaced bool `json:"displaced,omitempty"` // all of its site names belong to declared sites of other balancers
 
 	Obstacles eligibility.Obstacles `json:"obstacles,omitzero"` // what [speaks against](health-checks.md#when-a-worker-is-available) the application on this worker
 

@@ -66,7 +66,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	var all []applicationWorker
 	for _, row := range q.workerRows(&list) {
-		if i := slices.IndexFunc(row.Contexts, func(c admin.Context) bool { return isSelected(&c) }); i >= 0 {
+		if i := slices.IndexFunc(row.Contexts, func(c admin.Context) bool { return !c.Displaced && isSelected(&c) }); i >= 0 {
 			row.setGrade()
 			all = append(all, applicationWorker{row, newWorkerApp(row.Worker, &row.Contexts[i])})
 		}

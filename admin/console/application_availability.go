@@ -40,7 +40,8 @@ func (x unavailableIndex) find(a *application) *admin.Unavailable {
 	if a.Outage != nil {
 		items = append(items, byWorker[a.Outage.Worker]...)
 	} else if len(a.cells) == 0 {
-		items = append(items, byWorker[""]...)
+		isOtherSite := func(u *admin.Unavailable) bool { return isVacantSite(u) && u.Host != a.Host }
+		items = slices.DeleteFunc(slices.Clone(byWorker[""]), isOtherSite)
 	}
 	for _, cell := range a.cells {
 		for _, w := range cell.Workers {
@@ -58,6 +59,9 @@ func (x unavailableIndex) find(a *application) *admin.Unavailable {
 	}
 	return nil
 }
+
+// isVacantSite reports whether u is a declared site without workers.
+func isVacantSite(u *admin.Unavailable) bool { return u.Balancer != "" && u.Rule == "" }
 
 // describeUnavailable explains which clients are not served, and why.
 func describeUnavailable(u *admin.Unavailable) string {

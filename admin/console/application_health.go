@@ -182,6 +182,8 @@ func (a *application) Reason() string {
 		parts = append(parts, "traffic continues because no other worker is available")
 	case u == nil && a.Takes == 0:
 		parts = append(parts, "its clients are served by other workers or by rules")
+	case u != nil && isVacantSite(u):
+		parts = append(parts, u.Why)
 	case u != nil && (a.Takes > 0 || u.Replica != ""): // the notes on the workers do not explain it
 		parts = slices.Insert(parts, 0, describeUnavailable(u))
 	}

@@ -32,6 +32,16 @@ func withShortages(all []*application, list *admin.Workers) []*application {
 	return all
 }
 
+// withVacantSites appends the declared sites that have no worker.
+func withVacantSites(all []*application, list *admin.Workers) []*application {
+	for _, u := range list.Unavailable {
+		if isVacantSite(&u) {
+			all = append(all, &application{Context: &admin.Context{Path: u.Context, Host: u.Host, Aliases: u.Hosts}})
+		}
+	}
+	return all
+}
+
 // A shortageIndex finds the shortages of an application among thousands with the same path.
 type shortageIndex struct {
 	list      []admin.Shortage

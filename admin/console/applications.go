@@ -19,14 +19,16 @@ const (
 // applicationsPage is a matrix of applications and fleets (groups of workers that run the same
 // applications).
 type applicationsPage struct {
-	List    admin.Workers
-	Search  search
-	Total   int            // number of applications before filtering
-	Lines   []*application // table rows, worst first
-	Fleets  []*fleet       // table columns: the fleets that share a listed application, largest first
-	More    int            // number of fleets without a column
-	Pager   pager
-	Missing []*admin.Worker // workers with applications that were rejected for exceeding a limit
+	List         admin.Workers
+	Search       search
+	Total        int            // number of applications before filtering
+	Lines        []*application // table rows, worst first
+	Fleets       []*fleet       // table columns: the fleets that share a listed application, largest first
+	More         int            // number of fleets without a column
+	Pager        pager
+	Unrouted     []*unroutedContext // the first contexts that shared.sites keeps requests from
+	MoreUnrouted int
+	Missing      []*admin.Worker // workers with applications that were rejected for exceeding a limit
 }
 
 // application is a context path on a virtual host, aggregated over all workers.
@@ -116,6 +118,9 @@ func (c *Console) loadApplications(q *request) (any, error) {
 			p.Missing = append(p.Missing, w)
 		}
 	}
+	unrouted := unroutedContextsOn(list.Workers)
+	p.Unrouted = unrouted[:min(len(unrouted), maxApplicationRows)]
+	p.MoreUnrouted = len(unrouted) - len(p.Unrouted)
 	return p, nil
 }
 
@@ -130,9 +135,12 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 	all = make([]*application, 0, size)
 	memory, cells := make([]application, size), make([]fleetCell, size)
 	known := make(map[appKey]*application, size)
-	oneVHost := len(list.Outages)+len(list.Shortages) == 0
+	oneVHost := len(list.Outages)+len(list.Shortages)+len(list.Unavailable) == 0
 	for _, f := range fleets {
 		for at, c := range workerApps(f.Workers[0]) {
+			if c.Displaced {
+				continue // it is listed as not routed
+			}
 			a := known[at]
 			if i := len(all); a == nil {
 				a = &memory[i]
@@ -147,7 +155,7 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 			a.Takes += takes
 		}
 	}
-	all = withShortages(all, list)
+	all = withShortages(withVacantSites(all, list), list)
 	for _, f := range failing {
 		isListed := func(a *application) bool { return a.Path == f.Context && a.Host == f.Host }
 		if f.Cause == outcome.Vanished && !slices.ContainsFunc(all, isListed) {

@@ -120,3 +120,21 @@ func TestRolloutOfAnApplicationHasItsPathHostAndAWorker(t *testing.T) {
 	q := requestFor("/application?path=a.example/", admin.Status{Rollouts: rollouts}, admin.Workers{Workers: []admin.Worker{w}})
 	wantEqual(t, "rollouts", mustLoad[*applicationPage](t, q, q.loadApplication).Rollouts, rollouts[:2])
 }
+
+func TestWorkerWithTheNamesOfADeclaredSiteIsNotCountedForIt(t *testing.T) {
+	stray := siteWorker("stray-1", "git.example")
+	stray.Contexts[0].Displaced = true
+	stray.Unrouted = []admin.Unrouted{{Path: "/", Aliases: []string{"git.example"}, Why: "the reason"}}
+	stray.Balancer = "stray"
+	url := startSites(t, siteWorker("git-1", "git.example"), stray)
+	assertPageContains(t, url+"/applications", "Not routed", "stray-1", "the reason", `<span class="good">1</span>`)
+	assertPageLacks(t, url+"/application?path=git.example/", "stray-1")
+}
+
+func TestDeclaredSiteWithoutWorkersIsListedWithTheReason(t *testing.T) {
+	vacant := admin.Unavailable{Context: "/", Host: "new.example", Hosts: []string{"new.example"}, Balancer: "new", Why: "the reason"}
+	url := startConsole(t, func(c *Config) {
+		c.Workers = func() admin.Workers { return admin.Workers{Unavailable: []admin.Unavailable{vacant}} }
+	}).URL
+	assertPageContains(t, url+"/applications", "new.example", "the reason")
+}

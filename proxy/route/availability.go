@@ -28,6 +28,7 @@ type Unserved struct {
 
 	Outage      *fsm.Outage  // set if the application has lost its last worker
 	MinWorkers  int          // set if the application has this min_workers, and no worker has it
+	Site        *fsm.Site    // set if no worker has an application for this declared site; Balancer is then its balancer
 	Deployments []Deployment // the contexts that match the requests, in any status
 }
 
@@ -43,6 +44,7 @@ func (t *Table) Unserved(isAvailable func(Deployment) bool) []Unserved {
 	for _, path := range s.doubtful[""] {
 		s.checkPath(origin{}, path)
 	}
+	s.checkVacantSites()
 	s.checkRules()
 	list := make([]Unserved, 0, len(s.order))
 	for _, u := range s.order {
@@ -83,6 +85,7 @@ type largeGroup struct {
 // A sample is a request without a session, after the rules have been applied.
 type sample struct {
 	host, path, balancer string
+	site                 *declaredSite // of the path before a rewrite
 }
 
 // A sampleResult is the result of routing a sample. It is the zero value if no worker is meant to serve it.
@@ -96,6 +99,7 @@ type findingKey struct {
 	first    *Context
 	workers  uint64 // sum of the hashes of the contexts' routes
 	missing  *expectedApp
+	vacant   *declaredSite
 	balancer string // set if that balancer lacks the application
 }
 
@@ -159,7 +163,7 @@ func (s *survey) checkPath(o origin, path string) {
 		if a.outage != nil {
 			s.checkSite(o, s.siteOf(newAliases(a.outage.Aliases, false), string(a.outage.Worker), ""), path)
 		} else {
-			s.checkSite(o, site{public: s.representatives(a.hosts)}, path)
+			s.checkSite(o, site{public: s.representatives(s.table.hostsOfRequired(a))}, path)
 		}
 	}
 }
@@ -198,7 +202,7 @@ func (s *survey) check(o origin, host, path string) (sampleResult, *rules.Rule) 
 	if !ok {
 		return sampleResult{}, nil
 	}
-	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer()}
+	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer(), s.table.siteOf(&f)}
 	result, known := s.outcomes[key]
 	if !known {
 		result = s.route(&f)
@@ -232,6 +236,9 @@ func (s *survey) route(f *Request) sampleResult {
 			key := findingKey{missing: a}
 			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
 			return sampleResult{failure: s.findings[key]}
+		}
+		if g == nil && filter.site != nil {
+			return s.vacantSiteFailure(filter.site)
 		}
 	}
 	deployments := s.listContexts(g, &filter, d.Balancer)

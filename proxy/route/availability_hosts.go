@@ -48,6 +48,8 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 		}
 	}
 	switch {
+	case a.owner != "":
+		x.public = s.representatives(a.inDeclaredOrder())
 	case public != nil:
 		x.public = s.representatives(public)
 	case a.has("localhost"):
@@ -65,6 +67,7 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 type hostClass struct {
 	aliasSets uint64 // sum of the hashes of the alias sets that contain the name
 	vhosts    int    // number of virtual hosts that have the name
+	sites     uint64 // see siteTable.classOf
 	rules     rules.HostClass
 	held      bool // an application is drained or held for this name
 	known     bool // the name is an alias of a worker, or is remembered
@@ -83,6 +86,7 @@ func (s *survey) classOf(name string) hostClass {
 		})
 	}
 	c.known = t.isKnownAlias(name)
+	c.sites = t.sites.classOf(name)
 	c.rules = t.rules.ClassOf(name)
 	c.held = slices.ContainsFunc(t.maintenance.list, func(h heldApp) bool { return hostname.Matches(h.hosts, name) })
 	s.hostClasses[name] = c
@@ -122,7 +126,8 @@ func (s *survey) checkSite(o origin, x site, path string) {
 	}
 	for i, name := range names {
 		if u := results[i].failure; u != nil {
-			s.report(u, name, actions[i], served && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)))
+			isOfSite := s.table.sites.find(name, path) != nil
+			s.report(u, name, actions[i], served && !isOfSite && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)))
 		}
 	}
 }

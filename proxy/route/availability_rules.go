@@ -113,7 +113,7 @@ func (s *survey) checkBalancer(r *rules.Rule, hosts []string) {
 // balancer, or "". An empty host or balancer stands for all.
 func (s *survey) findCoveredPath(r *rules.Rule, host, balancer string) string {
 	hasContext := func(path string) bool {
-		if host == "" {
+		if host == "" && s.table.sites.of(balancer) == nil {
 			return s.table.longestMatch(path, &contextFilter{balancer: balancer}) != nil
 		}
 		return s.table.findGroup(&contextFilter{}, host, path, balancer) != nil

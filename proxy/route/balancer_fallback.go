@@ -22,7 +22,7 @@ func (t *Table) FallbackBalancers() map[appid.ID]string {
 	found := map[appid.ID]string{}
 	check := func(host, path string) {
 		f, action, ok := t.sampleRequest(nil, cmp.Or(host, anyHost), path)
-		if !ok || action != nil && action.BalancerName != "" {
+		if !ok || t.siteOf(&f) != nil || (action != nil && action.BalancerName != "") {
 			return
 		}
 		if d := Decide(t, &f); d.Balancer != nil && d.Path == path && forOtherHosts[d.Balancer.Name] {

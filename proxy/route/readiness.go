@@ -78,5 +78,8 @@ func (t *Table) whyNoApplication(n *fsm.Node) string {
 			}
 		}
 	}
+	if len(t.state.UnroutedContexts(n)) > 0 {
+		return "no site of its balancer routes to its applications; see `quorate contexts`"
+	}
 	return "has not registered an application"
 }

@@ -87,6 +87,24 @@ func (t *Table) findBypass(r *rules.Rule, stranger netip.Addr, path string, othe
 			return name, true
 		}
 	}
+	return t.findBypassInOtherSite(r, stranger, path, &here)
+}
+
+// findBypassInOtherSite is findBypass for the other declared sites of the application's balancer. A worker with
+// one virtual host serves them all with the same application.
+func (t *Table) findBypassInOtherSite(r *rules.Rule, stranger netip.Addr, path string, here *probeResult) (host string, open bool) {
+	servesAllSites := func(d Deployment) bool { return len(d.Node.Record().AsRegistered().VHosts) == 1 }
+	if here.filter.site == nil || !slices.ContainsFunc(t.contextsIn(here.group, &here.filter, nil), servesAllSites) {
+		return "", false
+	}
+	sites := t.sites.of(here.filter.balancer)
+	for _, other := range sites[:min(len(sites), maxBypassHosts)] {
+		name := ruletext.SampleHost(other.Hosts[0])
+		there := t.probeRoute(r, stranger, name, path)
+		if !r.ListsHost(name) && there.refusedBy == nil && there.filter.site == other && there.group != nil && there.group.path == here.group.path {
+			return name, true
+		}
+	}
 	return "", false
 }
 

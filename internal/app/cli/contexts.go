@@ -54,11 +54,19 @@ func contextsCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows := withOutages(applicationsOf(list.Workers), &list)
+			rows := withOutages(applicationsOf(withoutDisplaced(list.Workers)), &list)
+			unrouted := groupUnrouted(list.Workers)
 			if g.output == "json" {
-				return json.NewEncoder(g.stdout).Encode(map[string]any{"index": list.Index, "contexts": rows})
+				out := map[string]any{"index": list.Index, "contexts": rows}
+				if len(unrouted) > 0 {
+					out["unrouted"] = unrouted
+				}
+				return json.NewEncoder(g.stdout).Encode(out)
 			}
-			printContexts(g.stdout, rows)
+			if len(rows) > 0 || len(unrouted) == 0 {
+				printContexts(g.stdout, rows)
+			}
+			printUnrouted(g.stdout, unrouted)
 			printApplicationHolds(g.stdout, list.Applications)
 			return nil
 		},

@@ -13,9 +13,11 @@ import (
 func hostsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "hosts",
-		Short:   "List the remembered host names",
+		Short:   "List the declared and the remembered host names",
 		GroupID: groupInspect,
-		Long: `The cluster remembers the host names that workers register, except default
+		Long: `A name in shared.sites is listed with the balancer of each of its paths.
+
+The cluster remembers the host names that workers register, except default
 aliases such as localhost. While no worker has a remembered name, its requests
 receive an error instead of reaching another site.`,
 		Example: `  quorate hosts
@@ -46,6 +48,12 @@ func printHosts(w io.Writer, list *admin.Hosts) {
 	}
 	t := &textfmt.Table{Head: []string{"HOST", "STATE"}}
 	for _, h := range list.Hosts {
+		for _, site := range h.Sites {
+			t.Add(h.Name, fmt.Sprintf("declared: %s goes to the balancer %s (%s)", site.Path, site.Balancer, textfmt.Plural(site.Workers, "worker", "workers")))
+		}
+		if len(h.Sites) > 0 {
+			continue
+		}
 		state := "no worker"
 		if h.Registered {
 			state = "registered"

@@ -241,6 +241,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		for _, note := range unhealthyContexts(w) {
 			t.Note(note)
 		}
+		if len(w.Unrouted) > 0 && !slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return !c.Displaced }) {
+			t.Note("no site routes to its applications; see `quorate contexts`")
+		}
 		for _, m := range w.Missing {
 			t.Note(m.String())
 		}
@@ -375,6 +378,7 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		}
 	}
 	t.Print(w)
+	printUnrouted(w, groupUnrouted([]admin.Worker{x}))
 	var yes, no []string
 	for name, ok := range x.Reachable {
 		if ok {

@@ -130,6 +130,8 @@ func (a availability) cause(u *unservedApp) string {
 			lacks = "has no workers"
 		}
 		return fmt.Sprintf("%s routes it to the balancer %s, which %s", u.Rule, textfmt.Short(u.Balancer), lacks)
+	case u.Site != nil:
+		return "no worker of the balancer " + textfmt.Short(u.Site.Balancer) + " has an application for this site"
 	case u.Outage != nil:
 		return "its last worker, " + string(u.Outage.Worker) + ", " + u.Outage.Cause
 	case u.MinWorkers > 0:

@@ -53,6 +53,8 @@ func (u *unservedApp) mainHost(s *fsm.State) string {
 	switch {
 	case len(u.Deployments) > 0:
 		return u.Deployments[0].Context.ID().Host
+	case u.Site != nil:
+		return appid.MainHost(s, u.Site.Hosts, "", "")
 	case u.Outage != nil:
 		return appid.MainHost(s, u.Outage.Aliases, u.Outage.Worker, "")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/siteimpact"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -55,7 +56,7 @@ func (w View) whatIf(before, after *fsm.State) (losses []loss) {
 		// The workers of an application that the new rules shut out serve nobody.
 		maps.DeleteFunc(is.available, func(id appid.ID, _ []route.Deployment) bool { return wasRouted[id] && !isRouted[id] })
 		for id := range was.available {
-			if !was.isHeld(id) && (is.isHeld(id) || !is.hasReplacement(id) && !is.hasReplacement(was.claimedName(id))) {
+			if !was.isHeld(id) && (is.isHeld(id) || !is.continues(was, id)) {
 				losses = append(losses, loss{name: id})
 			}
 		}
@@ -178,6 +179,19 @@ func (x service) claimedName(id appid.ID) appid.ID {
 	return id
 }
 
+// continues reports whether x still serves the clients of an application of an earlier service. Only its own
+// balancer can serve a declared site.
+func (x service) continues(was service, id appid.ID) bool {
+	earlier := was.available[id]
+	if slices.ContainsFunc(earlier, was.isOfSite) {
+		return slices.ContainsFunc(x.available[id], x.isOfSite)
+	}
+	hadNoClients := stateview.SiteThatTakes(was.state, earlier[0].Balancer(), id.Host, id.Path) != nil
+	return hadNoClients || x.hasReplacement(id) || x.hasReplacement(was.claimedName(id))
+}
+
+func (x service) isOfSite(d route.Deployment) bool { return len(x.state.SitesOf(d.Balancer())) > 0 }
+
 // hasReplacement reports whether a context accepts new sessions for the application id. It
 // can have another identity, if its worker has further aliases. A wildcard for the domain does not
 // count, because the cluster remembers the host name and keeps its requests from other sites.
@@ -191,7 +205,7 @@ func (x service) hasReplacement(id appid.ID) bool {
 		return false // the sites that also have its default alias are other applications
 	}
 	isHost := func(alias string) bool { return id.Host == "" || alias == "*" || fsm.CanonicalHost(alias) == id.Host }
-	hasHost := func(d route.Deployment) bool { return slices.ContainsFunc(d.Aliases(), isHost) }
+	hasHost := func(d route.Deployment) bool { return !x.isOfSite(d) && slices.ContainsFunc(d.Aliases(), isHost) }
 	for other, deployments := range x.available {
 		if other.Path == id.Path && slices.ContainsFunc(deployments, hasHost) {
 			return true

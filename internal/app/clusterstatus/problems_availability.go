@@ -95,6 +95,8 @@ func (a availability) causeCode(u *unservedApp) string {
 	switch {
 	case u.Misrouted:
 		return problem.CauseMisrouted
+	case u.Site != nil:
+		return problem.CauseVacantSite
 	case u.Outage != nil:
 		return problem.CauseLost
 	case u.MinWorkers > 0:

@@ -63,14 +63,14 @@ func refusedHosts(t *route.Table, limit int) (names []string) {
 		}
 	}
 	path, _ := route.ParsePath("/-", route.PathOptions{})
-	for _, h := range t.RememberedHosts() {
-		if h.Registered || hasOutage[h.Name] || len(names) == limit {
+	for _, name := range stateview.VacantHostsOf(t) {
+		if hasOutage[name] || len(names) == limit {
 			continue
 		}
-		f := route.NewFacts(strings.Replace(h.Name, "*", "-", 1), path, nil)
+		f := route.NewFacts(strings.Replace(name, "*", "-", 1), path, nil)
 		f.Method, f.HTTPS = http.MethodGet, true
 		if d := route.Decide(t, &f); d.Why == route.NoContext || d.Why == route.NotAllowed || d.Why == route.NoCertificate {
-			names = append(names, h.Name)
+			names = append(names, name)
 		}
 	}
 	return names

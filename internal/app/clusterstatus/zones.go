@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 )
 
@@ -67,7 +68,7 @@ func (s *workerStatus) eachAvailableApplication(state *fsm.State, f func(appid.I
 	for _, v := range s.node.VHosts {
 		host := appid.MainHost(state, v.Aliases, s.node.Route, s.node.Config.Host)
 		for i := range v.Contexts {
-			if c := &v.Contexts[i]; s.onAllReplicas(&v, c).IsAvailable() {
+			if c := &v.Contexts[i]; s.onAllReplicas(&v, c).IsAvailable() && stateview.SiteThatTakes(state, s.node.Config.Balancer, host, c.Path) == nil {
 				f(appid.ID{Host: host, Path: c.Path})
 			}
 		}

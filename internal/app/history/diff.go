@@ -26,7 +26,7 @@ type Change struct {
 	address string   // the floating IP address whose holder changed
 	host    string   // the host name that was forgotten
 
-	anyWorker bool // the change has no route, but its event can have one
+	anyWorker bool // the route of its event does not matter
 }
 
 // The operations that can cause each kind of change.
@@ -166,8 +166,10 @@ func contextChanges(a, b *fsm.Node) (list []Change) {
 		}
 	}
 	slices.SortFunc(places, func(a, b contextKey) int { return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.alias, b.alias)) })
+	hasSites := a.AsRegistered() != a || b.AsRegistered() != b
+	isBySites := hasSites && a.Config.Balancer == b.Config.Balancer
 	add := func(kind string, p contextKey, detail string, ops []string) {
-		if len(b.VHosts) > 1 {
+		if len(b.VHosts) > 1 || hasSites {
 			detail = strings.TrimSpace("on " + p.alias + " " + detail)
 		}
 		list = append(list, Change{Change: kind, Route: string(b.Route), Context: string(p.path), Detail: detail, ops: ops})
@@ -176,6 +178,9 @@ func contextChanges(a, b *fsm.Node) (list []Change) {
 		x, had := was[p]
 		y, has := is[p]
 		switch {
+		case had != has && isBySites && registrationsAt(a, p.path) == registrationsAt(b, p.path):
+			list = append(list, siteChange(b, p, has))
+			continue
 		case !has:
 			add("removed", p, "", byApplication)
 			continue
@@ -189,6 +194,20 @@ func contextChanges(a, b *fsm.Node) (list []Change) {
 		}
 	}
 	return list
+}
+
+// registrationsAt returns the number of virtual hosts on which a worker has registered a path.
+func registrationsAt(n *fsm.Node, path fsm.Path) int {
+	return len(appid.DeploymentsOf(n.AsRegistered(), path))
+}
+
+// siteChange describes a context that has gained or lost a name through shared.sites.
+func siteChange(n *fsm.Node, p contextKey, isGained bool) Change {
+	detail := "no longer routed as " + p.alias + string(p.path)
+	if isGained {
+		detail = "now routed as " + p.alias + string(p.path)
+	}
+	return Change{Change: "changed", Route: string(n.Route), Context: string(p.path), Detail: detail, ops: []string{fsm.EventSettings}, anyWorker: true}
 }
 
 func contextsOf(n *fsm.Node) map[contextKey]fsm.Context {

@@ -63,3 +63,17 @@ func TestCauseHasTheAddressOrHostOfTheChange(t *testing.T) {
 		wantEqual(t, e.Detail+e.Alias, moved.MadeBy(&e) || forgotten.MadeBy(&e), want)
 	}
 }
+
+func TestDeclaringASiteIsNoDeployment(t *testing.T) {
+	register := historytest.Config("w1", "", "http://10.0.0.1:80")
+	register.Config.Balancer = "shop"
+	before := statetest.MustApply(t, statetest.Newest(t), register, historytest.Enable("w1", "/shop"))
+	settings := *before.Settings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"shop.example"}, Path: "/", Balancer: "shop"}}
+	var details []string
+	for _, c := range Changes(before, statetest.MustApply(t, before, fsm.Command{Op: fsm.OpSettings, Settings: &settings}))[1:] {
+		details = append(details, c.Detail)
+		wantEqual(t, "caused by the settings", c.MadeBy(&admin.Event{Op: fsm.EventSettings}), true)
+	}
+	wantEqual(t, "changes", strings.Join(details, "; "), "no longer routed as localhost/shop; now routed as shop.example/shop")
+}

@@ -1,25 +1,63 @@
 package stateview
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// HostsOf lists the remembered host names of a routing table.
+// HostsOf lists the declared and the remembered host names of a routing table.
 func HostsOf(table *route.Table) admin.Hosts {
-	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: table.State().RemembersHosts()}
-	kept := KeptHostsOf(table.State())
-	for _, h := range table.RememberedHosts() {
-		out.Hosts = append(out.Hosts, admin.Host{Name: h.Name, Registered: h.Registered && kept[h.Name] == nil, Kept: kept[h.Name] != nil})
+	s := table.State()
+	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: s.RemembersHosts()}
+	declared, kept := DeclaredHostsOf(s), KeptHostsOf(s)
+	for name, sites := range declared {
+		hasWorker := slices.ContainsFunc(sites, func(site admin.HostSite) bool { return site.Workers > 0 })
+		out.Hosts = append(out.Hosts, admin.Host{Name: name, Registered: hasWorker, Sites: sites})
 	}
+	for _, h := range table.RememberedHosts() {
+		if declared[h.Name] == nil {
+			out.Hosts = append(out.Hosts, admin.Host{Name: h.Name, Registered: h.Registered && kept[h.Name] == nil, Kept: kept[h.Name] != nil})
+		}
+	}
+	slices.SortFunc(out.Hosts, func(a, b admin.Host) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
-// VacantHostsOf lists the remembered host names that no worker has.
+// DeclaredHostsOf returns the sites of each host in shared.sites, and of each remembered name that a wildcard there covers.
+func DeclaredHostsOf(s *fsm.State) map[string][]admin.HostSite {
+	if len(s.Settings().Sites) == 0 {
+		return nil
+	}
+	workers := map[string]int{}
+	for _, n := range LiveNodes(s) {
+		workers[n.Config.Balancer]++
+	}
+	declared := map[string][]admin.HostSite{}
+	add := func(name string, site *fsm.Site) {
+		declared[name] = append(declared[name], admin.HostSite{Path: site.Path, Balancer: site.Balancer, Workers: workers[site.Balancer]})
+	}
+	for _, site := range s.Settings().Sites {
+		for _, name := range site.Hosts {
+			add(name, &site)
+		}
+	}
+	for _, name := range s.Hosts() {
+		if site := s.SiteAt(name, "/"); site != nil && declared[name] == nil {
+			add(name, site)
+		}
+	}
+	return declared
+}
+
+// VacantHostsOf lists the remembered host names that neither a worker nor a declared site has.
 func VacantHostsOf(table *route.Table) (names []string) {
+	declared := DeclaredHostsOf(table.State())
 	for _, h := range table.RememberedHosts() {
-		if !h.Registered {
+		if !h.Registered && declared[h.Name] == nil {
 			names = append(names, h.Name)
 		}
 	}
@@ -39,7 +77,7 @@ func KeptHostsOf(s *fsm.State) map[string][]string {
 		}
 	}
 	eachAlias(func(n *fsm.Node, alias string) {
-		if n.KeepsHost(alias) {
+		if n.KeepsHost(alias) && s.SiteAt(alias, "/") == nil {
 			keepers[alias] = append(keepers[alias], string(n.Route))
 		}
 	})

@@ -77,7 +77,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 			}
 		}
 	}
-	w.Missing = MissingOf(n)
+	w.Missing, w.Unrouted = MissingOf(n), unroutedOf(table.State(), n)
 	return w
 }
 
@@ -123,6 +123,7 @@ func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 				Status:    c.Status.String(),
 				Hold:      HoldOf(c.Hold),
 				Effective: n.Effective(c).String(),
+				Displaced: isDisplaced(s, n, v.Aliases, c.Path),
 			})
 		}
 	}
