@@ -36,7 +36,7 @@ func TestCommandRunsSeeds(t *testing.T) {
 func TestShortSeedIsInconclusive(t *testing.T) {
 	testenv.SkipIfShort(t)
 	dir := t.TempDir()
-	o := options{seeds: 2, jobs: 2, first: 7, length: 2 * time.Second, faults: "transfer", dir: dir}
+	o := options{seeds: 2, jobs: 2, first: 7, length: 2 * time.Second, faults: "transfer", features: "none", dir: dir}
 	var out bytes.Buffer
 	sum, err := o.run(t.Context(), &out)
 	if err != nil {
@@ -46,7 +46,7 @@ func TestShortSeedIsInconclusive(t *testing.T) {
 	said := out.String()
 	for _, want := range []string{
 		"seed 8: inconclusive", "messages were acknowledged, want 100", "results: " + filepath.Join(dir, "8"),
-		"repeat: go run ./jepsen-lite sim --seeds 1 --seed 8 --for 2s --faults transfer",
+		"repeat: go run ./jepsen-lite sim --seeds 1 --seed 8 --for 2s --faults transfer --features none",
 	} {
 		if sum.overallResult() != check.Inconclusive || !strings.Contains(said, want) {
 			t.Errorf("%s, and it did not say %q\n%s", sum.overallResult(), want, said)
