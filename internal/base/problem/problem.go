@@ -215,7 +215,7 @@ var kinds = []Kind{
 	{HostUnregistered, Warning, noEffect,
 		"No worker registers a remembered host name. Its requests are refused, or reach only the workers that had the name before.",
 		"Start a worker with that alias. If the site is retired, add a `reject` or `redirect` rule for the host.",
-		"To let all workers serve the name, including those of other sites, run `quorate hosts forget HOST`.", "sites.md#changing-host-names"},
+		"To let all workers serve the name, including those of other sites, run `quorate hosts forget HOST`.", "sites.md#how-host-names-are-matched"},
 	{BalancerFallback, Warning, noEffect,
 		"An application's own balancer has lost it, so its new sessions go to a balancer that rules name for other hosts, such as a staging environment.",
 		"Deploy or release the application in its own balancer.",
