@@ -16,9 +16,8 @@ type Hosts struct {
 // Host is a declared or remembered host name, whose requests never reach another site.
 type Host struct {
 	Name       string `json:"name"`           // the host name
-<<<<<<< Updated upstream
 	Registered bool   `json:"registered"`     // a worker has the name as an alias, or belongs to the balancer of one of its sites
-	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#returning-to-a-site-without-a-name)
+	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#how-host-names-are-matched)
 
 	Sites []HostSite `json:"sites,omitempty"` // the items of `shared.sites` that have the name
 }
@@ -28,10 +27,6 @@ type HostSite struct {
 	Path     string `json:"path"`     // the path of the site
 	Balancer string `json:"balancer"` // its balancer
 	Workers  int    `json:"workers"`  // the number of workers in that balancer
-=======
-	Registered bool   `json:"registered"`     // a worker has the name as an alias
-	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#how-host-names-are-matched)
->>>>>>> Stashed changes
 }
 
 // ForgottenHosts is the response to POST /api/v1/hosts/forget.
