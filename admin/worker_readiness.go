@@ -47,7 +47,7 @@ type ReadinessRequest struct {
 	Route      string `path:"route" json:"-"`        // the worker
 	Context    string `query:"context" json:"-"`     // checks only this application
 	Alias      string `query:"alias" json:"-"`       // selects the application under this host name
-	IfReleased bool   `query:"if_released" json:"-"` // disregards drains
+	IfReleased bool   `query:"if_released" json:"-"` // disregards drains, and a hold of `context` on all workers
 }
 
 // getWorkerReadiness reports a worker that is not registered as not ready.

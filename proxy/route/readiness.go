@@ -11,7 +11,8 @@ import (
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
-// "". If it can, Unready returns the contexts instead. With ifReleased, the worker's drains do not count.
+// "". If it can, Unready returns the contexts instead. With ifReleased, the worker's drains do not count,
+// and neither does the maintenance of the application at a given path.
 func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready []Deployment, why string) {
 	return t.UnreadyOf(r, appid.ID{Path: path}, ifReleased)
 }
@@ -23,7 +24,11 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	if !ok || t.Node(string(r)) == nil {
 		return nil, "not registered"
 	}
-	blocks := func(h fsm.Hold) bool { return h.Mode == fsm.HoldAll || h.Mode == fsm.HoldDrain && !ifReleased }
+	blocks := func(h fsm.Hold) bool {
+		isMaintenance := h.All && path != ""
+		isDisregarded := ifReleased && (h.Mode == fsm.HoldDrain || isMaintenance)
+		return h.Mode != fsm.HoldNone && !isDisregarded
+	}
 	record := w.node.Record()
 	if blocks(record.Hold) {
 		return nil, "the whole worker is drained or held " + describeHold(&record.Hold, time.Now().UnixMilli())

@@ -111,3 +111,22 @@ func TestReadinessOfASiteIgnoresOtherSitesAtItsPath(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadyIgnoresMaintenanceOnlyIfAsked(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/a", "/b")
+	want := func(path fsm.Path, ifReleased bool, prefix string) {
+		t.Helper()
+		if got := w.describeReadiness(path, ifReleased); !strings.HasPrefix(got, prefix) {
+			t.Errorf("got %q, want %q", got, prefix)
+		}
+	}
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Context: "/a"})
+	want("/a", true, "/a (drained)")
+	want("/a", false, "/a is drained or held")
+	want("", true, "/b")
+	w.apply(t, appCommand(fsm.OpStop, "w1", "localhost", "/a"))
+	want("/a", true, "/a: the application is stopped")
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Route: "w1"})
+	want("/a", true, "the whole worker is drained or held")
+}

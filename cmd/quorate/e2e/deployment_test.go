@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -103,6 +104,60 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
 		t.Errorf("still out of service: %+v", holds)
 	}
+}
+
+func TestRollDuringMaintenanceOfASite(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	file := filepath.Join(t.TempDir(), "shared.yaml")
+	c.WriteFile(file, `shared:
+  sites: [{hosts: [shop.example, www.shop.example], balancer: shop}]
+  applications: [{context: /shop, health_check: {path: /shop/}}]
+`)
+	wantOutput(c, "config apply "+file, 0)
+	_, mcmp := c.Addresses()
+	workers := map[string]*localcluster.Worker{}
+	start := func(name string, status int) {
+		workers[name] = e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop", "/help"}, Balancers: mcmp,
+			Registration: func(conf *client.Config) { conf.Node.Balancer = "shop" },
+			Intercept: func(w http.ResponseWriter, _ *http.Request) bool {
+				w.WriteHeader(status)
+				return true
+			}})
+		workers[name].Register()
+	}
+	start("app1", http.StatusOK)
+	start("app2", http.StatusOK)
+	c.AwaitWorkersUp("app1", "app2")
+	wantOutput(c, "release app1 app2 --wait", 0)
+	// The new version responds to its health check with the given status.
+	roll := func(flags string, status, wantCode int, wantTexts ...string) {
+		t.Helper()
+		c.Must(localcluster.Deploy(func(command []string) {
+			args := strings.Fields("workers roll --context shop.example/shop --idle 500ms --settle 0s " + flags + " --")
+			code, out, errs := c.RunCLI(1, append(args, command...)...)
+			for _, text := range wantTexts {
+				if code != wantCode || !strings.Contains(out+errs, text) {
+					t.Fatalf("roll %s: exit code %d, want %d and %q:\n%s%s", flags, code, wantCode, text, out, errs)
+				}
+			}
+		}, func(name string) error {
+			err := workers[name].Leave(t.Context())
+			workers[name].Kill()
+			start(name, status)
+			return err
+		}))
+	}
+	wantOutput(c, "hold --context shop.example/shop", 0)
+	deployed := []string{"to 2 workers", "shop.example/shop stays held", "not judged by real traffic"}
+	roll("--timeout 8s", http.StatusNotFound, 1, "fails its health check", "Still drained: app1")
+	roll("--resume", http.StatusOK, 0, deployed...)
+	roll("--only-context", http.StatusOK, 0, deployed...)
+	wantOutput(c, "drain app1 --context /shop --no-wait", 0)
+	roll("--only-context", http.StatusOK, 1, "app1 is out of service")
+	wantOutput(c, "contexts", 0, "on all workers")
+	wantOutput(c, "release --context shop.example/shop", 0)
+	wantOutput(c, "why http://shop.example/shop/", 0, "app2")
 }
 
 func TestDrainAndReleaseInScripts(t *testing.T) {

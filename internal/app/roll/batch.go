@@ -225,7 +225,7 @@ func (d *Deployment) releaseWhenReady(ctx context.Context, workers []*worker) er
 func (d *Deployment) finish(ctx context.Context, w *worker, deadline time.Time) error {
 	note := ""
 	err := d.awaitWorker(ctx, w, deadline, func(r report) (string, error) {
-		if c := contextOf(r.byName[w.Route], d.path(), w.Alias); c != nil && c.Hold != nil && !d.OnlyContext {
+		if c := contextOf(r.byName[w.Route], d.path(), w.Alias); c != nil && c.Hold != nil && (c.Hold.AllWorkers || !d.OnlyContext) {
 			note = d.Application.String() + " stays " + describeHold(c.Hold)
 		}
 		return d.findFault(r.snapshot, []*worker{w}), d.checkBalancer(w, r.byName[w.Route])
