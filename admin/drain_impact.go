@@ -41,6 +41,7 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 			left[c.Path] = append(left[c.Path], c)
 		}
 	}
+	ignoresHosts := l.AnyHost && !own.HasSites
 	for i := range l.Workers {
 		w := &l.Workers[i]
 		if i == at || w.Balancer != own.Balancer {
@@ -49,7 +50,7 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		for k := range w.Contexts {
 			if c := &w.Contexts[k]; w.ObstaclesOf(c).CanServe() && len(left[c.Path]) > 0 {
 				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool {
-					return (l.AnyHost || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !(own.ObstaclesOf(mine) &^ eligibility.Replicated).IsAvailable())
+					return (ignoresHosts || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !(own.ObstaclesOf(mine) &^ eligibility.Replicated).IsAvailable())
 				})
 			}
 		}

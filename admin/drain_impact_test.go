@@ -153,3 +153,19 @@ func TestResponsesNameTheImpactOfTheirChange(t *testing.T) {
 	}
 	wantBody(a.call("DELETE /api/v1/workers/app-1", ""), Dropped{Index: 7, Route: "app-1", Impact: impact, Unconfirmed: unconfirmed})
 }
+
+func TestDeclaredSitesStaySeparateIfAliasesAreIgnored(t *testing.T) {
+	for _, c := range []struct {
+		hasSites        bool
+		otherHost, want string
+	}{{true, "b.example", "/shop"}, {true, "a.example", ""}, {false, "b.example", ""}} {
+		worker := func(name, host string) Worker {
+			shop := Context{Path: "/shop", Aliases: []string{host}, Status: "ENABLED", Effective: "ENABLED"}
+			return Worker{Route: name, Usable: true, HasSites: c.hasSites, Contexts: []Context{shop}}
+		}
+		list := Workers{AnyHost: true, Workers: []Worker{worker("w1", "a.example"), worker("w2", c.otherHost)}}
+		if got := strings.Join(list.Without("w1", "", ""), " "); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

@@ -221,10 +221,11 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 
 // warnAboutScope warns if a change on the listed workers affects several applications, or only some host names of one.
 func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
-	selected, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
-	if list.AnyHost {
+	inSites := slices.DeleteFunc(slices.Clone(list.Workers), func(w admin.Worker) bool { return !w.HasSites })
+	if list.AnyHost && len(workersOf(inSites, i.application())) == 0 {
 		return
 	}
+	selected, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
 	if ambiguous, ok := errors.AsType[*appid.AmbiguousError](err); ok && i.Alias == "" {
 		g.printWarning("this affects all applications at " + i.Path + ": " + textfmt.Some(appid.Strings(ambiguous.Candidates), 10))
 	}

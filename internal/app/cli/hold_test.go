@@ -10,12 +10,16 @@ import (
 func TestHoldWarnsAboutItsScope(t *testing.T) {
 	hold := on(admin.HoldApplication, "{}")
 	sites := []admin.Worker{shopWorker("w1", "a.example"), shopWorker("w2", "b.example")}
+	declared := []admin.Worker{sites[0], sites[1]}
+	declared[0].HasSites, declared[1].HasSites = true, true
 	const held = "/shop on all workers held: clients receive 503, 0 requests in flight.\nTo release: quorate release --context /shop"
 	runStubbed(t, []stubbedCommand{
 		{"hold --context /shop", stubs{hold}, 0, held + "\n"},
 		{"hold --context /shop", stubs{hold, listing(sites...)}, 0,
 			"quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n" + held + "\n"},
 		{"hold --context /shop", stubs{hold, on(admin.ListWorkers, admin.Workers{Workers: sites, AnyHost: true})}, 0, held + "\n"},
+		{"hold --context /shop", stubs{hold, on(admin.ListWorkers, admin.Workers{Workers: declared, AnyHost: true})}, 0,
+			"quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n" + held + "\n"},
 		{"hold --context a.example/shop --alias A.example", stubs{hold, listing(sites...)}, 0, "a.example" + held + " --alias a.example\n"},
 	})
 }
