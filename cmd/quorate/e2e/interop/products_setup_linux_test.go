@@ -160,7 +160,7 @@ type shopTomcats struct {
 }
 
 func (s *shopTomcats) start(route string) {
-	s.running[route] = startTomcatWith(s.c.t, s.classes, route, "/", s.c.mcmp, "-Daliases=shop.example", "-Ddomain="+strings.TrimRight(route, "0123456789"))
+	s.running[route] = startTomcatWith(s.c.t, s.classes, route, "/", s.c.mcmp, "-Dbalancer=shop", "-Ddomain="+strings.TrimRight(route, "0123456789"))
 }
 
 func (s *shopTomcats) product() *product {
