@@ -98,7 +98,7 @@ func (t applier) applyApp() {
 	case t.c.Whole:
 		t.setAllStatuses(n.AsRegistered())
 	case t.c.Op == OpRemove:
-		t.undeploy(n.AsRegistered(), n.registeredAliases(t.c.Aliases))
+		t.undeploy(n)
 	default:
 		t.setListedStatuses(n.AsRegistered())
 	}
@@ -231,7 +231,8 @@ func (t applier) eventAlias(p Path) string {
 
 // undeploy deletes the command's contexts from the node. A virtual host that loses its last context
 // is also deleted.
-func (t applier) undeploy(old *Node, aliases []string) {
+func (t applier) undeploy(stored *Node) {
+	old, aliases := stored.AsRegistered(), stored.registeredAliases(t.c.Aliases)
 	n := old.clone()
 	n.former = t.formerSiteOf(old)
 	gone := append(t.removeLingering(n, aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
@@ -257,7 +258,7 @@ func (t applier) undeploy(old *Node, aliases []string) {
 	}
 	t.saveNode(n)
 	t.addAppEvents(gone)
-	t.endUndeployedOutages(n, gone)
+	t.endUndeployedOutages(stored, aliases, gone)
 }
 
 // deploy adds the command's virtual host, aliases and contexts to n, which must be a copy, unless n

@@ -169,10 +169,17 @@ func (t applier) endServedOutages(n *Node) {
 	}
 }
 
-// endUndeployedOutages ends the outages of the applications that n has just undeployed.
-func (t applier) endUndeployedOutages(n *Node, paths []Path) {
+// endUndeployedOutages ends the outages of the applications that n has just undeployed from the virtual
+// host with the given aliases. n is its record from before the command.
+func (t applier) endUndeployedOutages(n *Node, aliases []string, paths []Path) {
 	for _, p := range paths {
-		undeployed := slices.DeleteFunc(t.overlappingOutages(p, append([]string{t.eventAlias(p)}, t.c.Aliases...)), func(o *Outage) bool { return !o.concerns(n) })
+		var undeployed []*Outage
+		if n.registered != nil {
+			undeployed = t.outagesServedBy(n.registered, aliases, p)
+		} else {
+			undeployed = t.overlappingOutages(p, aliases)
+		}
+		undeployed = slices.DeleteFunc(undeployed, func(o *Outage) bool { return !o.concerns(n) })
 		t.endOutages(undeployed, EventForgetApp, n.Route, "undeployed")
 	}
 }

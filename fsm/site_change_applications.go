@@ -45,10 +45,11 @@ func (c *siteChange) keepsItem(item *Application) bool {
 type renaming struct{ from, to []string }
 
 func (s succession) renamings() (list []renaming) {
+	added := s.added()
 	for _, old := range s.from {
 		successors := s.successorsOf(old)
 		if len(successors) == 0 {
-			successors = s.added()
+			successors = added
 		}
 		for _, v := range successors {
 			list = append(list, renaming{old.hosts, v.hosts})

@@ -17,7 +17,7 @@ type siteVHost struct {
 	selected  []string // paths for which rules select the balancer
 }
 
-// planVHosts fills in x.vhosts.
+// planVHosts fills in x.vhosts and x.vhostsByHost.
 func (x *siteIndex) planVHosts(rules []Rule) {
 	var rewriting []*Rule
 	selecting := newTree[[]*Rule]()
@@ -31,6 +31,9 @@ func (x *siteIndex) planVHosts(rules []Rule) {
 	for sites := range x.byBalancer.all() {
 		vhosts := groupByHosts(sites)
 		for _, v := range vhosts {
+			for _, host := range v.hosts {
+				appendAt(&x.vhostsByHost, host, v)
+			}
 			for _, r := range rewriting {
 				v.addRewrite(r, x)
 			}
@@ -97,6 +100,11 @@ func (v *siteVHost) routesTo(context Path, x *siteIndex) bool {
 	enclosesSite := path != "/" && slices.ContainsFunc(v.paths, func(own string) bool { return own != path && isWithin(own, path) })
 	isRewriteTarget := slices.ContainsFunc(v.rewritten, func(target string) bool { return areNested(target, path) })
 	return enclosesSite || isRewriteTarget || v.owns(path, x)
+}
+
+// canHave reports whether a site of v or a rule can lead to a context.
+func (v *siteVHost) canHave(context Path, x *siteIndex) bool {
+	return v.routesTo(context, x) || v.isSelectedByRule(context)
 }
 
 // isSelectedByRule reports whether a rule that selects the balancer can lead to a context. As for a site, the

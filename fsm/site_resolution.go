@@ -61,7 +61,8 @@ func (s *State) resolveSites(n, previous *Node) {
 	}
 	*n = *n.clone()
 	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
-		return !slices.ContainsFunc(planned, func(v *siteVHost) bool { return slices.Equal(v.hosts, l.Aliases) && v.routesTo(l.Path, s.sites) })
+		v := s.sites.vhostWithHosts(n.Config.Balancer, l.Aliases)
+		return v == nil || !v.canHave(l.Path, s.sites)
 	})
 	if previous == nil || previous.Number != n.Number {
 		previous = new(Node)
@@ -174,34 +175,6 @@ func (t applier) resolveAllSites(before *siteIndex) {
 		t.r.nodeChanged(n.Route)
 	}
 	t.resolveOutages(before)
-}
-
-// resolveOutages gives each outage the hosts of the sites that now route to its application. It ends the outage
-// if there is none, because no worker could.
-func (t applier) resolveOutages(before *siteIndex) {
-	for _, o := range t.Outages() {
-		planned, hasSites := t.sites.vhosts.get(o.Balancer)
-		if _, hadSites := before.vhosts.get(o.Balancer); !hasSites && !hadSites {
-			continue
-		}
-		var site *siteVHost
-		for _, v := range planned {
-			if v.routesTo(o.Path, t.sites) && (site == nil || shareAlias(v.hosts, o.Aliases)) {
-				site = v
-			}
-		}
-		switch {
-		case site == nil:
-			t.endOutages([]*Outage{o}, EventForgetApp, "", "shared.sites has changed")
-		case !slices.Equal(site.hosts, o.Aliases):
-			renamed := *o
-			renamed.Aliases = site.hosts
-			t.dropOutages([]*Outage{o})
-			if !slices.ContainsFunc(t.overlappingOutages(o.Path, site.hosts), func(other *Outage) bool { return other.Balancer == o.Balancer }) {
-				t.putOutages(&renamed)
-			}
-		}
-	}
 }
 
 // sourceOf returns the registered virtual host from which v, one of n, is resolved. Without sites, that is v.

@@ -168,3 +168,49 @@ func randomSiteCommand(random *rand.Rand) Command {
 	}
 	return choices[random.IntN(len(choices))]
 }
+
+func TestUndeployingEndsTheOutageOfEachSiteOfTheContext(t *testing.T) {
+	for name, c := range map[string]struct {
+		aliases []string // one for each virtual host; the first one loses the context
+		want    string
+	}{
+		"one virtual host":      {[]string{"localhost"}, ""},
+		"several virtual hosts": {[]string{"z", "*.example"}, "x.example/a"},
+		"wildcard":              {[]string{"*.example", "z"}, "z/a"},
+	} {
+		s := mustAccept(t, raisedState(t, declaredSitesSchema), teamSites("x.example/", "z/"), configInBalancer("team"))
+		for _, alias := range c.aliases {
+			s = mustAccept(t, s, teamMessage(OpEnable, alias, "/", "/a"))
+		}
+		s = mustAccept(t, s, Command{Op: OpExpire, Route: "w1"}, configInBalancer("team"))
+		for _, alias := range c.aliases {
+			s = mustAccept(t, s, teamMessage(OpEnable, alias, "/"), teamMessage(OpStop, alias, "/a"))
+		}
+		s = mustAccept(t, s, teamMessage(OpRemove, c.aliases[0], "/a"))
+		if got := describeOutages(s); got != c.want {
+			t.Errorf("%s: got the outages %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestChangeOfSettingsLeavesAnOutageWithItsSite(t *testing.T) {
+	toTeam := []Rule{{PathPrefix: "/a", Action: "route", Balancer: "team"}}
+	for name, c := range map[string]struct {
+		before, after []string
+		rules         []Rule
+		want          string
+	}{
+		"retired":            {[]string{"x/", "z/"}, []string{"z/"}, nil, "z/"},
+		"renamed":            {[]string{"x/", "z/"}, []string{"z/", "y/"}, nil, "z/ y/a"},
+		"selected by a rule": {[]string{"x/b"}, []string{"x/b"}, toTeam, "x/a"},
+	} {
+		before, after := teamSites(c.before...), teamSites(c.after...)
+		before.Settings.Rules, after.Settings.Rules = c.rules, c.rules
+		after.Settings.RemoveDelay++
+		s := mustAccept(t, raisedState(t, declaredSitesSchema), before, configInBalancer("team"),
+			teamMessage(OpEnable, "x", "/a"), teamMessage(OpEnable, "z", "/"), Command{Op: OpExpire, Route: "w1"}, after)
+		if got := describeOutages(s); got != c.want {
+			t.Errorf("%s: got the outages %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -48,8 +48,26 @@ func (x *siteIndex) vhostOfName(name string, context Path) *siteVHost {
 }
 
 func (x *siteIndex) vhostOfSite(site *Site) *siteVHost {
-	planned, _ := x.vhosts.get(site.Balancer)
-	return planned[slices.IndexFunc(planned, func(v *siteVHost) bool { return slices.Equal(v.hosts, site.Hosts) })]
+	return x.vhostWithHosts(site.Balancer, site.Hosts)
+}
+
+// vhostWithHosts returns the virtual host of a balancer that has exactly these hosts, or nil.
+func (x *siteIndex) vhostWithHosts(balancer string, hosts []string) *siteVHost {
+	if len(hosts) == 0 {
+		return nil
+	}
+	for _, v := range x.vhostsNamed(balancer, hosts[0]) {
+		if slices.Equal(v.hosts, hosts) {
+			return v
+		}
+	}
+	return nil
+}
+
+// vhostsNamed returns the virtual hosts of a balancer that have a host.
+func (x *siteIndex) vhostsNamed(balancer, host string) []*siteVHost {
+	list, _ := x.vhostsByHost.get(host)
+	return filtered(list, func(v *siteVHost) bool { return v.balancer == balancer })
 }
 
 // nameOf returns the first host of v, unless the context belongs to another site under that host.
@@ -61,7 +79,7 @@ func (x *siteIndex) nameOf(v *siteVHost, context Path) string {
 // vhostsWith returns the virtual hosts of a balancer's sites that can have a context.
 func (x *siteIndex) vhostsWith(balancer string, context Path) []*siteVHost {
 	planned, _ := x.vhosts.get(balancer)
-	return filtered(planned, func(v *siteVHost) bool { return v.routesTo(context, x) || v.isSelectedByRule(context) })
+	return filtered(planned, func(v *siteVHost) bool { return v.canHave(context, x) })
 }
 
 func filtered[T any](list []T, keep func(T) bool) []T {

@@ -32,16 +32,28 @@ func (s succession) isFirstDeclaration() bool { return len(s.from) == 0 && len(s
 // keepsAllNames reports whether each context keeps all aliases that it has.
 func (s succession) keepsAllNames() bool {
 	for _, old := range s.from {
-		if !slices.ContainsFunc(s.to, old.isPartOf) {
+		if len(s.withAllHostsOf(old)) == 0 {
 			return false
 		}
 	}
 	return !s.isFirstDeclaration()
 }
 
+// withAllHostsOf returns the elements of s.to that have all hosts of old.
+func (s succession) withAllHostsOf(old *siteVHost) []*siteVHost {
+	return filtered(s.after.vhostsNamed(s.balancer, old.hosts[0]), func(v *siteVHost) bool {
+		return old.isPartOf(v) && v.canHave(s.path, s.after)
+	})
+}
+
 // added returns the sites that have only new hosts.
 func (s succession) added() []*siteVHost {
-	return filtered(s.to, func(v *siteVHost) bool { return !slices.ContainsFunc(s.from, v.sharesHostWith) })
+	var names []string
+	for _, old := range s.from {
+		names = append(names, old.hosts...)
+	}
+	oldHosts := newHostSet(names)
+	return filtered(s.to, func(v *siteVHost) bool { return !slices.ContainsFunc(v.hosts, oldHosts.has) })
 }
 
 // sharesContext reports whether each worker serves all sites with the same context.
@@ -54,7 +66,7 @@ func (s succession) successorsOf(old *siteVHost) []*siteVHost {
 	if len(s.from) == 1 && len(s.to) == 1 {
 		return s.to
 	}
-	if same := filtered(s.to, old.isPartOf); len(same) > 0 {
+	if same := s.withAllHostsOf(old); len(same) > 0 {
 		return same
 	}
 	return filtered(s.to, old.sharesHostWith)

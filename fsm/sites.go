@@ -70,14 +70,15 @@ func (s *Settings) checkSiteBalancers() string {
 
 // A siteIndex holds shared.sites for lookups. It is immutable.
 type siteIndex struct {
-	byURL      tree[*Site] // by host, followed by the path
-	byHost     tree[[]*Site]
-	byBalancer tree[[]*Site]
-	vhosts     tree[[]*siteVHost] // by balancer
+	byURL        tree[*Site] // by host, followed by the path
+	byHost       tree[[]*Site]
+	byBalancer   tree[[]*Site]
+	vhosts       tree[[]*siteVHost] // by balancer
+	vhostsByHost tree[[]*siteVHost]
 }
 
 func indexSites(s *Settings) *siteIndex {
-	x := &siteIndex{newTree[*Site](), newTree[[]*Site](), newTree[[]*Site](), newTree[[]*siteVHost]()}
+	x := &siteIndex{newTree[*Site](), newTree[[]*Site](), newTree[[]*Site](), newTree[[]*siteVHost](), newTree[[]*siteVHost]()}
 	for i := range s.Sites {
 		site := &s.Sites[i]
 		appendAt(&x.byBalancer, site.Balancer, site)

@@ -41,8 +41,8 @@ func (s *State) startRamps(n *Node) {
 
 // servesAt is like serves, for the context at p on the virtual host with the given ID.
 func (n *Node) servesAt(vhost int, p Path) bool {
-	i := slices.IndexFunc(n.VHosts, func(v VHost) bool { return v.ID == vhost })
-	if i < 0 {
+	i, exists := slices.BinarySearchFunc(n.VHosts, vhost, func(v VHost, id int) int { return v.ID - id })
+	if !exists {
 		return false
 	}
 	at, ok := n.VHosts[i].find(p)
