@@ -156,3 +156,14 @@ func TestDeploymentEndsALossWhateverAliasesTheWorkerOfASiteRegisters(t *testing.
 	wantDrained(t, s, "prod-green")
 	wantDrained(t, deployInStage(t, s, "prod-green"))
 }
+
+func TestMergedSitesKeepTheStricterHold(t *testing.T) {
+	for _, ops := range [][]Op{{OpDrain, OpHold}, {OpHold, OpDrain}} {
+		s := withProdSites(t, stages(t, SchemaVersion), "a.example", "b.example")
+		s = mustAccept(t, s, shopIntent(ops[0], "prod-green", "a.example"), shopIntent(ops[1], "prod-green", "b.example"))
+		holds := withProdSites(t, s, "a.example,b.example").Intent("prod-green").Contexts
+		if len(holds) != 1 || holds[0].Hold.Mode.String() != "hold" {
+			t.Errorf("%v: got %+v, want one hold", ops, holds)
+		}
+	}
+}

@@ -323,3 +323,16 @@ func TestStopThatIsRepeatedOnANewConnectionIsStillConfirmed(t *testing.T) {
 		w.wantInIntervals("/a", fsm.EffEnabled, fsm.EffEnabled, fsm.EffEnabled)
 	})
 }
+
+func TestUndeployedVersionOfADeclaredSiteLeavesNoneThatRuns(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.shutDown()
+		x.settings = "&Balancer=declared"
+		x.start()
+		x.contexts["/a"] = fsm.Stopped
+		x.undeployVersion("/a")
+		w.wantInIntervals("/a", fsm.EffEnabled, fsm.EffDisabled)
+		x.wantSettled("/a", fsm.EffStopped, 2)
+	})
+}

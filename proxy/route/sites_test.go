@@ -173,3 +173,10 @@ func TestTableAndStateAgreeOnTheSite(t *testing.T) {
 		}
 	}
 }
+
+func TestDeclarationOfExactlyTheRegisteredAliases(t *testing.T) {
+	w := companyWithSites(t)
+	w.joinBalancer(t, "docs1", "docs", "docs.example", "/manual")
+	w.declareSite(t, "docs.example", "/", "docs")
+	w.wantDestinations(t, map[string]string{"docs.example/manual": "docs1", "unknown/manual": "plain"})
+}
