@@ -10,7 +10,10 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-const bindingPrefix = "balancer="
+const (
+	bindingKey    = "balancer"
+	bindingPrefix = bindingKey + "="
+)
 
 // A Line is "TOKEN" or "TOKEN balancer=NAME".
 type Line struct {
@@ -20,17 +23,17 @@ type Line struct {
 
 // Parse parses a line that is not a comment. Errors contain no part of it.
 //
-// Unless its second word starts with "balancer=", the whole line is a plain token. Files from before
+// Unless its second word starts with "balancer" in any case, the whole line is a plain token. Files from before
 // bindings can have lines such as "TOKEN revoked", which match no request and must not start to.
 func Parse(text string) (Line, error) {
 	words := strings.FieldsFunc(text, isBlank)
-	if len(words) < 2 || !strings.HasPrefix(words[1], bindingPrefix) {
+	if len(words) < 2 || !strings.HasPrefix(fsm.Lower(words[1]), bindingKey) {
 		return Line{Token: text}, nil
 	}
 	line := Line{Token: words[0], Balancer: fsm.Lower(strings.TrimPrefix(words[1], bindingPrefix))}
 	switch {
-	case len(words) > 2 || !isBalancerName(line.Balancer):
-		return Line{}, errors.New("must be TOKEN balancer=NAME, with one unquoted name; use another line for each further balancer or comment")
+	case len(words) > 2 || !strings.HasPrefix(words[1], bindingPrefix) || !isBalancerName(line.Balancer):
+		return Line{}, errors.New("must be TOKEN balancer=NAME, with one unquoted name and no space around =; use another line for each further balancer or comment")
 	case !line.CanMatch():
 		return Line{}, errors.New("the token must not contain / or ?")
 	}

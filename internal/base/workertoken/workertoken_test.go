@@ -3,6 +3,8 @@ package workertoken
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // examples maps lines to their meaning. The zero value stands for an error.
@@ -18,6 +20,12 @@ var examples = map[string]Line{
 	"s3cret balancer=shop,blog":     {},
 	`s3cret balancer="shop"`:        {},
 	"s3cret balancer=shop # a note": {},
+	"s3cret balancer = shop":        {},
+	"s3cret balancer =shop":         {},
+	"s3cret balancer: shop":         {},
+	"s3cret balancer shop":          {},
+	"s3cret Balancer=shop":          {},
+	"s3cret balancers=shop":         {},
 	"s3cret/ balancer=shop":         {},
 }
 
@@ -40,7 +48,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		line, err := Parse(text)
 		whole := Line{Token: text}
-		mustBeWhole := whole.CanMatch() || !strings.Contains(text, bindingPrefix)
+		mustBeWhole := whole.CanMatch() || !strings.Contains(fsm.Lower(text), bindingKey)
 		if mustBeWhole && (err != nil || line != whole) {
 			t.Fatalf("the line has changed its meaning: %+v, %v", line, err)
 		}
