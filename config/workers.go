@@ -19,7 +19,7 @@ type Worker struct {
 	Name            string        `key:"name" rule:"name" doc:"Worker name, which is also its route (the suffix of its session IDs)"`
 	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
 	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Context paths that the worker serves"`
-	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"The only hosts that the worker serves. Omit to serve all"`
+	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"The only hosts that the worker serves. Omit to serve all. Ignored if its balancer has sites in shared.sites: it then serves exactly those"`
 	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Balancer that the worker belongs to. Defaults to shared.default_balancer"`
 	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
 	Zone            string        `key:"zone" rule:"zone_or_none" doc:"Zone of the worker, one of shared.zones. Omit to find it from the IP address in url"`

@@ -60,6 +60,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 			return out, err
 		}
 		out.Replaced, out.Warnings = known, sharedsettings.CatchAllWarnings(now, commands)
+		out.Warnings = append(out.Warnings, sharedsettings.IgnoredHostsWarnings(now, commands)...)
 	}
 	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))
 	if o.needsTLS(ctx, w) {
