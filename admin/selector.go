@@ -35,6 +35,8 @@ type SelectorRequest struct {
 type Selector struct {
 	Host     string `json:"host"`     // the host that identifies the declared site, or else the requested one
 	Balancer string `json:"balancer"` // the balancer of the declared site, or else the requested one
+
+	OuterContexts []string `json:"outer_contexts,omitempty"` // for the URL of a declared site, the contexts that serve it from outside its path
 }
 
 func resolveSelector(c *call, q *SelectorRequest) (Selector, error) {
@@ -47,5 +49,9 @@ func resolveSelector(c *call, q *SelectorRequest) (Selector, error) {
 		return Selector{}, err
 	}
 	id, balancer := appid.Resolve(st, id, q.Balancer)
-	return Selector{Host: id.Host, Balancer: balancer}, nil
+	resolved := Selector{Host: id.Host, Balancer: balancer}
+	for _, path := range st.OuterContexts(id.Host, id.Path) {
+		resolved.OuterContexts = append(resolved.OuterContexts, string(path))
+	}
+	return resolved, nil
 }

@@ -129,7 +129,7 @@ func (s *State) holdsVHost(h *AppHold, n *Node, aliases []string) bool {
 	case h.Alias == "":
 		return true
 	case s.hasSites(n.Config.Balancer):
-		return slices.Contains(aliases, CanonicalHost(h.Alias))
+		return slices.Contains(aliases, CanonicalHost(h.Alias)) && !s.IsNameOfAnotherSite(h.Alias, h.Path, aliases, n.Config.Balancer)
 	}
 	return !slices.ContainsFunc(aliases, func(a string) bool { return !sameAlias(a, h.Alias) })
 }

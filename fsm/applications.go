@@ -170,7 +170,8 @@ func unsupportedApplicationField(list []Application, version uint16) string {
 // An element matches if it has the path, its balancer is the given one or empty, and its hosts are
 // empty or match one of the aliases. The most specific element wins, and elements are not merged:
 // an exact host takes precedence over a wildcard, a wildcard over no hosts, and then a balancer
-// over no balancer. Among equally specific elements, the first wins.
+// over no balancer. Among equally specific elements, the first wins. An alias under which the path
+// belongs to another declared site matches only the elements that have the balancer.
 //
 // The cost does not depend on the number of elements. The request path should nevertheless use
 // route.Context.Application, which stores the result.
@@ -181,13 +182,13 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 	}
 	list := s.Settings().Applications
 	best, bestRank := 0, 0
-	consider := func(host string, rank int) {
+	consider := func(host string, rank int, needsBalancer bool) {
 		candidates, _ := hosts.get(host)
 		for _, i := range candidates {
 			rank := rank
 			if list[i].Balancer == balancer {
 				rank++
-			} else if list[i].Balancer != "" {
+			} else if list[i].Balancer != "" || needsBalancer {
 				continue
 			}
 			if rank > bestRank || rank == bestRank && i < best {
@@ -195,14 +196,15 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 			}
 		}
 	}
-	consider("", 2)
+	consider("", 2, false)
 	if _, general := hosts.get(""); !general || hosts.size > 1 {
 		for _, alias := range aliases {
 			alias = Lower(alias)
-			consider(alias, 6)
+			needsBalancer := s.IsNameOfAnotherSite(alias, path, aliases, balancer)
+			consider(alias, 6, needsBalancer)
 			for dot := range len(alias) {
 				if alias[dot] == '.' {
-					consider("*"+alias[dot:], 4)
+					consider("*"+alias[dot:], 4, needsBalancer)
 				}
 			}
 		}
@@ -232,7 +234,7 @@ func (a *Application) Matches(aliases []string, balancer string) bool {
 
 // MatchingApplications yields the position of each element of shared.applications that has the path
 // and for which Application.Matches is true, in no particular order and possibly more than once. It
-// does not visit the elements of other hosts.
+// does not visit the elements of other hosts. Like State.Application, it omits those of another declared site.
 func (s *State) MatchingApplications(path Path, aliases []string, balancer string) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		hosts, ok := s.applications.get(string(path))
@@ -240,9 +242,10 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 			return
 		}
 		list, more := s.Settings().Applications, true
+		needsBalancer := false
 		visit := func(positions []int, _ bool) {
 			for _, i := range positions {
-				if more && (list[i].Balancer == "" || list[i].Balancer == balancer) {
+				if more && ((list[i].Balancer == "" && !needsBalancer) || list[i].Balancer == balancer) {
 					more = yield(i)
 				}
 			}
@@ -256,6 +259,7 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 		visit(hosts.get(""))
 		for _, alias := range aliases {
 			alias = Lower(alias)
+			needsBalancer = s.IsNameOfAnotherSite(alias, path, aliases, balancer)
 			visit(hosts.get(alias))
 			for dot := range len(alias) {
 				if alias[dot] == '.' {

@@ -13,18 +13,18 @@ import (
 type aliasIndex struct {
 	once     sync.Once
 	contexts map[appid.ID][]*Context
-	ofSites  map[appid.ID][]*Context // only those of declared sites
+	ofSites  map[appid.ID][]*entry // only those of declared sites
 }
 
 func (x *aliasIndex) build(t *Table) {
-	x.contexts, x.ofSites = map[appid.ID][]*Context{}, map[appid.ID][]*Context{}
+	x.contexts, x.ofSites = map[appid.ID][]*Context{}, map[appid.ID][]*entry{}
 	t.nodes.each(func(_ string, w *worker) {
 		for i := range w.entries {
 			e := &w.entries[i]
 			for _, alias := range e.aliases.raw {
 				id := appid.ID{Host: fsm.CanonicalHost(alias), Path: e.id.path}
 				if e.aliases.owner != "" {
-					x.ofSites[id] = append(x.ofSites[id], e.context)
+					x.ofSites[id] = append(x.ofSites[id], e)
 				}
 				if e.aliases.matchesAll {
 					id.Host = "*"
@@ -42,8 +42,8 @@ func (x *aliasIndex) build(t *Table) {
 func (t *Table) receiversOf(id appid.ID) []*Context {
 	x := t.byAlias
 	x.once.Do(func() { x.build(t) })
-	if resolved, _ := appid.Resolve(t.state, id, ""); len(x.ofSites[resolved]) > 0 {
-		return x.ofSites[resolved]
+	if list := x.receiversInSite(t.state, id); len(list) > 0 {
+		return list
 	}
 	catchAll := x.contexts[appid.ID{Host: "*", Path: id.Path}]
 	for alias := range appid.AliasesFor(id.Host) {
@@ -52,4 +52,17 @@ func (t *Table) receiversOf(id appid.ID) []*Context {
 		}
 	}
 	return catchAll
+}
+
+// receiversInSite returns the contexts of the declared site to which a selector belongs.
+func (x *aliasIndex) receiversInSite(s *fsm.State, id appid.ID) (list []*Context) {
+	id, _ = appid.Resolve(s, id, "")
+	for _, path := range append(s.OuterContexts(id.Host, id.Path), id.Path) {
+		for _, e := range x.ofSites[appid.ID{Host: id.Host, Path: path}] {
+			if !s.IsNameOfAnotherSite(id.Host, id.Path, e.aliases.raw, e.aliases.owner) {
+				list = append(list, e.context)
+			}
+		}
+	}
+	return list
 }

@@ -29,6 +29,8 @@ type heldApp struct {
 	*fsm.AppHold
 	hosts  []string // the hold's normalized alias; empty means all hosts
 	listed appid.ListedSite
+
+	siteKey string // the key of the virtual host of the declared site to which the name belongs, or ""
 }
 
 // updatedFor returns the list for a newer state, or m itself if the holds and the settings have not changed.
@@ -43,6 +45,9 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 		if c.Alias != "" {
 			c.hosts = []string{hostname.NormalizeAlias(c.Alias)}
 			c.listed = appid.ListedSiteOf(s, c.AppHold)
+			if site := s.SiteAt(c.Alias, c.Path); site != nil {
+				c.siteKey = newSiteAliases(site.Hosts, site.Balancer).key
+			}
 		}
 		next.list = append(next.list, c)
 	}
@@ -56,17 +61,30 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 // matched the path. The closed result is true if no worker can receive the request, because the
 // application is held or no worker has it.
 func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.AppHold, closed bool) {
+	if len(t.maintenance.list) == 0 {
+		return nil, false
+	}
+	own := t.siteOf(f)
+	if own != nil && own.Path != "/" {
+		h, closed = t.holdOfURL(f, own, g)
+	}
+	if closed {
+		return h, true
+	}
 	for i := range t.maintenance.list {
 		c := &t.maintenance.list[i]
 		if g != nil && len(c.Path) < len(g.path) {
-			return nil, false // the request is for an application nested below the held one
+			break // the request is for an application nested below the held one
+		}
+		if c.isOfAnotherSite(own, s.site) || (h != nil && c.coversURL(f, own, g)) {
+			continue
 		}
 		here := g != nil && len(c.Path) == len(g.path)
 		if isWithinContext(f.Path.Match, string(c.Path)) && c.coversHost(t, f.host, s, g, here) {
 			return c.AppHold, c.Hold.Mode == fsm.HoldAll || !here
 		}
 	}
-	return nil, false
+	return h, false
 }
 
 // coversHost reports whether the hold applies to a request within its path. isDeployed is set if g has that path.

@@ -55,9 +55,11 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JV
 		return []fsm.JVMRoute{r}
 	}
 	var all []appid.Deployment
-	for _, n := range s.Nodes() {
-		if n.Removed == 0 {
-			all = append(all, appid.DeploymentsOf(n, id.Path)...)
+	for _, path := range append(s.OuterContexts(id.Host, id.Path), id.Path) {
+		for _, n := range s.Nodes() {
+			if n.Removed == 0 {
+				all = append(all, appid.DeploymentsOf(n, path)...)
+			}
 		}
 	}
 	_, balancer := appid.Resolve(s, id, "")

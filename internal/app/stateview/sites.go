@@ -42,6 +42,9 @@ func isDisplaced(s *fsm.State, n *fsm.Node, aliases []string, path fsm.Path) boo
 
 // countsFor reports whether a context that matches an item of shared.applications counts towards its min_workers.
 func countsFor(s *fsm.State, item *fsm.Application, n *fsm.Node, aliases []string) bool {
+	if len(s.SitesOf(item.Balancer)) > 0 {
+		return true // even if the name of the context belongs to another site
+	}
 	path := fsm.Path(item.Context)
 	isTaken := func(host string) bool { return SiteThatTakes(s, n.Config.Balancer, host, path) != nil }
 	if !slices.ContainsFunc(item.Hosts, isTaken) {

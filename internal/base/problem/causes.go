@@ -41,7 +41,7 @@ var causes = []struct {
 	{NoUsableWorker, CauseCutOff, noEffect, "Other replicas reach the workers. Check the routes and firewalls between that replica and the workers.", ""},
 	{NoUsableWorker, CauseLost, noEffect, "Start a worker that has the application.", "If it is permanently gone, run `quorate contexts forget PATH`."},
 	{NoUsableWorker, CauseMissing, noEffect, "Start a worker that has the application.", "If it is permanently gone, delete its `min_workers` with `quorate config apply`."},
-	{NoUsableWorker, CauseVacantSite, noEffect, "Start a worker in the site's balancer. If one is running, `quorate contexts` shows its balancer and whether a site routes to it.", "If the site is permanently gone, delete it from `shared.sites` with `quorate config apply`."},
+	{NoUsableWorker, CauseVacantSite, noEffect, "Start a worker in the site's balancer. If one is running, `quorate contexts` shows its balancer and whether a site routes to it. If its context is outside the site's path, change the context (`--context`), or add a rule with `replace_prefix`.", "If the site is permanently gone, delete it from `shared.sites` with `quorate config apply`."},
 	{NoUsableWorker, CauseMisrouted, noEffect, "Run `quorate why URL` to see the rule, and deploy the application in its balancer.", "Or correct the rule with `quorate config apply`."},
 
 	{ApplicationFailing, outcome.NoResponse.String(), noEffect, findHang + " If none hangs, run `quorate requests --context PATH --outcome failed`.", ""},
