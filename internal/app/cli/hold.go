@@ -35,7 +35,8 @@ type holdTarget struct {
 	group  workerGroup // selects the workers instead of arguments
 	dryRun bool
 
-	siteBalancer string // that of the declared site of the application, if it has one; see resolveSite
+	siteBalancer  string   // that of the declared site of the application, if it has one; see resolveSite
+	outerContexts []string // see admin.Selector
 }
 
 // An intent is a drain, a hold or a release, with its endpoints.

@@ -79,15 +79,17 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 
 // resolveSite limits the target to the declared site of its application, if there is one.
 func (i *holdTarget) resolveSite(ctx context.Context, g *globals) error {
-	id, balancer, err := g.resolveSite(ctx, i.application(), i.group.balancer)
-	if err != nil || balancer == "" {
+	site, err := g.resolveSelector(ctx, i.application(), i.group.balancer)
+	if err != nil || site.Balancer == "" {
 		return err
 	}
 	if i.group.name() != "" { // for all workers, the response has the host
-		i.Alias = id.Host
+		i.Alias = site.Host
+	} else {
+		i.outerContexts = site.OuterContexts
 	}
 	if i.group.balancer == "" {
-		i.siteBalancer = balancer
+		i.siteBalancer = site.Balancer
 	}
 	return nil
 }
@@ -99,7 +101,7 @@ func (i *holdTarget) ofSite(workers []admin.Worker) []admin.Worker {
 
 // checkSiteHasApplication returns an error if the target has a declared site, none of whose workers has the application.
 func (i *holdTarget) checkSiteHasApplication(workers []admin.Worker) error {
-	if i.siteBalancer == "" || len(workersOf(i.ofSite(workers), i.application())) > 0 {
+	if i.siteBalancer == "" || len(i.outerContexts) > 0 || len(workersOf(i.ofSite(workers), i.application())) > 0 {
 		return nil
 	}
 	return fmt.Errorf("no worker has %q in the balancer %q of its site; see `quorate contexts`", i.application(), i.siteBalancer)

@@ -205,13 +205,20 @@ func (i *holdTarget) describeService(workers []admin.Worker) string {
 	}
 	usable := 0
 	workers = i.ofSite(workers)
-	serving := workersOf(workers, i.application())
+	for _, path := range append([]string{i.Path}, i.outerContexts...) {
+		usable = max(usable, countUsableWorkers(workers, appid.ID{Host: i.application().Host, Path: fsm.Path(path)}))
+	}
+	return textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
+}
+
+func countUsableWorkers(workers []admin.Worker, id appid.ID) (usable int) {
+	serving := workersOf(workers, id)
 	for _, x := range applicationsOf(workers) {
-		if serving[x.Workers[0].Route] && i.application().Selects(x.Aliases, fsm.Path(x.Path)) {
+		if serving[x.Workers[0].Route] && id.Selects(x.Aliases, fsm.Path(x.Path)) {
 			usable += x.Usable
 		}
 	}
-	return textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
+	return usable
 }
 
 // holdsIn returns the drains and holds that apply to the target's worker or to all workers.

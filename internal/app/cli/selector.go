@@ -29,14 +29,21 @@ func splitSelector(path, alias *string) error {
 
 // resolveSite returns the result of appid.Resolve on a replica.
 func (g *globals) resolveSite(ctx context.Context, id appid.ID, balancer string) (appid.ID, string, error) {
+	site, err := g.resolveSelector(ctx, id, balancer)
+	return appid.ID{Host: site.Host, Path: id.Path}, site.Balancer, err
+}
+
+// resolveSelector is like resolveSite, but returns the whole response.
+func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer string) (admin.Selector, error) {
+	unchanged := admin.Selector{Host: id.Host, Balancer: balancer}
 	if id.Host == "" || !strings.HasPrefix(string(id.Path), "/") {
-		return id, balancer, nil
+		return unchanged, nil
 	}
 	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
 	if statusCodeOf(err) == http.StatusNotFound { // an older replica has no declared sites
-		return id, balancer, nil
+		return unchanged, nil
 	}
-	return appid.ID{Host: site.Host, Path: id.Path}, site.Balancer, err
+	return site, err
 }
 
 // deploymentsAt lists the virtual hosts of the workers that have a context at path.

@@ -287,3 +287,24 @@ func TestRollOfOneSiteIgnoresAnotherOnTheSameWorkers(t *testing.T) {
 		"--settle 0s --observe 0s --timeout 10s", "--", "go", "env", "GOOS").want(t, 0)
 	runAgainst(s, "status").want(t, 0, "sso.example/ of w1: hold", "quorate release w1 --context / --alias sso.example")
 }
+
+func TestURLOfASiteSelectsItsOuterContext(t *testing.T) {
+	s := servertest.Start(t)
+	file := filepath.Join(t.TempDir(), "sites.yaml")
+	const settings = `shared:
+  sites:
+    - {hosts: [p.example], balancer: home}
+    - {hosts: [p.example], path: /api/v1, balancer: v1}
+  applications:
+    - {context: /api, hosts: [p.example], balancer: v1, min_workers: 1}
+`
+	if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runAgainst(s, "config apply "+file).want(t, 0)
+	s.AddWorker(t, servertest.Worker{Name: "home", Contexts: []string{"/"}, Balancer: "home"})
+	s.AddWorker(t, servertest.Worker{Name: "v1", Contexts: []string{"/api"}, Balancer: "v1"})
+	runAgainst(s, "hold --context p.example/api/v1").want(t, 0, "clients receive 503")
+	runAgainst(s, "release --context p.example/api/v1").want(t, 0, "1 worker accepts new sessions")
+	runAgainst(s, "status").want(t, 0)
+}
