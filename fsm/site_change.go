@@ -239,7 +239,11 @@ func (c *siteChange) followAppHold(h *AppHold) []string {
 	}
 	var names []string
 	for _, v := range heirs {
-		names = append(names, c.after.sites.nameOf(v, h.Path))
+		name := c.after.sites.nameOf(v, h.Path)
+		if c.after.IsNameOfAnotherSite(name, h.Path, v.hosts, v.balancer) {
+			return nil
+		}
+		names = append(names, name)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -27,12 +27,21 @@ func (c *siteChange) checkApplications() (orphan string) {
 				was, is := c.before.Application(Path(path), r.from, balancer), c.after.Application(Path(path), r.to, balancer)
 				if len(was.Hosts) > 0 && len(is.Hosts) == 0 && is.Balancer == "" && c.keepsItem(was) {
 					return "the item of shared.applications for " + was.Hosts[0] + path + ", which would no longer apply to the balancer " + balancer +
-						"; in the same change, remove it or add one of these names to its hosts: " + strings.Join(r.to[:min(5, len(r.to))], ", ")
+						"; in the same change, remove it or " + c.itemRemedy(Path(path), r.to, balancer)
 				}
 			}
 		}
 	}
 	return ""
+}
+
+// itemRemedy describes how an item can apply to a context with the given aliases after the change.
+func (c *siteChange) itemRemedy(path Path, aliases []string, balancer string) string {
+	names := filtered(aliases, func(alias string) bool { return !c.after.IsNameOfAnotherSite(alias, path, aliases, balancer) })
+	if len(names) == 0 {
+		return "add an item with that context and balancer"
+	}
+	return "add one of these names to its hosts: " + strings.Join(names[:min(5, len(names))], ", ")
 }
 
 func (c *siteChange) keepsItem(item *Application) bool {

@@ -38,6 +38,9 @@ func (x *siteIndex) vhostOfName(name string, context Path) *siteVHost {
 	if site := x.longestPathOf(name, string(context)); site != nil {
 		return x.vhostOfSite(site)
 	}
+	if x.siteAt(name, string(context)) != nil {
+		return nil // the name belongs to a site with a wildcard
+	}
 	sites, _ := x.byHost.get(name)
 	for _, site := range sites {
 		if v := x.vhostOfSite(site); v.routesTo(context, x) {
