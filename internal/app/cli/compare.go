@@ -27,6 +27,9 @@ type comparison struct {
 	input                     httpdFlags
 	oldURL, newURL, logFormat string
 	logs, httpd, hosts        []string
+	mcmpURL                   string
+	mcmp                      []compare.Proxy // the parsed mcmpURL, if any
+	contexts                  []string
 	rate                      float64
 	maxRequests               int
 }
@@ -41,6 +44,9 @@ func compareCommand(g *globals) *cobra.Command {
 status, redirect target, security and caching headers, and media type. The
 requests come from access logs, an httpd configuration, or both. The exit code
 is 1 if there are differences, and 2 if the comparison could not be completed.
+
+With mod_cluster, it also requests every registered context under every host.
+It reads the contexts from the old proxy's MCMP port.
 
 Warning: the requests reach your applications. Remove log lines for GET requests
 that change data.`,
@@ -76,10 +82,12 @@ that change data.`,
 	f.StringVar(&x.logFormat, "log-format", "", "httpd LogFormat `STRING` of the logs (default: detect common, combined and vhost_combined)")
 	f.StringArrayVar(&x.httpd, "httpd", nil, "derive requests from the httpd configuration in `PATH`, a file or directory (repeatable)")
 	f.StringArrayVar(&x.hosts, "host", nil, "host `NAME` for requests that have none (repeatable; default: the host of --old)")
+	f.StringVar(&x.mcmpURL, "mcmp", "", "read the registered contexts from the MCMP listener at `URL` (default: the port in --httpd, on the host of --old)")
+	f.StringArrayVar(&x.contexts, "context", nil, "registered context `PATH`, instead of --mcmp (repeatable)")
 	f.StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` of the new proxy, to name the responsible rules (QUORATE_CONFIG)")
 	f.StringArrayVarP(&x.Headers, "header", "H", nil, "add the header `'NAME: VALUE'` to every request (repeatable)")
 	f.Float64Var(&x.rate, "rate", 20, "send at most `N` requests per second to each proxy")
-	f.IntVar(&x.maxRequests, "max-requests", 2000, "compare a sample of at most `N` distinct requests")
+	f.IntVar(&x.maxRequests, "max-requests", 2000, "compare a sample of at most `N` distinct requests, plus the registered contexts")
 	f.DurationVar(&x.Timeout, "timeout", 10*time.Second, "maximum `TIME` to wait for the response headers")
 	f.BoolVar(&g.noVerify, "no-verify", false, "do not verify the proxies' certificates")
 	x.input.addFlags(c)
@@ -110,6 +118,13 @@ func (x *comparison) checkFlags() (err error) {
 	} else if x.New, err = compare.ParseProxy(x.newURL); err != nil {
 		return fmt.Errorf("--new %w", err)
 	}
+	if x.mcmpURL != "" {
+		listener, err := compare.ParseProxy(x.mcmpURL)
+		if err != nil {
+			return fmt.Errorf("--mcmp %w", err)
+		}
+		x.mcmp = []compare.Proxy{listener}
+	}
 	if len(x.hosts) == 0 {
 		x.hosts = []string{x.Old.Host}
 	}
@@ -123,6 +138,10 @@ func (x *comparison) checkFlags() (err error) {
 		return errors.New("--old and --new must have the same scheme: compare HTTP and HTTPS in separate runs")
 	case len(x.logs)+len(x.httpd) == 0:
 		return errors.New("specify the requests with --log, --httpd or both")
+	case len(x.mcmp) > 0 && len(x.contexts) > 0:
+		return errors.New("specify either --mcmp or --context")
+	case slices.ContainsFunc(x.contexts, func(path string) bool { return !strings.HasPrefix(path, "/") }):
+		return errors.New("--context must be a path, such as /shop")
 	case slices.Contains(x.hosts, ""):
 		return errors.New("--host must be a host name")
 	case !(x.rate >= 0.001) || x.maxRequests <= 0 || x.Timeout <= 0:
@@ -165,6 +184,8 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		x.Rules = x.RulesOf(cfg, text)
 	}
 	derived, logged := &compare.Sample{Max: x.maxRequests}, &compare.Sample{Max: x.maxRequests}
+	var items []migrate.Item
+	hosts := x.hosts
 	if len(x.httpd) > 0 {
 		r, err := x.input.convert(x.httpd)
 		if err != nil {
@@ -175,7 +196,8 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 				return nil, fmt.Errorf("%s:%d: %s", item.File, item.Line, item.Note)
 			}
 		}
-		compare.AddHTTPD(derived, r.Items, x.input.Root, x.hosts...)
+		items = r.Items
+		hosts = compare.AddHTTPD(derived, r.Items, x.input.Root, x.hosts...)
 		x.Removed = compare.RemovedPaths(r.Items)
 	}
 	for _, name := range x.logs {
@@ -197,6 +219,8 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		err := fmt.Errorf("no GET or HEAD request found in %s (%d unreadable)", textfmt.Plural(log.Lines, "log line", "log lines"), log.Unreadable)
 		return nil, textfmt.WithHint(err, "For a custom format, pass httpd's LogFormat string to --log-format.")
 	}
+	registered, contextsErr := x.registeredContexts(ctx, items)
+	requests = registered.AddTo(requests, hosts)
 	x.Progress = func(done int) {
 		progress.Say("[%-30s] %d of %d requests", strings.Repeat("#", 30*done/len(requests)), done, len(requests))
 	}
@@ -204,5 +228,22 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 	if report.Sampled = derived.Dropped || logged.Dropped; len(x.logs) > 0 {
 		report.Log = &log.LogCounts
 	}
+	report.Contexts = registered.Count()
+	if contextsErr != nil {
+		report.ContextsError = contextsErr.Error()
+		err = cmp.Or(err, textfmt.WithHint(fmt.Errorf("cannot read the registered contexts: %w", contextsErr),
+			"Set --mcmp to the URL at which workers register with either proxy, or list each context with --context."))
+	}
 	return report, err
+}
+
+// registeredContexts returns nothing if neither the flags nor the httpd configuration involve mod_cluster.
+func (x *comparison) registeredContexts(ctx context.Context, items []migrate.Item) (compare.Registered, error) {
+	switch {
+	case len(x.mcmp) > 0:
+		return x.ReadRegistered(ctx, x.mcmp)
+	case len(x.contexts) == 0 && compare.UsesModCluster(items):
+		return x.ReadRegistered(ctx, compare.MCMPListeners(items, x.Old.Host))
+	}
+	return compare.Registered{Contexts: x.contexts}, nil
 }

@@ -41,8 +41,8 @@ var (
 
 // AddHTTPD adds requests for the hosts and paths of an httpd configuration to s. The items come from
 // migrate.Convert, and copyDir is its Root option. The first of the additional hosts reaches the
-// default virtual host.
-func AddHTTPD(s *Sample, items []migrate.Item, copyDir string, hosts ...string) {
+// default virtual host. It returns all hosts.
+func AddHTTPD(s *Sample, items []migrate.Item, copyDir string, hosts ...string) []string {
 	items = slices.Clone(items)
 	slices.SortStableFunc(items, func(a, b migrate.Item) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
 	c := &site{copyDir: copyDir, listings: map[string][]string{}, hosts: slices.Clone(hosts)}
@@ -110,12 +110,13 @@ func AddHTTPD(s *Sample, items []migrate.Item, copyDir string, hosts ...string) 
 		s.Add(Request{"GET", h, "/x/x?x=1"})
 	}
 	for i, p := range c.paths {
-		target := escape(p.url, `#?"<>\^{|}`)
+		target := escape(p.url, unsafeInPath)
 		s.Add(Request{"GET", cmp.Or(*p.host, hosts[0]), target})
 		for k := range min(maxSpread, len(c.hosts)) {
 			s.Add(Request{"GET", c.hosts[(i*maxSpread+k)%len(c.hosts)], target})
 		}
 	}
+	return c.hosts
 }
 
 // addPaths adds each path, a path below it and a near miss. Only the example of a regular expression

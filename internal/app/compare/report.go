@@ -23,6 +23,9 @@ type Report struct {
 	Log       *LogCounts `json:"log,omitempty"`
 	Groups    []*Group   `json:"groups"`
 
+	Contexts      int    `json:"contexts,omitempty"`       // registered contexts, each requested under every host
+	ContextsError string `json:"contexts_error,omitempty"` // why those are unknown, which makes the comparison incomplete
+
 	index map[string]*Group
 }
 
@@ -125,6 +128,11 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 	fmt.Fprintf(w, "%s: %d with differences.\n", requests(rep.Requests), rep.Different)
 	if rep.Remaining > 0 {
 		fmt.Fprintf(w, "The comparison is incomplete: %s not compared.\n", requests(rep.Remaining))
+	}
+	if rep.ContextsError != "" {
+		fmt.Fprintln(w, "The comparison is incomplete: the registered contexts are unknown.")
+	} else if rep.Contexts > 0 {
+		fmt.Fprintf(w, "The requests include %s under every host.\n", textfmt.Plural(rep.Contexts, "registered context", "registered contexts"))
 	}
 	if rep.Varying > 0 {
 		fmt.Fprintf(w, "Ignored %s whose responses differ only in values that vary.\n", requests(rep.Varying))

@@ -3,6 +3,7 @@
 //
 //	accesslog.go, httpd.go  derive requests from an access log and from an httpd configuration
 //	sample.go               keeps a bounded selection of them
+//	contexts.go             adds requests for the contexts that workers have registered
 //	client.go               sends one request to one proxy
 //	differences.go          compares two responses
 //	repetition.go           repeats a request to tell differences from values that vary
@@ -44,6 +45,9 @@ func HostName(host string) string {
 	}
 	return host
 }
+
+// unsafeInPath lists the printable characters that a path must encode.
+const unsafeInPath = `#?"<>\^{|}`
 
 // escape percent-encodes the bytes that cannot appear in a request line, and those listed in also.
 func escape(target, also string) string {
@@ -125,8 +129,10 @@ func Merge(a, b *Sample) []Request {
 	a.shrink(max((a.Max+1)/2, a.Max-len(b.hashes)))
 	b.shrink(a.Max - len(a.hashes))
 	all := slices.AppendSeq(slices.Collect(maps.Keys(a.hashes)), maps.Keys(b.hashes))
-	slices.SortFunc(all, func(x, y Request) int {
-		return cmp.Or(cmp.Compare(x.Target, y.Target), cmp.Compare(x.Host, y.Host), cmp.Compare(x.Method, y.Method))
-	})
+	slices.SortFunc(all, byTarget)
 	return all
+}
+
+func byTarget(x, y Request) int {
+	return cmp.Or(cmp.Compare(x.Target, y.Target), cmp.Compare(x.Host, y.Host), cmp.Compare(x.Method, y.Method))
 }
