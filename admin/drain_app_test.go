@@ -43,12 +43,9 @@ func TestHoldApplicationOnAllWorkers(t *testing.T) {
 		t.Fatalf("%+v", apps)
 	}
 
-	// The manager page shows who set the hold, and cannot release it for a single worker.
+	// The manager page cannot release the hold for a single worker.
 	n := f.state().Node("app-1")
 	c := n.Context("", "/shop")
-	if got := statusNote(n, c); !strings.HasPrefix(got, "put on hold by ops at ") || !strings.HasSuffix(got, ", on all workers") {
-		t.Error(got)
-	}
 	if got := checkCanEnable(n, c); got == nil || !strings.HasSuffix(got.mess, "quorate release --context /shop") {
 		t.Error(got)
 	}

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/subtle"
 	_ "embed"
-	"encoding/base64"
 	"fmt"
 	"html/template"
 	"io"
@@ -17,7 +15,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
 // Manager configures the httpd-compatible manager page. All callbacks are required and must be safe
@@ -32,7 +29,7 @@ type Manager struct {
 	// Read returns the latest state. Without a quorum it returns the local state and an upper bound
 	// on its age.
 	Read func(ctx context.Context) (*fsm.State, time.Duration, error)
-	// Show returns the reply to an MCMP INFO or DUMP message.
+	// Show returns the reply to INFO or DUMP, with the effective status of each context.
 	Show func(ctx context.Context, what string, asXML bool) Shown
 	// Seen returns this replica's runtime information about a node.
 	Seen func(n *fsm.Node) Seen
@@ -70,14 +67,8 @@ const ManagerPath = "/mod_cluster-manager"
 // documentation.
 var managerPaths = [...]string{ManagerPath, "/mod_cluster_manager"}
 
-var (
-	//go:embed manager.html
-	managerHTML string
-	//go:embed manager.css
-	managerCSS string
-
-	managerStyle = webstyle.Pages + managerCSS
-)
+//go:embed manager.html
+var managerHTML string
 
 // manager serves the manager page.
 type manager struct {
@@ -85,23 +76,28 @@ type manager struct {
 	s         *Server
 	nonce     string // constant for the lifetime of the process
 	page      *template.Template
-	policy    string        // Content-Security-Policy
+	path      string        // the URL path in links
 	renderSem chan struct{} // semaphore held while a response is rendered; see manager.stream
 }
 
 func newManager(s *Server, c Manager) *manager {
 	var id [16]byte
 	rand.Read(id[:])
-	hash := sha256.Sum256([]byte(managerStyle))
 	return &manager{
 		Manager:   c,
 		s:         s,
+		path:      ManagerPath,
 		renderSem: make(chan struct{}, 1),
 		nonce:     fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
-		page:      template.Must(template.New("page").Funcs(template.FuncMap{"readable": escapeInvisible}).Parse(managerHTML)),
-		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) +
-			"'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+		page:      template.Must(template.New("page").Funcs(template.FuncMap{"readable": escapeInvisible, "href": hrefAttribute}).Parse(managerHTML)),
 	}
+}
+
+// at returns the same page with links that start with the given path.
+func (m *manager) at(path string) *manager {
+	other := *m
+	other.path = path
+	return &other
 }
 
 // ServeHTTP serves the manager page. If the query contains a command and the caller has the
@@ -124,7 +120,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.setRefresh(w, q)
 		m.serveInfo(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
-	case what != "" && r.Method == http.MethodGet: // HEAD must not change state
+	case what != "": // also for HEAD, because scripts use curl -I
 		user, err := m.authorize(w, r, roleFor(what))
 		if err != nil {
 			writeError(w, err)
@@ -145,7 +141,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // setSecurityHeaders forbids scripts, external resources, framing, caching and the Referer header.
 func (m *manager) setSecurityHeaders(h http.Header) {
-	h.Set("Content-Security-Policy", m.policy)
+	h.Set("Content-Security-Policy", "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set("Referrer-Policy", "no-referrer") // the URL contains the nonce
@@ -191,7 +187,7 @@ func (m *manager) setRefresh(w http.ResponseWriter, q query) {
 	w.Header().Set("Refresh", value)
 }
 
-// serveInfo responds with exactly the MCMP reply to INFO or DUMP.
+// serveInfo responds with the reply to INFO or DUMP.
 func (m *manager) serveInfo(ctx context.Context, w http.ResponseWriter, what string, asXML bool) {
 	shown := m.Show(ctx, what, asXML)
 	if shown.Stale {
@@ -231,7 +227,7 @@ func (m *manager) serveNodes(ctx context.Context, w http.ResponseWriter) {
 const htmlType = "text/html; charset=utf-8"
 
 func (m *manager) render(w io.Writer, p page) error {
-	p.Product, p.Replica, p.Style = "quorate/"+m.Version, m.Replica, template.CSS(managerStyle)
+	p.Product, p.Replica = "quorate/"+m.Version, m.Replica
 	return m.page.Execute(w, p)
 }
 

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/managerview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -177,34 +178,59 @@ func contextCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *manager
 		return nil, syntaxError("Alias without Context")
 	}
 	var out []fsm.Command
+	hosts := managerview.Hosts(n)
 	for _, p := range paths {
-		h, c := findContext(n, aliases, fsm.Path(p))
-		if c == nil {
+		path := fsm.Path(p)
+		h, uses := findUses(n, hosts, aliases, path)
+		switch {
+		case h == nil:
 			return nil, memError("Can't read context %q of host alias %q of node %q", p, aliases[0], n.Route)
+		case op == fsm.OpDrop:
+			out = append(out, fsm.Command{Op: fsm.OpRemove, Route: n.Route, Aliases: []string{h.Aliases[0]}, Contexts: []fsm.Path{path}})
+			continue
+		case op == fsm.OpRelease && len(uses) == 0:
+			return nil, memError("Can't enable context %q: no site routes to it; add one to shared.sites", p)
 		}
-		if op == fsm.OpRelease {
-			if refused := checkCanEnable(n, c); refused != nil {
-				return nil, refused
+		for _, use := range uses {
+			if op == fsm.OpRelease {
+				if refused := checkCanEnable(n, use.Context); refused != nil {
+					return nil, refused
+				}
 			}
+			alias := holdAlias(st.EffectiveIntent(n.Route), use.VHost, path)
+			out = append(out, fsm.Command{Op: op, Route: n.Route, Alias: alias, Context: path})
 		}
-		alias := holdAlias(st.EffectiveIntent(n.Route), h, c.Path)
-		one := fsm.Command{Op: op, Route: n.Route, Alias: alias, Context: c.Path}
-		if op == fsm.OpDrop {
-			one = fsm.Command{Op: fsm.OpRemove, Route: n.Route, Aliases: []string{alias}, Contexts: []fsm.Path{c.Path}}
-		}
-		out = append(out, one)
 	}
 	return out, nil
+}
+
+// findUses returns the virtual host that has the context at path p, or nil, and the uses of that context.
+// A registered alias selects all sites that the context serves. Any other host of a site selects only that site.
+func findUses(n *fsm.Node, hosts []managerview.Host, aliases []string, p fsm.Path) (*fsm.VHost, []managerview.Use) {
+	registered, _ := findContext(n.AsRegistered(), aliases, p)
+	if registered == nil {
+		site, c := findContext(n, aliases, p)
+		return site, []managerview.Use{{VHost: site, Context: c}}
+	}
+	for _, h := range hosts {
+		for _, c := range h.Contexts {
+			if h.Registered.ID == registered.ID && c.Path == p {
+				return registered, c.Uses
+			}
+		}
+	}
+	return registered, nil
 }
 
 // findContext returns the context at path p and its virtual host, using the first alias that has
 // such a context.
 func findContext(n *fsm.Node, aliases []string, p fsm.Path) (*fsm.VHost, *fsm.Context) {
 	for _, a := range aliases {
-		c := n.Context(a, p)
 		for i := range n.VHosts {
-			if h := &n.VHosts[i]; c != nil && vhostHasAlias(h, a) {
-				return h, c
+			h := &n.VHosts[i]
+			at := slices.IndexFunc(h.Contexts, func(c fsm.Context) bool { return c.Path == p })
+			if at >= 0 && vhostHasAlias(h, a) {
+				return h, &h.Contexts[at]
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func TestManagerCommandsChangeStatuses(t *testing.T) {
 		}
 		for line := range strings.Lines(got) {
 			fields := strings.Fields(line)
-			if !strings.Contains(a.body, fields[2]+", Status: "+fields[3]+" Request: 3<") {
+			if !strings.Contains(a.body, fields[2]+", Status: "+fields[3]+" Request: 3 <") {
 				t.Errorf("after %s the page does not show %s", c.query, line)
 			}
 		}
@@ -126,7 +126,7 @@ func TestManagerRejectsInvalidCommands(t *testing.T) {
 		if a.code != 200 || a.header.Get("Mess") != mess || a.header.Get("Type") != kind || a.header.Get("Version") != "0.2.1" {
 			t.Errorf("%s: %d %q, want %q", query, a.code, a.header.Get("Mess"), mess)
 		}
-		if !strings.Contains(a.body, "<h2>Command failed</h2>\n<p>"+html.EscapeString(mess)) || !strings.Contains(a.body, `<a href="?nonce=`+no+`">Continue</a>`) {
+		if !strings.Contains(a.body, "<h2>Command failed</h2>\n<p>"+html.EscapeString(mess)) || !strings.Contains(a.body, `<a href="/mod_cluster-manager?nonce=`+no+`">Continue</a>`) {
 			t.Errorf("%s: the page does not say so:\n%s", query, a.body)
 		}
 	}

@@ -97,22 +97,10 @@ func TestManagerReusesTheAliasOfAnExistingHold(t *testing.T) {
 	wantEqual(t, "a context that is held on another host", holdAlias(intent, host, "/api"), "first")
 }
 
-func TestStatusNoteNamesTheStrictestCause(t *testing.T) {
-	const drainedByOps = "set to drain by ops at 1970-01-01T00:00:00Z"
-	for _, c := range []struct {
-		node, context fsm.HoldMode
-		status        fsm.Status
-		want          string
-	}{
-		{fsm.HoldNone, fsm.HoldNone, fsm.Enabled, ""},
-		{fsm.HoldNone, fsm.HoldNone, fsm.Stopped, "reported by the worker"},
-		{fsm.HoldDrain, fsm.HoldDrain, fsm.Enabled, drainedByOps},
-		{fsm.HoldNone, fsm.HoldDrain, fsm.Stopped, drainedByOps + "; the worker reports STOPPED"},
-		{fsm.HoldAll, fsm.HoldDrain, fsm.Enabled, "the entire node was put on hold"},
-	} {
-		node := &fsm.Node{Hold: fsm.Hold{Mode: c.node}}
-		wantEqual(t, "the note", statusNote(node, &fsm.Context{Status: c.status, Hold: fsm.Hold{Mode: c.context, By: "ops"}}), c.want)
-	}
+func TestManagerLinksAreSpelledAsInHTTPD(t *testing.T) {
+	m := newManager(&Server{}, Manager{}).at("/mod_cluster_manager")
+	link := m.linkTo("JVMRoute", "host:one", "Context", `/a b&"`)
+	wantEqual(t, "the link", link, "/mod_cluster_manager?JVMRoute=host:one&Context=/a%20b%26%22")
 }
 
 func TestManagerShowsTheRoutedNodeWithoutLinksForAHostWithoutAliases(t *testing.T) {

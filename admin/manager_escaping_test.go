@@ -2,7 +2,6 @@ package admin
 
 import (
 	"encoding/xml"
-	"html/template"
 	"io"
 	"slices"
 	"strings"
@@ -31,7 +30,7 @@ func pageStructure(t interface{ Fatalf(string, ...any) }, text string) (elements
 			name := e.Name.Local
 			for _, a := range e.Attr {
 				name += " " + a.Name.Local
-				if a.Name.Local == "href" && !strings.HasPrefix(a.Value, "?nonce=NONCE") {
+				if a.Name.Local == "href" && !strings.HasPrefix(a.Value, ManagerPath+"?nonce=NONCE") {
 					t.Fatalf("link to %q", a.Value)
 				}
 			}
@@ -46,17 +45,17 @@ func renderWithNames(t interface{ Fatalf(string, ...any) }, s string) string {
 	n.Config = fsm.NodeConfig{Balancer: s, Domain: s, Type: s, Host: s}
 	n.VHosts = []fsm.VHost{{ID: 1, Aliases: []string{s, s}, Contexts: []fsm.Context{
 		{Path: fsm.Path(s), Status: fsm.Stopped, Hold: fsm.Hold{Mode: fsm.HoldAll, By: s}}}}}
-	m := newManager(&Server{}, Manager{AllowCmd: true,
+	m := newManager(&Server{}, Manager{AllowCmd: true, CheckNonce: true,
 		Seen:     func(n *fsm.Node) Seen { return Seen{Node: n, Status: "draining", Why: s} },
 		Requests: func(fsm.JVMRoute, int, fsm.Path) int64 { return 0 },
 	})
 	m.nonce = "NONCE"
 	var b strings.Builder
 	for _, p := range []page{
-		{Groups: m.groupNodes([]*fsm.Node{n}), Refresh: m.linkTo(), Dump: m.linkTo(), Info: m.linkTo()},
+		{Stale: "1s", Groups: m.groupNodes([]*fsm.Node{n}), Refresh: m.linkTo(), Dump: m.linkTo(), Info: m.linkTo()},
 		{Failed: "Command failed", Mess: s, Continue: m.linkTo()},
 	} {
-		p.Product, p.Replica, p.Style = "quorate/"+s, s, template.CSS("/* style */")
+		p.Product, p.Replica = "quorate/"+s, s
 		if err := m.page.Execute(&b, p); err != nil {
 			t.Fatalf("%v", err)
 		}
@@ -67,7 +66,7 @@ func renderWithNames(t interface{ Fatalf(string, ...any) }, s string) string {
 // Names cannot change the elements, attributes or link targets of the page.
 func TestHostileNamesStayText(t *testing.T) {
 	plain := pageStructure(t, renderWithNames(t, "a"))
-	if len(plain) < 60 || !slices.Contains(plain, "a href") {
+	if len(plain) < 30 || !slices.Contains(plain, "a href") {
 		t.Fatalf("the shape of a page is %q", plain)
 	}
 	for _, s := range []string{
@@ -127,7 +126,7 @@ func FuzzManagerQuery(f *testing.F) {
 	f.Add("nonce=1&Cmd=STOP-APP&Range=CONTEXT&JVMRoute=w1&Alias=a,b&Context=%2Fshop", "/a+b c")
 	f.Add("a=1&&b", "\r\n<>&=%")
 	f.Add("Refresh=%zz", "")
-	m := &manager{nonce: "N"}
+	m := &manager{Manager: Manager{CheckNonce: true}, nonce: "N"}
 	f.Fuzz(func(t *testing.T, raw, value string) {
 		if q, err := parseQuery(raw); err == nil {
 			for name := range q {

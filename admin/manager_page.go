@@ -3,12 +3,12 @@ package admin
 import (
 	"cmp"
 	"fmt"
-	"html/template"
 	"iter"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/managerview"
 )
 
 // page is the data for manager.html: either the state or an error.
@@ -18,7 +18,6 @@ import (
 type page struct {
 	Product string // quorate/<version>
 	Replica string
-	Style   template.CSS
 
 	Failed, Mess, Continue string
 
@@ -34,14 +33,16 @@ type group struct {
 	Nodes  iter.Seq[nodeView] // generated lazily while the page is written
 }
 
-type action struct{ Text, Href string }
+type action struct {
+	Gap        string // the spaces before the link
+	Text, Href string
+}
 
 type nodeView struct {
-	Head        string
-	Status, Why string
-	Links       []action
-	Line        string
-	Hosts       []hostView
+	Head  string
+	Links []action
+	Line  string
+	Hosts []hostView
 }
 
 type hostView struct {
@@ -51,10 +52,9 @@ type hostView struct {
 }
 
 type contextView struct {
-	Line   string
-	Status string // ENABLED, DISABLED or STOPPED
-	Note   string // why the context is not enabled; empty if it is enabled
-	Links  []action
+	Line  string
+	Note  string // set only for a version that has lost a rollout
+	Links []action
 }
 
 // flushWords are the Flushpackets values as INFO prints them.
@@ -109,73 +109,53 @@ func (m *manager) newNodeView(n *fsm.Node) nodeView {
 		ok = "OK"
 	}
 	v := nodeView{
-		Head:   fmt.Sprintf("Node %s (%s):", n.Route, c.URL()),
-		Status: seen.Status,
-		Why:    seen.Why,
-		Links:  m.actionLinks("Contexts", 0, "Range", "NODE", "JVMRoute", string(n.Route)),
-		// Flushwait, Ping and Ttl use the same units as INFO. httpd shows microseconds here.
+		Head:  fmt.Sprintf("Node %s (%s):", n.Route, c.URL()),
+		Links: m.actionLinks("Contexts", 0, "Range", "NODE", "JVMRoute", string(n.Route)),
+		// Flushwait, Ping and Ttl are in microseconds, unlike in INFO.
 		Line: fmt.Sprintf("Balancer: %s,LBGroup: %s,Flushpackets: %s,Flushwait: %d,Ping: %d,Smax: %d,Ttl: %d,"+
 			"Status: %s,Elected: %d,Read: %d,Transferred: %d,Connected: %d,Load: %d",
-			c.Balancer, c.Domain, flushWords[c.FlushPackets], c.FlushWait, c.Ping/1000, c.Smax, c.TTL/1000,
+			c.Balancer, c.Domain, flushWords[c.FlushPackets], int64(c.FlushWait)*1000, c.Ping*1000, c.Smax, c.TTL*1000,
 			ok, seen.Elected, seen.Read, seen.Transferred, seen.Connected, n.Load),
 	}
-	for i := range n.VHosts {
-		h := &n.VHosts[i]
-		host := hostView{ID: h.ID, Aliases: h.Aliases}
-		for k := range h.Contexts {
-			host.Contexts = append(host.Contexts, m.newContextView(n, h, &h.Contexts[k]))
+	for _, h := range managerview.Hosts(n) {
+		host := hostView{ID: h.Registered.ID, Aliases: h.Registered.Aliases}
+		for _, c := range h.Contexts {
+			host.Contexts = append(host.Contexts, m.newContextView(n, host.Aliases, c))
 		}
 		v.Hosts = append(v.Hosts, host)
 	}
 	return v
 }
 
-func (m *manager) newContextView(n *fsm.Node, h *fsm.VHost, c *fsm.Context) contextView {
-	status := n.Effective(c).String()
-	v := contextView{
-		Line:   fmt.Sprintf("%s, Status: %s Request: %d", c.Path, status, m.Requests(n.Route, h.ID, c.Path)),
-		Status: status,
-		Note:   statusNote(n, c),
+func (m *manager) newContextView(n *fsm.Node, aliases []string, c managerview.Context) contextView {
+	var v contextView
+	var requests int64
+	for _, use := range c.Uses {
+		requests += m.Requests(n.Route, use.VHost.ID, c.Path)
+		if hold := use.Context.Hold; hold.IsByRollout() && c.Status != fsm.EffEnabled {
+			v.Note = hold.Reason + ", so only Enable on this context returns it to service"
+		}
 	}
-	without := operations["ENABLE-APP"] // the link to omit; Enable is pointless if there is no hold
-	switch c.Hold.Mode {
-	case fsm.HoldDrain:
-		without = operations["DISABLE-APP"]
-	case fsm.HoldAll:
-		without = operations["STOP-APP"]
-	}
-	if len(h.Aliases) > 0 {
-		v.Links = m.actionLinks("", without, "Range", "CONTEXT", "JVMRoute", string(n.Route), "Alias", h.Aliases[0], "Context", string(c.Path))
+	v.Line = fmt.Sprintf("%s, Status: %s Request: %d", c.Path, c.Status, requests)
+	if len(aliases) > 0 {
+		v.Links = m.actionLinks("", c.Status, "Range", "CONTEXT", "JVMRoute", string(n.Route), "Alias", aliases[0], "Context", string(c.Path))
 	}
 	return v
 }
 
-// statusNote explains who caused a context not to be enabled.
-func statusNote(n *fsm.Node, c *fsm.Context) string {
-	switch {
-	case c.Hold.Mode != fsm.HoldNone && c.Hold.Mode >= n.Hold.Mode:
-		text := describeHold(c.Hold.Mode) + " by " + c.Hold.By + " at " + time.UnixMilli(c.Hold.Since).UTC().Format(time.RFC3339)
-		if c.Hold.All {
-			text += ", on all workers"
-		}
-		if c.Hold.IsByRollout() {
-			text += "; " + c.Hold.Reason + ", so only Enable on this context returns it to service"
-		}
-		if c.Status != fsm.Enabled {
-			text += "; the worker reports " + c.Status.String()
-		}
-		return text
-	case n.Hold.Mode != fsm.HoldNone:
-		return "the entire node was " + describeHold(n.Hold.Mode)
-	case c.Status != fsm.Enabled:
-		return "reported by the worker"
-	}
-	return ""
+// statusLinks lists the link to each status, in the order of the page.
+var statusLinks = [...]struct {
+	status        fsm.Effective
+	text, command string
+}{
+	{fsm.EffEnabled, "Enable", "ENABLE-APP"},
+	{fsm.EffDisabled, "Disable", "DISABLE-APP"},
+	{fsm.EffStopped, "Stop", "STOP-APP"},
 }
 
-// actionLinks returns the Enable, Disable and Stop links for the target that the query pairs
-// identify. The "without" argument is the operation whose link is omitted.
-func (m *manager) actionLinks(what string, without fsm.Op, pairs ...string) []action {
+// actionLinks returns the links to all statuses except the current one, which can be 0, for the
+// target that the query pairs identify.
+func (m *manager) actionLinks(what string, current fsm.Effective, pairs ...string) []action {
 	if !m.AllowCmd {
 		return nil
 	}
@@ -183,9 +163,13 @@ func (m *manager) actionLinks(what string, without fsm.Op, pairs ...string) []ac
 		what = " " + what
 	}
 	var out []action
-	for _, word := range [...]struct{ text, cmd string }{{"Enable", "ENABLE-APP"}, {"Disable", "DISABLE-APP"}, {"Stop", "STOP-APP"}} {
-		if operations[word.cmd] != without {
-			out = append(out, action{word.text + what, m.linkTo(append([]string{"Cmd", word.cmd}, pairs...)...)})
+	gap := ""
+	for _, link := range statusLinks {
+		if link.status != current {
+			out = append(out, action{gap, link.text + what, m.linkTo(append([]string{"Cmd", link.command}, pairs...)...)})
+			gap = " "
+		} else if len(out) > 0 {
+			gap = "  " // httpd keeps the spaces on both sides of an omitted link
 		}
 	}
 	return out

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"html/template"
 	"net/url"
 	"strings"
 )
@@ -49,12 +50,25 @@ func (q query) splitList(name string) []string {
 	return strings.FieldsFunc(q[name], func(c rune) bool { return c == ',' })
 }
 
-// linkTo returns a relative URL of the page with the nonce and the given name-value pairs.
+// linkSpelling adjusts the result of url.QueryEscape. parseQuery does not decode a plus sign, and
+// scripts search links for names such as /shop and host:server-one.
+var linkSpelling = strings.NewReplacer("+", "%20", "%2F", "/", "%3A", ":")
+
+// linkTo returns the path of the page with the nonce, if that is required, and the given name-value pairs.
 func (m *manager) linkTo(pairs ...string) string {
-	b := "?nonce=" + m.nonce
-	for i := 0; i < len(pairs); i += 2 {
-		// Escape spaces as %20, because parseQuery does not decode a plus sign.
-		b += "&" + pairs[i] + "=" + strings.ReplaceAll(url.QueryEscape(pairs[i+1]), "+", "%20")
+	if m.CheckNonce {
+		pairs = append([]string{"nonce", m.nonce}, pairs...)
 	}
-	return b
+	link, separator := m.path, "?"
+	for i := 0; i < len(pairs); i += 2 {
+		link += separator + pairs[i] + "=" + linkSpelling.Replace(url.QueryEscape(pairs[i+1]))
+		separator = "&"
+	}
+	return link
+}
+
+// hrefAttribute returns the attribute for a result of linkTo, whose values are already percent-encoded.
+// The template would write &amp;, which scripts do not decode.
+func hrefAttribute(link string) template.HTMLAttr {
+	return template.HTMLAttr(`href="` + link + `"`)
 }

@@ -198,7 +198,7 @@ func TestManagerGolden(t *testing.T) {
 		"stale":   m.buildPage(fsm.New(), 42*time.Second),
 		"failed":  {Failed: "Command failed", Mess: `MEM: Can't read node with "app-9" JVMRoute`, Continue: m.linkTo()},
 	} {
-		p.Product, p.Replica, p.Style = "quorate/0.1.0", "lb1", "/* style */"
+		p.Product, p.Replica = "quorate/0.1.0", "lb1"
 		var b strings.Builder
 		if err := m.page.Execute(&b, p); err != nil {
 			t.Fatal(err)
@@ -210,15 +210,8 @@ func TestManagerGolden(t *testing.T) {
 func TestManagerHeaders(t *testing.T) {
 	url := newFakeCluster(t).startManager(t, nil)
 	a := get(t, url)
-	style := regexp.MustCompile(`(?s)<style>(.*)</style>`).FindStringSubmatch(a.body)
-	if style == nil {
-		t.Fatal("no style")
-	}
-	hash := sha256.Sum256([]byte(style[1]))
 	policy := a.header.Get("Content-Security-Policy")
-	if !strings.HasPrefix(policy, "default-src 'none'; style-src 'sha256-"+base64.StdEncoding.EncodeToString(hash[:])+"'") || strings.Contains(policy, "unsafe") {
-		t.Errorf("policy %q does not let the page's own style in, or lets in more", policy)
-	}
+	wantEqual(t, "the policy", policy, "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 	for name, want := range map[string]string{
 		"Content-Type": "text/html; charset=utf-8", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
 		"X-Frame-Options": "DENY", "Cache-Control": "no-store",
@@ -231,7 +224,7 @@ func TestManagerHeaders(t *testing.T) {
 		switch name, attributes, _ := strings.Cut(element, " "); {
 		case slices.Contains([]string{"script", "link", "img", "iframe", "form", "object", "base"}, name):
 			t.Errorf("a strict page has no %s", name)
-		case attributes != "" && !slices.Contains([]string{"lang", "charset", "name content", "class", "href"}, attributes):
+		case attributes != "" && attributes != "href":
 			t.Errorf("unexpected attributes: %s", element)
 		}
 	}
@@ -240,7 +233,7 @@ func TestManagerHeaders(t *testing.T) {
 		t.Errorf("HEAD: %d, length %s %q, GET has %s", h.code, h.header.Get("Content-Length"), h.body, a.header.Get("Content-Length"))
 	}
 	for _, path := range []string{managerPaths[1], managerPaths[0] + "/", managerPaths[1] + "/"} {
-		if other := get(t, strings.Replace(url, managerPaths[0], path, 1)); other.body != a.body {
+		if other := get(t, strings.Replace(url, managerPaths[0], path, 1)); other.body != strings.ReplaceAll(a.body, ManagerPath, path) {
 			t.Errorf("%s shows another page", path)
 		}
 	}
@@ -281,7 +274,7 @@ func TestManagerRefresh(t *testing.T) {
 	for query, want := range map[string]string{
 		"": "", "&refresh=30": "30", "&Refresh=0": "10", "&refresh=-7": "10", "&refresh=soon": "10", "&refresh=": "10",
 		"&Cmd=INFO&refresh=20":                               "20",
-		"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-3&refresh=20": "20; url=?nonce=" + no + "&refresh=20",
+		"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-3&refresh=20": "20; url=/mod_cluster-manager?nonce=" + no + "&refresh=20",
 	} {
 		if got := get(t, url+"?nonce="+no+query).header.Get("Refresh"); got != want {
 			t.Errorf("%s: Refresh %q, want %q", query, got, want)
@@ -295,7 +288,7 @@ func TestManagerRefresh(t *testing.T) {
 	}
 }
 
-// A command runs only if it has the page's nonce, uses GET and does not come from another site.
+// A command runs only if it has the page's nonce and does not come from another site.
 func TestManagerIgnoresUntrustedCommands(t *testing.T) {
 	f := newFakeCluster(t)
 	url := f.startManager(t, nil)
@@ -311,7 +304,8 @@ func TestManagerIgnoresUntrustedCommands(t *testing.T) {
 		{"GET", "?nonce=" + no + stop, "Sec-Fetch-Site", "cross-site"},
 		{"GET", "?nonce=" + no + stop, "Sec-Fetch-Site", "same-site"},
 		{"GET", "?nonce=wrong&Cmd=INFO", "", ""},
-		{"HEAD", "?nonce=" + no + stop, "", ""},
+		{"HEAD", "?nonce=wrong" + stop, "", ""},
+		{"HEAD", "?nonce=" + no + stop, "Sec-Fetch-Site", "cross-site"},
 	} {
 		a := do(t, c.method, url+c.query, c.header, c.value)
 		if a.code != 200 || c.method == "GET" && a.body != plain {
@@ -389,6 +383,8 @@ func TestManagerTokens(t *testing.T) {
 			t.Errorf("%s %s: %d, want %d", c.role, c.query, a.code, c.code)
 		}
 	}
+	head := do(t, "HEAD", url+"?nonce="+no+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-2", "Authorization", basic("view"))
+	wantEqual(t, "the status of HEAD without the role", head.code, 401)
 	log := f.commands()
 	if len(log) != 2 || log[0].By != "the-drain" || log[0].Source != "manager:the-drain" || log[0].Origin != fsm.FromOperator ||
 		log[0].Replica != "lb1" || log[0].Reason != "manager page" || log[1].Op != fsm.OpDrop || log[1].By != "the-admin" {

@@ -130,8 +130,8 @@ func (s *Server) pageRoutes() (table []route) {
 		m := newManager(s, *s.cfg.Manager)
 		for _, path := range managerPaths { // a command in the query requires a higher role: see roleFor
 			table = append(table,
-				route{pattern: "GET " + path, role: roleView, authorize: m.authorize, handler: m.ServeHTTP},
-				route{pattern: "GET " + path + "/{$}", role: roleView, authorize: m.authorize, handler: m.ServeHTTP})
+				route{pattern: "GET " + path, role: roleView, authorize: m.authorize, handler: m.at(path).ServeHTTP},
+				route{pattern: "GET " + path + "/{$}", role: roleView, authorize: m.authorize, handler: m.at(path + "/").ServeHTTP})
 		}
 	}
 	if s.cfg.Console == nil {

@@ -14,6 +14,11 @@ func (s *Server) handleDump(ctx context.Context, asXML bool, g grant) reply {
 	st, rep := s.readState(ctx)
 	balancers := slices.DeleteFunc(st.Balancers(), func(b *fsm.Balancer) bool { return !g.covers(b.Name) })
 	nodes := slices.DeleteFunc(liveNodes(st), g.excludes)
+	return withDump(rep, asXML, balancers, nodes)
+}
+
+// withDump returns rep with the body of a DUMP reply.
+func withDump(rep reply, asXML bool, balancers []*fsm.Balancer, nodes []*fsm.Node) reply {
 	if rep.xml = asXML; asXML {
 		rep.setBody(func(w io.Writer) { dumpXML(w, balancers, nodes) })
 	} else {

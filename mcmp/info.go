@@ -47,7 +47,11 @@ func (s *Server) handleInfo(ctx context.Context, asXML bool, source string, req 
 			nodes[i] = withoutLocallyDisabled(n, stored.Node(n.Route))
 		}
 	}
-	nodes = withoutPartialVHosts(nodes)
+	return s.withInfo(rep, asXML, withoutPartialVHosts(nodes))
+}
+
+// withInfo returns rep with the body of an INFO reply.
+func (s *Server) withInfo(rep reply, asXML bool, nodes []*fsm.Node) reply {
 	if rep.xml = asXML; asXML {
 		rep.setBody(infoXML(nodes, s.cfg.Counters))
 	} else {

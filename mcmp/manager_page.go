@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/managerview"
 )
 
 // Shown is an INFO or DUMP reply for use outside MCMP.
@@ -20,7 +21,7 @@ type Shown struct {
 }
 
 // Show returns the current reply to the given method, INFO or DUMP, with the whole body in memory.
-// It returns within Config.ReplyBudget.
+// Unlike a reply to a worker, its statuses include drains and holds. It returns within Config.ReplyBudget.
 func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
 	shown := s.Answer(ctx, method, asXML)
 	if shown.Write != nil {
@@ -32,11 +33,18 @@ func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
 // Answer is like Show, but returns a large body as Shown.Write instead of buffering it. The page
 // /mod_cluster_manager uses it.
 func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
-	rep := reply{}
+	st, rep := s.readState(ctx)
+	if rep.stale && method != methodDump {
+		st = s.cfg.Local()
+	}
+	nodes := liveNodes(st)
+	for i, n := range nodes {
+		nodes[i] = managerview.Node(n)
+	}
 	if method == methodDump {
-		rep = s.handleDump(ctx, asXML, grant{})
+		rep = withDump(rep, asXML, st.Balancers(), nodes)
 	} else {
-		rep = s.handleInfo(ctx, asXML, "", new(request))
+		rep = s.withInfo(rep, asXML, nodes)
 	}
 	return Shown{Type: rep.contentType(), Body: rep.body, Stale: rep.stale, Age: rep.age, Write: rep.stream}
 }

@@ -29,8 +29,8 @@ var (
 		`Status: (OK|NOTOK),Elected: (\d+),Read: (\d+),Transferred: (\d+),Connected: (\d+),Load: (-?\d+)`)
 	pageHost    = regexp.MustCompile(`Virtual Host (\d+):`)
 	pageContext = regexp.MustCompile(`(/[^\s,<]*), Status: (ENABLED|DISABLED|STOPPED) Request: (\d+)`)
-	pageAliases = regexp.MustCompile(`(?s)Aliases:(.*?)</ul>`)
-	pageAlias   = regexp.MustCompile(`<code>([^<]*)</code>`)
+	pageAliases = regexp.MustCompile(`(?s)Aliases:</h3><pre>(.*?)</pre>`)
+	pageAlias   = regexp.MustCompile(`(.+)\n`)
 
 	infoNode = regexp.MustCompile(`(?m)^Node: \[(\d+)\],Name: ([^,]*),Balancer: ([^,]*),LBGroup: ([^,]*),Host: ([^,]*),Port: (\d+),Type: (\w+),Flushpackets: (Off|On|Auto),` +
 		`Flushwait: (\d+),Ping: (\d+),Smax: (-?\d+),Ttl: (\d+),Elected: (\d+),Read: (\d+),Transfered: (\d+),Connected: (\d+),Load: (-?\d+)$`)
@@ -157,7 +157,7 @@ func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 		pattern *regexp.Regexp
 		records int
 	}{
-		{"page Node", page, pageNode, 3}, {"page Balancer line", page, pageBalance, 3}, {"page LBGroup", page, pageDomain, 2},
+		{"page Node", page, pageNode, 3}, {"page Balancer line", page, pageBalance, 3}, {"page LBGroup", page, pageDomain, 1},
 		{"page Virtual Host", page, pageHost, 6}, {"page Context", page, pageContext, 10},
 		{"INFO Node", info, infoNode, 3}, {"INFO Vhost", info, infoHost, 9}, {"INFO Context", info, infoContext, 10},
 		{"DUMP balancer", dump, dumpBalancer, 1}, {"DUMP node", dump, dumpNode, 3}, {"DUMP host", dump, dumpHost, 9}, {"DUMP context", dump, dumpContext, 10},
@@ -190,8 +190,12 @@ func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 		}
 		n, l := nodes[k], lines[k]
 		fromPage := append([]string{n[1], l[1], l[2], n[3], n[4], n[2]}, append(slices.Clone(l[3:8]), l[9:]...)...)
-		if !slices.Equal(fromPage, i[2:]) {
-			t.Errorf("the page says %q, INFO %q", fromPage, i[2:])
+		fromInfo := slices.Clone(i[2:])
+		fromInfo[7] += "000" // the page has Flushwait, Ping and Ttl in microseconds
+		fromInfo[8] += "000000"
+		fromInfo[10] += "000000"
+		if !slices.Equal(fromPage, fromInfo) {
+			t.Errorf("the page says %q, INFO %q", fromPage, fromInfo)
 		}
 		if l[8] != "OK" {
 			t.Errorf("%s: Status %s", n[1], l[8])
@@ -229,8 +233,8 @@ func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 	for _, l := range pageLink.FindAllStringSubmatch(page, -1) {
 		links[l[2]]++
 	}
-	want := map[string]int{"Auto Refresh": 1, "show DUMP output": 1, "show INFO output": 1, "Enable Nodes": 2, "Disable Nodes": 2, "Stop Nodes": 2,
-		"Enable Contexts": 3, "Disable Contexts": 3, "Stop Contexts": 3, "Disable": 10, "Stop": 10}
+	want := map[string]int{"Auto Refresh": 1, "show DUMP output": 1, "show INFO output": 1, "Enable Nodes": 1, "Disable Nodes": 1, "Stop Nodes": 1,
+		"Enable Contexts": 3, "Disable Contexts": 3, "Stop Contexts": 3, "Enable": 1, "Disable": 9, "Stop": 10}
 	if !reflect.DeepEqual(links, want) {
 		t.Errorf("links %v, want %v", links, want)
 	}

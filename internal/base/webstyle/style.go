@@ -1,4 +1,4 @@
-// Package webstyle provides the style sheet shared by all HTML pages that quorate generates.
+// Package webstyle provides the style sheet shared by the console and the HTML reports.
 package webstyle
 
 import _ "embed"
