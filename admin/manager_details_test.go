@@ -118,3 +118,8 @@ func TestSingleControlCharacterIsEscaped(t *testing.T) {
 	wantEqual(t, "DEL", escapeInvisible("a\x7f"), `a\x7f`)
 	wantEqual(t, "a tab", escapeInvisible("a\t"), `a\t`)
 }
+
+func TestManagerAcceptsAnEmptyPlaceForTheNonce(t *testing.T) {
+	a := newManagerAPI(t, new(bytes.Buffer), func(*Manager) {})
+	wantEqual(t, "the reply", a.call("GET "+ManagerPath+"?&Cmd=INFO", "").Body.String(), "INFO\n")
+}

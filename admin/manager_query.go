@@ -15,6 +15,7 @@ type query map[string]string
 // space.
 func parseQuery(raw string) (query, error) {
 	q := query{}
+	raw = strings.TrimPrefix(raw, "&") // from "?$nonce&Cmd=..." if the page has no nonce
 	if raw == "" {
 		return q, nil
 	}
