@@ -2,11 +2,9 @@ package directives
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/base/oserr"
@@ -90,12 +88,6 @@ type mount struct {
 	worker     string
 	unmount    bool
 	extensions string // rule extensions from uriworkermap.properties
-}
-
-// competesWith reports whether two mounts send a pattern to different workers. Only a JkMount with
-// the same spelling is known to replace an earlier one.
-func (m mount) competesWith(o mount) bool {
-	return m.pattern == o.pattern && m.worker != o.worker && !m.unmount && !o.unmount && m.d.Arg(0) != o.d.Arg(0)
 }
 
 // extractDirectives moves the mod_jk directives from section to h.all. A mount inside a <Location>
@@ -243,145 +235,6 @@ func (j *jkConverter) readMountFile(h *jkHost, name string, text []byte) {
 		}
 		h.addMount(d, d.Name, d.Arg(0))
 	}
-}
-
-// proxyPass is a mount expressed in terms of a ProxyPass path.
-type proxyPass struct {
-	mount
-	path    string
-	below   bool
-	both    bool // matches the path itself and everything below it
-	partial bool // the prefix can end within a segment, as in /shop*
-	glob    bool // the path has wildcards before its end, as in /*.jsp
-}
-
-// toProxyPass converts the pattern of a mount.
-func (m mount) toProxyPass() proxyPass {
-	p := proxyPass{mount: m}
-	if m.pattern == "*" {
-		m.pattern = "/*"
-	}
-	if p.path, p.below = strings.CutSuffix(m.pattern, "/*"); !p.below {
-		p.path, p.partial = strings.CutSuffix(m.pattern, "*")
-	}
-	if strings.ContainsAny(p.path, "*?") {
-		return proxyPass{mount: m, path: m.pattern, glob: true}
-	}
-	p.both = p.path == ""
-	return p
-}
-
-// depth returns the first sort key: mod_jk prefers the pattern with the most slashes. An exclusion
-// with wildcards precedes all mounts.
-func (p proxyPass) depth() int {
-	switch {
-	case p.glob && p.unmount:
-		return math.MaxInt32
-	case p.glob || p.partial:
-		return strings.Count(p.path, "/")
-	}
-	return strings.Count(p.path, "/") + 1
-}
-
-// rank returns the sort key for mounts with the same path: exclusions first, and patterns such as
-// /shop* last.
-func (p proxyPass) rank() int {
-	if p.partial {
-		return 2
-	}
-	return map[bool]int{false: 1}[p.unmount]
-}
-
-// addProxyPasses adds a ProxyPass to the host for each mount. The longest path comes first, as in
-// mod_jk. If unparsed is true, workers receive the path as the client sent it.
-func (j *jkConverter) addProxyPasses(h *jkHost, unparsed bool) {
-	var all []proxyPass
-	for _, m := range h.mounts {
-		p := m.toProxyPass()
-		if m.extensions != "" {
-			j.b.Note(m.d, result.Manual, "shared.rules", "the rule extensions "+m.extensions+" are not converted")
-		}
-		if slices.ContainsFunc(h.mounts, m.competesWith) {
-			j.b.Note(m.d, result.Manual, "shared.rules", "another mount sends "+m.pattern+" to another worker, and mod_jk's choice is undefined: remove one and convert again")
-		}
-		switch {
-		case strings.IndexAny(m.pattern, "/*?") != 0:
-			j.b.Note(m.d, result.Manual, "shared.rules", "the pattern must start with / or *")
-		case j.workers.typeOf(m.worker) == "status", source.OneOf(m.worker, "jk-status jk-manager") && j.workers.definitionOf(m.worker) == nil: // the path of the status page is not forwarded
-			j.b.Note(m.d, result.Needless, "", "use quorate workers instead of the mod_jk status page")
-			j.b.Warn(result.StatusPagesRemoved)
-			p.unmount = true
-			all = append(all, p)
-		default:
-			all = append(all, p)
-		}
-	}
-	listed := slices.Clone(all)
-	all = slices.DeleteFunc(all, func(p proxyPass) bool { // a JkUnMount takes precedence even over a longer JkMount
-		dead := !p.unmount && slices.ContainsFunc(listed, func(u proxyPass) bool {
-			return u.unmount && slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p)
-		})
-		if dead {
-			j.b.Note(p.d, result.Needless, "", "a JkUnMount excludes this path")
-		}
-		return dead
-	})
-	slices.Reverse(all) // the last mount of a pattern replaces the others
-	slices.SortStableFunc(all, func(a, b proxyPass) int {
-		return cmp.Or(b.depth()-a.depth(), len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
-	})
-	var some []proxyPass // merged mounts: /shop and /shop/* become one ProxyPass
-	for _, p := range all {
-		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].unmount == p.unmount && some[n].partial == p.partial {
-			some[n].both = some[n].both || some[n].below != p.below
-			if p.d != some[n].d {
-				j.b.Note(p.d, result.Converted, "shared.rules", "")
-			}
-			continue
-		}
-		some = append(some, p)
-	}
-	for _, p := range some {
-		d := p.toDirective()
-		if unparsed && !p.unmount {
-			d.Args = append(d.Args, "nocanon")
-		}
-		h.body.Body = append(h.body.Body, d)
-		if !p.unmount && !j.used[p.worker] {
-			j.used[p.worker] = true
-			j.order = append(j.order, p.mount)
-		}
-	}
-}
-
-func (p proxyPass) covers(q proxyPass) bool {
-	if p.partial {
-		return strings.HasPrefix(q.path, p.path)
-	}
-	return p.below && strings.HasPrefix(q.path+"/", p.path+"/") && (q.path != p.path || q.below) || p.path == q.path && p.below == q.below && !q.partial
-}
-
-func (p proxyPass) toDirective() *source.Directive {
-	d := &source.Directive{File: p.d.File, Line: p.d.Line, Name: "ProxyPass", Unknown: p.d.Unknown, From: p.d, Mount: true}
-	to := "!"
-	switch {
-	case !p.below && !p.both:
-		d.Name = "ProxyPassMatch"
-		if !p.unmount {
-			to = "balancer://" + p.worker
-		}
-		if d.Args = []string{"^" + regex.FromGlob(p.path, "."), to}; !p.partial {
-			d.Args[0] += "$"
-		}
-		return d
-	case !p.both:
-		p.path += "/"
-	}
-	if p.path = cmp.Or(p.path, "/"); !p.unmount {
-		to = "balancer://" + p.worker + p.path
-	}
-	d.Args = []string{p.path, to}
-	return d
 }
 
 // membersOf returns the members of a load balancer worker, or the worker itself if it has another

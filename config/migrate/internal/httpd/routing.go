@@ -53,7 +53,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		if i := slices.IndexFunc(*list, func(r rule) bool { return r.forwardsAll(where) }); i >= 0 && !s.inLocation && !d.Mount {
 			return w.reportShadowedExclusion(d, (*list)[i])
 		}
-		for _, m := range where {
+		for _, m := range withinMount(d, where) {
 			add(m, action{kind: map[bool]string{true: "decline", false: "reject"}[caveat == ""]}) // do not serve files that a worker hid
 		}
 		return w.later(d, func() outcome { return w.reportExclusion(d, s, where, caveat) })

@@ -19,6 +19,7 @@ type Directive struct {
 	Unknown []string   // variables in the line that have no value
 	From    *Directive // for a generated directive, the original one, which the report shows instead
 	Mount   bool       // a ProxyPass generated from a JkMount; virtual hosts do not inherit it, and a Redirect overrides it
+	Within  string     // for an exclusion generated from a JkUnMount, a regular expression that the path must also match
 }
 
 // Where returns the FILE:LINE of d.
