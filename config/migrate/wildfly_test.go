@@ -227,11 +227,13 @@ func TestWildFlyAccessFiltersBecomeRules(t *testing.T) {
 		{"networks of the filter-ref", "path-prefix('/in')", "ip-access-control[default-allow=false, acl={'10.1.0.0/16 deny', '10.0.0.* allow', '10.1.0.1 allow'}]", "{path_prefix: /in, allow_clients: [10.0.0.0/24]}", ""},
 		{"nobody", "path-prefix('/in')", "path-prefix('/in/x', '/out') -> response-code(403)", "{path_prefix: /in/x, action: reject, status: 403}", ""},
 		{"an unknown list", "path-prefix('/in')", "ip-access-control(acl={'intern allow'})", "{path_prefix: /in, allow_clients: [none]}", "all clients are denied"},
-		{"an unknown part", "equals(%p,80)", "ip-access-control(acl={'10.0.0.1 allow'})", "", result.RestrictionLost},
-		{"alternative prefixes", "path-prefix(/a) or path-prefix(/b)", "ip-access-control(acl={'10.0.0.1 allow'})", "", result.RestrictionLost},
-		{"alternative prefixes in the expression", "", "path-prefix(/a) or path-prefix(/b) -> response-code(403)", "", result.RestrictionLost},
-		{"alternative prefixes in brackets", "path-prefix[/a] or path-prefix[/b]", "response-code(403)", "", result.RestrictionLost},
-		{"a redirect", "equals(%p,80)", "redirect('https://a.example%U')", "", "forwarded without it (f)"},
+		{"an unknown part", "equals(%p,80)", "ip-access-control(acl={'10.0.0.1 allow'})", "{allow_clients: [none]}", result.RestrictionClosed},
+		{"alternative prefixes", "path-prefix(/a) or path-prefix(/b)", "ip-access-control(acl={'10.0.0.1 allow'})", "{path_prefix: /a, allow_clients: [10.0.0.1/32]}\n{path_prefix: /b, allow_clients: [10.0.0.1/32]}", ""},
+		{"alternative prefixes in the expression", "", "path-prefix(/a) or path-prefix(/b) -> response-code(403)", "{path_prefix: /a, action: reject, status: 403}\n{path_prefix: /b, action: reject, status: 403}", ""},
+		{"alternative prefixes in brackets", "path-prefix[/a] or path-prefix[/b]", "response-code(403)", "{path_prefix: /a, action: reject, status: 403}\n{path_prefix: /b, action: reject, status: 403}", ""},
+		{"a redirect", "equals(%p,80)", "redirect('https://a.example%U')", "{allow_clients: [none]}", result.RestrictionClosed},
+		{"an unknown part of one path", "method(GET) and path-prefix(/in)", "response-code(403)", "{path_prefix: /in, allow_clients: [none]}", result.RestrictionClosed},
+		{"a response header", "", "header(header=X-A, value='a; b')", "", "forwarded without it (f)"},
 	} {
 		with := `<filter-ref name="lb"/><filter-ref name="f" predicate="` + c.ref + `"/></host><host name="b"><filter-ref name="lb"/></host>`
 		text := strings.Replace(standalone, `<filter-ref name="lb"/></host>`, with, 1)
@@ -263,12 +265,12 @@ func TestDisabledWildFlyListenerStaysClosed(t *testing.T) {
 	}
 }
 
-// In WildFly, an access filter for all paths also restricts MCMP, unless the mod-cluster filter has
-// its own management-access-predicate. The report must flag this restriction as lost.
+// In WildFly, an access filter for all paths also restricts MCMP.
 func TestWildFlyFilterRestrictedMCMP(t *testing.T) {
 	text := strings.NewReplacer(`<filter-ref name="lb"/>`, `<filter-ref name="f"/><filter-ref name="lb"/>`,
 		"<filters>", `<filters><expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`).Replace(standalone)
-	if r := (migratetest.FakeFiles{"s.xml": text}).Convert(t, migrate.Options{}, "s.xml"); !migratetest.ReportMentions(r, "mcmp.allowed_cidrs", result.RestrictionLost) {
+	r := migratetest.FakeFiles{"s.xml": text}.Convert(t, migrate.Options{}, "s.xml")
+	if !migratetest.ReportMentions(r, "mcmp.allowed_cidrs", result.RestrictionClosed) || migratetest.ListItems(t, r, "mcmp.allowed_cidrs") != "10.0.0.0/8" {
 		t.Error(r.Report(true))
 	}
 }
@@ -300,4 +302,63 @@ func TestElytronKeyStoreIsConverted(t *testing.T) {
 
 func TestWildFlyConversionMatchesGoldenFiles(t *testing.T) {
 	migratetest.CheckGoldenFiles(t)
+}
+
+func TestWildFlyReportsWhatItDoesNotModel(t *testing.T) {
+	const ref, filter = `<filter-ref name="lb"/>`, `<mod-cluster name="lb" management-socket-binding="mcmp"/>`
+	const web, closed = `{address: 10.0.0.1:8080}`, "{allow_clients: [none]}"
+	for _, c := range []struct {
+		name              string
+		replacements      []string
+		manual, key, want string
+	}{
+		{"a second server", []string{`<server name=`, `<server name="in"><http-listener name="in" socket-binding="mcmp"/><host name="h">` + ref + "</host></server>\n<server name="},
+			"only the server default-server", "traffic.listeners", web},
+		{"a second mod-cluster filter", []string{filter, filter + `<mod-cluster name="in" management-socket-binding="http"/>`, "</host>", `</host><host name="b"><filter-ref name="in"/></host>`},
+			"only one mod-cluster filter", "mcmp.listeners", "{address: 10.0.0.1:9090}"},
+		{"an unused mod-cluster filter", []string{ref, ""}, "no host refers", "shared.rules", "{action: reject}"},
+		{"fixed backends", []string{ref, "", filter, "", "<filters>", `<handlers><reverse-proxy name="p"/></handlers><filters>`}, "fixed backends", "shared.rules", closed},
+		{"a custom filter", []string{ref, ref + `<filter-ref name="f"/>`, filter, filter + `<filter name="f" class-name="a.Gate"/>`}, "may restrict", "shared.rules", closed},
+		{"an unknown element", []string{ref, ref + "<gate/>"}, "does not recognize", "shared.rules", closed},
+		{"an unknown attribute", []string{`undertow:14.0"`, `undertow:14.0" gate="1"`}, "subsystem gate", "shared.rules", ""},
+		{"an invalid host name", []string{"</host>", `</host><host name="a/b"><location name="/"/></host>`}, "a rule was omitted", "shared.rules", closed + "\n{action: route}"},
+		{"an interface by device", []string{"<inet-address value", "<nic name"}, "127.0.0.1 was written", "traffic.listeners", "{address: 127.0.0.1:8080}"},
+		{"MCMP on the HTTP port, beside HTTPS", []string{`management-socket-binding="mcmp"`, `management-socket-binding="http"`, `<http-listener name="m`, `<https-listener name="m`},
+			"clients keep this port", "traffic.listeners", web},
+		{"MCMP on the only HTTP listener", []string{`<http-listener name="d`, `<https-listener name="d`}, "accepts only MCMP", "traffic.listeners", ""},
+		{"forwarded addresses", []string{`"http"/>`, `"http" proxy-address-forwarding="true"/>`, ref, ref + `<filter-ref name="f"/>`,
+			filter, filter + `<expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`},
+			"forwarded addresses", "shared.rules", closed + "\n{allow_clients: [10.0.0.0/8]}"},
+		{"listeners that differ", []string{`"http"/>`, `"http" disallowed-methods="PUT"/><https-listener name="s" disallowed-methods="TRACE"/>`},
+			"choose one value", "traffic.disallowed_methods", "PUT\nTRACE"},
+	} {
+		r := convertStandalone(t, c.replacements...)
+		if got := migratetest.ListItems(t, r, c.key); got != c.want || !migratetest.ReportMentions(r, " ! ", c.manual) {
+			t.Errorf("%s: %s is %q, want %q and the step %q\n%s", c.name, c.key, got, c.want, c.manual, r.Report(false))
+		}
+		routerOf(t, string(r.Document)) // fails if the document is invalid
+	}
+}
+
+func TestWildFlyScriptSelectsProfile(t *testing.T) {
+	const script = `/profile=default/subsystem=undertow/configuration=filter/mod-cluster=lb:add(management-socket-binding=m)
+/profile=default/subsystem=undertow/server=s/host=default-host/filter-ref=lb:add
+/profile=default/subsystem=undertow/server=s/http-listener=m:add(socket-binding=m)
+/socket-binding-group=standard/socket-binding=m:add(port=7000)
+/server-group=balancers:remove
+/host=one/server-config=w:write-attribute(name=socket-binding-port-offset, value=1)
+`
+	r := migratetest.FakeFiles{"domain.xml": domainXML, "host.xml": hostXML, "s.cli": script}.Convert(t, migrate.Options{}, "domain.xml", "host.xml", "s.cli")
+	if clients, workers := migratetest.ListenerAddresses(t, r); clients != "10.0.0.9:8081" || workers != "10.0.0.9:7001" || r.Count(migrate.Manual) > 0 {
+		t.Errorf("%s and %s\n%s", clients, workers, r.Report(true))
+	}
+}
+
+func TestWildFlyScriptReportsUnknownCommands(t *testing.T) {
+	for command, isManual := range map[string]bool{"run-batch": false, "run-batch --file=more.cli": true, "security enable-ssl-http-server": true} {
+		r := migratetest.FakeFiles{"s.xml": standalone, "s.cli": cli + command}.Convert(t, migrate.Options{}, "s.xml", "s.cli")
+		if (r.Count(migrate.Manual) > 0) != isManual {
+			t.Errorf("%s:\n%s", command, r.Report(false))
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package wildfly
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,11 +11,9 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// selectServer returns the server tree to convert. For a managed domain, it assembles the load
-// balancer's server from the profile with the mod-cluster filter, the socket bindings of its server
-// group and the interfaces of its host.
-func (w *converter) selectServer(trees []*element) (*element, error) {
-	var domain, host, alone *element
+// selectTrees returns the standalone server or the domain among the files, and the host of a domain.
+func (w *converter) selectTrees(trees []*element) (root, host *element, err error) {
+	var domain, alone *element
 	for _, t := range trees {
 		into := &alone
 		switch t.name {
@@ -24,34 +23,57 @@ func (w *converter) selectServer(trees []*element) (*element, error) {
 			into = &host
 		}
 		if *into != nil {
-			return nil, &source.Error{File: t.file, Err: errors.New("only one server can be converted at a time: pass one standalone XML file, or domain.xml and the host.xml of the load balancer's host")}
+			return nil, nil, &source.Error{File: t.file, Err: errors.New("only one server can be converted at a time: pass one standalone XML file, or domain.xml and the host.xml of the load balancer's host")}
 		}
 		*into = t
 	}
 	switch {
 	case domain != nil && alone != nil:
-		return nil, &source.Error{File: alone.file, Err: errors.New("a standalone server and a domain cannot be converted together: convert them separately")}
+		return nil, nil, &source.Error{File: alone.file, Err: errors.New("a standalone server and a domain cannot be converted together: convert them separately")}
 	case domain != nil:
-		return w.serverFromDomain(domain, host), nil
+		return domain, host, nil
 	case host != nil:
-		return nil, &source.Error{File: host.file, Err: errors.New("describes one host of a domain: also pass domain.xml")}
+		return nil, nil, &source.Error{File: host.file, Err: errors.New("describes one host of a domain: also pass domain.xml")}
 	case alone == nil: // the input consists only of jboss-cli scripts
 		alone = &element{name: "server", values: w.values}
 	}
-	return alone, nil
+	return alone, nil, nil
 }
 
+// balancerProfiles returns the profiles that balance requests. If a server group uses any of them, it omits the
+// unused ones, such as the load-balancer profile that WildFly ships.
+func balancerProfiles(domain *element) []*element {
+	all := slices.DeleteFunc(domain.find("profile"), func(p *element) bool { return !hasModCluster(p) && len(reverseProxies(p)) == 0 })
+	used := slices.DeleteFunc(slices.Clone(all), func(p *element) bool {
+		return !slices.ContainsFunc(domain.find("server-group"), func(g *element) bool { return g.get("profile") == p.get("name") })
+	})
+	if len(used) > 0 {
+		return used
+	}
+	return all
+}
+
+func hasModCluster(e *element) bool { return len(e.find("mod-cluster")) > 0 }
+
+// serverFromDomain assembles the load balancer's server from the profile with the mod-cluster filter, the socket
+// bindings of its server group and the interfaces of its host.
 func (w *converter) serverFromDomain(domain, host *element) *element {
-	var profile *element
+	candidates := balancerProfiles(domain)
+	profile := first(candidates, hasModCluster)
 	for _, p := range domain.find("profile") {
-		if profile == nil && len(p.find("mod-cluster")) > 0 {
-			profile = p
-			continue
+		switch {
+		case p == profile:
+		case !slices.Contains(candidates, p):
+			w.b.Note(w.directiveFor(p, "name"), result.Needless, "", "not the load balancer's profile")
+			if hasModCluster(p) {
+				domain.remove(p)
+			}
+		case profile != nil:
+			w.b.Note(w.directiveFor(p, "name"), result.Manual, "", "a second load balancer. To convert it separately, remove the profile "+profile.get("name")+" from a copy of the file")
 		}
-		w.b.Note(w.directiveFor(p, "name"), result.Needless, "", "not the load balancer's profile")
 	}
 	if profile == nil {
-		return domain // no profile has a mod-cluster filter, so the domain contains only workers
+		return domain
 	}
 	server := &element{position: domain.position, name: "server", values: w.values, children: []*element{profile}}
 	group := w.findServerGroup(domain, profile)
@@ -61,6 +83,8 @@ func (w *converter) serverFromDomain(domain, host *element) *element {
 			sockets = s.get("ref")
 			offset, _ = strconv.Atoi(s.get("port-offset"))
 		}
+		sockets = cmp.Or(group.get("socket-binding-group"), sockets) // a script sets an attribute instead
+		offset = scriptedOffset(group, offset)
 	}
 	if host != nil {
 		offset += w.applyHostConfig(server, host, group)
@@ -76,6 +100,14 @@ func (w *converter) serverFromDomain(domain, host *element) *element {
 		server.children = append(server.children, &bound)
 	}
 	return server
+}
+
+// scriptedOffset returns the port offset that a script gave to a server or a server group, or else that of the file.
+func scriptedOffset(e *element, inFile int) int {
+	if offset := e.get("socket-binding-port-offset"); offset != "" {
+		return numberOf(offset)
+	}
+	return inFile
 }
 
 func numberOf(s string) int { n, _ := strconv.Atoi(s); return n }
@@ -117,6 +149,7 @@ func (w *converter) applyHostConfig(server, host, group *element) (offset int) {
 				w.b.Note(w.directiveFor(b, "port-offset"), result.Converted, "traffic.listeners, mcmp.listeners", "")
 			}
 		}
+		offset = scriptedOffset(s, offset)
 	}
 	server.children = append(server.children, host.find("interfaces")...)
 	return offset

@@ -6,194 +6,114 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/ruletext"
-	"go.yaml.in/yaml/v3"
+	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// This file converts the filters that restrict access. An expression-filter contains statements
-// such as
-//
-//	path-prefix('/admin') -> ip-access-control(default-allow=false, acl={'10.0.0.0/8 allow'})
-//
-// and applies to the hosts that refer to it with a filter-ref, which can have its own predicate.
-
-// restriction is the effect of a filter on one path prefix of a host.
-type restriction struct {
-	from   string // FILE:LINE of the filter
-	path   string
-	allow  []string // allowed networks
-	status string   // if set, all requests are rejected with this status
-}
-
-// rule returns the restriction as a rule for the given hostnames, or for all hosts if names is nil.
-func (g *restriction) rule(names []string) *yaml.Node {
-	action := ""
-	if g.status != "" {
-		action = "reject"
-	}
-	return result.Object("hosts", names, "path_prefix", strings.TrimSuffix(g.path, "/"), "allow_clients", g.allow, "action", action, "status", g.status)
-}
+// This file converts the filters that run before the mod-cluster filter. A filter is translated, or is known
+// to pass every request on, or closes the paths to which it can apply.
 
 var (
-	// statement matches PREDICATE -> HANDLER(ARGUMENTS). The predicate may be missing.
-	statement = regexp.MustCompile(`^\s*(?:(.*?)\s*->\s*)?([\w-]+)\s*[\[(](.*)[\])]\s*$`)
-	// restrictingExpression matches expressions that restrict access.
-	restrictingExpression = regexp.MustCompile(`access-control|response-code|allowed-methods|auth`)
-	// restrictingClass matches filter and class names that suggest access control.
-	restrictingClass = regexp.MustCompile(`(?i)access|allow|auth|block|den(y|ied)|secur`)
-	// errorStatusArgument matches a 4xx or 5xx argument of response-code.
-	errorStatusArgument = regexp.MustCompile(`^\s*(?:value\s*=\s*)?['"]?([45]\d\d)['"]?\s*$`)
-	// acl matches the acl argument of ip-access-control.
-	acl = regexp.MustCompile(`acl\s*=\s*(\{[^}]*\}|'[^']*'|"[^"]*")`)
+	// passingFilters and passingHandlers do not determine whether a client can reach a path.
+	passingFilters  = []string{"response-header", "gzip", "error-page", "request-limit", "connection-limit"}
+	passingHandlers = []string{"header", "compress", "access-log", "dump-request", "disable-cache", "secure-cookie", "samesite-cookie", "request-limit"}
+
+	errorStatus = regexp.MustCompile(`^[45]\d\d$`)
 )
 
-// convertFilterRef reports a reference to a filter other than mod-cluster and returns the
-// restrictions that it imposes.
-func (w *converter) convertFilterRef(ref *element) (all []restriction) {
-	var filter *element
+// findFilter returns the filter that a filter-ref names, or an empty element.
+func (w *converter) findFilter(ref *element) *element {
 	for _, group := range w.root.find("filters") {
-		filter = cmp.Or(first(group.children, func(f *element) bool { return f.get("name") == ref.get("name") }), filter)
-	}
-	for _, a := range ref.attrs {
-		if a.name != "name" {
-			w.b.Note(w.directiveFor(ref, a.name), result.Needless, "", "see the filter")
+		if f := first(group.children, func(f *element) bool { return f.get("name") == ref.get("name") }); f != nil {
+			return f
 		}
 	}
+	return &element{values: w.values}
+}
+
+// convertFilterRef adds the effect of a filter to its host.
+func (w *converter) convertFilterRef(h *virtualHost, ref *element) {
+	filter, around, d := w.findFilter(ref), scopeOf(ref.get("predicate")), w.directiveFor(ref, "name")
 	switch {
-	case filter != nil && restrictingClass.MatchString(cmp.Or(filter.get("class-name"), filter.name)): // such as basic-auth
-		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+cmp.Or(filter.get("class-name"), filter.name)+" is not converted: write a rule with allow_clients")
-		return nil
-	case filter == nil || filter.name != "expression-filter":
-		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "", noteFilterSkipped)
-		return nil
+	case slices.Contains(passingFilters, filter.name):
+		w.b.Note(d, result.Manual, "", noteFilterSkipped)
+	case filter.name != "expression-filter" || filter.get("module") != "":
+		w.closePaths(h, around, d, "this filter is not converted, and it may restrict access")
+	default:
+		w.b.Note(d, result.Needless, "", "see the filter")
+		for _, text := range splitExpression(filter.get("expression"), ";") {
+			where, handler := parseStatement(text)
+			w.convertHandler(h, around.intersect(where), handler, filter)
+		}
 	}
-	w.b.Note(w.directiveFor(ref, "name"), result.Needless, "", "see the filter")
+}
+
+// convertHandler adds the effect of one statement of an expression-filter to a host.
+func (w *converter) convertHandler(h *virtualHost, where scope, handler call, filter *element) {
 	d := w.directiveFor(filter, "expression")
-	around, clear := pathsOf(ref.get("predicate"))
-	for text := range strings.SplitSeq(filter.get("expression"), ";") {
-		m := statement.FindStringSubmatch(text)
-		if !restrictingExpression.MatchString(text) {
-			w.b.Note(d, result.Manual, "", noteFilterSkipped+" ("+filter.get("name")+")")
-			continue
-		}
-		var inner []string
-		known := m != nil && clear
-		if known {
-			inner, known = pathsOf(m[1])
-		}
-		if !known {
-			w.b.Note(d, result.Manual, "shared.rules", result.RestrictionLost+"rules cannot match on this predicate: write a rule with allow_clients")
-			continue
-		}
-		g := restriction{from: d.Where(), allow: []string{"none"}}
-		kind, note := result.Converted, ""
-		from, listed := networksOf(m[2], m[3])
-		switch code := errorStatusArgument.FindStringSubmatch(m[3]); {
-		case listed && from != nil:
-			g.allow = from.Strings()
-		case listed:
-		case m[2] == "response-code" && code != nil:
-			g.allow, g.status = nil, code[1]
-		default:
-			kind, note = result.Manual, "all clients are denied, because only restrictions by network can be converted"
-		}
-		w.b.Note(d, kind, "shared.rules", note)
-		if slices.Contains(around, "/") && slices.Contains(inner, "/") && w.lacksManagementPredicate() {
-			w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", result.RestrictionLost+"this filter no longer restricts MCMP: list the networks of the workers")
-		}
-		for _, a := range around {
-			for _, b := range inner {
-				switch {
-				case ruletext.Within(b, strings.TrimSuffix(a, "/")):
-					g.path = b
-				case ruletext.Within(a, strings.TrimSuffix(b, "/")):
-					g.path = a
-				default:
-					continue
-				}
-				all = append(all, g)
-			}
-		}
+	r, known := restrictionOf(handler)
+	switch {
+	case passesRequests(handler):
+		w.b.Note(d, result.Manual, "", noteFilterSkipped+" ("+filter.get("name")+")")
+		return
+	case !known:
+		w.closePaths(h, where, d, "only ip-access-control with plain networks (not /0) and response-code with an error status are converted")
+		return
+	case !where.isExact:
+		w.closePaths(h, where, d, "only path-prefix predicates are converted")
+		return
+	case r.isAllowlist && w.usesForwardedAddresses():
+		w.closePaths(h, where, d, "the list applied to forwarded addresses, which requires traffic.trusted_proxies")
+	default:
+		w.b.Note(d, result.Converted, "shared.rules", "")
 	}
-	return all
+	for _, path := range where.prefixes {
+		r.from, r.path = d, path
+		h.restrictions = append(h.restrictions, r)
+	}
 }
 
-// lacksManagementPredicate reports whether a mod-cluster filter has no management-access-predicate.
-func (w *converter) lacksManagementPredicate() bool {
-	return slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("management-access-predicate") == "" })
+func passesRequests(handler call) bool {
+	setsResponseHeader := handler.name == "set" && strings.HasPrefix(strings.Join(handler.arguments["attribute"], ""), "%{o,")
+	return setsResponseHeader || slices.Contains(passingHandlers, handler.name)
 }
 
-// pathPrefixPredicate matches a predicate that consists of a single path-prefix call.
-var pathPrefixPredicate = regexp.MustCompile(`^path-prefix\s*[\[(]\s*(?:path\s*=\s*)?\{?([^()\[\]]*?)\}?\s*[\])]$`)
-
-// pathsOf returns the path prefixes that a predicate matches, or "/" for an empty predicate. It
-// returns false for any other predicate.
-func pathsOf(predicate string) (paths []string, ok bool) {
-	if strings.TrimSpace(predicate) == "" {
-		return []string{"/"}, true
+// restrictionOf translates ip-access-control and response-code.
+func restrictionOf(handler call) (r restriction, ok bool) {
+	r.allowed, r.isAllowlist = handler.allowedNetworks()
+	switch {
+	case r.isAllowlist:
+		r.status = cmp.Or(strings.Join(handler.arguments["failure-status"], ","), forbidden)
+	case handler.name == "response-code" && handler.hasOnly("value"):
+		r.status = strings.Join(handler.mainArgument("value"), ",")
 	}
-	m := pathPrefixPredicate.FindStringSubmatch(strings.TrimSpace(predicate))
-	if m == nil {
-		return nil, false
-	}
-	for p := range strings.SplitSeq(m[1], ",") {
-		paths = append(paths, "/"+strings.Trim(strings.TrimSpace(p), `'"/`))
-	}
-	return paths, true
+	return r, errorStatus.MatchString(r.status)
 }
 
-// networksOf returns the networks that an ip-access-control handler allows. It returns false for
-// other handlers, and for arguments that it cannot convert.
-func networksOf(name, arguments string) (from ipset.Set, ok bool) {
-	list := acl.FindStringSubmatch(arguments)
-	if name != "ip-access-control" || list == nil {
-		return nil, false
+// closePaths denies all requests that an untranslated part of the configuration can affect.
+func (w *converter) closePaths(h *virtualHost, where scope, d *source.Directive, why string) {
+	if len(where.prefixes) == 0 {
+		w.b.Note(d, result.Needless, "", "the predicates match no request")
+		return
 	}
-	for p := range strings.SplitSeq(strings.Replace(arguments, list[0], "", 1), ",") {
-		switch key, value, _ := strings.Cut(strings.ReplaceAll(p, " ", ""), "="); {
-		case key == "default-allow" && value == "true":
-			from = ipset.AllAddresses
-		case key != "" && key != "default-allow" && key != "failure-status":
-			return nil, false
-		}
+	for _, path := range where.prefixes {
+		h.closed = append(h.closed, restriction{from: d, path: path})
 	}
-	entries := strings.Split(strings.Trim(list[1], "{}"), ",")
-	for _, e := range slices.Backward(entries) { // the first matching entry takes precedence
-		words := strings.Fields(strings.Trim(strings.TrimSpace(e), `'"`))
-		if len(words) != 2 {
-			return nil, false
-		}
-		n, known := ipset.Parse(strings.ReplaceAll(words[0], ".*", ""))
-		switch {
-		case known && words[1] == "allow":
-			from = from.Union(n)
-		case known && words[1] == "deny":
-			from = from.Subtract(n)
-		default:
-			return nil, false
-		}
-	}
-	return from, true
+	w.b.Note(d, result.Manual, "shared.rules", result.RestrictionClosed+"all clients are denied for "+strings.Join(where.prefixes, ", ")+", because "+why+
+		": configure the equivalent, and remove the rule with allow_clients: [none]")
 }
 
 // reportFilter adds the report entries for the definition of a filter. If the filter is in use,
-// convertFilterRef adds the entry for its expression.
+// convertFilterRef adds the entry for its effect.
 func (w *converter) reportFilter(f *element) {
-	used := w.root.named("filter-ref", f.get("name")) != nil
-	why := "see the filter's expression"
-	if !used {
-		why = "no host uses this filter"
-	}
-	if used && f.name != "expression-filter" {
-		w.b.Note(w.directiveFor(f, ""), result.Manual, "", noteFilterSkipped)
-		return
-	}
-	w.b.Note(w.directiveFor(f, ""), result.Needless, "", why)
-	for _, a := range f.attrs {
-		if a.name != "name" && (a.name != "expression" || !used) {
-			w.b.Note(w.directiveFor(f, a.name), result.Needless, "", why)
-		}
+	switch {
+	case w.root.named("filter-ref", f.get("name")) == nil:
+		w.reportWhole(f, result.Needless, "no host uses this filter")
+	case f.name == "mod-cluster":
+		w.reportWhole(f, result.Manual, "only one mod-cluster filter is converted, because each has its own workers: convert a copy of the file that has only this one")
+	case f.name == "expression-filter":
+		w.b.Note(w.directiveFor(f, ""), result.Needless, "", "see the filter's expression")
+	case slices.Contains(passingFilters, f.name):
+		w.reportWhole(f, result.Manual, noteFilterSkipped)
 	}
 }

@@ -11,9 +11,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// convertServer converts the listeners and hosts of an Undertow server.
-func (w *converter) convertServer(e *element) {
-	for _, l := range e.children {
+// convertServer converts the listeners and hosts of the Undertow server.
+func (w *converter) convertServer() {
+	w.reportAttributes(w.server, result.Converted, "shared.rules", "", "default-host")
+	w.reportAttributes(w.server, result.Needless, "", noteApplicationSetting, "servlet-container")
+	w.assignManagementPort()
+	for _, l := range w.server.children {
 		switch l.name {
 		case "http-listener", "https-listener":
 			if l.get("enabled") == "false" && !w.isManagementListener(l) {
@@ -43,7 +46,60 @@ func (w *converter) convertServer(e *element) {
 			w.b.Note(w.directiveFor(l, ""), result.Manual, "", "not converted")
 		}
 	}
-	w.convertHosts(e)
+	w.reportListenerConflicts()
+	w.convertHosts()
+}
+
+// listeners returns the HTTP and HTTPS listeners of the server.
+func (w *converter) listeners() []*element {
+	return append(w.server.find("http-listener"), w.server.find("https-listener")...)
+}
+
+// enabledListeners returns the listeners that accept connections.
+func (w *converter) enabledListeners() []*element {
+	return slices.DeleteFunc(w.listeners(), func(l *element) bool { return l.get("enabled") == "false" })
+}
+
+// trafficListeners returns the enabled listeners that clients keep.
+func (w *converter) trafficListeners() []*element {
+	return slices.DeleteFunc(w.enabledListeners(), func(l *element) bool { return w.isManagementListener(l) && !w.sharedPort })
+}
+
+// usesForwardedAddresses reports whether a listener takes the client's address from X-Forwarded-For.
+func (w *converter) usesForwardedAddresses() bool {
+	return slices.ContainsFunc(w.trafficListeners(), func(l *element) bool { return l.get("proxy-address-forwarding") == "true" })
+}
+
+// disallowedMethods returns the methods that any listener rejects.
+func (w *converter) disallowedMethods() []string {
+	all := []string{}
+	for _, l := range w.trafficListeners() {
+		methods := "TRACE"
+		if l.attr("disallowed-methods").name != "" {
+			methods = l.get("disallowed-methods")
+		}
+		for method := range strings.FieldsSeq(strings.ReplaceAll(methods, ",", " ")) {
+			if !slices.Contains(all, method) {
+				all = append(all, method)
+			}
+		}
+	}
+	return all
+}
+
+// reportListenerConflicts reports the attributes that differ between listeners, but have one setting in quorate.
+func (w *converter) reportListenerConflicts() {
+	keys := map[string]string{"disallowed-methods": "traffic.disallowed_methods", "max-header-size": "traffic.limits.header_bytes"}
+	earlier := map[string]string{}
+	for _, l := range w.trafficListeners() {
+		for _, a := range l.attrs {
+			key := cmp.Or(keys[a.name], copiedAttributes[a.name].path)
+			if value, isSet := earlier[a.name]; isSet && key != "" && value != l.get(a.name) {
+				w.b.Note(w.directiveFor(l, a.name), result.Manual, key, "another listener has "+value+", but this setting applies to all listeners: choose one value")
+			}
+			earlier[a.name] = l.get(a.name)
+		}
+	}
 }
 
 func (w *converter) convertListener(l *element) {
@@ -89,6 +145,12 @@ func (w *converter) convertListener(l *element) {
 			w.b.Note(d, result.Manual, "traffic.trust_client_cert_headers", "enable this setting to pass the certificate headers of trusted proxies on to the workers")
 		case "enabled-cipher-suites":
 			w.b.Note(d, result.Manual, "traffic.listeners[].tls.cipher_suites", "list the allowed cipher suites")
+		case "enabled-protocols":
+			if strings.Contains(value, "TLSv1.2") {
+				w.b.Note(d, result.Needless, "", "")
+				continue
+			}
+			w.b.Note(d, result.Manual, "traffic.listeners[].tls.min_version", "set the oldest allowed version")
 		case "max-header-size":
 			if n, ok := w.intAttr(l, a.name); ok {
 				note := ""
@@ -99,7 +161,7 @@ func (w *converter) convertListener(l *element) {
 				w.b.Note(d, result.Converted, "traffic.limits.header_bytes", note)
 			}
 		case "disallowed-methods":
-			w.b.Doc.List("traffic.disallowed_methods", strings.Fields(value), d.Where())
+			w.b.Doc.List("traffic.disallowed_methods", w.disallowedMethods(), d.Where())
 			w.b.Note(d, result.Converted, "traffic.disallowed_methods", "")
 		case "allow-encoded-slash":
 			w.b.Note(d, result.Converted, "traffic.path.encoded_slash", "%2F is forwarded unchanged")
@@ -111,7 +173,7 @@ func (w *converter) convertListener(l *element) {
 				continue
 			}
 			w.b.Note(d, result.Needless, "", "")
-		case "max-parameters", "max-cookies", "tcp-backlog", "tcp-keep-alive", "decode-url", "url-charset", "worker", "buffer-pool", "enabled-protocols",
+		case "max-parameters", "max-cookies", "tcp-backlog", "tcp-keep-alive", "decode-url", "url-charset", "worker", "buffer-pool",
 			"record-request-start-time", "send-buffer", "receive-buffer", "rfc6265-cookie-validation", "resolve-peer-address", "always-set-keep-alive",
 			"max-buffered-request-size", "buffer-pipelined-data", "allow-equals-in-cookie-value", "require-host-http11",
 			"ssl-session-cache-size", "ssl-session-timeout", "enabled":

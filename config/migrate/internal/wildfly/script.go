@@ -1,12 +1,21 @@
 package wildfly
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+)
+
+const (
+	// harmlessCommands lists the jboss-cli commands that do not affect load balancing.
+	harmlessCommands = `batch run-batch connect embed-server stop-embedded-server embed-host-controller stop-embedded-host-controller
+		reload shutdown exit quit echo ls pwd version read-attribute read-operation
+		deploy undeploy deployment module data-source xa-data-source jms-queue jms-topic`
+	adviceRunScript = "run the script in WildFly and pass the resulting XML file"
 )
 
 // runScript applies the load balancing operations of a jboss-cli script to the server tree. Other
@@ -40,8 +49,13 @@ func (w *converter) runScript(f source.File) error {
 			report(result.Needless, command, "")
 			continue
 		}
-		if !strings.ContainsAny(l.Text[:1], "/:.") {
+		switch {
+		case strings.ContainsAny(l.Text[:1], "/:."), strings.Contains(command, "="): // an operation
+		case source.OneOf(command, harmlessCommands) && !strings.Contains(l.Text, "--file"):
 			report(result.Needless, command, "a jboss-cli command that does not change the configuration")
+			continue
+		default:
+			report(result.Manual, command, "this command is not supported: "+adviceRunScript)
 			continue
 		}
 		op, err := parseOperation(l.Text, within)
@@ -161,23 +175,19 @@ func unquote(s string) string {
 // applyOperation applies a management operation to the server tree, and returns the kind and note
 // for its report entry.
 func (w *converter) applyOperation(op operation, at position) (result.Kind, string) {
-	steps := op.address
-	if len(steps) > 0 && slices.Contains([]string{"profile", "host"}, steps[0].kind) { // an address in a managed domain
-		if p := w.root.child("profile"); p != nil && steps[0].kind == "profile" && !slices.Contains([]string{"", steps[0].name}, p.get("name")) {
-			return result.Needless, "not the load balancer's profile"
-		}
-		steps = steps[1:]
-	}
+	tree, steps := w.treeOf(op.address, at)
 	switch {
+	case op.name == "clone", op.name == "composite", w.changesTLS(op, steps):
+		return result.Manual, "this operation is not supported: " + adviceRunScript
 	case len(steps) == 0, strings.HasPrefix(op.name, "read-"), op.name == "reload":
 		return result.Needless, "does not change the configuration"
 	case steps[0].kind == "system-property":
 		w.values.given[steps[0].name] = op.param("value")
 		return result.Needless, "the value was substituted where it is used"
-	case steps[0] != addressSegment{"subsystem", "undertow"} && !slices.Contains([]string{"socket-binding-group", "interface"}, steps[0].kind):
+	case steps[0] != addressSegment{"subsystem", "undertow"} && !slices.Contains([]string{"socket-binding-group", "interface", "server-group", "server-config"}, steps[0].kind):
 		return result.Needless, "unrelated to load balancing"
 	}
-	e := w.elementAt(steps, at)
+	e := w.elementAt(tree, steps, at)
 	set := func(name, value string) {
 		if e.name == "interface" {
 			e.children = []*element{{position: at, name: name, values: w.values, attrs: []attr{{at, "value", value}}}}
@@ -195,29 +205,58 @@ func (w *converter) applyOperation(op operation, at position) (result.Kind, stri
 	case "undefine-attribute":
 		e.attrs = slices.DeleteFunc(e.attrs, func(a attr) bool { return a.name == op.param("name") })
 	case "remove":
-		w.root.remove(e)
+		tree.remove(e)
 	default:
-		return result.Manual, "this operation is not supported: run the script in WildFly and pass the resulting XML file"
+		return result.Manual, "this operation is not supported: " + adviceRunScript
 	}
 	return result.Needless, "applied to the configuration"
 }
 
-// elementAt returns the element at a resource address, creating it if necessary.
-func (w *converter) elementAt(steps []addressSegment, at position) *element {
-	e := w.root
+// changesTLS reports whether an operation modifies an Elytron resource that listenerTLS reads from the XML file.
+func (w *converter) changesTLS(op operation, steps []addressSegment) bool {
+	if len(steps) != 2 || strings.HasPrefix(op.name, "read-") {
+		return false
+	}
+	return source.OneOf(steps[1].kind, "server-ssl-context key-manager key-store") && w.root.named(steps[1].kind, steps[1].name) != nil
+}
+
+// treeOf returns the server, domain, profile or host to which an address refers, and the address within it.
+func (w *converter) treeOf(address []addressSegment, at position) (*element, []addressSegment) {
+	if len(address) == 0 {
+		return w.root, nil
+	}
+	switch kind, isDomain := address[0].kind, w.root.name == "domain"; {
+	case kind == "profile" && isDomain:
+		return w.elementAt(w.root, address[:1], at), address[1:]
+	case kind == "profile", kind == "host":
+		return cmp.Or(w.hostConfig, w.root), address[1:]
+	case kind == "subsystem" && isDomain:
+		return cmp.Or(first(balancerProfiles(w.root), hasModCluster), w.root), address
+	}
+	return w.root, address
+}
+
+// elementAt returns the element at a resource address below e, creating it if necessary.
+func (w *converter) elementAt(e *element, steps []addressSegment, at position) *element {
 	for _, n := range steps {
 		name, called := n.kind, n.name
 		var next *element
 		switch n.kind {
 		case "subsystem":
-			next = first(e.find(name), func(s *element) bool { return s.isSubsystem(called) })
+			next = first(append(e.find(name), e), func(s *element) bool { return s.isSubsystem(called) })
 		case "configuration": // configuration=filter corresponds to <filters>
 			name, called = n.name+"s", ""
 			next = e.child(name)
 		case "affinity": // affinity=ranked corresponds to <ranked-affinity>
 			name, called = strings.Replace(n.name, "none", "no", 1)+"-affinity", ""
 			next = e.child(name)
-		case "interface", "socket-binding-group": // search all descendants, because these elements can be inside a container element
+		case "setting": // setting=access-log corresponds to <access-log>
+			name, called = n.name, ""
+			next = e.child(name)
+		case "server-config":
+			name = "server"
+			next = e.named(name, called)
+		case "interface", "socket-binding-group", "profile", "server-group": // search all descendants, because these elements can be inside a container element
 			next = e.named(name, called)
 		default:
 			next = first(e.children, func(s *element) bool { return s.name == name && s.get("name") == called })

@@ -1,6 +1,10 @@
 // Package wildfly converts a WildFly or Undertow configuration to a quorate configuration:
 //
-//	xml.go, script.go, domain.go ──► the element tree of one server ──► wildfly.go, listeners.go, hosts.go
+//	xml.go, script.go, domain.go ──► the element tree of one server ──► balancer.go selects what is converted
+//	listeners.go, mcmp.go, wildfly.go ──► settings
+//	hosts.go, filters.go, expression.go ──► a model of each host ──► rules.go
+//
+// Each element and attribute of the Undertow subsystem that no function accepts becomes a manual step (report.go).
 package wildfly
 
 import (
@@ -9,14 +13,12 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -27,9 +29,12 @@ type converter struct {
 	b                  *result.Builder
 	values             *properties
 	root               *element        // a standalone server, or the server assembled from a domain
+	hostConfig         *element        // host.xml of a domain, or nil
 	threads            int             // io-threads of the default I/O worker, or 0 if unknown
 	usedInterfaces     map[string]bool // interfaces whose address was written to the document
-	isBalancer         bool
+	server             *element        // the Undertow server that is converted
+	filter             *element        // its mod-cluster filter, or nil
+	hosts              []*virtualHost
 	sharedPort         bool // client traffic and MCMP use the same listener
 	hasTrafficListener bool
 }
@@ -66,7 +71,8 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 	}
 	w := &converter{b: b, values: values, usedInterfaces: map[string]bool{}}
 	var err error
-	if w.root, err = w.selectServer(trees); err != nil {
+	w.root, w.hostConfig, err = w.selectTrees(trees)
+	if err != nil {
 		return err
 	}
 	for _, f := range scripts {
@@ -74,6 +80,9 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 		if err := w.runScript(f); err != nil {
 			return err
 		}
+	}
+	if w.root.name == "domain" {
+		w.root = w.serverFromDomain(w.root, w.hostConfig)
 	}
 	if len(trees) == 0 {
 		b.Warn("ports and listeners are missing, because a script only modifies a configuration: also pass the XML file")
@@ -85,15 +94,18 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 // convert writes the document from the tree of one server.
 func (w *converter) convert() {
 	b, root := w.b, w.root
-	w.isBalancer = len(root.find("mod-cluster")) > 0
+	w.selectBalancer()
 	w.threads = numberOf(w.findNamed("worker", "default").get("io-threads"))
-	w.sharedPort = w.hasOnlyMCMPListeners()
 	w.convertSubsystems(map[bool][]*element{true: {root}, false: root.children}[root.isSubsystem("undertow")]...)
-	if w.isBalancer && !w.hasTrafficListener {
+	if w.filter != nil && !w.hasTrafficListener {
 		b.Doc.List("traffic.listeners", nil, "no listener for client traffic was converted")
 		b.Warn("no listener for client traffic was converted: traffic.listeners is empty, so the replica is a witness and serves no traffic")
 	}
-	if !w.isBalancer {
+	if w.filter == nil && len(reverseProxies(root)) > 0 {
+		b.Doc.Add("shared.rules", result.Object("allow_clients", []string{"none"}), "no filters were converted: replace this rule with their restrictions")
+		return
+	}
+	if w.filter == nil {
 		b.Warn("the configuration has no mod-cluster filter, so this WildFly is a worker and needs no conversion")
 		b.Warn("point the proxies of its modcluster subsystem to the addresses in quorate's mcmp.listeners")
 		return
@@ -103,18 +115,6 @@ func (w *converter) convert() {
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Converted, "upstream.upgrade.protocols", "Undertow allows upgrades to any protocol")
 	b.Note(&source.Directive{File: root.file, Line: root.line, Name: "(Undertow)"}, result.Copied, "upstream.http.preserve_host, upstream.forwarded.x_forwarded", "the defaults match Undertow's behavior")
 	w.reportAssumedDefaults()
-}
-
-// hasOnlyMCMPListeners reports whether every HTTP listener uses a management socket binding, so
-// that clients must share it with MCMP.
-func (w *converter) hasOnlyMCMPListeners() bool {
-	listeners := append(w.root.find("http-listener"), w.root.find("https-listener")...)
-	return len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l *element) bool { return !w.isManagementListener(l) })
-}
-
-// isManagementListener reports whether a listener receives MCMP.
-func (w *converter) isManagementListener(l *element) bool {
-	return slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("management-socket-binding") == l.get("socket-binding") })
 }
 
 // addressProperty matches the names of properties that hold an address or a port.
@@ -206,72 +206,30 @@ func (w *converter) reportWorkerSubsystem(e *element) {
 	w.reportRemaining(e, result.Needless, noteWorkerSetting)
 }
 
-const (
-	noteWorkerSetting      = "a worker setting, which needs no change"
-	noteApplicationSetting = "applies only to deployed applications"
-	noteFilterSkipped      = "this filter is not converted, so requests and responses are forwarded without it"
-)
-
-// reportRemaining adds a report entry for each element and attribute below e that does not have one
-// yet.
-func (w *converter) reportRemaining(e *element, kind result.Kind, why string) {
-	reported := map[result.Item]bool{}
-	for _, i := range w.b.Items {
-		element, _, _ := strings.Cut(i.Directive, " ")
-		reported[result.Item{File: i.File, Line: i.Line, Directive: i.Directive}] = true
-		reported[result.Item{File: i.File, Line: i.Line, Directive: element}] = true
-	}
-	for _, a := range e.attrs {
-		w.b.Note(w.directiveFor(e, a.name), result.Needless, "", "a subsystem attribute")
-	}
-	w.reportChildren(e, kind, why, func(d *source.Directive) bool {
-		return reported[result.Item{File: d.File, Line: d.Line, Directive: d.Name}]
-	})
-}
-
-func (w *converter) reportChildren(e *element, kind result.Kind, why string, reported func(*source.Directive) bool) {
-	for _, in := range e.children {
-		kind, why := kind, why
-		switch {
-		case kind == result.Needless:
-		case slices.Contains([]string{"handlers", "servlet-container", "http-invoker", "single-sign-on"}, in.name):
-			kind, why = result.Needless, noteApplicationSetting
-		case in.name == "filters":
-			why = noteFilterSkipped
-		}
-		d := w.directiveFor(in, "")
-		switch {
-		case reported(d):
-		case slices.Contains([]string{"filters", "server", "host"}, in.name): // containers: only their contents are reported
-		default:
-			w.b.Note(d, kind, "", why)
-		}
-		for _, a := range in.attrs {
-			if d := w.directiveFor(in, a.name); a.name != "name" && !reported(d) {
-				w.b.Note(d, kind, "", why)
-			}
-		}
-		w.reportChildren(in, kind, why, reported)
-	}
-}
-
 func (w *converter) convertUndertow(sub *element) {
-	if !w.isBalancer {
+	switch {
+	case w.filter == nil && len(reverseProxies(sub)) > 0:
+		w.reportFixedBackends(sub)
+		return
+	case w.filter == nil:
 		w.reportRemaining(sub, result.Needless, noteWorkerSetting)
 		return
 	}
+	w.convertServer()
 	for _, e := range sub.children {
 		switch e.name {
 		case "filters":
 			for _, f := range e.children {
-				if f.name == "mod-cluster" {
+				if f == w.filter {
 					w.convertModCluster(f)
 					continue
 				}
 				w.reportFilter(f)
 			}
 		case "server":
-			w.convertServer(e)
+			if e != w.server {
+				w.reportWhole(e, result.Manual, result.RestrictionClosed+"only the server "+w.server.get("name")+" is converted: convert a copy of the file that has only "+e.get("name")+", for a separate cluster")
+			}
 		case "handlers", "servlet-container", "buffer-cache", "application-security-domains", "byte-buffer-pool":
 			w.b.Note(w.directiveFor(e, ""), result.Needless, "", noteApplicationSetting)
 		default:
@@ -343,7 +301,7 @@ func (w *converter) convertModCluster(e *element) {
 		switch a.name {
 		case "name":
 		case "management-socket-binding":
-			w.convertManagementBinding(e, d)
+			w.convertManagementBinding(d)
 		case "advertise-socket-binding":
 			w.convertAdvertiseBinding(e, d)
 		case "advertise-frequency":
@@ -356,8 +314,7 @@ func (w *converter) convertModCluster(e *element) {
 			w.b.Note(d, result.Needless, "", "informational")
 		case "security-key":
 			w.b.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", e.get(a.name))
-		case "management-access-predicate":
-			w.convertManagementPredicate(e, d)
+		case "management-access-predicate": // see convertMCMPAccess
 		case "failover-strategy":
 			v := strings.ToLower(e.get(a.name))
 			if !slices.Contains([]string{"load_balanced", "deterministic"}, v) {
@@ -384,13 +341,14 @@ func (w *converter) convertModCluster(e *element) {
 		case "enable-http2":
 			w.b.Note(d, result.Converted, "shared.applications[].protocol", "gRPC calls use HTTP/2, and other requests do if you set it to h2")
 		default:
-			if strings.Contains(a.name, "http2") {
+			if strings.HasPrefix(a.name, "http2-") {
 				w.b.Note(d, result.Needless, "", "quorate has its own HTTP/2 settings")
 				continue
 			}
 			w.copyAttribute(e, a.name)
 		}
 	}
+	w.convertMCMPAccess()
 	if e.get("use-alias") == "" {
 		w.b.Doc.Set("shared.use_alias", "false", w.directiveFor(e, "").Where()+": use-alias defaults to false in WildFly")
 	}
@@ -461,8 +419,9 @@ func (w *converter) findSocketBinding(name string) (b socketBinding, err error) 
 }
 
 // interfaceAddress returns the address of the named interface. It returns "" for a wildcard
-// address, and for one that can be determined only on the original server.
+// address, and 127.0.0.1 for one that can be determined only on the original server.
 func (w *converter) interfaceAddress(name string) string {
+	wasUsed := w.usedInterfaces[name]
 	for _, i := range w.root.find("interface") {
 		if i.get("name") != name {
 			continue
@@ -483,69 +442,16 @@ func (w *converter) interfaceAddress(name string) string {
 				return "127.0.0.1"
 			}
 		}
+		if len(i.children) == 0 { // a domain can declare an interface that host.xml defines
+			continue
+		}
+		if slices.Contains([]string{"any-address", "any-ipv4-address", "any-ipv6-address"}, i.children[0].name) {
+			return ""
+		}
+		if !wasUsed {
+			w.b.Note(w.directiveFor(i, "name"), result.Manual, "traffic.listeners, mcmp.listeners", "only the original server can determine this address, so 127.0.0.1 was written: replace it")
+		}
+		return "127.0.0.1"
 	}
 	return ""
-}
-
-func (w *converter) convertManagementBinding(e *element, d *source.Directive) {
-	b, err := w.findSocketBinding(d.Args[0])
-	if err != nil {
-		w.b.Note(d, result.Manual, "mcmp.listeners", err.Error())
-		return
-	}
-	if w.sharedPort {
-		b.port, _ = strconv.Atoi(result.DefaultMCMPPort)
-		w.b.Note(d, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+result.DefaultMCMPPort+": update the proxies of each worker")
-	}
-	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
-	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
-	if slices.ContainsFunc(w.root.find("https-listener"), func(l *element) bool { return l.get("socket-binding") == d.Args[0] }) {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate")
-		w.reportKeyStore(d, "mcmp.listeners[].tls")
-	}
-	if !w.sharedPort {
-		w.b.Note(d, result.Converted, "mcmp.listeners", "")
-	}
-	if e.get("management-access-predicate") == "" && !isLoopback(b.host) {
-		w.b.Doc.List("mcmp.allowed_cidrs", []string{"0.0.0.0/0", "::/0"}, "WildFly allowed any address: list the networks of the workers")
-		w.b.Warn("workers can register from any address and receive your traffic: list their networks in mcmp.allowed_cidrs")
-	}
-}
-
-func isLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
-}
-
-func (w *converter) convertAdvertiseBinding(e *element, d *source.Directive) {
-	b, err := w.findSocketBinding(d.Args[0])
-	if err == nil && b.group == "" {
-		err = errors.New("the socket binding has no multicast address")
-	}
-	if err != nil {
-		w.b.Note(d, result.Manual, "mcmp.advertise", err.Error())
-		return
-	}
-	w.b.Set(d, "mcmp.advertise.group", b.group)
-	if b.groupPort != "" {
-		w.b.Set(d, "mcmp.advertise.port", b.groupPort)
-	}
-	if e.get("advertise-frequency") != "0" {
-		w.b.Set(d, "mcmp.advertise.enabled", "true")
-	}
-	w.b.Note(d, result.Converted, "mcmp.advertise", "")
-}
-
-func (w *converter) convertManagementPredicate(e *element, d *source.Directive) {
-	var from ipset.Set
-	if m := statement.FindStringSubmatch(e.get("management-access-predicate")); m != nil && m[1] == "" {
-		from, _ = networksOf(m[2], m[3])
-	}
-	if from == nil {
-		w.b.Note(d, result.Manual, "mcmp.allowed_cidrs", "only IP address predicates are converted: list the networks of the workers")
-		w.b.Doc.List("mcmp.allowed_cidrs", []string{"127.0.0.0/8", "::1/128"}, "list the networks of the workers")
-		return
-	}
-	w.b.Doc.List("mcmp.allowed_cidrs", from.Strings(), d.Where())
-	w.b.Note(d, result.Converted, "mcmp.allowed_cidrs", "")
 }

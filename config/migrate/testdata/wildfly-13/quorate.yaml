@@ -12,9 +12,9 @@ mcmp:
   listeners:
     # standalone.xml:11
     - address: ":8090"
-  allowed_cidrs: [0.0.0.0/0, "::/0"] # WildFly allowed any address: list the networks of the workers
   advertise:
     enabled: true # standalone.xml:11
+  allowed_cidrs: [0.0.0.0/0, "::/0"] # WildFly allowed any address: list the networks of the workers
 traffic:
   path:
     encoded_slash: keep # Undertow forwards %2F unchanged
