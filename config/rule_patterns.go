@@ -16,8 +16,8 @@ type Condition struct {
 	Header string `key:"header" doc:"The request header to test"`
 	Cookie string `key:"cookie" doc:"The cookie to test"`
 	Query  string `key:"query" also:"parameter|param" doc:"The query parameter to test, after decoding"`
-	Field  string `key:"field" oneof:"host|path|query|method" doc:"The part of the request to test. query is the whole query string, without decoding"`
-	Equals string `key:"equals" also:"value|is" rule:"verbatim" doc:"The required value, case-sensitive. Without equals and regex, the header, cookie or parameter only has to be present"`
+	Field  string `key:"field" oneof:"host|path|query|method|registered_balancer" doc:"The part of the request to test. query is the whole query string, without decoding. registered_balancer is the balancer of the registered application that has the path, and is absent if there is none"`
+	Equals string `key:"equals" also:"value|is" rule:"verbatim" doc:"The required value, case-sensitive. Without equals and regex, the header, cookie, parameter or balancer only has to be present"`
 	Regex  string `key:"regex" also:"pattern|matches" rule:"verbatim" doc:"A regular expression (RE2) that the value must match. Its named groups are captures"`
 	Not    bool   `key:"not" also:"negate|invert" default:"false" doc:"Negate the condition"`
 }
@@ -57,7 +57,7 @@ func (l *loader) checkPatterns(path string, r *Rule) {
 		at, c := indexPath(path+".when", i), &r.When[i]
 		l.checkCondition(at, c)
 		p := ruletext.SourcedPattern{Pattern: l.compilePattern(at+".regex", c.Regex, c.Field == "path"), Source: ruletext.SourceOfField(c.Field)}
-		if c.Not {
+		if c.Not || c.Field == ruletext.RegisteredBalancer {
 			p.Pattern = nil
 		}
 		patterns = append(patterns, p)
@@ -105,10 +105,12 @@ func (l *loader) checkCondition(path string, c *Condition) {
 		l.addError(path+".regex", "cannot be combined with equals", "")
 	case c.Equals == "*" && fsm.IsSecretName(c.Header+c.Cookie+c.Query):
 		l.addError(path+".equals", maskedSecret, `restore the secret; to match a literal *, use regex: '^\*$'`)
-	case c.Field != "" && c.Equals == "" && c.Regex == "":
+	case c.Field != "" && c.Field != ruletext.RegisteredBalancer && c.Equals == "" && c.Regex == "":
 		l.addError(path+".field", "requires equals or regex", "")
 	case c.Field == "host" && c.Equals != strings.ToLower(c.Equals):
 		l.addError(path+".equals", "must be in lower case, because the host is converted to lower case", "")
+	case c.Field == ruletext.RegisteredBalancer && c.Equals != strings.ToLower(c.Equals):
+		l.addError(path+".equals", "must be in lower case, because the names of balancers are converted to lower case", "")
 	case c.Header != "" && !tokenForm.MatchString(c.Header):
 		l.addError(path+".header", "must be a header name", "")
 	case strings.ContainsAny(c.Cookie, "=; "):

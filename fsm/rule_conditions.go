@@ -1,12 +1,14 @@
 package fsm
 
+const registeredBalancerField = "registered_balancer"
+
 // A Condition is an item of a rule's `when`. Exactly one of Header, Cookie, Query and Field names
 // its subject. Without Equals and Regex, the condition holds if the subject is present.
 type Condition struct {
 	Header string
 	Cookie string
 	Query  string // a query parameter
-	Field  string // host, path, query or method
+	Field  string // host, path, query, method or, from schema version 8, registered_balancer
 	Equals string
 	Regex  string
 	Not    bool
@@ -19,7 +21,7 @@ var conditionFields = fieldTable[Condition]{
 	newField("cookie", func(c *Condition) *string { return &c.Cookie }, textCodec, "", nil),
 	newField("query", func(c *Condition) *string { return &c.Query }, textCodec, "", nil),
 	newField("field", func(c *Condition) *string { return &c.Field }, stringCodec, "",
-		validator("a condition's field must be host, path, query or method", oneOf("", "host", "path", "query", "method"))),
+		validator("a condition's field must be host, path, query or method", oneOf("", "host", "path", "query", "method", registeredBalancerField))),
 	newField("equals", func(c *Condition) *string { return &c.Equals }, textCodec, "", nil),
 	newField("regex", func(c *Condition) *string { return &c.Regex }, textCodec, "", nil),
 	newField("not", func(c *Condition) *bool { return &c.Not }, boolCodec, false, nil),

@@ -63,3 +63,18 @@ func TestSecretsInConditionsAreRedacted(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestRegisteredBalancerAwaitsSchema8(t *testing.T) {
+	rule := Rule{When: []Condition{{Field: "registered_balancer"}}, Action: "route"}
+	c, state := setRulesCommand(rule), New()
+	state.cluster.value.Schema = 7
+	for _, why := range []string{state.NotYet(&c), checkRules([]Rule{rule}, 7)} {
+		if !strings.Contains(why, "rules[0].when with registered_balancer") {
+			t.Errorf("in schema version 7: %q", why)
+		}
+	}
+	state.cluster.value.Schema = 8
+	if why := state.NotYet(&c) + checkRules([]Rule{rule}, 8); why != "" {
+		t.Errorf("in schema version 8: %s", why)
+	}
+}

@@ -262,10 +262,13 @@ func checkRules(rules []Rule, version uint16) string {
 // represent. It returns "" if there is none.
 func unsupportedRuleField(rules []Rule, i int, version uint16) string {
 	key := ruleFields.unsupportedField(&rules[i], version)
-	if key == "" {
-		return ""
+	if key != "" {
+		return ruleNeedsUpgrade(i, key)
 	}
-	return ruleNeedsUpgrade(i, key)
+	if version < 8 && slices.ContainsFunc(rules[i].When, func(c Condition) bool { return c.Field == registeredBalancerField }) {
+		return ruleNeedsUpgrade(i, "when with "+registeredBalancerField)
+	}
+	return ""
 }
 
 func ruleNeedsUpgrade(rule int, what string) string {

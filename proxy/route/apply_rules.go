@@ -10,10 +10,10 @@ import (
 
 // This file connects package rules with requests, contexts and decisions.
 
-// forRules returns what the rules can see of f.
-func (f *Request) forRules() *rules.Request {
+// forRules returns what the rules can see of f and of the applications in t. t can be nil once the rules are matched.
+func (f *Request) forRules(t *Table) *rules.Request {
 	return &rules.Request{Path: urlpath.Path(f.Path), Host: f.host, PublicHost: f.PublicHost, Method: f.Method, Port: f.Port,
-		Client: f.Client, Headers: f.Headers, Cookies: f.Cookies, HTTPS: f.HTTPS, Certificate: f.Certificate}
+		Client: f.Client, Headers: f.Headers, Cookies: f.Cookies, HTTPS: f.HTTPS, Certificate: f.Certificate, Registry: (*registry)(t)}
 }
 
 // ParseTarget parses a request target into f.Path like Path.Parse, but obeys the rules' encoded_slash and
@@ -23,7 +23,7 @@ func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions
 	if !t.rules.AffectsParsing() {
 		return f.Path.Parse(target, o, scratch)
 	}
-	seen := f.forRules()
+	seen := f.forRules(t)
 	scratch, why := t.rules.ParseTarget(seen, m.inner(), target, o.inner(), scratch)
 	f.Path = Path(seen.Path)
 	return scratch, Reason(why)
@@ -40,7 +40,7 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if len(t.rules.List) == 0 {
 		return
 	}
-	seen := f.forRules()
+	seen := f.forRules(t)
 	t.rules.Match(seen, f.matched)
 	if m.Any() {
 		f.Path = Path(seen.Path)
@@ -51,7 +51,7 @@ func (t *Table) Match(f *Request, m *Matched) {
 // backslashChangesContext reports whether a slash in place of each %5C in the path that the worker
 // receives would select another context.
 func (t *Table) backslashChangesContext(f *Request, m *rules.Matched) bool {
-	g := t.findGroupIn(&contextFilter{}, t.siteOf(f), f.host, f.Path.Match, m.RequiredBalancer())
+	g := t.findGroupIn(&contextFilter{onlyRegistered: m.RequiresRegistered()}, t.siteOf(f), f.host, f.Path.Match, m.RequiredBalancer())
 	return !m.AllSlashReadings(f.Path.inner(), func(path string) bool { return t.leadsToSameGroup(f, m, path, g) })
 }
 
@@ -62,7 +62,7 @@ func (t *Table) leadsToSameGroup(f *Request, m *rules.Matched, path string, g *p
 	if !isRewritten && t.sites.find(f.host, path) != own {
 		return false
 	}
-	return t.findGroupIn(&contextFilter{}, own, f.host, path, m.RequiredBalancer()) == g
+	return t.findGroupIn(&contextFilter{onlyRegistered: m.RequiresRegistered()}, own, f.host, path, m.RequiredBalancer()) == g
 }
 
 // rulesFor returns the request with the path that the worker will receive, and the rules that match
@@ -112,7 +112,7 @@ func actsBeforeDecide(m *rules.Matched) bool {
 // reports whether the rules now deny the request, and if so fills in d. p is the path as a client
 // would request it; its query is ignored. Table.Match must have found a rule for f.
 func (d *Decision) DeniesPath(f *Request, p Path) bool {
-	f.matched.GuardPath(f.forRules(), p.inner())
+	f.matched.GuardPath(f.forRules(nil), p.inner())
 	*d = Decision{}
 	return d.byRules(f, f.matched)
 }
@@ -124,7 +124,7 @@ func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
 	}
 	v := m.Judge(f.Client, f.HTTPS, f.Certificate)
 	if v.Why == reason.Redirected {
-		v, d.Location = v.Rule.Redirect(f.forRules())
+		v, d.Location = v.Rule.Redirect(f.forRules(nil))
 	}
 	if v.Rule != nil {
 		d.rule, d.Why, d.Status = v.Rule, Reason(v.Why), v.Status

@@ -86,6 +86,7 @@ type largeGroup struct {
 type sample struct {
 	host, path, balancer string
 	site                 *declaredSite // of the path before a rewrite
+	onlyRegistered       bool
 }
 
 // A sampleResult is the result of routing a sample. It is the zero value if no worker is meant to serve it.
@@ -202,7 +203,7 @@ func (s *survey) check(o origin, host, path string) (sampleResult, *rules.Rule) 
 	if !ok {
 		return sampleResult{}, nil
 	}
-	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer(), s.table.siteOf(&f)}
+	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer(), s.table.siteOf(&f), f.matched.RequiresRegistered()}
 	result, known := s.outcomes[key]
 	if !known {
 		result = s.route(&f)
@@ -251,6 +252,7 @@ func (s *survey) route(f *Request) sampleResult {
 
 // matchGroup returns the group that matches f, without an index, or nil.
 func (t *Table) matchGroup(f *Request, balancer string) (g *pathGroup, filter contextFilter) {
+	filter.onlyRegistered = f.matched.RequiresRegistered()
 	if g = t.findGroupIn(&filter, t.siteOf(f), f.host, f.Path.Match, balancer); g != nil && g.index != nil {
 		g = t.narrowToHost(g, &filter, f)
 	}

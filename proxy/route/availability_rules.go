@@ -48,7 +48,7 @@ func (s *survey) checkRules() {
 		if len(hosts) > 0 {
 			hosts = s.representatives(hosts)
 		}
-		if r.BalancerName != "" {
+		if r.BalancerName != "" && !r.TestsRegistry() {
 			s.checkBalancer(r, hosts)
 		}
 		s.checkDoubtfulPaths(r, hosts)
@@ -186,7 +186,8 @@ func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, acti
 	action = f.matched.ActionRule()
 	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
 	// of earlier rules that other clients do not.
-	if r != nil && r.Action != "" && (action == nil || action.Number > r.Number || len(action.When) > 0) {
+	canApply := r != nil && r.Action != "" && r.AcceptsRegistry(f.forRules(t), f.originalPath())
+	if canApply && (action == nil || action.Number > r.Number || action.TestsRequest()) {
 		action = r
 	}
 	if r != nil && r.ReplacesPath() {

@@ -137,6 +137,7 @@ func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 		d.Exempt = m.IsExempt()
 	}
 	e := selection{table: t, tried: f.tried}
+	e.filter.onlyRegistered = m.RequiresRegistered()
 	if len(t.balancers) == 1 {
 		// Read the session before looking up the context, so that the CPU can overlap the memory
 		// loads of both lookups.
@@ -221,7 +222,7 @@ func (d *Decision) applyRules(t *Table, f *Request, m *rules.Matched, g *pathGro
 		return
 	}
 	if tr != nil {
-		for _, line := range t.rules.Explain(*tr.request.forRules(), f.Path.inner(), m) {
+		for _, line := range t.rules.Explain(*tr.request.forRules(t), f.Path.inner(), m) {
 			tr.add("rule", "%s", line)
 		}
 	}

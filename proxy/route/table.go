@@ -209,6 +209,7 @@ type contextFilter struct {
 	alias          string        // the known alias that matches the request's host
 	byHost         bool          // admit only virtual hosts that have the alias above
 	checkExclusive bool          // admit an exclusive virtual host only if it has the alias, even if byHost is false
+	onlyRegistered bool          // admit no host group that has only static workers
 	balancer       string        // admit only this balancer; "" admits all
 	site           *declaredSite // admit only the virtual host of this declared site; nil admits that of none
 }
@@ -232,10 +233,15 @@ func (s *contextFilter) admits(p *hostGroup) bool {
 	if s.site != nil || p.aliases.owner != "" {
 		return s.site != nil && s.site.vhost.equal(p.aliases)
 	}
+	if s.onlyRegistered && !p.hasRegisteredWorker() {
+		return false
+	}
 	return (!s.byHost && !(s.checkExclusive && p.aliases.exclusive) || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
 }
 
-func (s *contextFilter) admitsAll() bool { return !s.byHost && !s.checkExclusive && s.balancer == "" }
+func (s *contextFilter) admitsAll() bool {
+	return !s.byHost && !s.checkExclusive && !s.onlyRegistered && s.balancer == ""
+}
 
 func (s *contextFilter) admitsAny(g *pathGroup) bool {
 	for i := range g.hostGroups {

@@ -78,6 +78,9 @@ func addDeclaredSites(s *Settings) {
 	}
 	s.setList("sites", items)
 	s.Probes = append(s.Probes, SiteProbes(sites)...)
+	// This condition needs the same schema version as the sites. No worker joins its balancer.
+	s.rule(`path: /shop/retired, when: [{field: registered_balancer, equals: retired, not: true}], action: reject, status: 410`)
+	s.probe(Probe{Path: "/shop/retired", Status: 410})
 }
 
 // A SiteVisit is a request that could cross between the declared sites.

@@ -19,7 +19,7 @@ func newRuleBalancers(rules []Rule, defaultBalancer string) ruleBalancers {
 			continue
 		}
 		reserving := named[r.BalancerName]
-		if len(r.When)+len(r.Clients) > 0 {
+		if r.TestsRequest() || len(r.Clients) > 0 {
 			reserving = append(reserving, r)
 		} else if len(r.Hosts)+len(r.Ports)+len(r.Methods)+len(r.Scheme) == 0 {
 			open = append(open, r.BalancerName)

@@ -52,7 +52,7 @@ func compilePatterns(r *fsm.Rule) (p rulePatterns, err error) {
 				return p, err
 			}
 		}
-		if !c.Not {
+		if !c.Not && !c.testsRegistry() {
 			capturing.Pattern = c.pattern
 		}
 		p.conditions, p.capturing = append(p.conditions, c), append(p.capturing, capturing)
@@ -92,9 +92,13 @@ func (r *Rule) testConditions(f *Request, path string) (holds, disputed bool) {
 
 // test reports whether the condition holds for some and for all values of its subject.
 func (c *condition) test(f *Request, path string) (some, all bool) {
+	if c.testsRegistry() {
+		holds := c.testRegistry(f, path)
+		return holds, holds
+	}
 	present, all := false, true
 	c.eachValue(f, path, func(value string) {
-		holds := c.accepts(value) != c.Not
+		holds := c.Accepts(value) != c.Not
 		present, some, all = true, some || holds, all && holds
 	})
 	if !present {
@@ -103,8 +107,8 @@ func (c *condition) test(f *Request, path string) (some, all bool) {
 	return some, all
 }
 
-// accepts reports whether a value satisfies equals or regex, regardless of Not.
-func (c *condition) accepts(value string) bool {
+// Accepts reports whether a value satisfies equals or regex, regardless of Not.
+func (c *condition) Accepts(value string) bool {
 	if c.pattern != nil {
 		return c.pattern.MatchString(value)
 	}

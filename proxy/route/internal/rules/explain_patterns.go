@@ -95,6 +95,9 @@ func (r *Rule) describePatterns() string {
 }
 
 func (c *condition) describe() string {
+	if c.testsRegistry() {
+		return c.describeRegistered(!c.Not)
+	}
 	positive, negative, operand := " is present", " is absent", ""
 	switch shown := c.Redacted(); {
 	case shown != c.Condition:
@@ -124,8 +127,11 @@ func (c *condition) describeSubject() string {
 	return "the " + c.Field
 }
 
-// describeValues describes the values of the condition's subject in a request.
+// describeValues describes the values of the condition's subject in a request for which it does not hold.
 func (c *condition) describeValues(f *Request) string {
+	if c.testsRegistry() {
+		return c.describeRegistered(c.Not)
+	}
 	var values []string
 	c.eachValue(f, f.Path.Match, func(value string) { values = append(values, strconv.Quote(value)) })
 	return "the request has " + cmp.Or(strings.Join(values, " and "), "none")

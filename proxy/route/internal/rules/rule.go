@@ -19,11 +19,12 @@ import (
 // A Rule is a compiled element of shared.rules. The fields that every request reads come first, so
 // that they share a cache line.
 type Rule struct {
-	pathPrefix       string // copy of Rule.PathPrefix, placed in the first cache line
-	Number           int    // index in shared.rules
-	keys             keySet // the keys that the rule sets
-	hasNamedKeys     bool   // sets headers, AJP attributes or error pages, where each name or status is a separate key
-	hasExtraMatchers bool   // matches on more than hosts and path_prefix
+	pathPrefix         string // copy of Rule.PathPrefix, placed in the first cache line
+	Number             int    // index in shared.rules
+	keys               keySet // the keys that the rule sets
+	hasNamedKeys       bool   // sets headers, AJP attributes or error pages, where each name or status is a separate key
+	hasExtraMatchers   bool   // matches on more than hosts and path_prefix
+	routesToRegistered bool   // see Matched.RequiresRegistered
 
 	fsm.Rule
 	rulePatterns
@@ -82,6 +83,7 @@ func newRule(number int, r fsm.Rule) Rule {
 			c.keys |= 1 << k
 		}
 	}
+	c.routesToRegistered = r.Balancer == "" && slices.ContainsFunc(c.conditions, func(c condition) bool { return c.testsRegistry() && !c.Not })
 	c.auth, c.rateLimit = newAuth(&c), newRateLimit(&c)
 	c.hasNamedKeys = len(c.request)+len(c.response)+len(c.attributes)+len(r.ErrorPages) > 0
 	return c

@@ -49,6 +49,7 @@ type Request struct {
 	Client      netip.Addr
 	Headers     Headers  // nil if the request has none
 	Cookies     []string // values of the Cookie headers
+	Registry    Registry
 	HTTPS       bool
 	Certificate bool // the client presented a valid certificate
 
