@@ -14,19 +14,17 @@ import (
 func directiveHandlers() map[string]handler {
 	t := map[string]handler{
 		// mod_manager
-		"enablemcmpreceive": handleEnableMCMPReceive,
-		"enablemcpmreceive": handleEnableMCMPReceive,
-		"maxnode":           upperLimitHandler("shared.limits.workers", 1000),
-		"maxhost":           upperLimitHandler("shared.limits.aliases_per_worker", 10_000),
-		"maxcontext":        upperLimitHandler("shared.limits.contexts_per_worker", 10_000),
-		"maxmcmpmesssize":   upperLimitHandler("mcmp.max_message_bytes", 1<<20),
-		"managerbalancername": valueHandler(result.Copied, "shared.default_balancer", func(d *source.Directive) (string, string, bool) {
-			return strings.ToLower(d.Arg(0)), map[string]string{"": "must be a balancer name"}[d.Arg(0)], d.Arg(0) != ""
-		}),
-		"checknonce":      flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
-		"allowcmd":        flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
-		"enablewstunnel":  handleEnableWsTunnel,
-		"wsupgradeheader": handleWSUpgradeHeader,
+		"enablemcmpreceive":   handleEnableMCMPReceive,
+		"enablemcpmreceive":   handleEnableMCMPReceive,
+		"maxnode":             upperLimitHandler("shared.limits.workers", 1000),
+		"maxhost":             upperLimitHandler("shared.limits.aliases_per_worker", 10_000),
+		"maxcontext":          upperLimitHandler("shared.limits.contexts_per_worker", 10_000),
+		"maxmcmpmesssize":     upperLimitHandler("mcmp.max_message_bytes", 1<<20),
+		"managerbalancername": handleManagerBalancerName,
+		"checknonce":          flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
+		"allowcmd":            flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
+		"enablewstunnel":      handleEnableWsTunnel,
+		"wsupgradeheader":     handleWSUpgradeHeader,
 		"ajpsecret": func(w *walker, d *source.Directive, _ scope) outcome {
 			w.setAJPSecret(d, &w.server.main.top.settings, d.Arg(0))
 			return reportedElsewhere

@@ -154,11 +154,9 @@ func (s *server) sectionsWithSettings(h *host, r *rule) (all []*section) {
 			all = append(all, in)
 			continue
 		}
-		m, ok := s.registeredPaths(h, in.proxy)
-		if r.via != nil {
-			m, ok = r.via.matchProxySection(in.proxy, r.match)
-		}
-		if ok {
+		if r.via == nil {
+			all = append(all, &section{where: s.registeredPaths(h, in.proxy), settings: in.settings})
+		} else if m, ok := r.via.matchProxySection(in.proxy, r.match); ok {
 			all = append(all, &section{where: []match{m}, settings: in.settings})
 		}
 	}

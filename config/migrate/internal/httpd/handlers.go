@@ -69,6 +69,9 @@ func (w *walker) later(d *source.Directive, step func() outcome) outcome {
 
 // report adds the report entry of a directive.
 func (c *converter) report(d *source.Directive, o outcome) {
+	if step := c.conflicts[d]; step != "" && o.kind != result.Manual {
+		o = manual(o.path, step)
+	}
 	if o != reportedElsewhere {
 		c.Note(d, o.kind, o.path, o.note)
 	}
@@ -111,18 +114,27 @@ func (w *walker) setScoped(d *source.Directive, s scope, key, value string) {
 	w.server.lastSettings.set(d, key, value)
 }
 
+// globalValue is the latest value of a global setting, and the host that has it.
+type globalValue struct {
+	host  *host
+	value string
+}
+
 // setGlobal sets a global setting of quorate. Unless it is one of scopedSettings, the last value
 // wins, and the result is a note for the report if an earlier directive had a different value.
+// A difference between hosts is a manual step, unless it affects only the logs.
 func (w *walker) setGlobal(d *source.Directive, s scope, path, value string) (note string) {
 	if isScoped(path) {
 		w.setScoped(d, s, path, value)
 		return ""
 	}
-	first, seen := w.server.globals[path]
-	if seen && strings.Join(first.Args, " ") != strings.Join(d.Args, " ") {
-		note = "differs from the value at " + first.Where() + "; quorate has one global setting, which takes this value"
+	if earlier, seen := w.server.globalValues[path]; seen && earlier.value != value {
+		note = "differs from the value at " + w.server.globals[path].Where() + "; quorate has one global setting, which takes this value"
+		if earlier.host != s.host && !source.OneOf(path, "log.level log.output access_log.output") {
+			w.conv.conflicts[d] = fmt.Sprintf("%s. Choose %s: %s or %s: %s", note, path, value, path, earlier.value)
+		}
 	}
-	w.server.globals[path] = d
+	w.server.globals[path], w.server.globalValues[path] = d, globalValue{s.host, value}
 	w.conv.Set(d, path, value)
 	return note
 }

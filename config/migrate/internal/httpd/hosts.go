@@ -35,6 +35,9 @@ type host struct {
 	answersAllNames   bool              // ServerAlias *
 	mentionsAJP       bool              // some directive has an ajp:// URL
 	encodedSlashes    *source.Directive // AllowEncodedSlashes
+	balancerName      *source.Directive // ManagerBalancerName
+	proxyDirective    *source.Directive // the first directive of mod_proxy
+	declarations      []declaration
 
 	balancers     map[string]*balancer  // those that the host defines or refers to
 	views         map[viewKey]*balancer // those that its routes use; see resolveBalancers
@@ -97,7 +100,7 @@ type server struct {
 	replacesErrors    bool                // some ProxyErrorOverride is on
 	reverseDirectives []reverseDirective
 
-	createBalancers *source.Directive
+	createBalancers string // argument of CreateBalancers
 	advertiseOff    bool
 	secret          string     // the AJP secret
 	managers        []*section // <Location> sections of the manager page
@@ -107,9 +110,10 @@ type server struct {
 	trustsExternal  bool   // some proxy may report only public addresses
 	trustedAt       *source.Directive
 	globals         map[string]*source.Directive
+	globalValues    map[string]globalValue
 	cluster         bool                // workers register with mod_cluster
 	routeCookies    []string            // session cookies that a Header directive sets
-	defaultBalancer string              // argument of ManagerBalancerName
+	defaultBalancer string              // of the workers that name none
 	logFormats      map[string]string   // LogFormat strings by nickname
 	accessLogs      []*source.Directive // CustomLog and TransferLog
 	nocanon         []string            // the locations of ProxyPass directives with that parameter
@@ -122,6 +126,7 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 			name := strings.ToLower(strings.TrimPrefix(variableName(a), "!"))
 			s.setters[name] = append(s.setters[name], setter{d, h, !nested && !strings.HasPrefix(a, "!")})
 		}
+		h.scanProxyDirective(d)
 		h.configuresRewrite = h.configuresRewrite || strings.HasPrefix(strings.ToLower(d.Name), "rewrite")
 		h.mentionsAJP = h.mentionsAJP || !d.Section && strings.Contains(strings.ToLower(strings.Join(d.Args, " ")), "ajp://")
 		switch {

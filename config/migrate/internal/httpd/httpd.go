@@ -11,6 +11,7 @@
 //	rules.go            the rule type and operations on lists of rules
 //	local_files.go      DocumentRoot and Alias; directories.go converts <Directory> and <Files>
 //	routing.go          ProxyPass, Redirect and SetHandler; rewrite.go converts mod_rewrite
+//	registered.go       which hosts serve mod_cluster's applications; declared_sites.go writes shared.sites
 //	access_eval.go      httpd's access control; access_rules.go turns it into rules
 //	vhost_rules.go      merges and writes the rules of all virtual hosts
 //	balancers.go        the balancers of each host; workers.go turns their members into static workers
@@ -31,14 +32,16 @@ import (
 // converter converts one tree of directives.
 type converter struct {
 	*result.Builder
-	files *source.Tree
+	files     *source.Tree
+	conflicts map[*source.Directive]string // the manual steps of setGlobal
 }
 
 // Convert converts the directives in tree and adds the settings and report entries to b.
 func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
-	c := &converter{Builder: b, files: files}
+	c := &converter{Builder: b, files: files, conflicts: map[*source.Directive]string{}}
 	s := &server{main: newHost(nil, &section{where: []match{everything}}), hostOf: map[*source.Directive]*host{},
-		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}, values: map[string][]string{}}
+		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}, values: map[string][]string{},
+		globalValues: map[string]globalValue{}, defaultBalancer: builtInBalancer}
 	for _, d := range tree.Body {
 		if d.Section && d.Is("VirtualHost") {
 			h := newHost(d, newSection(d, match{prefix: "/"}))
@@ -66,9 +69,6 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		c.assumeListens(s, tree.Body[0])
 	}
 	w.runDeferred()
-	if n := c.Doc.Get("shared.default_balancer"); n != nil {
-		s.defaultBalancer = n.Value
-	}
 	c.resolveBalancers(s)
 	c.writeListeners(s)
 	c.writeWorkers(s)
@@ -86,6 +86,7 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 			c.rejectCombinations(s, p, h)
 		}
 	}
+	c.writeDeclaredSites(s)
 	c.writeRules(s)
 	c.writeAccessLog(s)
 	c.finalize(s)

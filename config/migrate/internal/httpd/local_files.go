@@ -31,12 +31,20 @@ func (s *server) documentRule(h *host) rule {
 // stockAliases are the aliases in the default configurations of Linux distributions.
 var stockAliases = []string{"/icons", "/error", "/manual", "/cgi-bin", "/javascript", "/.noindex.html", "/icons/small", "/poweredby.png", "/system_noindex_logo.png"}
 
+// isStockAlias reports whether an alias comes with a Linux distribution, or with mod_cluster's own httpd below /opt.
+func isStockAlias(prefix, target string) bool {
+	if strings.HasPrefix(target, "/opt/") {
+		return prefix == "/cgi-bin" && path.Base(target) == "cgi-bin"
+	}
+	return slices.Contains(stockAliases, prefix) && (strings.HasPrefix(target, "/usr/") || strings.HasPrefix(target, "/var/www/"))
+}
+
 // hasExtension matches robots.txt, but not the directories .well-known and v1.0.
 var hasExtension = regexp.MustCompile(`[^/]\.[a-zA-Z]\w*$`)
 
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
 func handleAlias(w *walker, d *source.Directive, s scope) outcome {
-	stock := slices.Contains(stockAliases, strings.TrimRight(d.Arg(0), "/")) && (strings.HasPrefix(d.Arg(1), "/usr/") || strings.HasPrefix(d.Arg(1), "/var/www/"))
+	stock := isStockAlias(strings.TrimRight(d.Arg(0), "/"), d.Arg(1))
 	if stock = stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual"); stock && (s.host.isMCMPOnly() || d.Is("AliasMatch") || !strings.HasPrefix(d.Arg(0), "/cgi-bin")) {
 		return needless("part of httpd's default configuration")
 	}
@@ -122,29 +130,16 @@ func (s *server) anyHost(h *host, test func(*host) bool) bool {
 // directives take precedence for all those paths.
 func (w *walker) reportFiles(d *source.Directive, s scope, problem string) outcome {
 	w.afterListeners = append(w.afterListeners, func() {
-		switch {
-		case w.server.anyHost(s.host, func(h *host) bool {
+		isReached := func(h *host) bool {
 			return slices.ContainsFunc(w.server.reachableActions(h), func(r rule) bool { return r.from == d.Where() })
-		}):
+		}
+		if w.server.anyHost(s.host, isReached) {
 			w.conv.report(d, ruleOutcome("", problem))
 			return
-		case d.Is("DocumentRoot") && w.server.cluster && w.server.servedDocumentsBesideCluster(s.host):
-			w.conv.Warn("%s: paths without a registered application receive 404 instead of a file: add rules with action: files for them", d.Where())
 		}
 		w.conv.Note(d, result.Needless, "", "no request reaches these files")
 	})
 	return reportedElsewhere
-}
-
-// servedDocumentsBesideCluster reports whether the DocumentRoot of h served the paths for which no
-// worker has registered an application.
-func (s *server) servedDocumentsBesideCluster(h *host) bool {
-	if h != s.main {
-		return !h.mcmp
-	}
-	return s.anyHost(h, func(o *host) bool {
-		return (o == h || o.documents == nil) && slices.ContainsFunc(s.reachableActions(o), func(r rule) bool { return r.act.kind == "route" && r.via == nil })
-	})
 }
 
 // warnOfBuiltInDocumentRoot warns if httpd served the paths of an exclusion from its built-in DocumentRoot.

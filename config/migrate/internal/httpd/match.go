@@ -31,6 +31,7 @@ var everything = match{prefix: "/"}
 type predicate struct {
 	kind, name string // "field" and "path", for example, or "header" and its name
 	regex      string // "" tests whether the header is present
+	equals     string // instead of regex: the required value
 	not        bool
 	prefix     string // if not empty, the regular expression is equivalent to this path prefix
 	start      string // the text with which all matching paths start
@@ -57,7 +58,7 @@ func matchWhen(all ...predicate) match { return match{prefix: "/", when: all} }
 // decides reports whether p has the same result for all requests that m matches, and that result.
 func (m *match) decides(p predicate) (holds, known bool) {
 	for _, q := range m.when {
-		if q.kind == p.kind && q.name == p.name && q.regex == p.regex {
+		if q.kind == p.kind && q.name == p.name && q.regex == p.regex && q.equals == p.equals {
 			return q.not == p.not, true
 		}
 	}

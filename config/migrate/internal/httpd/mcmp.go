@@ -40,7 +40,9 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 		return false, nil
 	}
 	rest := *d
-	rest.Body = others
+	if s.host.isMCMPOnly() { // elsewhere, the section also restricts the files
+		rest.Body = others
+	}
 	w.convertDirectory(&rest, s)
 	s.section, s.limit, s.require, s.inLocation, s.inMCMPDirectory = newSection(d, match{prefix: "/"}), nil, nil, true, true
 	s.context, s.section.loose = "D", !root
@@ -51,7 +53,8 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 // registrationSections returns the sections that restrict MCMP on a host, in the order in which httpd merges them.
 func (s *server) registrationSections(h *host) []*section {
 	directories := inherited(s, h, func(o *host) []*section { return o.directories })
-	all := slices.DeleteFunc(s.sectionsInMergeOrder(h), func(in *section) bool { return in.proxy != "" }) // <Proxy URL> sections never match MCMP messages
+	proxies := inherited(s, h, func(o *host) []*section { return o.proxySections })
+	all := slices.DeleteFunc(s.mergeOrderWith(h, proxies), func(in *section) bool { return in.proxy != "" }) // <Proxy URL> sections never match MCMP messages
 	at := len(all) - len(inherited(s, h, func(o *host) []*section { return o.locations }))
 	return slices.Concat(all[:at], directories, all[at:])
 }

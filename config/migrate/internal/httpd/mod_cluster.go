@@ -23,15 +23,24 @@ func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) outcome {
 	return reportedElsewhere
 }
 
+// The arguments of CreateBalancers.
+const (
+	createEverywhere   = "0"
+	createNowhere      = "1"
+	createInMainServer = "2" // the default
+)
+
 func handleCreateBalancers(w *walker, d *source.Directive, _ scope) outcome {
-	switch w.server.createBalancers = d; d.Arg(0) {
-	case "0":
-		return needless("every virtual host routes requests")
-	case "1":
-		return converted("shared.rules", "only paths with a ProxyPass are routed")
-	case "2":
-		return needless("virtual hosts with a ProxyPass route requests; if none has one, all of them do")
+	w.server.createBalancers = d.Arg(0)
+	switch d.Arg(0) {
+	case createEverywhere:
+		return converted("shared.rules", "every host serves the registered applications")
+	case createNowhere:
+		return converted("shared.rules", "a host serves the applications of the balancers that it names")
+	case createInMainServer:
+		return converted("shared.rules", "a virtual host with directives of mod_proxy serves only the applications of the balancers that it names")
 	default:
+		w.server.createBalancers = createNowhere
 		return invalid("0, 1 or 2")
 	}
 }

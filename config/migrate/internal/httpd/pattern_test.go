@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/regex"
 )
 
-func (m match) String() string {
+// describe must not be named String, because the converter compares matches by their default format.
+func (m match) describe() string {
 	text := m.prefix
 	if m.path != "" {
 		text = "=" + m.path
@@ -33,7 +34,7 @@ var patternCases = map[string]string{
 func TestReadPattern(t *testing.T) {
 	for text, want := range patternCases {
 		p, problem := readPattern(text)
-		if got := map[bool]string{true: "unsupported "}[problem != ""] + p.match.String(); got != want {
+		if got := map[bool]string{true: "unsupported "}[problem != ""] + p.match.describe(); got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}
@@ -94,7 +95,7 @@ func TestFilePatternsAreEquivalent(t *testing.T) {
 			name := pick(3, "a", "b")
 			rest := pick(1, "", "a/", "b/a/") + name
 			if got := possible && below.overlaps(match{path: base + rest}); got != re.MatchString(dir+rest) {
-				t.Fatalf("%s with %s at %s yields %s, which matches %s: %t", text, dir, base, below, rest, got)
+				t.Fatalf("%s with %s at %s yields %s, which matches %s: %t", text, dir, base, below.describe(), rest, got)
 			}
 			if got := named.MatchString(base + rest); got != re.MatchString(name) && !strings.Contains(text, "/") {
 				t.Fatalf("%s yields %s, which matches %s: %t", text, named, base+rest, got)

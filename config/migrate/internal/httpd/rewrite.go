@@ -331,6 +331,10 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		a := *next.act
 		overlapsOriginal := func(m match) bool { return r.overlaps(m) && !r.excludesPrefix(m.path+m.prefix) }
 		switch {
+		case next.testsRegistry():
+			r.problem = "these requests now receive 404, because the target depends on what the workers register. " +
+				"For an application, add ProxyPass " + target.base() + " balancer://NAME" + target.base() + ", with its balancer (by default, " + s.defaultBalancer + "). " +
+				"Otherwise add ProxyPass " + target.base() + " !. Then convert again"
 		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "" ||
 			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
 			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {

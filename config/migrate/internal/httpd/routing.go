@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,9 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	if !s.inLocation {
 		if len(args) < 2 {
 			return invalid("a path followed by a target URL")
+		}
+		if !isRegex && d.From == nil && !d.Mount && len(d.Unknown) == 0 && looksLikePattern(args[0]) {
+			return w.convertLiteralPattern(d, s)
 		}
 		ok := true
 		if p = (pattern{match: match{prefix: args[0]}}); isRegex {
@@ -77,13 +81,17 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 				r.act = t.route()
 			}
 		}
+		lacksSlash := strings.HasSuffix(m.prefix, "/") && p.re == nil && strings.Count(args[0], "/") == 2 && d.From == nil
+		if problem == "" && lacksSlash && w.server.cluster {
+			problem = "the target lacks a final slash, so they fail with mod_cluster 1.3.20 and 2.0. To forward them, write " + args[0] + "/ and convert again"
+		}
 		if problem != "" {
 			add(m, action{kind: "reject"})
 			continue
 		}
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
-		} else if strings.HasSuffix(from, "/") && p.re == nil && strings.Count(args[0], "/") == 2 && d.From == nil && !w.server.cluster {
+		} else if lacksSlash {
 			w.conv.Warn("%s: the target lacks a final slash: httpd appended the paths below %s to its host name and failed, but quorate forwards them", d.Where(), from)
 		} else if !strings.HasSuffix(from, "/") && p.re == nil && len(t.path) > 1 && strings.HasSuffix(t.path, "/") {
 			w.conv.Warn("%s: the trailing slashes differ: workers receive %s as %s, without httpd's extra slash", d.Where(), from, strings.TrimSuffix(t.path, "/"))
@@ -101,6 +109,26 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	default:
 		return converted(key, strings.Join(w.applyProxyParams(t, d, args[1:], s), "; "))
 	}
+}
+
+func looksLikePattern(path string) bool {
+	return strings.HasPrefix(path, "^") || strings.Contains(path, "*")
+}
+
+// convertLiteralPattern converts a ProxyPass whose path has * or ^. httpd compares them literally, so no
+// ordinary request matches, but the parameters still apply to the balancer.
+func (w *walker) convertLiteralPattern(d *source.Directive, s scope) outcome {
+	path, to := d.Arg(0), d.Arg(1)
+	w.conv.Warn("%s: * and ^ are literal in a ProxyPass, in httpd too: if %s is meant as a pattern, use ProxyPassMatch and convert again", d.Where(), path)
+	if to == "!" && strings.HasPrefix(path, "/") {
+		where := matchWhen(pathPredicate("^" + regexp.QuoteMeta(path)))
+		s.host.proxies = append(s.host.proxies, rule{from: d.Where(), match: where, key: keyAction, act: &action{kind: "decline"}})
+		return converted("shared.rules", "excludes only paths with a literal *")
+	}
+	if name, ok := strings.CutPrefix(strings.ToLower(to), "balancer://"); ok {
+		w.applyProxyParams(&target{balancer: w.server.balancerNamed(s.host, d, name)}, d, d.Args[2:], s)
+	}
+	return needless("matches only paths with a literal * or ^")
 }
 
 // forwardsAll reports whether r is a ProxyPass for all the given requests.
@@ -350,7 +378,7 @@ func handleSetHandler(w *walker, d *source.Directive, s scope) outcome {
 		}
 	}
 	if manager {
-		return converted("admin.manager.enabled", "served on admin.address at /mod_cluster-manager")
+		return converted("admin.manager.enabled", "the page moves to http://127.0.0.1:7302/mod_cluster-manager (admin.address): update scripts and bookmarks")
 	}
 	switch {
 	case source.OneOf(d.Arg(0), "server-status server-info balancer-manager ldap-status md-status http2-status"):
@@ -440,8 +468,8 @@ func withLateRules(late, list []rule) (all []rule) {
 }
 
 // actionRules returns the routing, redirect and reject rules of a virtual host in httpd's order of
-// precedence: mod_rewrite, <Location> sections, mod_proxy, mod_alias, mod_jk and finally local
-// files.
+// precedence: mod_rewrite, <Location> sections, mod_proxy, mod_cluster, mod_alias, mod_jk and
+// finally local files.
 func (s *server) actionRules(h *host) []rule {
 	owners := slices.Compact([]*host{h, s.main})
 	var redirects, unmounted, aliases []rule
@@ -460,7 +488,7 @@ func (s *server) actionRules(h *host) []rule {
 	pathless := slices.DeleteFunc(slices.Clone(late), func(r rule) bool { return !r.act.late })
 	later := slices.Concat(pathless, redirects, mounts, aliases)
 	proxies := replaceDeclined(s.resolveTargets(h, slices.Concat(s.locatedProxies(h), s.proxiesOf(h))), append(slices.Clip(later), documents))
-	others := slices.Concat(proxies, later, []rule{s.defaultRule(h)})
+	others := slices.Concat(proxies, s.unproxiedRules(h, later))
 	return s.applyAccessToNotFound(h, withLateRules(late, expandExceptions(append(s.resolvePassthroughs(h, s.resolveTargets(h, s.rewritesOf(h)), others), others...))))
 }
 
@@ -487,6 +515,12 @@ func (s *server) resolveTargets(h *host, rules []rule) []rule {
 	rules = h.withViews(rules)
 	for i, r := range rules {
 		if r.act.target == nil {
+			continue
+		}
+		if s.lacksBalancer(h, r.act.target) {
+			rules[i].act = &action{kind: "reject"}
+			rules[i].problem = "these requests now receive 404, and failed in httpd, because this host lacks the balancer: " +
+				"to forward them, add CreateBalancers 0 or a ProxyPass to the balancer, and convert again"
 			continue
 		}
 		t, a := r.act.target, action{kind: "route", query: r.act.query}
@@ -549,27 +583,4 @@ func (s *server) applyAccessToNotFound(h *host, all []rule) (out []rule) {
 		out = append(out, r)
 	}
 	return out
-}
-
-// defaultRule returns the rule for the requests of a virtual host that no other rule matches. With
-// mod_cluster, they are routed by the contexts that the workers registered.
-func (s *server) defaultRule(h *host) rule {
-	r := rule{match: match{prefix: "/"}, key: keyAction, act: &action{kind: "route"}}
-	leads := func(p *balancer) bool { return len(p.paths) > 0 }
-	switch {
-	case s.createBalancers != nil && s.createBalancers.Arg(0) == "1":
-		r = s.documentRule(h)
-		r.from = cmp.Or(r.from, s.createBalancers.Where()+": paths without a ProxyPass are not routed")
-	case !s.cluster && (slices.ContainsFunc(s.balancers, leads) || h.documents != nil):
-		if r = s.documentRule(h); h.d != nil && r.from == "" {
-			r.from = h.d.Where() + ": this virtual host forwarded no other paths"
-		}
-	case s.cluster && h != s.main && len(h.proxies)+len(h.mounts) == 0 && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.hasProxyPass }) &&
-		(s.createBalancers == nil || s.createBalancers.Arg(0) != "0"):
-		r = s.documentRule(h)
-		r.from = cmp.Or(r.from, h.d.Where()+": mod_cluster created no balancer for this virtual host, because it has no ProxyPass")
-	case s.cluster && slices.ContainsFunc(s.balancers, func(p *balancer) bool { return leads(p) && len(p.members) > 0 }):
-		r.act.balancer = cmp.Or(s.defaultBalancer, "mycluster") // use only mod_cluster's balancer, so that static workers do not get these requests
-	}
-	return r
 }

@@ -297,7 +297,7 @@ func TestNoBehaviorIsDroppedSilently(t *testing.T) {
 		{name: "attributes of the route cookie", text: routeCookie("Secure;SameSite=None"), want: map[string]string{"shared.affinity.secure": "true", "shared.affinity.same_site": "none"}},
 		{name: "domain of the route cookie", text: routeCookie("Domain=example"), manual: "Header"},
 		{name: "built-in DocumentRoot", text: "ProxyPass /.well-known ! ; " + all, warning: "without a DocumentRoot"},
-		{name: "DocumentRoot beside mod_cluster", text: cluster + "DocumentRoot /srv/www", warning: "paths without a registered application"},
+		{name: "DocumentRoot beside mod_cluster", text: cluster + "DocumentRoot /srv/www", want: map[string]string{"traffic.allowed_directories": "/srv/www"}},
 		{name: "exclusion after the main server's ProxyPass", text: virtualHost("a", "ProxyPassMatch ^/actuator !") + all, warning: "this exclusion has no effect"},
 		{name: "forwarded header for AJP", text: "RequestHeader set X-Forwarded-Proto expr=%{REQUEST_SCHEME} ; " + all,
 			want: map[string]string{"shared.rules": route + "\n{request_headers: {set: {X-Forwarded-Proto: $scheme}}}"}},
@@ -320,8 +320,8 @@ func TestNoBehaviorIsDroppedSilently(t *testing.T) {
 		{name: "rewrite to another protocol", text: "RewriteEngine On ; RewriteRule ^/a/(.*)$ fcgi://w/$1 [P]", manual: "RewriteRule"},
 		{name: "a star as ServerName", text: virtualHost("*", all), manual: "ServerName"},
 		{name: "exclusion after a ProxyPass", text: all + " ; ProxyPass /a !", warning: "httpd.conf:3: this exclusion has no effect, in httpd either, because httpd.conf:2 forwards"},
-		{name: "a host's DocumentRoot beside mod_cluster", text: cluster + virtualHost("a", "DocumentRoot /srv/www"), warning: "paths without a registered application"},
-		{name: "an inherited DocumentRoot beside mod_cluster", text: cluster + "DocumentRoot /srv/www ; " + virtualHost("a", ""), warning: "paths without a registered application"},
+		{name: "a host's DocumentRoot beside mod_cluster", text: cluster + virtualHost("a", "DocumentRoot /srv/www"), want: map[string]string{"traffic.allowed_directories": "/srv/www"}},
+		{name: "an inherited DocumentRoot beside mod_cluster", text: cluster + "DocumentRoot /srv/www ; " + virtualHost("a", ""), want: map[string]string{"traffic.allowed_directories": "/srv/www"}},
 		{name: "TRACE in all hosts but one", text: "TraceEnable On ; " + virtualHost("a", "TraceEnable Off ; "+all) + virtualHost("b", all), manual: "TraceEnable"},
 	})
 }
@@ -351,11 +351,11 @@ func TestOrdinaryInputNeedsNoManualStep(t *testing.T) {
 		{name: "an exclusion around the main server's ProxyPass", text: "ProxyPass /a/b ajp://w/a/b ; " + virtualHost("a", "ProxyPass /a !"), unsaid: "has no effect"},
 		{name: "an exclusion in a Location", text: virtualHost("a", section("Location /a", "ProxyPass !")) + all, unsaid: "has no effect"},
 		{name: "an exclusion of mod_jk", text: "JkWorkerProperty worker.w.host=w ; " + virtualHost("a", "JkMount /* w ; JkUnMount /a/* w") + all, unsaid: "has no effect"},
-		{name: "a DocumentRoot that ProxyPass hides", text: virtualHost("a", "DocumentRoot /srv/www ; "+all), unsaid: "without a registered application"},
-		{name: "the same beside mod_cluster", text: cluster + "DocumentRoot /srv/www ; " + all, unsaid: "without a registered application"},
-		{name: "a DocumentRoot that a redirect hides", text: cluster + "DocumentRoot /srv/www ; Redirect / https://a.example/", unsaid: "without a registered application"},
-		{name: "a DocumentRoot that the host replaces", text: "DocumentRoot /srv/www ; " + cluster + virtualHost("a", "DocumentRoot /srv/a"), unsaid: "httpd.conf:2: paths without"},
-		{name: "a hidden Alias beside mod_cluster", text: cluster + "Alias /a /srv/a ; ProxyPass /a ajp://w/a", unsaid: "without a registered application"},
+		{name: "a DocumentRoot that ProxyPass hides", text: virtualHost("a", "DocumentRoot /srv/www ; "+all), want: map[string]string{"traffic.allowed_directories": ""}},
+		{name: "the same beside mod_cluster", text: cluster + "DocumentRoot /srv/www ; " + all, want: map[string]string{"traffic.allowed_directories": ""}},
+		{name: "a DocumentRoot that a redirect hides", text: cluster + "DocumentRoot /srv/www ; Redirect / https://a.example/", want: map[string]string{"traffic.allowed_directories": ""}},
+		{name: "a DocumentRoot that the host replaces", text: "DocumentRoot /srv/www ; " + cluster + virtualHost("a", "DocumentRoot /srv/a"), want: map[string]string{"traffic.allowed_directories": "/srv/a"}},
+		{name: "a hidden Alias beside mod_cluster", text: cluster + "Alias /a /srv/a ; ProxyPass /a ajp://w/a", want: map[string]string{"traffic.allowed_directories": ""}},
 	})
 }
 

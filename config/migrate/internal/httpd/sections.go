@@ -82,7 +82,12 @@ func (s *section) appliesTo(v *accessRequest) bool {
 
 // sectionsInMergeOrder returns the sections that apply to a host, in httpd's merge order.
 func (s *server) sectionsInMergeOrder(h *host) []*section {
-	all := slices.Concat(inherited(s, h, func(o *host) []*section { return []*section{o.top} }), s.resolveProxySections(h), inherited(s, h, func(o *host) []*section { return o.locations }))
+	return s.mergeOrderWith(h, s.resolveProxySections(h))
+}
+
+// mergeOrderWith is like sectionsInMergeOrder, with the given <Proxy> sections.
+func (s *server) mergeOrderWith(h *host, proxies []*section) []*section {
+	all := slices.Concat(inherited(s, h, func(o *host) []*section { return []*section{o.top} }), proxies, inherited(s, h, func(o *host) []*section { return o.locations }))
 	slices.SortStableFunc(all, func(a, b *section) int { return a.group - b.group })
 	return all
 }
@@ -91,15 +96,15 @@ func (s *server) sectionsInMergeOrder(h *host) []*section {
 // the paths that mod_proxy forwards to the section's URL.
 func (s *server) resolveProxySections(h *host) (all []*section) {
 	routes := h.withViews(s.routingRules(h))
+	onlyProxies := s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil
 	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
-		if in.proxy == "" && (s.cluster || in.response == nil && s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil) {
+		if in.proxy == "" && in.response == nil && onlyProxies {
 			all = append(all, in) // all requests that are served are proxied
 			continue
 		}
 		here := *in
 		here.where = nil
 		var others []match
-		var routed []matchRegion
 		for _, r := range routes {
 			m, ok := r.match, r.act.target != nil
 			if ok && in.proxy != "" {
@@ -111,26 +116,33 @@ func (s *server) resolveProxySections(h *host) (all []*section) {
 			if !ok || !m.covers(&r.match) {
 				others = append(others, without([]match{r.match}, slices.Concat(r.except, here.where))...)
 			}
-			routed = append(routed, matchRegion{match: r.match, excluded: true})
 		}
 		all = append(all, &here)
-		if m, ok := s.registeredPaths(h, in.proxy); ok && in.access != nil {
-			// Workers of other balancers may also register these paths, so the section is allowed
-			// to restrict access but not to grant it.
-			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, overrides: routed, loose: true, access: in.access})
-		}
+		all = append(all, in.forRegistered(s.registeredPaths(h, in.proxy), routes)...)
 	}
 	return all
 }
 
-// registeredPaths returns the paths that mod_cluster can forward to the URL of a <Proxy> section without a ProxyPass.
-func (s *server) registeredPaths(h *host, url string) (m match, ok bool) {
-	name, isBalancer := strings.CutPrefix(url, "balancer://")
-	name, path, _ := strings.Cut(name, "/")
-	if !s.cluster || !isBalancer || len(s.newView(h, &balancer{key: name}).members) > 0 {
-		return m, false
+// forRegistered returns the parts of a <Proxy> section that apply to the given requests for registered
+// applications, except those for which mod_proxy has a route or an exclusion.
+func (s *section) forRegistered(where []match, routes []rule) []*section {
+	if where == nil {
+		return nil
 	}
-	return match{prefix: "/" + strings.TrimPrefix(path+"*", "*")}, true
+	access := section{from: s.from, proxy: s.proxy, where: where, access: s.access}
+	rest := *s
+	rest.access, rest.where = nil, where
+	for _, r := range routes {
+		routed := without([]match{r.match}, r.except)
+		rest.where = without(rest.where, routed)
+		for _, m := range routed {
+			access.overrides = append(access.overrides, matchRegion{match: m, excluded: true})
+		}
+	}
+	if rest.where == nil {
+		return nil
+	}
+	return []*section{&access, &rest}
 }
 
 // routingRules returns the rules that decide whether mod_proxy forwards a request, in httpd's order of

@@ -106,6 +106,7 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 		c.rejectTestsOfChangedHeaders(in, sections)
 		c.rejectSatisfyAnyBypass(in, sections)
 	}
+	c.reportRegistered(s, h, actions)
 	c.rejectMixedTLS(p, h)
 	c.rejectUninheritedEncodedSlashes(s, h)
 	c.rejectDifferentClientAddresses(s, h)
@@ -253,6 +254,9 @@ func (c *converter) rejectInexactIndexes(s *server, h *host, in *section, files 
 		return
 	}
 	c.rejectRoutedIndexes(s, h, files, d.Where(), d.Args...)
+	if s.registeredRules(h) != nil && strings.Contains(strings.Join(d.Args, " "), "/") {
+		c.MarkManual(d.Where(), "a registered application may have supplied this index, but quorate looks only for a file: add a rule with rewrite_path")
+	}
 	if !slices.Equal(d.Args, []string{in.index()}) && !strings.EqualFold(d.Arg(0), "disabled") {
 		c.Warn("%s: a directory has only one index, which must be a static file: %s", d.Where(), in.index())
 	}

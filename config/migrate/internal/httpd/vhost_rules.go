@@ -234,7 +234,7 @@ func (c *converter) writeRules(s *server) {
 			if _, all := common[r.key]; all {
 				continue
 			}
-			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !slices.ContainsFunc(x.rules[i+1:], more) {
+			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !r.testsRegistry() && !slices.ContainsFunc(x.rules[i+1:], more) {
 				continue // omit a final no-op route, because routing by context is the default
 			}
 			// An earlier rule can now shadow r, as an http-only rule does on a port without TLS.
@@ -421,7 +421,7 @@ func (r *rule) matchNode() *yaml.Node {
 			pathRegex = p.regex
 			continue
 		}
-		item := result.Object(p.kind, p.name, "regex", p.regex, "not", map[bool]string{true: "true"}[p.not])
+		item := result.Object(p.kind, p.name, "equals", p.equals, "regex", p.regex, "not", map[bool]string{true: "true"}[p.not])
 		item.Style, when = yaml.FlowStyle, cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
 		when.Content = append(when.Content, item)
 	}

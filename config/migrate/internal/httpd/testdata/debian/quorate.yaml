@@ -24,6 +24,7 @@ traffic:
     write: 300s # apache2.conf:3
   limits:
     requests_per_connection: 100 # apache2.conf:5
+  allowed_directories: [/var/www/html] # the directories that the rules refer to
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
@@ -46,6 +47,16 @@ shared:
     - path_prefix: /server-status
       action: reject
       status: 403
+    # mod_cluster: the registered applications
+    - when:
+        - {field: registered_balancer}
+      action: route
+    # sites-enabled/000-default.conf:3: DocumentRoot /var/www/html
+    - path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
+      action: reject
+    # sites-enabled/000-default.conf:3: DocumentRoot /var/www/html
+    - action: files
+      root: /var/www/html
   use_alias: false # UseAlias defaults to Off in httpd
 log:
   level: warn # apache2.conf:11

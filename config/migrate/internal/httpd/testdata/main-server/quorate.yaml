@@ -37,8 +37,19 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   rules:
+    # mod_cluster: the registered applications
     - scheme: http
+      when:
+        - {field: registered_balancer}
       action: route
+    # httpd.conf:6: DocumentRoot /var/www/html
+    - scheme: http
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
+      action: reject
+    # httpd.conf:6: DocumentRoot /var/www/html
+    - scheme: http
+      action: files
+      root: /var/www/html
     # httpd.conf:6: DocumentRoot /var/www/html
     - scheme: https
       path_prefix: /static
@@ -54,6 +65,18 @@ shared:
       path_prefix: /shop
       action: route
       balancer: shop
+    # mod_cluster: the other applications of the balancer at httpd.conf:13
     - scheme: https
+      when:
+        - {field: registered_balancer, equals: shop}
       action: route
+      balancer: shop
+    # httpd.conf:6: DocumentRoot /var/www/html
+    - scheme: https
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
+      action: reject
+    # httpd.conf:6: DocumentRoot /var/www/html
+    - scheme: https
+      action: files
+      root: /var/www/html
   use_alias: false # UseAlias defaults to Off in httpd

@@ -22,17 +22,13 @@ traffic:
     dot_segments: decode # httpd resolves /../ in paths
   underscores_in_headers: true # httpd forwards headers with underscores in their names
 upstream:
-  http:
-    preserve_host: false # ProxyPreserveHost defaults to Off in httpd
   tls:
     verify: none # SSLProxyVerify defaults to none in httpd
   upgrade:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   rules:
-    # httpd.conf:27: LocationMatch ^/a
-    - path_prefix: "/a*"
-      allow_clients: [none]
+    - action: reject
     # httpd.conf:25: Header set X-Y z
     - when:
         - {header: Host, regex: "^x$"}

@@ -53,14 +53,25 @@ shared:
   no_context_status: 503 # httpd.conf:24
   default_balancer: production # httpd.conf:34
   rules:
+    # mod_cluster: the registered applications
+    - scheme: http
+      when:
+        - {field: registered_balancer}
+      action: route
     # httpd.conf:50: Redirect permanent / https://www.example.com/
     - scheme: http
       action: redirect
       status: 301
       to: https://www.example.com/
       keep_path: true
+    # mod_cluster: the registered applications
     - scheme: https
+      when:
+        - {field: registered_balancer}
       action: route
+    # httpd.conf:53: this virtual host forwarded no other paths
+    - scheme: https
+      action: reject
 admin:
   manager:
     allow_cmd: false # httpd.conf:43

@@ -23,6 +23,7 @@ traffic:
       tls:
         cert_file: /etc/pki/tls/certs/localhost.crt
         key_file: /etc/pki/tls/private/localhost.key
+  allowed_directories: [/var/www/html] # the directories that the rules refer to
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
@@ -36,9 +37,19 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   rules:
+    # mod_cluster: the registered applications
+    - when:
+        - {field: registered_balancer}
+      action: route
     # conf/httpd.conf:38: ScriptAlias /cgi-bin/ /var/www/cgi-bin/
     - path_prefix: /cgi-bin/
       action: reject
+    # conf/httpd.conf:11: DocumentRoot /var/www/html
+    - path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
+      action: reject
+    # conf/httpd.conf:11: DocumentRoot /var/www/html
+    - action: files
+      root: /var/www/html
   use_alias: false # UseAlias defaults to Off in httpd
 log:
   level: warn # conf.d/ssl.conf:9

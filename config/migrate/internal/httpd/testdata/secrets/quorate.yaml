@@ -54,8 +54,8 @@ shared:
     # httpd.conf:17: ProxyPass /two http://admin:(hidden)@10.0.0.2/two
     - path_prefix: /two
       action: reject
-    - action: route
-      balancer: mycluster
+    # httpd.conf:13: this virtual host forwarded no other paths
+    - action: reject
     # httpd.conf:18: RequestHeader set Authorization (hidden)
     # httpd.conf:19: RequestHeader set X-Same (hidden)
     - request_headers:

@@ -98,6 +98,12 @@ shared:
       action: route
       balancer: clustera
       replace_prefix: /new
+    # mod_cluster: the other applications of the balancer at httpd.conf:18
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      when:
+        - {field: registered_balancer, equals: clustera}
+      action: route
+      balancer: clustera
     # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
