@@ -10,10 +10,10 @@ import (
 
 // This file connects package rules with requests, contexts and decisions.
 
-// forRules returns what the rules can see of f and of the applications in t. t can be nil once the rules are matched.
-func (f *Request) forRules(t *Table) *rules.Request {
+// forRules returns what the rules can see of f.
+func (f *Request) forRules() *rules.Request {
 	return &rules.Request{Path: urlpath.Path(f.Path), Host: f.host, PublicHost: f.PublicHost, Method: f.Method, Port: f.Port,
-		Client: f.Client, Headers: f.Headers, Cookies: f.Cookies, HTTPS: f.HTTPS, Certificate: f.Certificate, Registry: (*registry)(t)}
+		Client: f.Client, Headers: f.Headers, Cookies: f.Cookies, HTTPS: f.HTTPS, Certificate: f.Certificate}
 }
 
 // ParseTarget parses a request target into f.Path like Path.Parse, but obeys the rules' encoded_slash and
@@ -23,7 +23,7 @@ func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions
 	if !t.rules.AffectsParsing() {
 		return f.Path.Parse(target, o, scratch)
 	}
-	seen := f.forRules(t)
+	seen := f.forRules()
 	scratch, why := t.rules.ParseTarget(seen, m.inner(), target, o.inner(), scratch)
 	f.Path = Path(seen.Path)
 	return scratch, Reason(why)
@@ -40,7 +40,7 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if len(t.rules.List) == 0 {
 		return
 	}
-	seen := f.forRules(t)
+	seen := f.forRules()
 	t.rules.Match(seen, f.matched)
 	if m.Any() {
 		f.Path = Path(seen.Path)
@@ -112,7 +112,7 @@ func actsBeforeDecide(m *rules.Matched) bool {
 // reports whether the rules now deny the request, and if so fills in d. p is the path as a client
 // would request it; its query is ignored. Table.Match must have found a rule for f.
 func (d *Decision) DeniesPath(f *Request, p Path) bool {
-	f.matched.GuardPath(f.forRules(nil), p.inner())
+	f.matched.GuardPath(f.forRules(), p.inner())
 	*d = Decision{}
 	return d.byRules(f, f.matched)
 }
@@ -124,7 +124,7 @@ func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
 	}
 	v := m.Judge(f.Client, f.HTTPS, f.Certificate)
 	if v.Why == reason.Redirected {
-		v, d.Location = v.Rule.Redirect(f.forRules(nil))
+		v, d.Location = v.Rule.Redirect(f.forRules())
 	}
 	if v.Rule != nil {
 		d.rule, d.Why, d.Status = v.Rule, Reason(v.Why), v.Status

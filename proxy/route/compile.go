@@ -74,6 +74,7 @@ type builder struct {
 
 func (t *Table) newBuilder() builder {
 	next := *t
+	next.rules.Registry = (*registry)(&next)
 	next.byAlias = new(aliasIndex)
 	return builder{Table: &next, cow: new(cowToken)}
 }
@@ -96,6 +97,7 @@ func (b *builder) applySettings() {
 		b.useAlias = aliasAuto
 	}
 	b.rules = rules.Compile(b.settings, b.rules.List)
+	b.rules.Registry = (*registry)(b.Table)
 	for _, x := range b.state.Balancers() {
 		b.updateBalancer(x.Name)
 	}

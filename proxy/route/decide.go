@@ -222,7 +222,7 @@ func (d *Decision) applyRules(t *Table, f *Request, m *rules.Matched, g *pathGro
 		return
 	}
 	if tr != nil {
-		for _, line := range t.rules.Explain(*tr.request.forRules(t), f.Path.inner(), m) {
+		for _, line := range t.rules.Explain(*tr.request.forRules(), f.Path.inner(), m) {
 			tr.add("rule", "%s", line)
 		}
 	}

@@ -40,7 +40,6 @@ func (m *Matched) accessRules(key ruleKey) iter.Seq[*Rule] {
 // GuardPath makes the access keys of the rules that match p apply to the request as well, in
 // every form in which a worker might read p. It returns false if one of these forms is invalid.
 func (m *Matched) GuardPath(f *Request, p *urlpath.Path) bool {
-	f.Registry = m.registry
 	m.addGuards(f, p.Match)
 	if p.Collapsed != "" {
 		m.addGuards(f, p.Collapsed)

@@ -93,7 +93,7 @@ func (r *Rule) testConditions(f *Request, path string) (holds, disputed bool) {
 // test reports whether the condition holds for some and for all values of its subject.
 func (c *condition) test(f *Request, path string) (some, all bool) {
 	if c.testsRegistry() {
-		holds := c.testRegistry(f, path)
+		holds := c.testRegistry(f.registry, f.Host, path)
 		return holds, holds
 	}
 	present, all := false, true

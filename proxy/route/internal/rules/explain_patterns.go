@@ -16,6 +16,7 @@ const maxUnmetSteps = 10
 // addUnmetConditions records the rules that would match the request but for one of their conditions.
 func (tr *trace) addUnmetConditions(s *Set) {
 	f, found := &tr.request, 0
+	f.registry = s.Registry
 	for i := 0; i < len(s.List) && found < maxUnmetSteps; i++ {
 		unconditional := s.List[i]
 		conditions := unconditional.conditions

@@ -107,6 +107,7 @@ func (x *ruleHosts) lookupWildcard(host string, from int) *ruleHost {
 // matchingRules returns the rules that match the request with the given path, in configuration
 // order. It appends them to the list argument, which must be empty.
 func (s *Set) matchingRules(f *Request, path string, list []*Rule) []*Rule {
+	f.registry = s.Registry
 	named := false
 	for h := s.index.lookup(f.Host); h != nil; h = h.outer {
 		if h.hasPort(f.Port) {

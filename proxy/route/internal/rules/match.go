@@ -18,10 +18,9 @@ type Matched struct {
 	effective  []*Rule         // the matching rules that earlier rules do not fully shadow, in configuration order
 	ambiguous  bool            // the path would match different rules without its empty segments
 
-	set        *Set     // the set that matched; nil if no rule applies
-	registry   Registry // of the request that matched
-	guards     []guard  // further rules whose access keys apply; see accessKeys
-	badRewrite *Rule    // the rule whose rewrite_path or rewrite_query has an invalid result, or nil
+	set        *Set    // the set that matched; nil if no rule applies
+	guards     []guard // further rules whose access keys apply; see accessKeys
+	badRewrite *Rule   // the rule whose rewrite_path or rewrite_query has an invalid result, or nil
 
 	other    []*Rule // scratch memory for the rules that match another form of the path
 	path     []byte  // scratch memory for the rewritten path
@@ -40,7 +39,7 @@ func (s *Set) Match(f *Request, m *Matched) {
 	if len(m.effective) == 0 {
 		return
 	}
-	m.set, m.registry = s, f.Registry
+	m.set = s
 	var has keySet
 	for _, r := range m.effective {
 		for left := r.keys &^ has; left != 0; left &= left - 1 {

@@ -20,8 +20,8 @@ type BalancerTest interface {
 func (c *condition) testsRegistry() bool { return c.Field == ruletext.RegisteredBalancer }
 
 // testRegistry reports whether a condition on registered_balancer holds.
-func (c *condition) testRegistry(f *Request, path string) bool {
-	isRegistered := f.Registry != nil && f.Registry.HasApplication(f.Host, path, c)
+func (c *condition) testRegistry(registry Registry, host, path string) bool {
+	isRegistered := registry != nil && registry.HasApplication(host, path, c)
 	return isRegistered != c.Not
 }
 
@@ -36,8 +36,8 @@ func (r *Rule) TestsRequest() bool {
 }
 
 // AcceptsRegistry reports whether the rule's conditions on the registered applications hold.
-func (r *Rule) AcceptsRegistry(f *Request, path string) bool {
-	return !slices.ContainsFunc(r.conditions, func(c condition) bool { return c.testsRegistry() && !c.testRegistry(f, path) })
+func (r *Rule) AcceptsRegistry(registry Registry, host, path string) bool {
+	return !slices.ContainsFunc(r.conditions, func(c condition) bool { return c.testsRegistry() && !c.testRegistry(registry, host, path) })
 }
 
 // RequiresRegistered reports whether the action applies because a registered application has the

@@ -21,6 +21,7 @@ type Set struct {
 	Balancers       ruleBalancers
 	IdentityHeaders rewrite.Headers // removes the headers that only authentication can set
 	ReplacesPaths   bool            // a rule has replace_prefix or rewrite_path
+	Registry        Registry        // the routing table that holds this copy of the set
 
 	index ruleHosts
 }
@@ -49,9 +50,9 @@ type Request struct {
 	Client      netip.Addr
 	Headers     Headers  // nil if the request has none
 	Cookies     []string // values of the Cookie headers
-	Registry    Registry
 	HTTPS       bool
 	Certificate bool // the client presented a valid certificate
 
-	disputed bool // a rule matches only some values of a repeated header, cookie or parameter
+	registry Registry // of the set that is being matched
+	disputed bool     // a rule matches only some values of a repeated header, cookie or parameter
 }
