@@ -168,3 +168,26 @@ func (r recordedRequest) accepts(got string) bool {
 func isServed(response string) bool {
 	return strings.HasPrefix(response, "worker ") || strings.HasPrefix(response, "file ")
 }
+
+// mod_cluster chooses among balancers with the same context by their order of registration, and then checks access.
+func TestGrantOpensOnlyItsBalancer(t *testing.T) {
+	for _, restricted := range []string{"*", "balancer:*", "balancer://internal"} {
+		c := recording{
+			Config: []string{
+				"Listen 127.0.0.1:@WEB@", "Listen 127.0.0.1:@MCMP@",
+				"<VirtualHost *:@MCMP@>", "EnableMCPMReceive", "<Location />", "Require ip 127.0.0.1", "</Location>", "</VirtualHost>",
+				"<Proxy " + restricted + ">", "Require ip 127.0.0.1", "</Proxy>",
+				"<Proxy balancer://public>", "Require all granted", "</Proxy>",
+			},
+			Workers: []recordedWorker{
+				{Name: "intra", Balancer: "internal", Contexts: []string{"/intra", "/shop"}, Aliases: []string{"localhost"}},
+				{Name: "shop", Balancer: "public", Contexts: []string{"/shop"}, Aliases: []string{"localhost"}},
+			},
+			Requests: []recordedRequest{
+				{Host: "www.example", Path: "/shop/", Client: "outside", Answers: map[string]string{"2.0": "worker shop /shop/"}},
+				{Host: "www.example", Path: "/intra/", Client: "outside", Answers: map[string]string{"2.0": "403"}},
+			},
+		}
+		c.replay(t, nil)
+	}
+}

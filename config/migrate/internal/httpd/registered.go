@@ -108,6 +108,30 @@ func (s *server) registeredRules(h *host) (all []rule) {
 	return all
 }
 
+// grantedRoutes returns a route for each <Proxy balancer://NAME> that can override the access of an earlier section,
+// the last one first. If balancers share a context, a client that such a section admits must reach only its balancer.
+func (s *server) grantedRoutes(h *host) (all []rule) {
+	if !s.cluster || !s.hasAllBalancers(h) {
+		return nil
+	}
+	canOverride := false
+	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
+		if in.access == nil {
+			continue
+		}
+		url, isBalancer := strings.CutPrefix(in.proxy, "balancer://")
+		name, path, _ := strings.Cut(url, "/")
+		if canOverride && isBalancer && name != "" && !in.hasUpperCaseName {
+			for _, m := range s.registeredPaths(h, "balancer://"+name+"/"+path) {
+				all = append(all, rule{from: in.from, match: m, key: keyAction, act: &action{kind: "route", balancer: name}})
+			}
+		}
+		canOverride = true
+	}
+	slices.Reverse(all)
+	return all
+}
+
 // unproxiedRules returns the rules for the requests that no ProxyPass matches: the registered applications,
 // the given rules of later modules, and the DocumentRoot.
 func (s *server) unproxiedRules(h *host, later []rule) []rule {
@@ -119,19 +143,22 @@ func (s *server) unproxiedRules(h *host, later []rule) []rule {
 	othersGet404 := len(later) == 0 && !documents.act.forwards() && !hasMembers && s.globals["shared.no_context_status"] == nil
 	switch {
 	case s.cluster && s.hasAllBalancers(h) && othersGet404:
-		return []rule{byContext}
+		return append(s.grantedRoutes(h), byContext)
 	case !s.cluster && s.createBalancers != createNowhere && !hasRoutes && h.documents == nil:
 		return append(slices.Clip(later), byContext) // the input forwards nothing, so quorate's default applies
 	}
 	if h.d != nil && documents.from == "" {
 		documents.from = h.d.Where() + ": this virtual host forwarded no other paths"
 	}
-	return slices.Concat(s.registeredRules(h), later, []rule{documents})
+	return slices.Concat(s.grantedRoutes(h), s.registeredRules(h), later, []rule{documents})
 }
 
 // registeredPaths returns the requests that mod_cluster forwards to a URL with the prefix of a <Proxy> section.
 func (s *server) registeredPaths(h *host, prefix string) (all []match) {
-	url, isBalancer := strings.CutPrefix(cmp.Or(prefix, "balancer://"), "balancer://")
+	if strings.HasPrefix("balancer://", prefix) {
+		prefix = "balancer://"
+	}
+	url, isBalancer := strings.CutPrefix(prefix, "balancer://")
 	if !isBalancer {
 		return nil
 	}

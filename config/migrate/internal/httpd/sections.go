@@ -34,6 +34,7 @@ type section struct {
 	fallback     *source.Directive // FallbackResource or an equivalent RewriteRule
 
 	usesRewrite        bool // a file system section with any directive of mod_rewrite discards the RewriteRules of earlier ones
+	hasUpperCaseName   bool // in the URL of a <Proxy>; mod_cluster forwards to names in lower case, so the section grants them nothing
 	rewriteEngineOn    bool
 	misreadByProxyPass bool // ProxyPass treats the argument as a regular expression if and only if it has wildcards
 }
@@ -129,7 +130,7 @@ func (s *section) forRegistered(where []match, routes []rule) []*section {
 	if where == nil {
 		return nil
 	}
-	access := section{from: s.from, proxy: s.proxy, where: where, access: s.access}
+	access := section{from: s.from, proxy: s.proxy, where: where, access: s.access, loose: s.hasUpperCaseName}
 	rest := *s
 	rest.access, rest.where = nil, where
 	for _, r := range routes {
@@ -261,6 +262,7 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	} else {
 		if d.Is("Proxy") && !strings.HasPrefix(d.Arg(0), "*") {
 			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
+			s.section.hasUpperCaseName = strings.HasPrefix(s.section.proxy, "balancer://") && !strings.HasPrefix(d.Arg(0), s.section.proxy)
 			if scheme, rest, _ := strings.Cut(s.section.proxy, "://"); workerSchemes[scheme] != "" && workerSchemes[scheme] != scheme {
 				// ws:// and h2:// routes are converted to HTTP routes, so the section matches more
 				// requests than it did in httpd.
