@@ -326,6 +326,8 @@ func TestWildFlyReportsWhatItDoesNotModel(t *testing.T) {
 		{"MCMP on the HTTP port, beside HTTPS", []string{`management-socket-binding="mcmp"`, `management-socket-binding="http"`, `<http-listener name="m`, `<https-listener name="m`},
 			"clients keep this port", "traffic.listeners", web},
 		{"MCMP on the only HTTP listener", []string{`<http-listener name="d`, `<https-listener name="d`}, "accepts only MCMP", "traffic.listeners", ""},
+		{"MCMP over TLS", []string{`<http-listener name="m`, `<https-listener name="m`}, result.RestrictionClosed, "mcmp.listeners", "{address: 127.0.0.1:9090}"},
+		{"a disabled MCMP listener", []string{`name="management" socket`, `name="management" enabled="false" socket`}, result.RestrictionClosed, "mcmp.listeners", "{address: 127.0.0.1:9090}"},
 		{"forwarded addresses", []string{`"http"/>`, `"http" proxy-address-forwarding="true"/>`, ref, ref + `<filter-ref name="f"/>`,
 			filter, filter + `<expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`},
 			"forwarded addresses", "shared.rules", closed + "\n{allow_clients: [10.0.0.0/8]}"},

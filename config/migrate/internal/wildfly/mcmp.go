@@ -42,9 +42,16 @@ func (w *converter) convertManagementBinding(d *source.Directive) {
 		w.b.Note(d, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+result.DefaultMCMPPort+": update the proxies of each worker")
 	}
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
-	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
-	if slices.ContainsFunc(w.root.find("https-listener"), func(l *element) bool { return l.get("socket-binding") == d.Args[0] }) {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate")
+	hadTLS := slices.ContainsFunc(w.root.find("https-listener"), w.isManagementListener)
+	wasDisabled := slices.ContainsFunc(w.listeners(), func(l *element) bool { return w.isManagementListener(l) && l.get("enabled") == "false" })
+	comment := d.Where()
+	if (hadTLS || wasDisabled) && !isLoopback(b.host) {
+		comment += ": use " + address + " after the manual step"
+		address = net.JoinHostPort("127.0.0.1", strconv.Itoa(b.port))
+	}
+	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), comment)
+	if hadTLS {
+		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionClosed+"workers registered over TLS, but this listener has no TLS yet and listens only on loopback: add its certificate, then set its address")
 		w.reportKeyStore(d, "mcmp.listeners[].tls")
 	}
 	if !w.sharedPort {
