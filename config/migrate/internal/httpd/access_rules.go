@@ -303,7 +303,7 @@ func (k *clientClasses) allowRules(from string, where match, g allowedClients) (
 	if levels[0] == nil || levels[0].IsAll() {
 		clients = []string{map[bool]string{true: "none", false: "all"}[levels[0] == nil]}
 	}
-	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients")}
+	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients"), allowed: levels[0]}
 	if g.uneven {
 		r.problem = "some or all users are now denied, because a rule has one list of allowed users for all networks"
 	}

@@ -363,6 +363,7 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		if a.query, a.rewrite = r.act.query, map[string]string{"route": "false"}[a.kind]; r.problem != "" || !a.forwards() {
 			a = action{kind: "reject"}
 		}
+		r.checksNewPath = a.path == r.act.path
 		r.act, r.via = &a, next.via
 		rewrites[i] = r
 	}

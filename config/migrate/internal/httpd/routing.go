@@ -447,6 +447,7 @@ func (s *server) lateRules(h *host) []rule {
 func withLateRules(late, list []rule) (all []rule) {
 	responds := func(r rule) bool { return r.act.kind == "redirect" || r.act.status != "" }
 	for _, l := range late {
+		l.guarded = true
 		end := 0
 		for i, r := range list {
 			if responds(r) && r.overlaps(l.match) {
@@ -543,6 +544,9 @@ func admitRewrittenPaths(all []rule) []rule {
 	last := len(all) - 1
 	if all[last].act.kind != "reject" {
 		return all
+	}
+	if last > 0 && all[last-1].from == all[last].from && all[last-1].clients != nil {
+		last-- // applyAccessToNotFound has split the final rule
 	}
 	for _, r := range slices.Clone(all) {
 		if r.act.path != "" && !slices.ContainsFunc(all[:last], func(o rule) bool { m := r.act.rewrittenPaths(); return o.act.forwards() && o.covers(&m) }) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
@@ -18,6 +19,10 @@ type rule struct {
 	values  []ruleValue // set for all other keys
 	except  []match     // requests that the rule does not apply to
 	problem string      // if not empty, the source directive is reported as a manual step with this note
+
+	allowed       ipset.Set // the networks of an allow_clients rule that restricts access
+	guarded       bool      // httpd reaches this action only if its access control allows the request
+	checksNewPath bool      // httpd also applies access control to the result of rewrite_path
 }
 
 // ruleValue is one YAML value of a rule.

@@ -98,8 +98,10 @@ func (s *server) mergeOrderWith(h *host, proxies []*section) []*section {
 func (s *server) resolveProxySections(h *host) (all []*section) {
 	routes := h.withViews(s.routingRules(h))
 	onlyProxies := s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil
+	locations := inherited(s, h, func(o *host) []*section { return o.locations })
+	hasRedirects := slices.ContainsFunc(locations, func(in *section) bool { return in.redirects != nil })
 	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
-		if in.proxy == "" && in.response == nil && onlyProxies {
+		if in.proxy == "" && in.response == nil && onlyProxies && !hasRedirects {
 			all = append(all, in) // all requests that are served are proxied
 			continue
 		}
@@ -178,7 +180,8 @@ func (s *server) rulesOf(h *host) []rule {
 	sections := s.withDirectoryIndexes(h, s.allSections(h))
 	actions := admitRewrittenPaths(s.completeFileRules(s.qualifyRedirects(h, s.actionRules(h)), sections))
 	headers := headerRules(append([]*section{{where: []match{everything}, request: h.preservedHost}}, sections...))
-	all := slices.Concat(actions, accessRules(sections), headers, h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
+	access := accessRules(sections)
+	all := slices.Concat(applyAccessToRedirects(actions, access), access, headers, h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, r.match = range intersectAll([]match{r.match}, in.where) {
@@ -187,6 +190,7 @@ func (s *server) rulesOf(h *host) []rule {
 		}
 	}
 	h.rules = pruneRules(all)
+	reportDeniedRewrites(h.rules)
 	keepPaths(h.rules)
 	return h.rules
 }
