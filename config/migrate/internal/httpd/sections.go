@@ -347,6 +347,9 @@ func partitionDirectives(body []*source.Directive, is func(*source.Directive) bo
 // proxyURL returns the URL prefix that a <Proxy URL*> section matches, with the scheme and host in
 // lower case.
 func proxyURL(text string) string {
+	if start := strings.TrimSuffix(text, "*"); start != "" && strings.HasPrefix("balancer://", start) {
+		return "balancer://"
+	}
 	scheme, rest, _ := strings.Cut(strings.TrimSuffix(text, "*"), "://")
 	host, _, _ := strings.Cut(rest, "/")
 	return strings.ToLower(scheme+"://"+host) + rest[len(host):]
