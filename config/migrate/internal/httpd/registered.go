@@ -214,7 +214,7 @@ func (c *converter) reportRegistered(s *server, h *host, actions []rule) {
 			c.MarkManual(useAlias.Where(), closedNote("with UseCanonicalName, httpd compared the aliases with the server's name instead of the requested host: "+
 				"set UseCanonicalName Off or UseAlias Off, and convert again"))
 		}
-		if r.testsRegistry() && r.act.balancer != "" {
+		if r.testsRegistry() && r.act.balancer != "" && !s.hasAllBalancers(h) {
 			c.Warn("as in mod_cluster, a host that names balancer %s serves all its applications, not only the paths of a ProxyPass: "+
 				"to prevent that, remove the route with registered_balancer", r.act.balancer)
 		}
