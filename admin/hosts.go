@@ -11,6 +11,8 @@ import (
 type Hosts struct {
 	Hosts      []Host `json:"hosts"`      // the declared and the remembered host names
 	Replicated bool   `json:"replicated"` // false until the upgrade is finalized; each replica then has its own list
+
+	Sites map[string][]HostSite `json:"sites,omitempty"` // by host name, the items of `shared.sites` that have it
 }
 
 // Host is a declared or remembered host name, whose requests never reach another site.
@@ -18,8 +20,6 @@ type Host struct {
 	Name       string `json:"name"`           // the host name
 	Registered bool   `json:"registered"`     // a worker has the name as an alias, or belongs to the balancer of one of its sites
 	Kept       bool   `json:"kept,omitempty"` // no worker registers it, but its former workers [still serve it](sites.md#how-host-names-are-matched)
-
-	Sites []HostSite `json:"sites,omitempty"` // the items of `shared.sites` that have the name
 }
 
 // HostSite is a declared site of a host name.

@@ -48,10 +48,10 @@ func printHosts(w io.Writer, list *admin.Hosts) {
 	}
 	t := &textfmt.Table{Head: []string{"HOST", "STATE"}}
 	for _, h := range list.Hosts {
-		for _, site := range h.Sites {
+		for _, site := range list.Sites[h.Name] {
 			t.Add(h.Name, fmt.Sprintf("declared: %s goes to the balancer %s (%s)", site.Path, site.Balancer, textfmt.Plural(site.Workers, "worker", "workers")))
 		}
-		if len(h.Sites) > 0 {
+		if len(list.Sites[h.Name]) > 0 {
 			continue
 		}
 		state := "no worker"

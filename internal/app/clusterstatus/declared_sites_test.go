@@ -74,7 +74,8 @@ func TestListsShowTheDeclaredSite(t *testing.T) {
 		"true [{/billing [www.a.example a.example] shared.sites gives these requests to the balancer billing}]")
 	sites := []admin.HostSite{{Path: "/billing", Balancer: "billing", Workers: 1}}
 	wantEqual(t, "hosts", stateview.HostsOf(in.Table).Hosts,
-		[]admin.Host{{Name: "a.example", Registered: true, Sites: sites}, {Name: "www.a.example", Registered: true, Sites: sites}})
+		[]admin.Host{{Name: "a.example", Registered: true}, {Name: "www.a.example", Registered: true}})
+	wantEqual(t, "sites", stateview.HostsOf(in.Table).Sites, map[string][]admin.HostSite{"a.example": sites, "www.a.example": sites})
 }
 
 func TestRuleOfASiteIsBypassedOnlyThroughItsBalancer(t *testing.T) {

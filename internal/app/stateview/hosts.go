@@ -14,9 +14,10 @@ func HostsOf(table *route.Table) admin.Hosts {
 	s := table.State()
 	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: s.RemembersHosts()}
 	declared, kept := DeclaredHostsOf(s), KeptHostsOf(s)
+	out.Sites = declared
 	for name, sites := range declared {
 		hasWorker := slices.ContainsFunc(sites, func(site admin.HostSite) bool { return site.Workers > 0 })
-		out.Hosts = append(out.Hosts, admin.Host{Name: name, Registered: hasWorker, Sites: sites})
+		out.Hosts = append(out.Hosts, admin.Host{Name: name, Registered: hasWorker})
 	}
 	for _, h := range table.RememberedHosts() {
 		if declared[h.Name] == nil {
