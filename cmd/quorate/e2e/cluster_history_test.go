@@ -99,7 +99,7 @@ func TestCommandsSayWhereTheHistoryStarts(t *testing.T) {
 		c.Must(os.RemoveAll(filepath.Join(r.Dir, "archive")))
 	}
 	c.StartAll()
-	for _, command := range []string{"events --since 7d", "config history", fmt.Sprint("config revert --yes --to ", first)} {
+	for _, command := range []string{"events --since 7d", "config history --limit 1000", fmt.Sprint("config revert --yes --to ", first)} {
 		awaitOutputAt(c, 0, "history starts at ", strings.Fields(command)...)
 	}
 }
