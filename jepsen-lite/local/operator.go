@@ -152,8 +152,9 @@ type order struct {
 
 var reloadOrder = order{"reload", admin.ReloadConfiguration.Request(endpoint.None{})}
 
+// settingsOrder forces the change, because a variant can move a host name from one declared site to another.
 func settingsOrder(s *feature.Settings) order {
-	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML())})}
+	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML()), Force: true})}
 }
 
 var intentEndpoints = map[string]endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]{
