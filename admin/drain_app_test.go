@@ -34,7 +34,7 @@ func TestHoldApplicationOnAllWorkers(t *testing.T) {
 		{"/api/v1/contexts/stop", `{"context":"/shop"}`, 404, ""},
 		{"/api/v1/workers/app-1/hold", `{"context":"/shop","page":"x"}`, 400, "page"},
 	} {
-		if code, got := change(c.path, c.body); code != c.code || code != 200 && got["field"] != c.field {
+		if code, got := change(c.path, c.body); code != c.code || (code != 200 && got["field"] != c.field) {
 			t.Errorf("%s %.60s: %d %v", c.path, c.body, code, got)
 		}
 	}

@@ -96,7 +96,7 @@ func TestWorkerChangesProposeCommands(t *testing.T) {
 	} {
 		before := len(f.commands())
 		code, got := sendChange(t, c.method, url+c.path, c.body, "X-Quorate-Request", "1", userHeader, "ops")
-		if code != c.code || c.detail != "" && got["detail"] != c.detail || c.code != 200 && got["field"] != c.field {
+		if code != c.code || (c.detail != "" && got["detail"] != c.detail) || (c.code != 200 && got["field"] != c.field) {
 			t.Errorf("%s %s %s: %d %v", c.method, c.path, c.body, code, got)
 		}
 		made := f.commands()[before:]

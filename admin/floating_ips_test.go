@@ -36,7 +36,7 @@ func TestPlanMove(t *testing.T) {
 		if err != nil {
 			got, unknown = err.Detail, err.Unknown
 		}
-		if got != x.want || unknown != x.unknown || err == nil && strings.ToLower(move.Address) != move.Address {
+		if got != x.want || unknown != x.unknown || (err == nil && strings.ToLower(move.Address) != move.Address) {
 			t.Errorf("%s to %q: %+v, %+v, want %s", x.address, x.to, move, err, x.want)
 		}
 	}

@@ -161,7 +161,7 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 // rollout would not end.
 func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
 	n, i := st.Node(c.Route), st.EffectiveIntent(c.Route)
-	if n == nil || c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1 {
+	if n == nil || (c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1) {
 		return ""
 	}
 	selected := n.Context(c.Alias, c.Context)

@@ -308,7 +308,7 @@ func TestManagerIgnoresUntrustedCommands(t *testing.T) {
 		{"HEAD", "?nonce=" + no + stop, "Sec-Fetch-Site", "cross-site"},
 	} {
 		a := do(t, c.method, url+c.query, c.header, c.value)
-		if a.code != 200 || c.method == "GET" && a.body != plain {
+		if a.code != 200 || (c.method == "GET" && a.body != plain) {
 			t.Errorf("%s %s %s: %d, not the plain page", c.method, c.query, c.value, a.code)
 		}
 	}

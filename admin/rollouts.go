@@ -132,7 +132,7 @@ func (r *Rollout) Commands() map[string]string {
 	}
 	const goOn, end = "To continue", "To end it"
 	goBack := "To undo it"
-	if r.Step > 0 && len(r.Old.Workers) == 0 || r.Share() > r.Percent {
+	if (r.Step > 0 && len(r.Old.Workers) == 0) || r.Share() > r.Percent {
 		goBack += ", once an old worker is available"
 	}
 	commands := map[string]string{goBack: command("rollback")}

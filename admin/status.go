@@ -181,7 +181,7 @@ func (w *WorkerSums) unavailableFor(p Problem) *Unavailable {
 func (w *WorkerSums) holdOn(u *Unavailable) *Intent {
 	for i, h := range w.Holds {
 		sameSite := h.Alias == "" || h.Alias == cmp.Or(u.Host, appid.DefaultHost) || slices.Contains(u.Hosts, h.Alias)
-		if slices.Contains(u.Workers, h.Route) && (h.Context == "" || h.Context == u.Context && sameSite) {
+		if slices.Contains(u.Workers, h.Route) && (h.Context == "" || (h.Context == u.Context && sameSite)) {
 			return &w.Holds[i]
 		}
 	}

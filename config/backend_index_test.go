@@ -20,7 +20,7 @@ func TestBackendIndexMatchesScan(t *testing.T) {
 		index, all := backendIndex{}, []*Worker(nil)
 		for range 20 {
 			w := &Worker{URL: fmt.Sprint("http://backend", random.IntN(2)), Contexts: names("/app", 1+random.IntN(2)), Hosts: names("site", random.IntN(3))}
-			if got, want := index.findShared(w), slices.ContainsFunc(all, w.Shares); (got != nil) != want || want && !w.Shares(got) {
+			if got, want := index.findShared(w), slices.ContainsFunc(all, w.Shares); (got != nil) != want || (want && !w.Shares(got)) {
 				t.Fatalf("findShared(%v) = %v, but a scan of %v returns %t", w, got, all, want)
 			}
 			index.add(w)

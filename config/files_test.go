@@ -30,7 +30,7 @@ func TestFileSettingsAreValidated(t *testing.T) {
 		"traffic: {compression: {gzip_level: 10}}":                           "must be between 1 and 9",
 	} {
 		writeTestFile(t, "q.yaml", text, 0o644)
-		if _, err := Load(Source{File: "q.yaml"}); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := Load(Source{File: "q.yaml"}); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}

@@ -33,7 +33,7 @@ func (w *lineWriter) writeSection(v reflect.Value, path, indent string, inItem b
 	}
 	for _, f := range fieldsOf(v.Type()) {
 		fv, def, at := v.FieldByIndex(f.index), defaults.(reflect.Value).FieldByIndex(f.index), path
-		if fv.IsZero() && def.IsZero() || reflect.DeepEqual(fv.Interface(), def.Interface()) {
+		if (fv.IsZero() && def.IsZero()) || reflect.DeepEqual(fv.Interface(), def.Interface()) {
 			continue
 		}
 		if !inItem {

@@ -74,7 +74,7 @@ func canMatch(pattern string, onPath bool) bool {
 			}
 			s.atEnd = s.atEnd || syntax.EmptyOp(i.Arg)&syntax.EmptyEndText != 0
 		case syntax.InstRune, syntax.InstRune1, syntax.InstRuneAny, syntax.InstRuneAnyNotNL:
-			if s.atEnd || needsSlash && !i.MatchRune('/') {
+			if s.atEnd || (needsSlash && !i.MatchRune('/')) {
 				return false
 			}
 			s.atStart = false

@@ -39,7 +39,7 @@ func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 
 // restrictsAccess reports whether the rule denies access to some or all clients.
 func (r *Rule) restrictsAccess() bool {
-	return r.Action == "reject" || r.ClientCertificate == "required" || r.requiresLogin() || len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
+	return r.Action == "reject" || r.ClientCertificate == "required" || r.requiresLogin() || (len(r.AllowClients) > 0 && r.AllowClients[0] != "all")
 }
 
 // warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the
@@ -87,10 +87,10 @@ func (l *loader) warnOfRedirectLoops() {
 		}
 		for hop := range longest {
 			by := acting.covering(newScope(&at, 0))
-			if len(by) == 0 || by[0].Action != "redirect" || by[0].expandsTarget() || hop == 0 && by[0].index != i {
+			if len(by) == 0 || by[0].Action != "redirect" || by[0].expandsTarget() || (hop == 0 && by[0].index != i) {
 				break
 			}
-			if away && len(by[0].hosts) == 0 || at.Scheme == "https" && !secure {
+			if (away && len(by[0].hosts) == 0) || (at.Scheme == "https" && !secure) {
 				break // the redirect's target URL may belong to another server, so a loop is not certain
 			}
 			if hop > 0 && by[0].index == i {
@@ -119,7 +119,7 @@ func (l *loader) noteUncheckedPatterns() {
 		if !r.hasPatterns() && !slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern) {
 			continue
 		}
-		if r.respondsLocally() && i < len(rules)-1 || slices.ContainsFunc(r.keysSet(), func(k ruleKey) bool { return lastWithKey[k.key] > i }) {
+		if (r.respondsLocally() && i < len(rules)-1) || slices.ContainsFunc(r.keysSet(), func(k ruleKey) bool { return lastWithKey[k.key] > i }) {
 			shadowing = append(shadowing, name)
 		}
 		if r.Action == "redirect" && (r.expandsTarget() || len(r.When) > 0) {

@@ -78,7 +78,7 @@ func (x *routeActions) add(s *scope) {
 // anyBefore reports whether an earlier rule with the action "route" might match a request that s
 // matches. Earlier means that the rule's position is less than index.
 func (x *routeActions) anyBefore(index int, s *scope) bool {
-	return x.more > 0 && x.more < index || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.mayOverlap(s) })
+	return (x.more > 0 && x.more < index) || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.mayOverlap(s) })
 }
 
 // A scopeIndex finds rules by host and path.
@@ -228,8 +228,8 @@ func mayShareHost(a, b string) bool {
 // coversHost reports whether the item a of `hosts` is certain to match every name that b matches.
 func coversHost(a, b string) bool {
 	if ruletext.IsHostPattern(a) {
-		return a == b || !strings.ContainsAny(b, "*?") && ruletext.MatchHost(a, b)
+		return a == b || (!strings.ContainsAny(b, "*?") && ruletext.MatchHost(a, b))
 	}
 	domain, wild := strings.CutPrefix(a, "*")
-	return a == b || wild && domain != "" && strings.HasSuffix(b, domain) && len(b) > len(domain)
+	return a == b || (wild && domain != "" && strings.HasSuffix(b, domain) && len(b) > len(domain))
 }

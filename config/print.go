@@ -147,7 +147,7 @@ type printer struct {
 func (p *printer) writeSection(v reflect.Value, path, indent string) {
 	for _, f := range fieldsOf(v.Type()) {
 		fv, at := v.FieldByIndex(f.index), joinPath(path, f.name)
-		if f.tag.Get("into") != "" || p.brief && !p.positions.contains(at) {
+		if f.tag.Get("into") != "" || (p.brief && !p.positions.contains(at)) {
 			continue
 		}
 		switch {

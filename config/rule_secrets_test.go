@@ -36,7 +36,7 @@ func TestAsteriskInQueryPatternIsAMaskOnlyInASecret(t *testing.T) {
 		`^api_key=hush&fl=\*:\*`: false,
 	} {
 		_, err := LoadSent("body", []byte(rulesText("when: [{field: query, regex: '"+pattern+"'}], action: reject")))
-		if (err != nil) != isMask || isMask && !strings.Contains(err.Error(), maskedSecret) {
+		if (err != nil) != isMask || (isMask && !strings.Contains(err.Error(), maskedSecret)) {
 			t.Errorf("%s: got %v", pattern, err)
 		}
 	}

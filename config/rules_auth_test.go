@@ -46,7 +46,7 @@ func TestAuthAndRateLimitValidation(t *testing.T) {
 		"rate_limit: {requests: 1, header: 'A B'}":        "must be a header name",
 	} {
 		_, err := LoadShared("q.yaml", []byte("shared: {rules: [{"+rule+"}]}"))
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: error %v, want %q", rule, err, want)
 		}
 	}

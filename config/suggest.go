@@ -60,7 +60,7 @@ func suggestKeys(path string, section reflect.Type, name string) []string {
 			consider(k.path, costWords+below)
 		}
 	}
-	if len(found) > 2 || best == costElsewhere && len(found) > 1 {
+	if len(found) > 2 || (best == costElsewhere && len(found) > 1) {
 		return nil
 	}
 	return found
@@ -185,8 +185,8 @@ func editDistance(a, b string) int {
 	if len(a) > 64 {
 		return len(a)
 	}
-	longer := strings.HasPrefix(b, a) || strings.HasPrefix(a, b) && len(b) >= 4
-	if a != b && (longer && len(a) >= 4 || strings.HasSuffix(b, "_"+a) || strings.HasSuffix(a, "_"+b)) {
+	longer := strings.HasPrefix(b, a) || (strings.HasPrefix(a, b) && len(b) >= 4)
+	if a != b && ((longer && len(a) >= 4) || strings.HasSuffix(b, "_"+a) || strings.HasSuffix(a, "_"+b)) {
 		return 1
 	}
 	var before []int

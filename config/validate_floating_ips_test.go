@@ -25,7 +25,7 @@ func TestFloatingIPValidation(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "quorate.yaml")
 		writeTestFile(t, file, text, 0o600)
 		_, err := Load(Source{File: file})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: error %v, want %q", text, err, want)
 		}
 	}

@@ -28,7 +28,7 @@ func (l *loader) checkHealthHeaders(path, hostKey string, headers map[string]str
 			l.addError(at, "has its own setting", "set "+hostKey)
 		case seen[lower]:
 			l.addError(at, "is set twice (header names are case-insensitive)", "")
-		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
+		case strings.ContainsFunc(value, func(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }):
 			l.addError(at, "must not contain control characters", "")
 		}
 		if found := ruleVariable.FindString(value); found != "" {

@@ -40,7 +40,7 @@ func TestForwardingKeysAreValidated(t *testing.T) {
 		} else {
 			got = strings.Join(cfg.Warnings, "\n")
 		}
-		if !strings.Contains(got, want) || want == "" && got != "" {
+		if !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("%.80s: %q, want %q", rule, got, want)
 		}
 	}

@@ -179,7 +179,7 @@ func (c *Config) Unmet(rules []Rule) []string {
 func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 	asks, known := false, map[int]bool{}
 	for _, x := range c.Traffic.Listeners {
-		asks = asks || x.TLS != nil && x.TLS.ClientAuth != "none"
+		asks = asks || (x.TLS != nil && x.TLS.ClientAuth != "none")
 		_, port, _ := net.SplitHostPort(x.Address)
 		n, _ := strconv.Atoi(port)
 		known[x.RulesPort.Or(n)] = true

@@ -50,11 +50,11 @@ func checkText(rule, s string) string {
 	case "name":
 		ok, must = nameForm.MatchString(s), "must be 1 to 64 letters, digits, dots, hyphens or underscores"
 	case "address", "address_or_none":
-		ok, must = isAddress(s, true) || s == "" && rule == "address_or_none", "must be HOST:PORT or :PORT"
+		ok, must = isAddress(s, true) || (s == "" && rule == "address_or_none"), "must be HOST:PORT or :PORT"
 	case "remote":
 		ok, must = isAddress(withGossipPort(s), false), "must be the HOST or HOST:PORT of another replica"
 	case "host":
-		ok, must = s == "" || isHost(s) && !hostport.IsWildcard(s), "must be a reachable host name or IP address, without a port"
+		ok, must = s == "" || (isHost(s) && !hostport.IsWildcard(s)), "must be a reachable host name or IP address, without a port"
 	case "server_name":
 		ok, must = isHost(s), "must be auto or a host name"
 	case "group":
@@ -86,7 +86,7 @@ func checkText(rule, s string) string {
 	case "connector":
 		ok, must = isConnector(s), "must be http://HOST:PORT or https://HOST:PORT"
 	case "session_name":
-		ok, must = s == "" || len(s) <= 29 && tokenForm.MatchString(s), "must be auto or a name of at most 29 characters"
+		ok, must = s == "" || (len(s) <= 29 && tokenForm.MatchString(s)), "must be auto or a name of at most 29 characters"
 	case "delimiter":
 		ok, must = len(s) == 1 && s > " " && s < "\x7f" && !strings.ContainsAny(s, `;,="`), "must be one character other than ; , = \""
 	case "balancer":
@@ -199,13 +199,13 @@ func encodeURL(s string) string {
 // isTarget reports whether s is a valid target of a redirect.
 func isTarget(s string) bool {
 	path, fragment, _ := strings.Cut(s, "#")
-	return isPath(strings.Replace(path, "?", "", 1)) && isVisibleASCII(fragment) || isURL(s)
+	return (isPath(strings.Replace(path, "?", "", 1)) && isVisibleASCII(fragment)) || isURL(s)
 }
 
 // isConnector reports whether s is a valid URL for a worker's HTTP connector.
 func isConnector(s string) bool {
 	u, err := url.Parse(s)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || (u.Path != "" && u.Path != "/") || u.RawQuery != "" || u.Fragment != "" {
 		return false
 	}
 	port, err := strconv.ParseUint(u.Port(), 10, 16)
@@ -343,7 +343,7 @@ func checkPathCanMatch(s string) string {
 // with "*"; anywhere else it would be matched literally.
 func checkWildcard(rule, s string) string {
 	begin, rest, found := strings.Cut(s, "*")
-	if !found || rule == "path_prefix" && rest == "" {
+	if !found || (rule == "path_prefix" && rest == "") {
 		return ""
 	}
 	segments := cmp.Or(strings.TrimRight(begin, "/"), "/")
@@ -375,7 +375,7 @@ func isURL(s string) bool {
 // excluded because tunnelling them would bypass request validation.
 func isUpgrade(s string) bool {
 	name, _, _ := strings.Cut(strings.ToLower(s), "/")
-	return s == "*" || tokenForm.MatchString(strings.Replace(s, "/", "", 1)) && name != "h2c" && name != "http" && name != "tls"
+	return s == "*" || (tokenForm.MatchString(strings.Replace(s, "/", "", 1)) && name != "h2c" && name != "http" && name != "tls")
 }
 
 func isBalancer(s string) bool { return balancerForm.MatchString(s) && s == strings.ToLower(s) }

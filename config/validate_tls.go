@@ -117,7 +117,7 @@ func (l *loader) rejectKeyPairOptions(path string, o KeyPairOptions) {
 func (l *loader) checkTrafficTLS(path string, x TrafficListener) {
 	t := x.TLS
 	var leaves []*x509.Certificate
-	if t.CertFile != "" || t.KeyFile != "" || len(t.Certificates) == 0 && !t.ACME {
+	if t.CertFile != "" || t.KeyFile != "" || (len(t.Certificates) == 0 && !t.ACME) {
 		leaves = append(leaves, l.checkPair(path, t.Pair()))
 	} else {
 		l.rejectKeyPairOptions(path, t.KeyPairOptions)

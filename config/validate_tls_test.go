@@ -72,7 +72,7 @@ func TestTLSErrorsAndWarningsNameTheKey(t *testing.T) {
 		if err == nil {
 			got = strings.Join(c.Warnings, "\n")
 		}
-		if !strings.Contains(got, want) || want == "" && got != "" || strings.Contains(got, "hunter2") {
+		if !strings.Contains(got, want) || (want == "" && got != "") || strings.Contains(got, "hunter2") {
 			t.Errorf("%s:\n%s\nwant %s", keys, got, want)
 		}
 	}

@@ -62,7 +62,7 @@ func TestWorkersWithOneAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if warned := len(c.Warnings) == 1 && strings.HasSuffix(c.Warnings[0], ": is also the address of a, so this backend receives the requests of both workers"); warned != warns || !warns && len(c.Warnings) > 0 {
+		if warned := len(c.Warnings) == 1 && strings.HasSuffix(c.Warnings[0], ": is also the address of a, so this backend receives the requests of both workers"); warned != warns || (!warns && len(c.Warnings) > 0) {
 			t.Errorf("%s: %q", second, c.Warnings)
 		}
 	}

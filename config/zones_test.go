@@ -33,7 +33,7 @@ func TestZoneValidation(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "quorate.yaml")
 		writeTestFile(t, file, x.text, 0o600)
 		_, err := Load(Source{File: file})
-		if (err == nil) != (x.want == "") || err != nil && !strings.Contains(err.Error(), x.want) {
+		if (err == nil) != (x.want == "") || (err != nil && !strings.Contains(err.Error(), x.want)) {
 			t.Errorf("%s: error %v, want %q", x.text, err, x.want)
 		}
 	}

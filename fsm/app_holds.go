@@ -91,7 +91,7 @@ func (t applier) applyAppRelease() {
 func (t applier) saveAppHolds(list []AppHold) {
 	t.putApps(list)
 	for _, n := range t.Nodes() {
-		if n.Removed != 0 || n.countVHostsWith(t.c.Context) == 0 && !n.hasLingering("", t.c.Context) {
+		if n.Removed != 0 || (n.countVHostsWith(t.c.Context) == 0 && !n.hasLingering("", t.c.Context)) {
 			continue
 		}
 		next := t.Node(n.Route).clone() // an earlier node's claim of a host name can have changed this one

@@ -191,7 +191,7 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 			} else if list[i].Balancer != "" || needsBalancer {
 				continue
 			}
-			if rank > bestRank || rank == bestRank && i < best {
+			if rank > bestRank || (rank == bestRank && i < best) {
 				best, bestRank = i, rank
 			}
 		}
@@ -227,7 +227,7 @@ func (a *Application) Matches(aliases []string, balancer string) bool {
 	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
 		alias = Lower(alias)
 		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
-			return host == alias || strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:])
+			return host == alias || (strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:]))
 		})
 	})
 }

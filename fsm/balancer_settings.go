@@ -102,7 +102,7 @@ func (s *State) majorityOf(f balancerField, current *Balancer) *Balancer {
 		if best.workers > 0 && next.rank > best.rank {
 			break
 		}
-		if next.workers > best.workers || next.workers == best.workers && f.format(next.example) == f.format(current) {
+		if next.workers > best.workers || (next.workers == best.workers && f.format(next.example) == f.format(current)) {
 			best = next
 		}
 	}

@@ -87,7 +87,7 @@ func (t fieldTable[R]) fields() iter.Seq[*fieldSpec[R]] {
 // yieldFields reports whether the iteration continues. Nested iterators would allocate for every record.
 func (t fieldTable[R]) yieldFields(yield func(*fieldSpec[R]) bool) bool {
 	for i := range t {
-		if t[i].group == nil && !yield(&t[i]) || !t[i].group.yieldFields(yield) {
+		if (t[i].group == nil && !yield(&t[i])) || !t[i].group.yieldFields(yield) {
 			return false
 		}
 	}
@@ -198,7 +198,7 @@ func (t fieldTable[R]) withPseudonyms(r *R, n Names) R {
 func (t fieldTable[R]) same(a, b *R) bool {
 	for i := range t {
 		l := &t[i]
-		if l.group == nil && !l.same(a, b) || l.group != nil && !l.group.same(a, b) {
+		if (l.group == nil && !l.same(a, b)) || (l.group != nil && !l.group.same(a, b)) {
 			return false
 		}
 	}

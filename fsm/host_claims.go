@@ -168,7 +168,7 @@ func restrictsOtherHosts(rules []Rule, name string) bool {
 		if (setsAccess || r.Action == "reject") && (len(r.Hosts) > 0 || isExempt) && !shareAlias(r.Hosts, []string{name}) {
 			return true
 		}
-		isExempt = isExempt || len(r.Hosts) > 0 && (setsAccess || r.Action == "route" || r.Action == "files")
+		isExempt = isExempt || (len(r.Hosts) > 0 && (setsAccess || r.Action == "route" || r.Action == "files"))
 	}
 	return false
 }

@@ -43,7 +43,7 @@ func (t applier) checkKeep(n *Node) string {
 		isSameSite := t.siteMatcher(n, v.Aliases)
 		for _, c := range v.Contexts {
 			// Taking a context that already accepts no new sessions costs nothing.
-			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
+			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || (t.c.Context != "" && c.Path != t.c.Context) {
 				continue
 			}
 			name := t.describeApplication(n, v.Aliases, c.Path)

@@ -91,7 +91,7 @@ func (s *State) isListable(name string) bool {
 	return strings.ToValidUTF8(name, "") == name && !strings.ContainsFunc(name, isUnlistable)
 }
 
-func isUnlistable(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == ',' }
+func isUnlistable(r rune) bool { return r < 0x20 || (r >= 0x7f && r < 0xa0) || r == ',' }
 
 // hasControlChars reports whether s has control characters, which would break a line of the
 // history.

@@ -39,7 +39,7 @@ func (t applier) adoptNode(original *Node) {
 	n := original.AsRegistered().clone()
 	owner, isTaken := t.byAddress.get(n.Config.address())
 	isAdditional := t.liveNode() == nil && !isTaken
-	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || isAdditional && t.exceedsMaxWorkers(t.byAddress.size+1) {
+	if t.staticConflict(t.Node(n.Route), &n.Config) != "" || (isAdditional && t.exceedsMaxWorkers(t.byAddress.size+1)) {
 		return
 	}
 	if isTaken && owner != n.Route {

@@ -54,7 +54,7 @@ func TestLocalCopyReplacesWorkersWithinTheLimit(t *testing.T) {
 				got = append(got, string(n.Route)+" at "+n.Config.Host)
 			}
 		}
-		if !slices.Equal(got, c.want) || got != nil && local.Balancer(worker.Config.Balancer) == nil {
+		if !slices.Equal(got, c.want) || (got != nil && local.Balancer(worker.Config.Balancer) == nil) {
 			t.Errorf("%s: got %q, want %q with its balancer\n%s", name, got, c.want, printState(local))
 		}
 		if name == "unchanged" && len(result.Events) > 0 {

@@ -453,7 +453,7 @@ func TestRestoredDrainOfALoserStaysTheOperators(t *testing.T) {
 		drain := onShop(OpDrain, "blue1")
 		drain.markRestoring()
 		s := mustAccept(t, release(t, deployment(t, schema, "blue1"), "green1"), drain)
-		if got := s.Intent("blue1").Contexts[0].Hold; got.By != "ops" || schema == derivedSchema && got.Since != s.Time() {
+		if got := s.Intent("blue1").Contexts[0].Hold; got.By != "ops" || (schema == derivedSchema && got.Since != s.Time()) {
 			t.Errorf("got %+v", got)
 		}
 	})

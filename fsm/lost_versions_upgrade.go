@@ -44,7 +44,7 @@ func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
 		if s.separates(d.balancer, s.balancerOf(route)) {
 			return false
 		}
-		return d.includes(h) && (d.since == h.Hold.Since || d.since > h.Hold.Since && !d.isRollback)
+		return d.includes(h) && (d.since == h.Hold.Since || (d.since > h.Hold.Since && !d.isRollback))
 	})
 	if at < 0 || n == nil {
 		return at >= 0

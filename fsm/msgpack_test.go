@@ -50,7 +50,7 @@ func TestReaderRejectsValuesOutsideTheirBounds(t *testing.T) {
 		{"\xc4\x01a", func(r *reader) { r.bytes(make([]byte, 2)) }, false},
 	} {
 		err := decodeExactly([]byte(c.encoded), c.read)
-		if c.valid && err != nil || !c.valid && !errors.Is(err, errNotCanonical) {
+		if (c.valid && err != nil) || (!c.valid && !errors.Is(err, errNotCanonical)) {
 			t.Errorf("%x: got %v", c.encoded, err)
 		}
 	}

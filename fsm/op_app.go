@@ -284,7 +284,7 @@ func (t applier) deploy(n *Node, status Status, reset bool) (failed failures) {
 	if at := n.findVHost(aliases); at >= 0 {
 		v := &n.VHosts[at]
 		short := slices.ContainsFunc(over, func(m Missing) bool { return m.Alias != "" })
-		v.Partial = short || v.Partial && len(t.c.Aliases) < len(v.Aliases)
+		v.Partial = short || (v.Partial && len(t.c.Aliases) < len(v.Aliases))
 	}
 	t.updateMissing(n, t.c.Aliases, over)
 	t.keepFormerHosts(n)

@@ -214,7 +214,7 @@ func (t applier) evictNode(r JVMRoute) {
 func (t applier) updateBalancer(cfg NodeConfig) bool {
 	b := cfg.requestedBalancer()
 	if old := t.Balancer(b.Name); old != nil {
-		if t.Schema() >= majoritySchema || cfg.Fixed || cfg.KeepsBalancer && t.c.Origin == FromWorker {
+		if t.Schema() >= majoritySchema || cfg.Fixed || (cfg.KeepsBalancer && t.c.Origin == FromWorker) {
 			return false
 		}
 		b.Number = old.Number

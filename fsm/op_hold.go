@@ -143,7 +143,7 @@ func (t applier) ownerOfHold() holdOwner {
 // derivedHold returns the hold that the domain of n imposes on the one context that the command selects, if any.
 func (t applier) derivedHold(n *Node) Hold {
 	lost := t.lostDomainsOn(n, t.c.Alias, t.c.Context)
-	if lost == nil || t.isRestoring() || t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1 {
+	if lost == nil || t.isRestoring() || (t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1) {
 		return Hold{}
 	}
 	return lost[0].hold(lost[0].since)
@@ -184,7 +184,7 @@ func (t applier) applyRelease() {
 			}
 		}
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-			return h.Path == t.c.Context && (all && h.Alias == "" || shareAlias(names, []string{h.Alias}))
+			return h.Path == t.c.Context && ((all && h.Alias == "") || shareAlias(names, []string{h.Alias}))
 		})
 	}
 	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) && lost == nil {

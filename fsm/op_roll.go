@@ -273,7 +273,7 @@ func judgementNote(isSkipped bool) string {
 // skipsJudgement reports whether c turns off the judgement of a deployment.
 func (c *Command) skipsJudgement() bool {
 	change := rollChangePayload.get(c)
-	return change != nil && change.roll.SkipsJudgement || c.Rollout != nil && c.Rollout.SkipsJudgement
+	return (change != nil && change.roll.SkipsJudgement) || (c.Rollout != nil && c.Rollout.SkipsJudgement)
 }
 
 // hasRollBalancer reports whether c names the balancer of a rolling deployment.

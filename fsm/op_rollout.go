@@ -176,7 +176,7 @@ func (t applier) makeRoomFor(r *Rollout, previous []*Rollout) {
 
 func (t applier) promote(r Rollout) string {
 	switch {
-	case !r.IsAnalyzed() || r.State == RolloutPaused && t.c.Origin != FromOperator || r.Step != t.c.Rollout.Step:
+	case !r.IsAnalyzed() || (r.State == RolloutPaused && t.c.Origin != FromOperator) || r.Step != t.c.Rollout.Step:
 		return "the rollout is now " + r.String()
 	case !t.isAvailable(&r, NewVersion):
 		return "no worker of " + r.Target() + " is available"

@@ -214,8 +214,8 @@ func (m Missing) sameName(o Missing) bool {
 // and that satisfies the gone predicate. It returns the deleted context paths.
 func (n *Node) removeMissing(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
 	n.Missing = slices.DeleteFunc(n.Missing, func(m Missing) bool {
-		named := m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return displayName(a) == m.Alias }) ||
-			m.Context != "" && slices.ContainsFunc(contexts, func(p Path) bool { return displayName(string(p)) == string(m.Context) })
+		named := (m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return displayName(a) == m.Alias })) ||
+			(m.Context != "" && slices.ContainsFunc(contexts, func(p Path) bool { return displayName(string(p)) == string(m.Context) }))
 		if !named || !gone(m) {
 			return false
 		}
@@ -256,7 +256,7 @@ func (t applier) clearMissingThatFit(n *Node) bool {
 	}
 	r := t.remainingCapacity(n)
 	fits := func(m Missing) bool {
-		return m.Limit == OverContexts && r.contexts > 0 || m.Limit == OverAliases && r.aliases > 0
+		return (m.Limit == OverContexts && r.contexts > 0) || (m.Limit == OverAliases && r.aliases > 0)
 	}
 	if !slices.ContainsFunc(n.Missing, fits) {
 		return false

@@ -223,7 +223,7 @@ func TestCommandsAreIdempotent(t *testing.T) {
 				two, second := mustApply(t, one, Entry{Schema: 1, Time: e.Time, Commands: []Command{c}})
 				resync := c.Op == OpStatus && first[0].Code == Mem && first[0].Changed
 				named := c.Op == OpConfig && c.Config.Named() // not idempotent: every CONFIG with a host name updates Node.Since
-				if c.ID != (CommandID{}) || !resync && !named {
+				if c.ID != (CommandID{}) || (!resync && !named) {
 					if second[0].Changed || one.Hash() != two.Hash() {
 						r.Fatalf("%+v\ndid %+v\nthen %+v", c, first[0], second[0])
 					}
@@ -286,7 +286,7 @@ func TestPreviewMatchesApply(t *testing.T) {
 			if result.Changed == (next.Hash() == s.Hash()) {
 				r.Fatalf("Changed is %v, hash %s then %s", result.Changed, s.Hash(), next.Hash())
 			}
-			if would, idle := Idle(s, c); idle == result.Changed || idle && !reflect.DeepEqual(would, result) {
+			if would, idle := Idle(s, c); idle == result.Changed || (idle && !reflect.DeepEqual(would, result)) {
 				r.Fatalf("Idle says %v, %+v; preview %+v", idle, would, result)
 			}
 		}

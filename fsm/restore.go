@@ -199,7 +199,7 @@ func (r *restorePlanner) dropWorkers() {
 			continue
 		}
 		want, _ := r.sessions.get(n.Config.Balancer)
-		if !sameWorker(n, r.backup.registeredNode(n.Route)) || !n.Config.Fixed && !sameSessions(want, r.state.Balancer(n.Config.Balancer)) {
+		if !sameWorker(n, r.backup.registeredNode(n.Route)) || (!n.Config.Fixed && !sameSessions(want, r.state.Balancer(n.Config.Balancer))) {
 			r.skipIf("removal of "+string(n.Route), r.add(Command{Op: OpDrop, Route: n.Route, Reason: "restore"}))
 		}
 	}

@@ -189,7 +189,7 @@ func (r *restorePlanner) holdAbsentContext(hold Command) (rejection string) {
 		Command{Op: OpRemove, Route: hold.Route, Aliases: aliases, Contexts: contexts})
 	after := r.state.Node(hold.Route)
 	sameLimits := slices.Equal(before.Missing, after.Missing) && slices.EqualFunc(before.VHosts, after.VHosts, func(v, w VHost) bool { return v.Partial == w.Partial })
-	if rejection != "" || !sameWorker(before, after) || r.isRunning(hold.Route) && (before.Resync != after.Resync || !sameLimits) {
+	if rejection != "" || !sameWorker(before, after) || (r.isRunning(hold.Route) && (before.Resync != after.Resync || !sameLimits)) {
 		return "the worker does not have this context now: upgrade all replicas, or restore again after the deployment"
 	}
 	return ""

@@ -23,7 +23,7 @@ const (
 
 // IsByRollout reports whether a rollout set h on its losing version.
 func (h Hold) IsByRollout() bool {
-	return h.owner == ownerRollout || h.owner == ownerUnrecorded && h.hasRolloutWording()
+	return h.owner == ownerRollout || (h.owner == ownerUnrecorded && h.hasRolloutWording())
 }
 
 func (h Hold) hasRolloutWording() bool {
@@ -142,7 +142,7 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	n := t.registeredNode(route)
 	deployed := r.ContextOn(n)
 	// A worker without the application can still turn out to serve another site.
-	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || t.Schema() >= sitesSchema && deployed == nil {
+	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || (t.Schema() >= sitesSchema && deployed == nil) {
 		return
 	}
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
@@ -152,7 +152,7 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 			return false
 		}
 		// An earlier rollout can have named the application by another of its aliases.
-		return sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed
+		return sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || (t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed)
 	})
 	if ended != nil {
 		t.saveIntent(i, n)

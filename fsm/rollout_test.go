@@ -204,7 +204,7 @@ func TestRolloutsAmongOtherCommands(t *testing.T) {
 				r.Fatal("the previous state has changed")
 			}
 			if after := s.Rollout("/shop"); before != nil && after != nil && after.ID == before.ID &&
-				(after.Step < before.Step || after.Step > before.Step+1 || before.State == RolloutRolledBack && after.State != RolloutRolledBack) {
+				(after.Step < before.Step || after.Step > before.Step+1 || (before.State == RolloutRolledBack && after.State != RolloutRolledBack)) {
 				r.Fatalf("%s became %s", before, after)
 			}
 		}

@@ -72,7 +72,7 @@ func siteNames(aliases []string, route JVMRoute, address string, listed hostSet)
 	isDefaultVHost := slices.ContainsFunc(names, isDefaultAlias)
 	address = CanonicalHost(address)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return namesNoSite(name) || isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name)
+		return namesNoSite(name) || (isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name))
 	})
 }
 
@@ -86,7 +86,7 @@ func isDefaultAlias(name string) bool { return name == "localhost" || name == "d
 func IsMachineName(name string, route JVMRoute, address string) bool {
 	worker := Lower(string(route))
 	label, _, qualified := strings.Cut(name, ".")
-	return name == address || name == worker || strings.ContainsAny(label, "0123456789") && (!qualified || label == worker)
+	return name == address || name == worker || (strings.ContainsAny(label, "0123456789") && (!qualified || label == worker))
 }
 
 // DistinctAliases returns the aliases by which to compare a worker's virtual host with others. For a site,
@@ -105,7 +105,7 @@ func distinctAliases(aliases []string, route JVMRoute, listed hostSet) []string 
 	isSite := func(alias string) bool {
 		name := CanonicalHost(alias)
 		label, _, qualified := strings.Cut(name, ".")
-		return listed.has(name) || qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
+		return listed.has(name) || (qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost")
 	}
 	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
 	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {

@@ -24,7 +24,7 @@ func (s *State) startRamps(n *Node) {
 	old, copied := s.Node(n.Route), false
 	for i := range n.VHosts {
 		for k, c := range n.VHosts[i].Contexts {
-			if !n.serves(&c) || old != nil && old.Number == n.Number && old.servesAt(n.VHosts[i].ID, c.Path) {
+			if !n.serves(&c) || (old != nil && old.Number == n.Number && old.servesAt(n.VHosts[i].ID, c.Path)) {
 				continue
 			}
 			length := s.Application(c.Path, n.VHosts[i].Aliases, n.Config.Balancer).SlowStart

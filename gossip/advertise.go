@@ -52,7 +52,7 @@ func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ 
 			break
 		}
 	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+	if ip, err := netip.ParseAddr(host); host == "" || (err == nil && ip.IsUnspecified()) {
 		if !local.IsValid() {
 			local, guessed = bestLocalAddr(), true
 		}

@@ -143,7 +143,7 @@ func (s *Server) applyWithoutQuorum(ctx context.Context, x *sender, c fsm.Comman
 	if err == nil && c.Op != fsm.OpConfig {
 		s.doubtUnidentified(x, s.cfg.Local())
 	}
-	if err != nil || !errors.Is(cause, ErrNoLeader) || !x.isWorker && !repeatsStart(s.cfg.State(), c) {
+	if err != nil || !errors.Is(cause, ErrNoLeader) || (!x.isWorker && !repeatsStart(s.cfg.State(), c)) {
 		return reply{}, cause
 	}
 	s.recordSuccess(x, c, s.cfg.Local(), false)
@@ -155,7 +155,7 @@ func (s *Server) applyWithoutQuorum(ctx context.Context, x *sender, c fsm.Comman
 // repeatsStart reports whether c is a CONFIG or ENABLE-APP that leaves its worker as it is in st.
 func repeatsStart(st *fsm.State, c fsm.Command) bool {
 	n := localstate.Live(st, c.Route)
-	if n == nil || c.Op != fsm.OpConfig && c.Op != fsm.OpEnable {
+	if n == nil || (c.Op != fsm.OpConfig && c.Op != fsm.OpEnable) {
 		return false
 	}
 	next, res := fsm.Preview(st, c)

@@ -52,7 +52,7 @@ func TestIdleTimeAndSingleWorkerInfo(t *testing.T) {
 		}
 	}
 	for fields, want := range map[string]int{"": 2, "JVMRoute=w2": 1, "JVMRoute=w3": 0} {
-		if a := r.roundTrip(t, "INFO", "/", fields); strings.Count(a.body, "Node:") != want || want > 0 && !strings.Contains(a.body, "Name: w2") {
+		if a := r.roundTrip(t, "INFO", "/", fields); strings.Count(a.body, "Node:") != want || (want > 0 && !strings.Contains(a.body, "Name: w2")) {
 			t.Errorf("INFO with %q: %s", fields, a)
 		}
 	}
@@ -61,7 +61,7 @@ func TestIdleTimeAndSingleWorkerInfo(t *testing.T) {
 func TestZoneIsStoredUnlessItIsInvalid(t *testing.T) {
 	for zone, isValid := range map[string]bool{"eu-west-1a": true, "a%2Cb": false, strings.Repeat("z", fsm.MaxZoneName+1): false} {
 		m, err := parseConfig([]byte("JVMRoute=w1&Zone=" + zone))
-		if (err == nil) != isValid || isValid && m.Config.Zone != zone {
+		if (err == nil) != isValid || (isValid && m.Config.Zone != zone) {
 			t.Errorf("%s: %+v, %v", zone, m.Config, err)
 		}
 	}

@@ -146,7 +146,7 @@ func play(t *testing.T, file string, rules []*difference) *player {
 // the server's state.
 func (p *player) note(e trace.Event) {
 	fmt.Fprintf(&p.out, "\n# %s\n", e.Text)
-	if strings.Contains(e.Text, "empty tables") && strings.HasPrefix(e.Text, "balancer") || strings.Contains(e.Text, "balancer: quick restart") {
+	if (strings.Contains(e.Text, "empty tables") && strings.HasPrefix(e.Text, "balancer")) || strings.Contains(e.Text, "balancer: quick restart") {
 		s := p.rigs["B1"]
 		s.mu.Lock()
 		s.state = newState(p.t)

@@ -408,7 +408,7 @@ func TestLogConfirmsOnlyTheHoldersUnconfirmedBelief(t *testing.T) {
 		b := senderAfter(t, c.config).belief
 		b.unconfirmed = c.unconfirmed
 		x := registration{isRequested: true, beliefs: map[string]belief{hostA: b}}
-		if x.confirmBeliefs(stateAfter(t, configA).Node("w1")) || x.isRequested == c.want || c.want && x.beliefs[hostA].unconfirmed {
+		if x.confirmBeliefs(stateAfter(t, configA).Node("w1")) || x.isRequested == c.want || (c.want && x.beliefs[hostA].unconfirmed) {
 			t.Errorf("%+v: got %+v", c, x)
 		}
 	}

@@ -52,7 +52,7 @@ func (s *Server) Answer(ctx context.Context, method string, asXML bool) Shown {
 // managerPageHint returns a response body that points a browser to the manager page, or nil. With
 // httpd, that page is on the MCMP port, so operators look for it here.
 func (c *conn) managerPageHint(method string) []byte {
-	if c.server.cfg.Manager == nil || method != "GET" && method != "HEAD" {
+	if c.server.cfg.Manager == nil || (method != "GET" && method != "HEAD") {
 		return nil
 	}
 	host, _, _ := net.SplitHostPort(c.LocalAddr().String())

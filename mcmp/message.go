@@ -152,7 +152,7 @@ func isForbiddenChar(r rune) bool {
 	case '<', '>', '"', '\'', '\\':
 		return true
 	}
-	return r < 0x20 || r >= 0x7f && r < 0xa0
+	return r < 0x20 || (r >= 0x7f && r < 0xa0)
 }
 
 // decodeFormValue decodes "+" and %XX, and leaves a "%" without two hex digits unchanged. A result

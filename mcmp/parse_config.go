@@ -114,7 +114,7 @@ func parseHost(s string) (string, error) {
 	}
 	for i := range len(s) {
 		c := s[i]
-		if letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'; !letter && (c < '0' || c > '9') && strings.IndexByte("-._~", c) < 0 {
+		if letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z'); !letter && (c < '0' || c > '9') && strings.IndexByte("-._~", c) < 0 {
 			return "", badValue("Host")
 		}
 	}

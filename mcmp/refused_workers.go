@@ -94,7 +94,7 @@ func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method st
 	s.logRefusal(ctx, source, worker, method, e.Type, err)
 	_, command := ops[method]
 	ofConfig := method == methodConfig || e.Holder != ""
-	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || e.Type == typeMem && !ofConfig {
+	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || (e.Type == typeMem && !ofConfig) {
 		return
 	}
 	why := cmp.Or(e.reason, e.Mess)

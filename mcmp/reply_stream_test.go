@@ -38,7 +38,7 @@ func TestLargeReplyMatchesContentLength(t *testing.T) {
 				t.Errorf("%s %s: %s, %d bytes, %v", method, accept, a, len(a.body), a.header)
 			}
 			shown := r.server.Show(t.Context(), method, accept == "text/xml")
-			if method == "DUMP" && string(shown.Body) != a.body || shown.Write != nil {
+			if (method == "DUMP" && string(shown.Body) != a.body) || shown.Write != nil {
 				t.Errorf("%s %s: Show has another text", method, accept)
 			}
 		}

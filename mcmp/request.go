@@ -119,7 +119,7 @@ func requestOf(h *http1.Request, b []byte) *request {
 	old := h.Minor == 0
 	req := &request{
 		method:    string(h.Method.Of(b)),
-		close:     h.Close || old && !h.KeepAlive,
+		close:     h.Close || (old && !h.KeepAlive),
 		keepAlive: h.KeepAlive && old,
 		length:    h.Length,
 		proxy:     proxyAddress{listed: string(h.Host.Of(b))},

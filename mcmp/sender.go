@@ -101,7 +101,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 		return nil
 	}
 	if x.isEarlyRemoval(op) {
-		if isAtSource(holder, x.source) || !holder.Config.Fixed && s.isGoneFor(x.source, holder) {
+		if isAtSource(holder, x.source) || (!holder.Config.Fixed && s.isGoneFor(x.source, holder)) {
 			return nil
 		}
 		return duplicateRouteError(holder)
@@ -109,7 +109,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 	switch {
 	case x.node == nil || localstate.SameInstance(x.node, holder):
 		return nil
-	case x.sentConfig || hasHost(x.node, x.source) && !isAtSource(holder, x.source):
+	case x.sentConfig || (hasHost(x.node, x.source) && !isAtSource(holder, x.source)):
 		return duplicateRouteError(holder)
 	case op == fsm.OpStatus: // its CONFIG will show whether the worker has moved or has been replaced
 		return mustRegisterError(x.route)
@@ -183,7 +183,7 @@ func (d *dialog) remember(c fsm.Command, e engine) {
 		d.engines = map[fsm.JVMRoute]engine{}
 	}
 	d.engines[c.Route] = e
-	if c.Op == fsm.OpStatus || c.Op != fsm.OpRemove && !e.sentConfig {
+	if c.Op == fsm.OpStatus || (c.Op != fsm.OpRemove && !e.sentConfig) {
 		d.info = nil
 	}
 }

@@ -37,7 +37,7 @@ func TestConnectionPersistsUntilCloseOrFramingError(t *testing.T) {
 		if a.status == 405 && a.header.Get("Allow") != allowedMethods {
 			t.Errorf("405 with Allow %q", a.header.Get("Allow"))
 		}
-		if a.header.Get("Date") == "" || a.header.Get("Content-Length") != fmt.Sprint(len(a.body)) && m.method != "HEAD" {
+		if a.header.Get("Date") == "" || (a.header.Get("Content-Length") != fmt.Sprint(len(a.body)) && m.method != "HEAD") {
 			t.Errorf("%s: header %v", m.method, a.header)
 		}
 	}

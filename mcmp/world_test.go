@@ -277,7 +277,7 @@ func deliverThrough(proxy proxyAddress, s *Server, c *conn, source, method, targ
 }
 
 func (x *instance) send(l *link, method, target, fields string) (text string) {
-	if !l.isOK && method != "INFO" || !x.reaches(l.to) {
+	if (!l.isOK && method != "INFO") || !x.reaches(l.to) {
 		l.isOK, l.conn = false, nil
 		return ""
 	}

@@ -161,7 +161,7 @@ func TestAJPEarlyResponse(t *testing.T) {
 				conn := dial(t, r.addr)
 				conn.send("POST / HTTP/1.1\r\nHost: localhost\r\n" + framing)
 				a := conn.read("POST")
-				if a.StatusCode != c.status || c.status == 413 && a.text != "big" {
+				if a.StatusCode != c.status || (c.status == 413 && a.text != "big") {
 					t.Errorf("%s %q", a.Status, a.text)
 				}
 				if d := time.Since(began); d > 10*time.Second {

@@ -93,7 +93,7 @@ func (w *ajpWorker) serve(c *ajpConn) {
 			w.pings++
 			ping := w.ping
 			w.mu.Unlock()
-			if ping != nil && !ping(c) || ping == nil && !c.writePackets(ajptest.Pong) {
+			if (ping != nil && !ping(c)) || (ping == nil && !c.writePackets(ajptest.Pong)) {
 				return
 			}
 			continue

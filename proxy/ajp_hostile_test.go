@@ -246,7 +246,7 @@ func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) b
 		return false
 	}
 	text, err := io.ReadAll(resp.Body)
-	if resp.Header.Get("Evil") != "" || strings.Contains(string(text), "stolen") || strings.Contains(string(text), "client-") && !strings.HasPrefix(id, string(text)) {
+	if resp.Header.Get("Evil") != "" || strings.Contains(string(text), "stolen") || (strings.Contains(string(text), "client-") && !strings.HasPrefix(id, string(text))) {
 		t.Errorf("%s: %s %v %q", name, resp.Status, resp.Header, text)
 	}
 	if bad == "" && (resp.StatusCode != 200 || err != nil || string(text) != id) {

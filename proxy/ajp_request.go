@@ -164,7 +164,7 @@ func (k *ajpTransport) addRuleAttributes() {
 // passesUnchanged reports whether f is a forwarding header from a trusted proxy that is passed to AJP
 // workers unchanged. For HTTP workers, quorate regenerates these headers instead.
 func (k *ajpTransport) passesUnchanged(f *http1.Field) bool {
-	return f.ID == http1.XForwardedServer && k.x.peer.Trusted || f.ID == http1.Forwarded && k.x.origin.Agreed
+	return (f.ID == http1.XForwardedServer && k.x.peer.Trusted) || (f.ID == http1.Forwarded && k.x.origin.Agreed)
 }
 
 // repeatForwarded appends the X-Forwarded headers that a front-end proxy sent, with the values that

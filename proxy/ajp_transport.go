@@ -118,7 +118,7 @@ func (k *ajpTransport) prepareRequest() *attemptError {
 		x.p.log.Info("request too large for ajp", "request", x.req.id, "worker", d.Node.Route, "error", err.Error())
 		return k.fail(attemptError{kind: failedLimit, err: err})
 	}
-	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !x.dispatch.isReplayable(d) {
+	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || (c.Doubtful && !x.dispatch.isReplayable(d)) {
 		return k.ping(d)
 	}
 	return nil

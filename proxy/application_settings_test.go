@@ -47,7 +47,7 @@ func TestWorkerVerificationByApplication(t *testing.T) {
 					t.Errorf("the worker is out of service for all applications: %v", err)
 				}
 				for _, mode := range []string{"none", "ca", "full", "", "none"} {
-					passes := slices.Contains(c.passes, mode) || mode == "" && slices.Contains(c.passes, global)
+					passes := slices.Contains(c.passes, mode) || (mode == "" && slices.Contains(c.passes, global))
 					if status := r.get("/" + mode).StatusCode; (status == 200) != passes {
 						t.Errorf("/%s: status %d", mode, status)
 					}

@@ -190,7 +190,7 @@ func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 		return time.Since(x.timing.start) < time.Second && x.p.freeDescriptors()
 	}
 	isBusy := err != nil && d.Node.Slow() && !d.Node.Suspect()
-	late := err == h2pool.ErrLatePreface || errors.As(err, &dial) && (dial.Handshake || isBusy) && health.ReasonOf(dial.Err) == health.Late
+	late := err == h2pool.ErrLatePreface || (errors.As(err, &dial) && (dial.Handshake || isBusy) && health.ReasonOf(dial.Err) == health.Late)
 	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !late {
 		return false
 	}

@@ -56,5 +56,5 @@ func withdrawalError(err error, bodyIntact bool) attemptError {
 
 // isSilence reports whether the worker's host has not responded at all.
 func (f *attemptError) isSilence() bool {
-	return f.kind == failedDial && f.dial == health.Late || f.err == errHostUnreachable
+	return (f.kind == failedDial && f.dial == health.Late) || f.err == errHostUnreachable
 }

@@ -385,7 +385,7 @@ func TestIdentityHeadersCannotBeForged(t *testing.T) {
 	}
 	r.get("/app", "X-Forwarded-Uri: /forged", "X_Forwarded_Method: forged", "X-Original-URL: /forged", "X-Forwarded-For: unknown").want(t, 200, "")
 	for _, q := range service.requests() {
-		if strings.Contains(q.head, "forged") || q.header("X-Forwarded-Method") == "GET" && q.header("X-Forwarded-For") != "unknown" {
+		if strings.Contains(q.head, "forged") || (q.header("X-Forwarded-Method") == "GET" && q.header("X-Forwarded-For") != "unknown") {
 			t.Errorf("the service received\n%s", q.head)
 		}
 	}

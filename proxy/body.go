@@ -69,7 +69,7 @@ func (b *requestBody) reset() {
 
 // isBuffered reports whether the whole body is in the buffer, so that it can be sent more than
 // once.
-func (b *requestBody) isBuffered() bool { return !b.present || b.complete && !b.taken }
+func (b *requestBody) isBuffered() bool { return !b.present || (b.complete && !b.taken) }
 
 // decoded returns the decoded bytes that have not been consumed.
 func (b *requestBody) decoded() []byte { return b.x.req.buf[b.start:b.end] }
@@ -214,7 +214,7 @@ func (b *requestBody) read(to []byte) (int, error) {
 			if b.chunked && b.limit > 0 && b.total > b.limit {
 				return 0, errBodyTooLarge
 			}
-			if n > 0 || b.complete && !b.chunked {
+			if n > 0 || (b.complete && !b.chunked) {
 				return n, nil
 			}
 			return 0, err
@@ -321,7 +321,7 @@ func (b *requestBody) discard() bool {
 // appendBuffered appends the decoded bytes, framed for the worker.
 func (b *requestBody) appendBuffered(to []byte) []byte {
 	n := b.end - b.start
-	if !b.chunked || b.complete && !hasTrailers(&b.chunks) {
+	if !b.chunked || (b.complete && !hasTrailers(&b.chunks)) {
 		return append(to, b.decoded()...)
 	}
 	if n > 0 {

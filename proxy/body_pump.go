@@ -70,7 +70,7 @@ func (m *bodyPump) watchesClient() bool {
 }
 
 // uploading reports whether the body is being streamed or has not fully arrived.
-func (m *bodyPump) uploading() bool { return m.conn != nil || m.x.body.present && !m.x.body.complete }
+func (m *bodyPump) uploading() bool { return m.conn != nil || (m.x.body.present && !m.x.body.complete) }
 
 // receivedAll reports whether the whole body has been read from the client. The final write to the
 // worker may still be in progress.

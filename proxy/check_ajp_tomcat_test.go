@@ -128,7 +128,7 @@ func exerciseServlets(t *testing.T, r *rig) {
 		}
 		for _, how := range []string{"", "&length=1"} {
 			a := r.get(fmt.Sprintf("/bytes?n=%d%s", size, how))
-			if a.StatusCode != 200 || len(a.text) != size || a.err != nil || how != "" && a.ContentLength != int64(size) {
+			if a.StatusCode != 200 || len(a.text) != size || a.err != nil || (how != "" && a.ContentLength != int64(size)) {
 				t.Errorf("%d bytes%s: %s, %d, %v", size, how, a.Status, len(a.text), a.err)
 			}
 		}
@@ -144,7 +144,7 @@ func exerciseServlets(t *testing.T, r *rig) {
 		for _, m := range []string{"GET", "HEAD"} {
 			a := r.do(fmt.Sprintf("%s /status?of=%d HTTP/1.1\r\nHost: localhost\r\n\r\n", m, s))
 			bare := m == "HEAD" || s == 204 || s == 205 || s == 304
-			if a.StatusCode != s || a.err != nil || bare && a.text != "" || !bare && a.text != "not for all" || a.Header.Get("ETag") != `"1"` {
+			if a.StatusCode != s || a.err != nil || (bare && a.text != "") || (!bare && a.text != "not for all") || a.Header.Get("ETag") != `"1"` {
 				t.Errorf("%s %d: %s %q %v", m, s, a.Status, a.text, a.err)
 			}
 		}
@@ -209,7 +209,7 @@ func exerciseOverTLS(t *testing.T, r *rig, addr string, client *http.Client) {
 			t.Errorf("by TLS: %s: %q, want %q", name, facts[name], want)
 		}
 	}
-	if !strings.HasPrefix(facts["cipher"], "TLS_") || facts["bits"] != "128" && facts["bits"] != "256" {
+	if !strings.HasPrefix(facts["cipher"], "TLS_") || (facts["bits"] != "128" && facts["bits"] != "256") {
 		t.Errorf("by TLS: cipher %q of %q bits", facts["cipher"], facts["bits"])
 	}
 	long := strings.Repeat("0123456789abcdef", 64<<10)

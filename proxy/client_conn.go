@@ -130,7 +130,7 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 		c.setIdleDeadline(t)
 	}
 	c.idle.Store(true)
-	if p.shutdown.draining.Load() && p.shutdown.graceOver.Load() || p.isAborting() {
+	if (p.shutdown.draining.Load() && p.shutdown.graceOver.Load()) || p.isAborting() {
 		return false, false
 	}
 	c.noData = false
@@ -232,7 +232,7 @@ func (c *clientConn) afterRequest(x *exchange) bool {
 	if x.client.closing {
 		// The client may still be sending, unless it declared this request its last and no further
 		// data has arrived.
-		x.client.lingering = x.client.lingering || !x.req.Close && !x.h1.http10 || x.req.buffered > x.body.raw || c.conn.Stale()
+		x.client.lingering = x.client.lingering || (!x.req.Close && !x.h1.http10) || x.req.buffered > x.body.raw || c.conn.Stale()
 		return c.finishLastRequest(x, true)
 	}
 	rest := copy(x.req.buf, x.req.buf[x.body.raw:x.req.buffered])
@@ -393,7 +393,7 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 		Trusted: t.trusts(a),
 		Named:   named,
 		// If the client connected to port 443 of a front-end proxy, that proxy terminated TLS.
-		Secure: c.l.tls != nil || h.TLS || named && h.Server.Port() == 443,
+		Secure: c.l.tls != nil || h.TLS || (named && h.Server.Port() == 443),
 		Port:   h.Client.Port(),
 		Local:  netip.AddrPortFrom(h.Server.Addr().Unmap().WithZone(""), h.Server.Port()),
 		Socket: c.local,

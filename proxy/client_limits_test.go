@@ -26,7 +26,7 @@ func TestRateLimitRespondsWith429(t *testing.T) {
 		t.Helper()
 		for _, s := range r.requestAllWays("POST", target, "body") {
 			wait, _ := strconv.Atoi(s.responseHeader("Retry-After"))
-			if s.status != status || (s.target == "") != (status == 429) || status == 429 && (wait < 5*3600 || wait > 6*3600) {
+			if s.status != status || (s.target == "") != (status == 429) || (status == 429 && (wait < 5*3600 || wait > 6*3600)) {
 				t.Errorf("%s %s: status %d, Retry-After %d, forwarded as %q", s.way, target, s.status, wait, s.target)
 			}
 		}

@@ -259,7 +259,7 @@ func TestResponseHeldBackByCompressionIsRetried(t *testing.T) {
 			if err != nil {
 				return false
 			}
-			if a.StatusCode != want || want == 200 && decompress(t, "gzip", string(body)) != text {
+			if a.StatusCode != want || (want == 200 && decompress(t, "gzip", string(body)) != text) {
 				t.Errorf("%s: %s %q", method, a.Status, body)
 			}
 			return true

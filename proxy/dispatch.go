@@ -133,7 +133,7 @@ func (s *dispatch) selectWorker(d *route.Decision) *local.Response {
 			if ok {
 				d.Begin()
 			}
-			if refusal != nil || ok && x.p.table.Load() == t {
+			if refusal != nil || (ok && x.p.table.Load() == t) {
 				return refusal
 			}
 			if ok {
@@ -275,7 +275,7 @@ func (s *dispatch) spendRetryBudget(f *attemptError) bool {
 	x := s.x
 	worker := x.attempt.target.health
 	return worker.IsDown() || x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown()
+		(f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown())
 }
 
 // nextDecision returns where a retry would go instead of the current worker.

@@ -219,7 +219,7 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 		} {
 			a := do("GET", x.lines)
 			body := decompress(t, a.Header.Get("Content-Encoding"), a.text)
-			if a.StatusCode != x.status || x.status != 412 && body != x.body || a.Header.Get("ETag") != x.etag ||
+			if a.StatusCode != x.status || (x.status != 412 && body != x.body) || a.Header.Get("ETag") != x.etag ||
 				(a.Header.Get("Vary") != "") != (x.status == 200 || x.status == 206 || x.status == 304) || (a.Header.Get("Content-Range") != "") != (x.status == 206 || x.status == 416) {
 				t.Errorf("%d bytes, %q: %s, %d bytes, %v", size, x.lines, a.Status, len(body), a.Header)
 			}

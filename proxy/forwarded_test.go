@@ -127,7 +127,7 @@ func (o *originRig) checkRedirect(raw string, want forwarded.Origin) string {
 	c.send(raw)
 	a := c.read("GET")
 	path := strings.Split(raw, " ")[1]
-	if location := a.Header.Get("Location"); want.HTTPS && a.StatusCode != 200 || !want.HTTPS && location != "https://"+forwarded.HostOf(want.Host)+path {
+	if location := a.Header.Get("Location"); (want.HTTPS && a.StatusCode != 200) || (!want.HTTPS && location != "https://"+forwarded.HostOf(want.Host)+path) {
 		return fmt.Sprintf("%s to %q, want %s://%s", a.Status, location, want.Scheme(), want.Host)
 	}
 	return ""

@@ -197,7 +197,7 @@ func (t *http2Transport) finishCall() {
 	switch {
 	case res.closedBy == "worker":
 		res.status = 502
-	case ((res.closedBy == "client" || x.h2.resetCode == http2.Cancel) && !res.hasGRPCStatus || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
+	case (((res.closedBy == "client" || x.h2.resetCode == http2.Cancel) && !res.hasGRPCStatus) || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
 		res.status, res.cause = 504, errResponseTimeout
 	case res.closedBy == "" && !res.hasGRPCStatus:
 		res.status = grpcwire.Unknown.HTTPStatus()

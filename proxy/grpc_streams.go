@@ -31,7 +31,7 @@ func (t *http2Transport) useStreamTimeout() {
 // no response data has moved for a poll interval.
 func (t *http2Transport) detectStream(silent bool) {
 	c := &t.call
-	c.clientStreams = c.clientStreams || silent && c.awaitsMessage.Load()
+	c.clientStreams = c.clientStreams || (silent && c.awaitsMessage.Load())
 	c.serverStreams = c.serverStreams || t.isServerStream(silent)
 	if t.streaming {
 		t.dropRouting()
@@ -42,7 +42,7 @@ func (t *http2Transport) detectStream(silent bool) {
 	}
 	t.beginStream()
 	// A deadline or a rule's timeout still limits the wait for a subscription's response headers.
-	if c.clientStreams || c.deadline == 0 && t.x.matched.ResponseTimeout(0) == 0 {
+	if c.clientStreams || (c.deadline == 0 && t.x.matched.ResponseTimeout(0) == 0) {
 		t.useStreamTimeout()
 	}
 	t.dropRouting()
@@ -63,7 +63,7 @@ func (t *http2Transport) isServerStream(silent bool) bool {
 		return false
 	}
 	// Servers also send their headers early for an upload, which has a single result.
-	return c.active && c.response.AtBoundary() && !c.clientStreams || t.isStreamingMethod()
+	return (c.active && c.response.AtBoundary() && !c.clientStreams) || t.isStreamingMethod()
 }
 
 // KeepWaiting implements http2.StallHandler. A client that stops reading applies gRPC's normal backpressure, so it

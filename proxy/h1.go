@@ -220,7 +220,7 @@ func (h *h1) end(c *http1.Chunked) error {
 }
 
 // lastRequest reports whether the client has declared that it sends no further request.
-func (h *h1) lastRequest() bool { return h.x.req.Close || h.http10 && !h.x.req.KeepAlive }
+func (h *h1) lastRequest() bool { return h.x.req.Close || (h.http10 && !h.x.req.KeepAlive) }
 
 func (h *h1) flush() error {
 	if len(h.x.out) == 0 {

@@ -232,7 +232,7 @@ func (h *h2) end(c *http1.Chunked) error {
 	if h.ended {
 		return nil
 	}
-	if c == nil || len(c.Fields) == 0 || !h.inCall && !hasTrailers(c) {
+	if c == nil || len(c.Fields) == 0 || (!h.inCall && !hasTrailers(c)) {
 		return h.flush(nil, true)
 	}
 	allowed := http1.TrailerAllowed

@@ -158,7 +158,7 @@ func (h *h2Conn) awaitData() (ended, rests bool) {
 		case p.isAborting():
 			h.close(false)
 			return true, false
-		case limit > 0 && left <= 0, idle && (h.Done() || p.shutdown.draining.Load() && p.shutdown.graceOver.Load()):
+		case limit > 0 && left <= 0, idle && (h.Done() || (p.shutdown.draining.Load() && p.shutdown.graceOver.Load())):
 			h.Stop()
 			h.close(true)
 			return true, false
@@ -260,7 +260,7 @@ func (h *h2Conn) startRequest(s *http2.Stream) {
 	if c.requests == 1 {
 		h.used.Store(true)
 	}
-	if limit := c.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
+	if limit := c.tuning.Limits.RequestsPerConnection; (limit > 0 && c.requests >= int64(limit)) || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
 		h.Leave()
 	}
 	x := p.getExchange()

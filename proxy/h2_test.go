@@ -204,7 +204,7 @@ func TestHTTP2EarlyResponse(t *testing.T) {
 		id := uint32(2*i + 1)
 		p.Request(id, false, "POST", c.path, c.fields...)
 		for range 122 { // just under 2,000,000 bytes
-			if p.Done(id) || slices.Contains(c.fields, "content-length: 1000000") && p.Sent[id] > 900_000 {
+			if p.Done(id) || (slices.Contains(c.fields, "content-length: 1000000") && p.Sent[id] > 900_000) {
 				break
 			}
 			if err := p.SendWithinWindow(id, piece); err != nil {

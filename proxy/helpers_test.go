@@ -427,7 +427,7 @@ func (r *rig) get(target string, headers ...string) *clientResponse {
 
 func (a *clientResponse) want(t testing.TB, status int, text string) {
 	t.Helper()
-	if a.StatusCode != status || a.err != nil || text != "" && !strings.Contains(a.text, text) {
+	if a.StatusCode != status || a.err != nil || (text != "" && !strings.Contains(a.text, text)) {
 		t.Errorf("answer %s %q (%v), want %d with %q", a.Status, a.text, a.err, status, text)
 	}
 }

@@ -304,7 +304,7 @@ func (t *http1Transport) checkProgress() error {
 		}
 	}
 	err := t.checkAbort(now, t.since, t.timeout)
-	if !t.expecting || now.Sub(t.began) < continueTimeout || err != nil && err != errResponseTimeout {
+	if !t.expecting || now.Sub(t.began) < continueTimeout || (err != nil && err != errResponseTimeout) {
 		return err
 	}
 	t.expecting, t.since = false, now

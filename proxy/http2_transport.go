@@ -197,7 +197,7 @@ func (t *http2Transport) classifyError(err error) *attemptError {
 	f := attemptError{kind: failedResponse, err: err}
 	_, isReset := err.(http2.ResetError)
 	goAwayCode := t.conn.ServerState().GoAwayCode
-	needsHTTP1 := !x.grpc && (err == http2.ResetError(http2.HTTP11Required) || err == http2.ErrRefused && goAwayCode == http2.HTTP11Required)
+	needsHTTP1 := !x.grpc && (err == http2.ResetError(http2.HTTP11Required) || (err == http2.ErrRefused && goAwayCode == http2.HTTP11Required))
 	switch {
 	case err == http2.ErrRefused && goAwayCode != http2.NoError && !needsHTTP1 && t.isResent():
 		f.err = errRequestRejected // it was alone on the connection, so other workers would reject it too
@@ -278,7 +278,7 @@ func (t *http2Transport) checkProgress() error {
 func (t *http2Transport) framing() (http1.Body, int64) {
 	r := &t.x.resp
 	kind, length := r.Body()
-	if kind == http1.UntilClose || kind == http1.ByLength && len(http1.AppendTrailerNames(nil, r.Fields, t.x.upstreamBuf)) > 0 || t.isCall() {
+	if kind == http1.UntilClose || (kind == http1.ByLength && len(http1.AppendTrailerNames(nil, r.Fields, t.x.upstreamBuf)) > 0) || t.isCall() {
 		return http1.ByChunks, -1
 	}
 	return kind, length
@@ -396,7 +396,7 @@ func (t *http2Transport) abortBody(err error) bool {
 	switch by := closerOf(err); {
 	case t.forwardCancellation(err):
 		return x.response.abort("quorate", err)
-	case err == errParking || by == "client" && err != errBodyTooLarge || !t.isCall():
+	case err == errParking || (by == "client" && err != errBodyTooLarge) || !t.isCall():
 		return x.response.abort(by, err)
 	case t.call.response.SentPartly(): // trailers cannot follow a part of a message
 		return x.response.abort(by, err)

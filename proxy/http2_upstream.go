@@ -27,7 +27,7 @@ func (a *attempt) wantsHTTP2(u *upstream, protocol string) bool {
 	switch {
 	case protocol == fsm.ProtocolHTTP1 || u.protocol != &http1Protocol || a.needsHTTP1:
 		return false
-	case x.upgrade != "" || x.req.Login && !x.grpc || x.facts.Prefer == u.node: // these tie a connection to their client
+	case x.upgrade != "" || (x.req.Login && !x.grpc) || x.facts.Prefer == u.node: // these tie a connection to their client
 		return false
 	}
 	return protocol == fsm.ProtocolHTTP2 || time.Since(x.p.started) >= time.Duration(cmp.Or(u.primary, u).noHTTP2Until.Load())

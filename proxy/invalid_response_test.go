@@ -67,7 +67,7 @@ func TestExcessResponseBodyIsTruncated(t *testing.T) {
 				}
 				testenv.Eventually(t, "the worker's connection is free", func() bool { return r.Stats().InFlight == 0 })
 			}
-			if n := byAJP.connections(); c.connections == 1 && n != 1 || c.connections > 1 && n < 2 {
+			if n := byAJP.connections(); (c.connections == 1 && n != 1) || (c.connections > 1 && n < 2) {
 				t.Errorf("%s: %d connections", name, n)
 			}
 			r.wantLoggedOnce(t, "exceeded its Content-Length")

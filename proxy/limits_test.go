@@ -140,7 +140,7 @@ func TestClientTimeoutsAreEnforced(t *testing.T) {
 	} {
 		c := dial(t, r.addr)
 		c.send(request)
-		if b, err := io.ReadAll(c.r); err != nil || !strings.Contains(string(b), want) || want == "" && len(b) > 0 {
+		if b, err := io.ReadAll(c.r); err != nil || !strings.Contains(string(b), want) || (want == "" && len(b) > 0) {
 			t.Errorf("%q: %q %v", request, b, err)
 		}
 	}

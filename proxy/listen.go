@@ -367,7 +367,7 @@ func (l *listener) continueDraining(quiet bool) bool {
 			l.deferredUntil = now.Add(maxDeferredAccept)
 		}
 	}
-	if quiet && now.After(l.deferredUntil) || now.After(l.drainDeadline) {
+	if (quiet && now.After(l.deferredUntil)) || now.After(l.drainDeadline) {
 		l.queue.Shorten()
 		if !l.queue.Queued() || now.After(l.drainDeadline.Add(maxQueueDrain)) {
 			return false
@@ -403,7 +403,7 @@ func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 func (p *Proxy) withLingerSlot(wait func()) bool {
 	limit, now := int64(p.tuning.Load().Limits.Connections), p.clients.lingering.Add(1)
 	defer p.clients.lingering.Add(-1)
-	if p.isAborting() || limit > 0 && now > max(limit/10, 16) {
+	if p.isAborting() || (limit > 0 && now > max(limit/10, 16)) {
 		return false
 	}
 	wait()

@@ -136,7 +136,7 @@ func (s *stats) countForApplication(r *record) {
 		c.exemptDuration[class].Add(int64(max(took, 0)))
 	default:
 		c.observe(class, took)
-		if r.failedWorker != nil || r.Response >= outcome.SlowAfter && r.Outcome.IsAnswered() {
+		if r.failedWorker != nil || (r.Response >= outcome.SlowAfter && r.Outcome.IsAnswered()) {
 			c.countTrouble(r)
 		}
 	}

@@ -142,7 +142,7 @@ func (a *attempt) resume() *attemptError {
 func (x *exchange) shrinkRequestBuf() {
 	b, old := &x.body, x.req.buf
 	size := x.req.headerLen + x.req.buffered - b.raw
-	if size >= bufferSize || len(old) < bufferSize || !b.complete || b.taken && b.start < b.end {
+	if size >= bufferSize || len(old) < bufferSize || !b.complete || (b.taken && b.start < b.end) {
 		return
 	}
 	if cap(x.req.smallBuf) < size || cap(x.req.smallBuf) > 2*size {

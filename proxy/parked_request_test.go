@@ -352,7 +352,7 @@ func TestParkedStreamsAreClosed(t *testing.T) {
 			r.stop()
 		}
 		rest, err := io.ReadAll(body)
-		if isTimeout(err) || strings.HasSuffix(by, "drain") && (err != nil || string(rest) != want) {
+		if isTimeout(err) || (strings.HasSuffix(by, "drain") && (err != nil || string(rest) != want)) {
 			t.Errorf("the stream closed with %q, %v", rest, err)
 		}
 		testenv.Eventually(t, "the request has ended", func() bool { return r.Stats().InFlight == 0 })

@@ -67,7 +67,7 @@ func (x *exchange) isFull(n *route.Node, c *route.Context) bool { return x.p.isF
 // isFull reports whether a request with the tickets s would have to wait for a worker's context.
 func (p *Proxy) isFull(s *slots, n *route.Node, c *route.Context) bool {
 	app := p.limitsOf(c.Application())
-	return app != nil && !app.HasRoom(&s.ofApplication, n.Route) || !p.workers.target(n).slots.HasRoom(&s.ofPool, "")
+	return (app != nil && !app.HasRoom(&s.ofApplication, n.Route)) || !p.workers.target(n).slots.HasRoom(&s.ofPool, "")
 }
 
 // takeSlots acquires the slots for the decision d. If it fails, it returns the response that rejects the request,
@@ -185,7 +185,7 @@ func (s *dispatch) hasAlternative() bool {
 	x, old := s.x, &s.x.attempt.decision
 	d := route.Decide(x.p.table.Load(), &x.facts)
 	return d.Node == nil || !x.isFull(d.Node, d.Context) ||
-		d.Node != old.Node && (d.Sticky || old.Sticky || old.Node.Suspect() || x.attempt.target.retired.Load())
+		(d.Node != old.Node && (d.Sticky || old.Sticky || old.Node.Suspect() || x.attempt.target.retired.Load()))
 }
 
 // endWait records the end of a wait, if there was one.

@@ -280,7 +280,7 @@ func testDisconnects(t *testing.T, n int) {
 		w.release <- true
 		busy.read("GET").want(t, 200, "w1")
 		r.get("/").want(t, 200, "w1")
-		if len(w.requests()) != 2 || n >= 10_000 && after[1]-after[0] > (queued[1]-after[0])/10 {
+		if len(w.requests()) != 2 || (n >= 10_000 && after[1]-after[0] > (queued[1]-after[0])/10) {
 			t.Errorf("the worker received %d requests, or the memory was not freed", len(w.requests()))
 		}
 		t.Logf("figure: %d queued requests: heap %d KiB before, %d KiB meanwhile, %d KiB afterwards", n, after[0]>>10, queued[1]>>10, after[1]>>10)

@@ -128,7 +128,7 @@ func (r *record) describeResult(x *exchange) {
 	r.Balancer, r.Context, r.Worker, r.fromFiles = res.balancer, res.context, res.worker, res.fromFiles
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
-	if d.Why == route.NoContext || res.status == http.StatusNotFound && d.Node != nil {
+	if d.Why == route.NoContext || (res.status == http.StatusNotFound && d.Node != nil) {
 		id, ok := x.p.undeployed.find(table, &x.facts, r.application.Path)
 		if !ok && d.Node == nil {
 			id, ok = x.p.displaced.find(table, &x.facts, "")
@@ -172,7 +172,7 @@ func (r *record) summarize(x *exchange) {
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID
 	}
-	if route := r.RouteWanted; route == r.Worker || route != "" && x.p.table.Load().State().Knows(fsm.JVMRoute(route)) {
+	if route := r.RouteWanted; route == r.Worker || (route != "" && x.p.table.Load().State().Knows(fsm.JVMRoute(route))) {
 		s.SessionRoute = route
 	}
 	r.probe = x.result.probe

@@ -83,9 +83,9 @@ func (w *responseWriter) stopCompressing() (heldBack bool) {
 func (w *responseWriter) rewrite(r *http1.Response, b []byte, u *upstream) []byte {
 	x := w.x
 	m := &x.matched
-	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
+	leads := r.Status == 201 || (r.Status/100 == 3 && r.Status != 304)
 	identify := r.Status >= 500 && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return f.ID == http1.XRequestID })
-	if !m.Any() && !identify && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
+	if !m.Any() && !identify && (u == nil || (x.tuning.upstream.PreserveHost && !leads)) {
 		return b
 	}
 	v := x.templateValues()

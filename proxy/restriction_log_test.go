@@ -108,7 +108,7 @@ func TestEveryRestrictionNamesADocumentedKey(t *testing.T) {
 	}
 	for r := unrestricted + 1; r < restrictionCount; r++ {
 		is := restrictions[r]
-		if is.effect == "" || !strings.Contains(string(reference), "| `"+is.setting+"` |") && !strings.Contains(string(reference), "### "+is.setting+"\n") {
+		if is.effect == "" || (!strings.Contains(string(reference), "| `"+is.setting+"` |") && !strings.Contains(string(reference), "### "+is.setting+"\n")) {
 			t.Errorf("restriction %d: %+v", r, is)
 		}
 	}

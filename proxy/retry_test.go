@@ -95,7 +95,7 @@ func TestOnlySafeRequestsAreRetried(t *testing.T) {
 			r.register("w1", w1, change...)
 			r.register("w2", w2, change...)
 			a := r.do(c.request)
-			if a.StatusCode != c.status || c.retried && !strings.HasPrefix(c.request, "HEAD") && a.text != "w2" {
+			if a.StatusCode != c.status || (c.retried && !strings.HasPrefix(c.request, "HEAD") && a.text != "w2") {
 				t.Errorf("%s %q", a.Status, a.text)
 			}
 			if got := len(w2.requests()); got != map[bool]int{true: 1}[c.retried] {
@@ -214,7 +214,7 @@ func TestLostConnectionKeepsSession(t *testing.T) {
 			r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "" })
 			var received atomic.Int64
 			r.register("w1", startWorker(t, func(conn net.Conn, q *receivedRequest) bool {
-				if q.target() == "/cart" && received.Add(1) <= c.losses || c.dies && received.Load() > 1 {
+				if (q.target() == "/cart" && received.Add(1) <= c.losses) || (c.dies && received.Load() > 1) {
 					return false
 				}
 				return respondWithName("w1")(conn, q)

@@ -115,7 +115,7 @@ func (s *dispatch) candidates(failed *route.Node) (list []*route.Node) {
 	request.Avoid(failed)
 	for len(list) < maxCheckedCandidates {
 		n := route.Decide(table, &request).Node
-		if n == nil || n.Suspect() && len(list) > 0 && !list[0].Suspect() {
+		if n == nil || (n.Suspect() && len(list) > 0 && !list[0].Suspect()) {
 			break
 		}
 		list = append(list, n)

@@ -26,7 +26,7 @@ func (r *rig) startCuttable(name string, paused *atomic.Bool) (setCut func(bool)
 		r.t.Fatal(err)
 	}
 	respond := respondWith("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\n" + name)
-	r.register(name, startWorkerOn(r.t, l, func(c net.Conn, q *receivedRequest) bool { return paused != nil && paused.Load() || respond(c, q) }))
+	r.register(name, startWorkerOn(r.t, l, func(c net.Conn, q *receivedRequest) bool { return (paused != nil && paused.Load()) || respond(c, q) }))
 	return func(isCut bool) {
 		minTTL := 0
 		if isCut {

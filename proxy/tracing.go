@@ -33,7 +33,7 @@ func (x *exchange) startTrace() {
 	if x.trace.Trace = x.p.cfg.Tracer.Start(parent, x.peer.Trusted); x.trace.Enabled() {
 		for i := range x.req.Fields {
 			f := &x.req.Fields[i]
-			if name := x.req.text(f.Name); isNamed(name, "traceparent") || !x.trace.Continued && isNamed(name, "tracestate") {
+			if name := x.req.text(f.Name); isNamed(name, "traceparent") || (!x.trace.Continued && isNamed(name, "tracestate")) {
 				f.Listed = true
 			}
 		}

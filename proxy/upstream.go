@@ -145,7 +145,7 @@ func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) 
 			return nil, fmt.Errorf("upgrade connector of %s: %w", worker, err)
 		}
 		port, err := strconv.Atoi(u.Port())
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || (u.Path != "" && u.Path != "/") {
 			return nil, fmt.Errorf("upgrade connector of %s: %q: must be http://host:port or https://host:port", worker, at)
 		}
 		all[worker] = fsm.NodeConfig{Type: u.Scheme, Host: u.Hostname(), Port: port}
@@ -197,7 +197,7 @@ func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millis
 
 // shorterTimeout returns the shorter of two timeouts, where 0 means no timeout.
 func shorterTimeout(a, b time.Duration) time.Duration {
-	if a <= 0 || b > 0 && b < a {
+	if a <= 0 || (b > 0 && b < a) {
 		return b
 	}
 	return a

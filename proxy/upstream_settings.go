@@ -68,7 +68,7 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 	tlsChanged := !previous.TLS.equal(next.TLS)
 	for _, t := range p.workers.byRoute {
 		t.mu.Lock()
-		if old := t.current.Load(); old != nil && (poolsChanged || tlsChanged && old.usesTLS()) {
+		if old := t.current.Load(); old != nil && (poolsChanged || (tlsChanged && old.usesTLS())) {
 			p.workers.replaceUpstream(t, old.config)
 		}
 		t.mu.Unlock()
@@ -99,5 +99,5 @@ func (a UpstreamTLS) equal(b UpstreamTLS) bool {
 }
 
 func (u *upstream) usesTLS() bool {
-	return u.config.Type == "https" || u.upgrades != nil && u.upgrades.usesTLS()
+	return u.config.Type == "https" || (u.upgrades != nil && u.upgrades.usesTLS())
 }

@@ -44,7 +44,7 @@ func (b *ballast) checkAtStartup() {
 		return
 	}
 	_, missing := os.Stat(b.path())
-	if free < minFreeBytes || missing != nil && free < ballastSize+2*minFreeBytes {
+	if free < minFreeBytes || (missing != nil && free < ballastSize+2*minFreeBytes) {
 		b.releaseSpace(free)
 	}
 }

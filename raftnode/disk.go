@@ -159,7 +159,7 @@ func (r *Replica) awaitShutdown(ended <-chan error) error {
 		}
 		waits := time.Since(began)
 		since, writing := r.store.Writing()
-		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || waits < maxShutdownTime && (!writing || time.Since(since) < diskShutdownTimeout) {
+		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || (waits < maxShutdownTime && (!writing || time.Since(since) < diskShutdownTimeout)) {
 			continue
 		}
 		if r.port != nil {

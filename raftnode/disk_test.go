@@ -75,7 +75,7 @@ func TestReplicasOutlastStalledStorage(t *testing.T) {
 				for _, r := range replicas {
 					began := time.Now()
 					_, _, err := r.Propose(t.Context(), statusCommand("w1", 8))
-					if !errors.Is(err, ErrUnwritable) && !errors.Is(err, ErrNoLeader) || time.Since(began) > 0 {
+					if (!errors.Is(err, ErrUnwritable) && !errors.Is(err, ErrNoLeader)) || time.Since(began) > 0 {
 						t.Errorf("%s: a command returned %v after %s, want an immediate rejection", r.name, err, time.Since(began))
 					}
 					if r.done.Err() != nil || r.Lags() || loadOf(r, "w1") != 50 || !hasProblem(r, "disk_slow") {

@@ -67,7 +67,7 @@ func TestForwardedCommandsAreBatched(t *testing.T) {
 				if n := together.Load(); n == 0 || n > commands/2 {
 					t.Errorf("%d requests for %d commands", n, commands)
 				}
-				if n := singly.Load(); older && n < commands || !older && n > 0 {
+				if n := singly.Load(); (older && n < commands) || (!older && n > 0) {
 					t.Errorf("%d commands were sent alone", n)
 				}
 			})

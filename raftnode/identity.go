@@ -118,7 +118,7 @@ func (h *dataDir) readIdentity(now time.Time) error {
 // recordVersion writes the binary's version to replica.json, creating the file for a new identity.
 // It must be called only after the log is known to belong to this identity.
 func (h *dataDir) recordVersion(version string) error {
-	if h.readOnly || !h.isNew && h.identity().Version == version {
+	if h.readOnly || (!h.isNew && h.identity().Version == version) {
 		return nil
 	}
 	return h.updateIdentity(func(is *identity) error {

@@ -38,7 +38,7 @@ func TestInstallOverDivergentTail(t *testing.T) {
 				trio.converge()
 				trio.snapshot(trio.live()...)
 				at := trio.leader().machine.Committed().Index
-				if c.later == 0 && tail != at || c.later > 0 && (tail > at) != (c.never > c.later) {
+				if (c.later == 0 && tail != at) || (c.later > 0 && (tail > at) != (c.never > c.later)) {
 					t.Fatalf("the divergent tail ends at %d, the snapshot at %d", tail, at)
 				}
 
@@ -58,7 +58,7 @@ func TestInstallOverDivergentTail(t *testing.T) {
 				// log.
 				eventually(t, "leadership of the replica that diverged", func() bool {
 					leader := trio.leader()
-					return leader == old || leader.raft.LeadershipTransferToServer(raft.ServerID(old.id), raft.ServerAddress(old.id)).Error() == nil && trio.leader() == old
+					return leader == old || (leader.raft.LeadershipTransferToServer(raft.ServerID(old.id), raft.ServerAddress(old.id)).Error() == nil && trio.leader() == old)
 				})
 				fresh := trio.add("d")
 				trio.start(fresh)

@@ -57,7 +57,7 @@ func (c *leaderClock) syncToClocks(own time.Time, clocks []time.Duration, back b
 			c.offsetSince = own
 		}
 		c.offset = by
-		if own.Sub(c.offsetSince) < clockSettleTime || by < 0 && !back {
+		if own.Sub(c.offsetSince) < clockSettleTime || (by < 0 && !back) {
 			return 0
 		}
 		c.offset, c.offsetSince = 0, time.Time{}

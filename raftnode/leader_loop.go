@@ -325,7 +325,7 @@ func (l *leadership) checkGuards(taken []*proposal) []*proposal {
 			p.cmds[0].Unguard()
 		}
 		afterChange = afterChange || slices.ContainsFunc(p.cmds, func(c fsm.Command) bool {
-			return c.Settings != nil || c.Origin == fsm.FromOperator && (c.Op == fsm.OpConfig || c.Op == fsm.OpDrop)
+			return c.Settings != nil || (c.Origin == fsm.FromOperator && (c.Op == fsm.OpConfig || c.Op == fsm.OpDrop))
 		})
 		return false
 	})

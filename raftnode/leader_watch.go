@@ -116,7 +116,7 @@ func (w *leaderWatch) shouldFailFast(now time.Time, awake time.Duration, mayElec
 	if lost.IsZero() || awake < maxLeaderWait {
 		return false
 	}
-	return now.Sub(lost) >= maxLeaderWait || id == "" && !mayElect(now)
+	return now.Sub(lost) >= maxLeaderWait || (id == "" && !mayElect(now))
 }
 
 // remoteLeader returns the current leader, or errNotLeader if the leader is unknown or is this

@@ -88,7 +88,7 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 		member[id] = true
 		m := membership.Member{ID: id, Voter: s.Suffrage == raft.Voter, Leader: id == r.id, Barred: committed.State.Barred(id)}
 		known, _ := r.peers.snapshotOf(id)
-		m.Leaving = known.report.Leaving || m.Leader && r.leaving.Load()
+		m.Leaving = known.report.Leaving || (m.Leader && r.leaving.Load())
 		m.Zone, _ = r.zoneOf(id)
 		m.Impaired = picture.HasBrokenLink(id) || known.report.hasDiskTrouble()
 		if r.cfg.isOrchestrated() {

@@ -116,7 +116,7 @@ func (r *Replica) findMember(who string) (Member, error) {
 		if m.ID == who {
 			return m, nil
 		}
-		if m.Name == who || len(who) >= 8 && strings.HasPrefix(m.ID, who) {
+		if m.Name == who || (len(who) >= 8 && strings.HasPrefix(m.ID, who)) {
 			found = append(found, m)
 		}
 	}

@@ -96,10 +96,10 @@ func TestTransferMovesLeadership(t *testing.T) {
 		for range 3 {
 			before := leader.Status().Term // remember the term, because a spontaneous election can occur at any point
 			now, err := four.Transfer(ctx, others[0].name)
-			if err != nil || now.Name != others[0].name || now.Took == 0 && now.Term == before {
+			if err != nil || now.Name != others[0].name || (now.Took == 0 && now.Term == before) {
 				t.Fatalf("transfer to %s: %+v, %v", others[0].name, now, err)
 			}
-			if again, err := four.Transfer(ctx, now.ID); err != nil || again.Took != 0 && again.Term == now.Term || again.ID != now.ID {
+			if again, err := four.Transfer(ctx, now.ID); err != nil || (again.Took != 0 && again.Term == now.Term) || again.ID != now.ID {
 				t.Errorf("transfer to the replica that leads: %+v, %v", again, err)
 			}
 			leader, others = c.awaitLeader(trio)

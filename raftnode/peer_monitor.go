@@ -92,7 +92,7 @@ func (w *peerMonitor) logReachabilityChanges(now time.Time) {
 	r := w.r
 	for id := range w.members {
 		c, ok := r.peers.snapshotOf(id)
-		if !ok || id == r.id || c.lastSuccess.IsZero() && c.firstFailure.IsZero() || c.down == !c.isReachable(now) {
+		if !ok || id == r.id || (c.lastSuccess.IsZero() && c.firstFailure.IsZero()) || c.down == !c.isReachable(now) {
 			continue
 		}
 		r.peers.update(id, func(c *peerState) { c.down = !c.down })

@@ -355,7 +355,7 @@ func stopCause(ctx context.Context) error {
 // checkStandalone returns an error if a standalone replica has the log of a multi-replica cluster.
 func (r *Replica) checkStandalone() error {
 	servers := r.servers()
-	if !r.standalone || len(servers) == 0 || len(servers) == 1 && string(servers[0].ID) == r.id {
+	if !r.standalone || len(servers) == 0 || (len(servers) == 1 && string(servers[0].ID) == r.id) {
 		return nil
 	}
 	return fmt.Errorf("%s: %w (%d): set cluster.secret_file", r.cfg.Dir, ErrNotAlone, len(servers))

@@ -109,7 +109,7 @@ func (r *Replica) exchangeWith(ctx context.Context, id string, mine Report) {
 // recordCallError records the failure of a call that began at the given time, unless this replica is
 // stopping or the caller ran out of time, which is not the peer's fault.
 func (r *Replica) recordCallError(ctx context.Context, id string, asked time.Time, err error) {
-	if errors.Is(ctx.Err(), context.Canceled) || ctx.Err() != nil && time.Since(asked) < minResponseWait {
+	if errors.Is(ctx.Err(), context.Canceled) || (ctx.Err() != nil && time.Since(asked) < minResponseWait) {
 		return
 	}
 	r.peers.recordFailure(id, r.whyUnreachable(id, err), time.Now())

@@ -308,7 +308,7 @@ func (r *Replica) Problems() []Problem {
 		p, ok := r.peers.snapshotOf(string(m.ID))
 		name := r.peers.nameOf(string(m.ID))
 		switch {
-		case !ok || p.firstFailure.IsZero() && p.lastSuccess.IsZero():
+		case !ok || (p.firstFailure.IsZero() && p.lastSuccess.IsZero()):
 			continue // not contacted yet
 		case !p.isReachable(now):
 			list = append(list, Problem{Code: problem.ReplicaUnreachable, Replica: name, Detail: p.err, Since: p.unreachableSince()})

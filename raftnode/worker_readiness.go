@@ -41,7 +41,7 @@ func (r *Replica) AskReady(ctx context.Context, q ReadinessQuery) (unready map[s
 	wg.Wait()
 	unready = map[string]string{}
 	for i, m := range members {
-		if !m.Self && !m.Reachable || errs[i] != nil {
+		if (!m.Self && !m.Reachable) || errs[i] != nil {
 			silent = append(silent, m.Name)
 		} else if answers[i] != "" {
 			unready[m.Name] = answers[i]

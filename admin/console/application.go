@@ -61,7 +61,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	if q.At == "" {
 		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool {
-			return u.Context != p.Path || id.Host != "" && u.Alias != "" && u.Alias != query.Host
+			return u.Context != p.Path || (id.Host != "" && u.Alias != "" && u.Alias != query.Host)
 		})
 	}
 	var all []applicationWorker

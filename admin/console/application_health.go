@@ -63,13 +63,13 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		}
 	}
 	a.notes = a.workerNotes()
-	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && (f.Host == a.Host && len(f.Workers) == 0 || a.sharesErrorsOf(f.Workers)) {
+	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && ((f.Host == a.Host && len(f.Workers) == 0) || a.sharesErrorsOf(f.Workers)) {
 		a.failing = f
 	}
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
 		a.State = appClosed
-	case a.Unavailable != nil && (a.Takes == 0 && a.Unavailable.Replica == "" || !a.Unavailable.Partial):
+	case a.Unavailable != nil && ((a.Takes == 0 && a.Unavailable.Replica == "") || !a.Unavailable.Partial):
 		a.State = appDown
 	case a.Unavailable != nil, a.failing != nil && a.failing.level == errorrate.Failing, a.hasNote(func(n workerNote) bool { return n.allFailing }):
 		a.State = appFailing
@@ -84,7 +84,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 
 // usesLastResort reports whether the application is served only by unhealthy workers.
 func (a *application) usesLastResort() bool {
-	return a.Unavailable == nil && a.hasNote(func(n workerNote) bool { return n.allFailing || n.lastResort && a.Takes == 0 })
+	return a.Unavailable == nil && a.hasNote(func(n workerNote) bool { return n.allFailing || (n.lastResort && a.Takes == 0) })
 }
 
 // sharesErrorsOf reports whether errors at the application's path, caused by the given workers, belong to

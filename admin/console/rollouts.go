@@ -51,7 +51,7 @@ func (a *actionDialog) setRolloutStage(s admin.Status) {
 	}
 	a.IsAmbiguous = len(named) > 1
 	a.Stage, a.Leaderless = "ask", s.Cluster.Leader == ""
-	if a.Done || a.Rollout == nil && a.Do != "rollout-start" {
+	if a.Done || (a.Rollout == nil && a.Do != "rollout-start") {
 		a.Stage = "done"
 	}
 }

@@ -109,7 +109,7 @@ func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t 
 func (q *request) endOfTimeline(length time.Duration, asked string) (time.Time, string) {
 	step := length / timelineSteps
 	now := time.Now().UTC().Truncate(step).Add(step)
-	if q.Then == nil || q.Then.Time.After(now.Add(-length)) && asked == "" {
+	if q.Then == nil || (q.Then.Time.After(now.Add(-length)) && asked == "") {
 		return now, ""
 	}
 	end := q.Then.Time.UTC().Truncate(step).Add(length / 2)

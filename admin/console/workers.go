@@ -176,7 +176,7 @@ func (p *workersPage) applyGroupFilters(rows []*workerRow) func(*workerRow) bool
 	}
 	return func(r *workerRow) bool {
 		return (balancer == "" || r.Balancer == balancer) && (domain == "" || r.Domain == domain) && (zone == "" || r.Zone == zone) &&
-			(like == "" || model >= 0 && fleetKeyOf(r.Worker) == same)
+			(like == "" || (model >= 0 && fleetKeyOf(r.Worker) == same))
 	}
 }
 

@@ -67,7 +67,7 @@ func extractPath(typed string) string {
 
 // isUnderContext reports whether path lies below the context path.
 func isUnderContext(path, context string) bool {
-	return context == "/" || strings.HasPrefix(path, context) && len(path) > len(context) && path[len(context)] == '/'
+	return context == "/" || (strings.HasPrefix(path, context) && len(path) > len(context) && path[len(context)] == '/')
 }
 
 // matchesApp reports whether an application matches the search.
@@ -97,7 +97,7 @@ func (s *search) matchesWorker(w *admin.Worker) bool {
 // worker's previous context, or nil. If both contexts are on the same virtual host, matchesHost
 // returns false, because those aliases have already been checked.
 func (s *search) matchesHost(c, before *admin.Context) bool {
-	if s.Path != "" || before != nil && sameHosts(c, before) {
+	if s.Path != "" || (before != nil && sameHosts(c, before)) {
 		return false
 	}
 	return slices.ContainsFunc(c.Aliases, func(alias string) bool { return containsLower(alias, s.text) })
@@ -115,7 +115,7 @@ const maxAppsPerRow = 3
 // matchesRow reports whether a row matches the search.
 func (s *search) matchesRow(r *workerRow) bool {
 	return s.text == "" || s.matchesWorker(r.Worker) || s.collectApps(r) ||
-		r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text) ||
+		(r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text)) ||
 		slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return containsLower(m.String(), s.text) })
 }
 
@@ -126,7 +126,7 @@ func (s *search) collectApps(r *workerRow) bool {
 	for i := range r.Contexts {
 		c := &r.Contexts[i]
 		if !s.matchesApp(c) {
-			hosted = hosted || i == 0 && s.matchesHost(c, nil) || i > 0 && s.matchesHost(c, &r.Contexts[i-1])
+			hosted = hosted || (i == 0 && s.matchesHost(c, nil)) || (i > 0 && s.matchesHost(c, &r.Contexts[i-1]))
 			continue
 		}
 		a := newWorkerApp(r.Worker, c)

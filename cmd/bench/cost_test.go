@@ -54,7 +54,7 @@ func TestCostIsComparedWithTheBaseline(t *testing.T) {
 		{"go1.27.0", "get1k", 10000, `built with "go1.27.0", and the baseline's with "go1.26.8"`},
 	} {
 		err := costs{Build: c.build, Scenarios: map[string]cost{c.scenario: {Total: c.total}}}.compare(io.Discard, baseline)
-		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
+		if (err == nil) != (c.wantErr == "") || (err != nil && !strings.Contains(err.Error(), c.wantErr)) {
 			t.Errorf("%s with %d instructions: got the error %v, want %q", c.scenario, c.total, err, c.wantErr)
 		}
 	}

@@ -231,7 +231,7 @@ func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 		return c.completedStream(s, f.StreamEnded(), s.checkHeaders(f))
 	case *http2.DataFrame:
 		s, data := c.streamByID(f.StreamID), f.Data()
-		if s == nil || !s.begun || c.calls && f.StreamEnded() {
+		if s == nil || !s.begun || (c.calls && f.StreamEnded()) {
 			return nil, fmt.Errorf("unexpected response body: %v", f)
 		}
 		if c.read += int(f.Length); c.read > h2Window/4 {

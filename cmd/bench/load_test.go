@@ -134,7 +134,7 @@ func TestIdleLoadDetectsBrokenStreams(t *testing.T) {
 				}
 				j.Address = startFaultyRelay(t, &j, fault)
 				r := runLoad(t, &j)
-				if fault == "" && (r.Err != "" || r.Requests != j.Idle || r.Before == 0 || r.Disconnect <= 0) || !strings.Contains(r.Err, fault) {
+				if (fault == "" && (r.Err != "" || r.Requests != j.Idle || r.Before == 0 || r.Disconnect <= 0)) || !strings.Contains(r.Err, fault) {
 					t.Errorf("%+v", r)
 				}
 			})

@@ -239,7 +239,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		preset("connections", "2000")
 		preset("pinned", "yes")
 	}
-	if set["rounds"] && b.rounds < 1 || b.connections < 1 || b.duration < 100*time.Millisecond {
+	if (set["rounds"] && b.rounds < 1) || b.connections < 1 || b.duration < 100*time.Millisecond {
 		return errors.New("-rounds and -connections must be at least 1 and -duration at least 100ms")
 	}
 	if b.against != "" && *peers != "" && !strings.Contains(*peers, against) {

@@ -52,7 +52,7 @@ func TestStaticFilesAreRequestedInTurnAndVerified(t *testing.T) {
 		j := startHandler(t, Job{Kind: kind, Method: "GET", Path: pathFiles, First: first, Clients: 2, Streams: 2, Limit: 50, Measure: time.Minute},
 			newCertificate, func(w http.ResponseWriter, r *http.Request) {
 				content, err := os.ReadFile(dir + "/www" + r.URL.Path)
-				if _, again := seen.LoadOrStore(r.URL.Path, true); err != nil || again && !corrupt.Load() {
+				if _, again := seen.LoadOrStore(r.URL.Path, true); err != nil || (again && !corrupt.Load()) {
 					t.Errorf("%s: %s: requested again: %t, %v", kind, r.URL.Path, again, err)
 					return
 				}
@@ -115,7 +115,7 @@ func TestOpenedConnectionsAreCounted(t *testing.T) {
 		worker := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0, new(streamSet))) })
 		r := runLoad(t, &Job{Kind: "http", Address: worker, Worker: worker, PID: os.Getpid(), Method: "GET", Path: pathKB,
 			Sites: siteCount, Clients: 1, Rate: 1000, NewConn: newConn, Limit: 20, Measure: time.Minute})
-		if r.Err != "" || newConn && r.Opened < 20 || !newConn && r.Opened != 1 {
+		if r.Err != "" || (newConn && r.Opened < 20) || (!newConn && r.Opened != 1) {
 			t.Errorf("a connection per request: %t, %+v", newConn, r)
 		}
 	}

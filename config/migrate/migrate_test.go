@@ -68,7 +68,7 @@ func TestEveryElementIsReported(t *testing.T) {
 						}
 					}
 				}
-				if depth > 0 || e.Name.Local == "subsystem" && ofSubsystem.MatchString(e.Name.Space) {
+				if depth > 0 || (e.Name.Local == "subsystem" && ofSubsystem.MatchString(e.Name.Space)) {
 					depth++
 				}
 			case xml.EndElement:

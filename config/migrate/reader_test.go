@@ -53,7 +53,7 @@ func TestConditionalSectionsAreEvaluated(t *testing.T) {
 		if got := listenedPorts(r); got != c.want {
 			t.Errorf("%s: ports %s, want %s\n%s", name, got, c.want, r.Report(true))
 		}
-		if c.ask == "" && r.Count(migrate.Manual) > 0 || !strings.Contains(migratetest.UnwrappedReport(r, true), c.ask) {
+		if (c.ask == "" && r.Count(migrate.Manual) > 0) || !strings.Contains(migratetest.UnwrappedReport(r, true), c.ask) {
 			t.Errorf("%s: want %q in\n%s", name, c.ask, r.Report(true))
 		}
 	}

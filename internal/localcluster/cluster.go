@@ -220,7 +220,7 @@ func (c *Cluster) LeaderOf(ctx context.Context, replicas ...*Replica) (leader *R
 			return nil, err
 		}
 		named := c.Named(s.Cluster.Leader)
-		if named == nil || leader != nil && named != leader {
+		if named == nil || (leader != nil && named != leader) {
 			return nil, fmt.Errorf("%s reports %q as the leader", r.Name, s.Cluster.Leader)
 		}
 		leader = named

@@ -59,7 +59,7 @@ func (u *User) dial(got *Seen) error {
 			return nil
 		}
 		reset := oserr.Is(err, syscall.ECONNRESET)
-		if !u.cfg.Move || !reset && !oserr.Is(err, syscall.ECONNREFUSED) || tries == 2*len(u.cfg.Targets) {
+		if !u.cfg.Move || (!reset && !oserr.Is(err, syscall.ECONNREFUSED)) || tries == 2*len(u.cfg.Targets) {
 			return err
 		}
 		if reset {

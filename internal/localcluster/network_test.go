@@ -44,7 +44,7 @@ func TestNetworkCut(t *testing.T) {
 		t.Fatalf("the way that is not cut: %q, %v", got, err)
 	}
 	b.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-	if got, err := transmit(t, a, b, "hello"); !errors.Is(err, io.ErrUnexpectedEOF) && !IsTimeout(err) || got != "" {
+	if got, err := transmit(t, a, b, "hello"); (!errors.Is(err, io.ErrUnexpectedEOF) && !IsTimeout(err)) || got != "" {
 		t.Fatalf("the way that is cut: %q, %v", got, err)
 	}
 	if met := n.Met(); met[Way{From: "a", To: "b"}] == 0 || len(met) != 1 {

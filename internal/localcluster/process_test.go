@@ -61,7 +61,7 @@ func TestStopReportsUncleanExit(t *testing.T) {
 			limit = 300 * time.Millisecond
 		}
 		err := p.Stop(limit)
-		if p.Running() || (err == nil) != (x.problem == "") || err != nil && !strings.Contains(err.Error(), x.problem) {
+		if p.Running() || (err == nil) != (x.problem == "") || (err != nil && !strings.Contains(err.Error(), x.problem)) {
 			t.Errorf("%s: running %t, %v; want %q", x.script, p.Running(), err, x.problem)
 		}
 		if err := p.Kill(); err != nil {

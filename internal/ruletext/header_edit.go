@@ -94,5 +94,5 @@ func (e *HeaderEdit) Append(to []byte, value string, v *Values) []byte {
 var errControlChars = errors.New("a header value must be a single line without control characters")
 
 func hasControlChars(s string) bool {
-	return strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })
+	return strings.ContainsFunc(s, func(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f })
 }

@@ -48,7 +48,7 @@ func cutName(page string) (text, name, rest string) {
 		return text, "", ""
 	}
 	name = rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
-	if name == "" || '0' <= name[0] && name[0] <= '9' {
+	if name == "" || ('0' <= name[0] && name[0] <= '9') {
 		return page[:len(text)+1], "", strings.TrimPrefix(rest, "$")
 	}
 	return text, name, rest[len(name):]

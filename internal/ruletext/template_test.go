@@ -45,7 +45,7 @@ func TestParseRedirect(t *testing.T) {
 		strings.Repeat("$1", 33):        "at most 32",
 	} {
 		r, err := samplePatterns(t).ParseRedirect(to)
-		if err == nil && r.Sample() != want || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil && r.Sample() != want) || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %q, %v; want %q", to, r.Sample(), err, want)
 		}
 	}

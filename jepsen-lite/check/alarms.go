@@ -33,14 +33,14 @@ const (
 // Clients request only pages that should exist.
 func gotError(o *history.Operation) bool {
 	isOwnFault := o.Status/100 == 4 && !wasNotFound(o)
-	return o.Outcome == history.Unknown || o.Outcome == history.Refused && !isOwnFault
+	return o.Outcome == history.Unknown || (o.Outcome == history.Refused && !isOwnFault)
 }
 
 // wasNotFound reports whether a client received 404, which the operator can replace with 410.
 func wasNotFound(o *history.Operation) bool { return o.Status == 404 || o.Status == 410 }
 
 func wasNotServed(o *history.Operation) bool {
-	return gotError(o) || o.Outcome == history.GaveUp && spanOf(o).length() >= minPatience
+	return gotError(o) || (o.Outcome == history.GaveUp && spanOf(o).length() >= minPatience)
 }
 
 // requestsByEnd is a list of requests, sorted by their ends.

@@ -156,7 +156,7 @@ func (x checkerCase) run(t *testing.T, judge func(*analysis) Verdict) {
 		if x.finding != "" {
 			want = Violated
 		}
-		if v := judge(analyze(r)); v.Result != want || x.finding != "" && (len(v.Findings) != 1 || !strings.Contains(v.Findings[0], x.finding)) {
+		if v := judge(analyze(r)); v.Result != want || (x.finding != "" && (len(v.Findings) != 1 || !strings.Contains(v.Findings[0], x.finding))) {
 			t.Errorf("%s after %s: %q\nwant %s %q", v.Result, v.Looked, v.Findings, want, x.finding)
 		}
 	})

@@ -74,7 +74,7 @@ func findDisplacedHolders(operations []history.Operation) (findings []string) {
 			}
 			i := slices.IndexFunc(periods, func(o *history.Operation) bool {
 				during := o.What == before.What && !o.Began.Before(gap.Began) && o.Began.Before(gap.Ended)
-				return during && (!slices.Contains(strings.Fields(o.Saw), holder) || o.Via != "" && o.Via != holder)
+				return during && (!slices.Contains(strings.Fields(o.Saw), holder) || (o.Via != "" && o.Via != holder))
 			})
 			if i >= 0 {
 				findings = append(findings, fmt.Sprintf("the healthy holder %s lost %s or its clients at %s, after a gap at the standby %s",

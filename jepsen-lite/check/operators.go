@@ -26,7 +26,7 @@ func checkOperators(f *analysis) Verdict {
 	var findings []string
 	for o := range f.operationsOf(history.Order) {
 		op, on, _ := strings.Cut(o.What, " ")
-		if o.Outcome != history.OK || op != "drain" && op != "hold" {
+		if o.Outcome != history.OK || (op != "drain" && op != "hold") {
 			continue
 		}
 		checked++

@@ -33,7 +33,7 @@ func checkRollouts(f *analysis) Verdict {
 			switch {
 			case old.State == fsm.RolloutRolledBack:
 				fault = "undid a rollback"
-			case r.Step < old.Step || r.Step > old.Step+1 || r.State == fsm.RolloutComplete && old.Step < len(r.Plan.Steps):
+			case r.Step < old.Step || r.Step > old.Step+1 || (r.State == fsm.RolloutComplete && old.Step < len(r.Plan.Steps)):
 				fault = "skipped a step"
 			case r.State == fsm.RolloutRolledBack:
 				rollbacks++

@@ -74,5 +74,5 @@ func (f *analysis) mayAwaitCheck(o *history.Operation, worker, app string) bool 
 		return false
 	}
 	now := f.apps[app][worker].during(f.commits, o.Via, spanOf(o))
-	return now == nil || now.takes == "ENABLED" && !f.commits.hasApplied(o.Via, now.position, o.Began.Add(-firstCheckDelay))
+	return now == nil || (now.takes == "ENABLED" && !f.commits.hasApplied(o.Via, now.position, o.Began.Add(-firstCheckDelay)))
 }

@@ -46,7 +46,7 @@ func TestReadToleratesOnlyTruncatedLastLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, list, err := Read(dir)
-		if len(list) != test.operations || (err == nil) != (test.says == "") || err != nil && !strings.Contains(err.Error(), test.says) {
+		if len(list) != test.operations || (err == nil) != (test.says == "") || (err != nil && !strings.Contains(err.Error(), test.says)) {
 			t.Errorf("%s: %d operations and %v, want %d and %q", test.name, len(list), err, test.operations, test.says)
 		}
 	}

@@ -260,7 +260,7 @@ func IsReplica(name string) bool { return strings.HasPrefix(name, "lb") }
 // given by its name and its group. If o.Via is empty, the cut separates o.Who from everything.
 func (o *Operation) Concerns(replica, other string, group string) bool {
 	is := func(said, name string, group string) bool { return said == "" || said == name || said == group }
-	return is(o.Who, replica, Replicas) && is(o.Via, other, group) || is(o.Via, replica, Replicas) && is(o.Who, other, group)
+	return (is(o.Who, replica, Replicas) && is(o.Via, other, group)) || (is(o.Via, replica, Replicas) && is(o.Who, other, group))
 }
 
 // SessionWorker returns the worker name in a session ID.

@@ -84,7 +84,7 @@ func (d *disk) handleCall(c *intercept.Call) intercept.Answer {
 	syncs := c.Number == intercept.Fsync || c.Number == intercept.Fdatasync
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for d.state == stateHanging || d.state == stateBlockLogSync && syncs && d.isUnsyncedLog(file) {
+	for d.state == stateHanging || (d.state == stateBlockLogSync && syncs && d.isUnsyncedLog(file)) {
 		d.hit++
 		changed := d.changed
 		d.mu.Unlock()

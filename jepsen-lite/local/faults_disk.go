@@ -89,7 +89,7 @@ func (l *localRunner) awaitProblemReportedBy(ctx context.Context, by, r *localcl
 		}
 		has := false
 		for _, p := range s.Problems {
-			has = has || p.Code == code && p.Replica == r.Name
+			has = has || (p.Code == code && p.Replica == r.Name)
 		}
 		if has != want {
 			return errors.New(cmp.Or(localcluster.Problems(s.Problems), "no problem"))

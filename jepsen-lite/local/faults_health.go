@@ -158,7 +158,7 @@ func (l *localRunner) hastenRecovery(ctx context.Context, w *worker, repaired ti
 		return // the caller reports what it cannot read
 	}
 	h := listed.Contexts[0].Health
-	if h == nil || h.State != "ejected" && h.State != "outlier" {
+	if h == nil || (h.State != "ejected" && h.State != "outlier") {
 		return
 	}
 	reportsIt := func(replica string) bool { return slices.Contains(h.Replicas, replica) }

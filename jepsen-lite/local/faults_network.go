@@ -185,7 +185,7 @@ func (l *localRunner) cutAll(ctx context.Context) (string, error) {
 func (l *localRunner) cutOneWay(ctx context.Context) (string, error) {
 	r, deaf := l.randomReplica(), l.rng.IntN(2) == 0
 	return r.Name, l.runLinkFault(ctx, r.Name, history.Replicas, func(w link) bool {
-		return isClusterLink(w) && (w.From == r.Name && !deaf || w.To == r.Name && deaf)
+		return isClusterLink(w) && ((w.From == r.Name && !deaf) || (w.To == r.Name && deaf))
 	}, partition, l.otherReplicas(r), hasNoLeader(r))
 }
 

@@ -142,7 +142,7 @@ func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response
 	if err != nil || len(res.Requests) == 0 {
 		return "" // the replica runs an older version, or has not completed the request yet
 	}
-	if r, worker := res.Requests[0], resp.Header.Get("X-Worker"); res.Matched > 1 || r.Replica != w.replica.Name || worker != "" && r.Worker != worker || r.Status != resp.StatusCode {
+	if r, worker := res.Requests[0], resp.Header.Get("X-Worker"); res.Matched > 1 || r.Replica != w.replica.Name || (worker != "" && r.Worker != worker) || r.Status != resp.StatusCode {
 		return " (but recorded by " + r.Replica + " as " + r.Outcome() + ")"
 	}
 	return ""

@@ -52,8 +52,8 @@ func (l *localRunner) visit(ctx context.Context, client *http.Client, r *localcl
 
 // isBackground reports whether a response must neither justify an alarm nor excuse a missing one.
 func isBackground(path string, status int) bool {
-	return path == feature.ExemptPath && status == http.StatusInternalServerError ||
-		strings.HasSuffix(path, "/"+styleSheet) && status == http.StatusOK
+	return (path == feature.ExemptPath && status == http.StatusInternalServerError) ||
+		(strings.HasSuffix(path, "/"+styleSheet) && status == http.StatusOK)
 }
 
 // startVisitors starts sessions at each replica in turn, until stop is called.

@@ -66,7 +66,7 @@ func (p *location) events(r *check.Run) (list []Event) {
 		o := &r.Operations[i]
 		e := Event{At: o.Began, Took: o.Ended.Sub(o.Began), Kind: string(o.Kind), Text: textOf(o), Bad: o.Outcome == history.Refused || o.Outcome == history.Unknown}
 		switch e.Named = slices.Contains(p.named, o); {
-		case e.Named || o.Began.Before(p.to) && !o.Ended.Before(p.from) && p.concerns(o):
+		case e.Named || (o.Began.Before(p.to) && !o.Ended.Before(p.from) && p.concerns(o)):
 			list = append(list, e)
 		case o.Kind == history.Fault && o.Ended.Before(p.from) && (before == nil || e.At.After(before.At)):
 			before = &e

@@ -155,7 +155,7 @@ func TestPageIsSafe(t *testing.T) {
 			}
 			for _, a := range token.Attr {
 				// The page must be self-contained.
-				if a.Key == "src" || strings.HasPrefix(a.Key, "on") || a.Key == "href" && regexp.MustCompile(`^\w+:|^//`).MatchString(a.Val) {
+				if a.Key == "src" || strings.HasPrefix(a.Key, "on") || (a.Key == "href" && regexp.MustCompile(`^\w+:|^//`).MatchString(a.Val)) {
 					t.Errorf("<%s %s=%q>", token.Data, a.Key, a.Val)
 				}
 				if a.Val == "registrations-w1.html" {

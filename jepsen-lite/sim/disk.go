@@ -82,7 +82,7 @@ func (d *Disk) Failed() int {
 func (d *Disk) injectedError(kind raftnode.LogWrite) (err error, written bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.failure == nil || d.failure == syscall.ENOSPC && (kind != raftnode.WriteEntries || d.ballastRemoved()) {
+	if d.failure == nil || (d.failure == syscall.ENOSPC && (kind != raftnode.WriteEntries || d.ballastRemoved())) {
 		return nil, false
 	}
 	d.failed++

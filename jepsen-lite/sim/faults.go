@@ -122,7 +122,7 @@ func (sr *simRunner) awaitOtherLeader(ctx context.Context, old *Replica) error {
 				continue
 			}
 			switch s := r.Node().Status(); {
-			case s.Leader == "" || s.LeaderName == old.Name || seen != "" && s.LeaderName != seen:
+			case s.Leader == "" || s.LeaderName == old.Name || (seen != "" && s.LeaderName != seen):
 				return fmt.Errorf("%s reports %q as the leader", r.Name, s.LeaderName)
 			default:
 				seen = s.LeaderName

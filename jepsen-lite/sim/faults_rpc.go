@@ -134,7 +134,7 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 	// has caught up.
 	committed := sr.replicaOtherThan(old).Node().Status().CommitIndex
 	err = sr.poll(ctx, stepTimeout, func() error {
-		if lost.Load() >= losses || !installed.Load() && old.Node().Status().CommitIndex >= committed {
+		if lost.Load() >= losses || (!installed.Load() && old.Node().Status().CommitIndex >= committed) {
 			return nil
 		}
 		return errors.New("the replica has received neither a snapshot nor entries")

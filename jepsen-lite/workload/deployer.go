@@ -75,7 +75,7 @@ func (d *Deployer) Deploy(ctx context.Context) bool {
 // nextChange chooses the next message.
 func (d *Deployer) nextChange() (op, path string) {
 	roll := d.Rand.IntN(10)
-	if roll < 4 && len(d.apps) < 20 || len(d.apps) == 0 {
+	if (roll < 4 && len(d.apps) < 20) || len(d.apps) == 0 {
 		return "ENABLE", fmt.Sprintf("/%s-%d", d.Name, d.next)
 	}
 	a := d.apps[d.Rand.IntN(len(d.apps))]

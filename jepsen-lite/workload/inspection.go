@@ -119,7 +119,7 @@ func sampleAnswers(ctx context.Context, w Witness, p Probe, least int) (answers,
 	most := 40 * len(p.Want)
 	seen, excused := map[string]bool{}, slices.Clone(p.Remote)
 	isMissing := func(name string) bool { return !seen[name] && !slices.Contains(excused, name) }
-	for n := 1; n <= least || n <= most && slices.ContainsFunc(p.Want, isMissing); n++ {
+	for n := 1; n <= least || (n <= most && slices.ContainsFunc(p.Want, isMissing)); n++ {
 		answer, err := w.Request(ctx, p)
 		if err != nil {
 			answer, note = noAnswer, err.Error()

@@ -66,5 +66,5 @@ func interfaceWithAddress(ip netip.Addr) string {
 func Describes(advertised, listener string) bool {
 	host, port, _ := net.SplitHostPort(listener)
 	at, err := netip.ParseAddrPort(advertised)
-	return advertised == listener || hostport.IsWildcard(host) && err == nil && fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != ""
+	return advertised == listener || (hostport.IsWildcard(host) && err == nil && fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != "")
 }

@@ -92,7 +92,7 @@ func TestFinderFollowsJavaClientRules(t *testing.T) {
 		for i, d := range c.datagrams {
 			address, err := f.Hear([]byte(d))
 			want, fails := strings.CutPrefix(c.want[i], "!")
-			if fails && (err == nil || !strings.HasPrefix(err.Error(), want)) || !fails && (err != nil || address != want) {
+			if (fails && (err == nil || !strings.HasPrefix(err.Error(), want))) || (!fails && (err != nil || address != want)) {
 				t.Errorf("%s, datagram %d: %q, %v, want %q", name, i+1, address, err, c.want[i])
 			}
 		}
@@ -140,7 +140,7 @@ func TestNewValidatesConfig(t *testing.T) {
 		conf := good
 		c.change(&conf)
 		_, err := New(conf)
-		if c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != c.want) {
+		if (c.want == "" && err != nil) || (c.want != "" && (err == nil || err.Error() != c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

@@ -145,7 +145,7 @@ func (c *Client) drainContext(ctx context.Context, names []string, path string) 
 			n, _ := strconv.Atoi(replyField(a.Body, "Requests")) // a malformed count is treated as 0
 			left += n
 		}
-		if left <= 0 || c.stopTimeout > 0 && time.Since(start) >= c.stopTimeout {
+		if left <= 0 || (c.stopTimeout > 0 && time.Since(start) >= c.stopTimeout) {
 			return max(left, 0), errors.Join(disableErr, err)
 		}
 		select {

@@ -89,7 +89,7 @@ func newFakeBalancers(t *testing.T, tr *trace.Trace, until time.Duration) *fakeB
 			continue
 		}
 		k := key{e.Peer, e.Conn}
-		if foreign[k] || e.Peer[0] != 'B' && e.Peer[0] != 'F' {
+		if foreign[k] || (e.Peer[0] != 'B' && e.Peer[0] != 'F') {
 			continue
 		}
 		if e.Kind == trace.Open {

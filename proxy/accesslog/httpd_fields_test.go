@@ -79,7 +79,7 @@ func FuzzFormat(f *testing.F) {
 		var n formatter
 		n.formatHTTPD(&r, items)
 		line, complete := strings.CutSuffix(string(n.b), "\n")
-		if !complete || strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
+		if !complete || strings.ContainsFunc(line, func(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }) {
 			t.Fatalf("%q produces %q", format, n.b)
 		}
 	})

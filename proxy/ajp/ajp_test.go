@@ -193,7 +193,7 @@ func TestStreamVectors(t *testing.T) {
 				var s Stream
 				s.Reset(false)
 				got := describeEvents(&s, unhex(t, c.hex), step)
-				if got != c.want || s.Reusable() && strings.Contains(c.want, "ajp:") && c.name != "bytes behind the end" {
+				if got != c.want || (s.Reusable() && strings.Contains(c.want, "ajp:") && c.name != "bytes behind the end") {
 					t.Errorf("in steps of %d:\n%swant\n%s", step, got, c.want)
 				}
 			}
@@ -235,7 +235,7 @@ func TestStreamTracksExpectedBodyPackets(t *testing.T) {
 	}
 	for _, owed := range []bool{true, false} {
 		s.Reset(owed)
-		if next(&s, head) != nil || !owed && next(&s, ask) != nil || next(&s, end) != nil {
+		if next(&s, head) != nil || (!owed && next(&s, ask) != nil) || next(&s, end) != nil {
 			t.Error("answers may come early")
 		}
 		if s.Reusable() || s.Owes() {

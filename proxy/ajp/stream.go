@@ -125,7 +125,7 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 			return More, nil, 0, took, nil
 		}
 		p := b[took:]
-		if len(p) > 0 && p[0] != 'A' || len(p) > 1 && p[1] != 'B' {
+		if (len(p) > 0 && p[0] != 'A') || (len(p) > 1 && p[1] != 'B') {
 			return More, nil, 0, took, errMagic
 		}
 		if len(p) < packetHeaderLen+1 {
@@ -285,7 +285,7 @@ func AppendFields(to, p []byte) ([]byte, error) {
 			return to, err
 		}
 		for _, c := range value {
-			if c < 0x20 && c != '\t' || c == 0x7f {
+			if (c < 0x20 && c != '\t') || c == 0x7f {
 				return to, fmt.Errorf("%w %s", errValue, to[begin:])
 			}
 		}

@@ -29,7 +29,7 @@ func (k *conversation) startH2(t testing.TB, refusals chan<- error) *h2Client {
 	c.OnFrame = func(id uint32) {
 		s := c.Stream(id)
 		// A reset after a complete response is not a refusal.
-		if reported[id] || s.Status < 400 && (!s.WasReset || s.Complete) && c.GoAway == nil {
+		if reported[id] || (s.Status < 400 && (!s.WasReset || s.Complete) && c.GoAway == nil) {
 			return
 		}
 		reported[id] = true
@@ -45,7 +45,7 @@ func (k *conversation) startH2(t testing.TB, refusals chan<- error) *h2Client {
 // closedByProxy reports whether the proxy has sent GOAWAY or closed the connection. c.Mu must be
 // held.
 func (c *h2Client) closedByProxy() bool {
-	return c.GoAway != nil || c.Err != nil && !isTimeout(c.Err)
+	return c.GoAway != nil || (c.Err != nil && !isTimeout(c.Err))
 }
 
 func TestHTTP2NotationEncodesFrames(t *testing.T) {

@@ -177,7 +177,7 @@ func (h *h2Client) expect(line string) error {
 	if want == "begun" { // "begun" waits only for the response headers
 		h.Await(func() bool { return s.Status > 0 || s.WasReset })
 	} else {
-		h.Await(func() bool { return s.Complete || s.WasReset || h.GoAway != nil && want == "refused" })
+		h.Await(func() bool { return s.Complete || s.WasReset || (h.GoAway != nil && want == "refused") })
 	}
 	h.Mu.Lock()
 	defer h.Mu.Unlock()
@@ -187,7 +187,7 @@ func (h *h2Client) expect(line string) error {
 	}
 	switch {
 	case want == "refused":
-		if s.Complete && s.Status >= 400 && s.Status < 500 || s.WasReset || h.closedByProxy() {
+		if (s.Complete && s.Status >= 400 && s.Status < 500) || s.WasReset || h.closedByProxy() {
 			return nil
 		}
 	case want == "reset":

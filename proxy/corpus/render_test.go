@@ -72,7 +72,7 @@ next:
 		case len(v) == 0 && want[o] == "" && o != "X-Request-Id":
 		case len(v) == 0:
 			b.WriteString("(no " + o + ")\r\n")
-		case len(v) == 1 && (v[0] == want[o] || o == "X-Request-Id" && goodID.MatchString(v[0])):
+		case len(v) == 1 && (v[0] == want[o] || (o == "X-Request-Id" && goodID.MatchString(v[0]))):
 		default:
 			for _, x := range v {
 				b.WriteString(o + ": " + strings.ReplaceAll(x, client, "CLIENT") + "\r\n")

@@ -110,7 +110,7 @@ func FuzzClientPrefix(f *testing.F) {
 		checkPrefix(t, prefix)
 		for _, name := range []string{"Forwarded: ", "X-Forwarded-For: "} {
 			o := find(t, name+prefix)
-			if a, err := netip.ParseAddr(o.Address); err != nil || o.Addr.IsValid() && o.Addr != a.Unmap() {
+			if a, err := netip.ParseAddr(o.Address); err != nil || (o.Addr.IsValid() && o.Addr != a.Unmap()) {
 				t.Fatalf("%s%s: Address is %q, Addr is %s", name, prefix, o.Address, o.Addr)
 			}
 		}

@@ -84,7 +84,7 @@ func (o *Origin) completePort() {
 	// In a chain of proxies, different proxies can report the scheme and the port. Assume that this
 	// has happened if the result is https on port 80 or http on port 443, and use the scheme's
 	// default port instead.
-	if o.AskedPort == "" || o.Behind && o.AskedPort == other {
+	if o.AskedPort == "" || (o.Behind && o.AskedPort == other) {
 		o.AskedPort = usual
 	}
 }
@@ -253,7 +253,7 @@ func splitAddress(s string) (address, port string, a netip.Addr) {
 	if inner, bracketed := strings.CutPrefix(address, "["); bracketed {
 		var closed bool
 		address, port, closed = strings.Cut(inner, "]")
-		if !closed || port != "" && port[0] != ':' {
+		if !closed || (port != "" && port[0] != ':') {
 			return "", "", a
 		}
 		port = strings.TrimPrefix(port, ":")
@@ -261,7 +261,7 @@ func splitAddress(s string) (address, port string, a netip.Addr) {
 		address, port = before, after
 	}
 	address, zone, zoned := strings.Cut(address, "%")
-	if !isNodePort(port) || zoned && (!http1.ValidFieldName(zone) || !strings.Contains(address, ":")) {
+	if !isNodePort(port) || (zoned && (!http1.ValidFieldName(zone) || !strings.Contains(address, ":"))) {
 		return "", "", a
 	}
 	a, _ = netip.ParseAddr(address)

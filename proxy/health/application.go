@@ -35,7 +35,7 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	defer cancel()
 	var status int
 	var err error
-	if check.GRPC != "" || to.port == worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2 || check.Path == "" {
+	if check.GRPC != "" || (to.port == worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2) || check.Path == "" {
 		status, err = c.getHTTP2(ctx, to, check)
 	} else {
 		status, err = c.get(ctx, to, check, ajpSecret)
@@ -51,7 +51,7 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 		what = "HTTP/2 preface"
 	}
 	switch _, described := errors.AsType[*AnswerError](err); {
-	case err == nil && (slices.Contains(check.Expect, status) || len(check.Expect) == 0 && status < 400):
+	case err == nil && (slices.Contains(check.Expect, status) || (len(check.Expect) == 0 && status < 400)):
 		return nil
 	case err == nil:
 		return fmt.Errorf("%s: status %d", what, status)

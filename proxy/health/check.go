@@ -150,7 +150,7 @@ func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err erro
 	switch {
 	case isResponseKind(err, malformed):
 		secure = true
-	case err != nil || how != "tcp" && how != "none" || c.Type == "ajp":
+	case err != nil || (how != "tcp" && how != "none") || c.Type == "ajp":
 		return err
 	}
 	if w.loopCheckedAddress == address {

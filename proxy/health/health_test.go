@@ -126,7 +126,7 @@ func TestProbeRequestAndVerdict(t *testing.T) {
 			defer cancel()
 			host, port := split(address)
 			err := newChecker(t, Settings{Probe: c.probe, Path: c.path}).CheckAddress(ctx, c.scheme, host, port)
-			if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
+			if (err == nil) != (c.problem == "") || (err != nil && !strings.Contains(err.Error(), c.problem)) {
 				t.Errorf("%v, want %q", err, c.problem)
 			}
 			if sent := <-got; !strings.HasPrefix(sent, strings.ReplaceAll(c.sent, "ADDR", address)) {

@@ -53,7 +53,7 @@ func (c *Checker) exchangeSettings(ctx context.Context, to endpoint) error {
 	http2.NewClient(http2.Config{Writer: conn, Over: func() {}})
 	preface := make([]byte, 512)
 	n, err := io.ReadAtLeast(conn, preface, 4)
-	if err == io.EOF || err == nil && !http2.IsServerPreface(preface[:n]) {
+	if err == io.EOF || (err == nil && !http2.IsServerPreface(preface[:n])) {
 		return ErrNoHTTP2
 	}
 	return err

@@ -71,7 +71,7 @@ func (e *handshakeError) Unwrap() error { return e.error }
 func hostRejected(err error) bool {
 	_, handshake := errors.AsType[*handshakeError](err)
 	_, late := errors.AsType[*responseTimeoutError](err)
-	return handshake && !late || isResponseKind(err, clientError)
+	return (handshake && !late) || isResponseKind(err, clientError)
 }
 
 // endpoint is the destination of a probe.

@@ -54,7 +54,7 @@ func TestRestartedWorkerWaitsForStatus(t *testing.T) {
 				tc.then(t, w, &now)
 			}
 			w.Check(t.Context())
-			if ok, err := w.Reachable(); ok != tc.want || !ok && err != ErrAwaitingStatus {
+			if ok, err := w.Reachable(); ok != tc.want || (!ok && err != ErrAwaitingStatus) {
 				t.Errorf("Reachable() = %t, %v; want %t", ok, err, tc.want)
 			}
 		})

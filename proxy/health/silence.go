@@ -109,7 +109,7 @@ func (w *Worker) kindOfSilence() failure.Kind {
 // silent worker fills up, so its connection attempts eventually time out although its host is running.
 func (w *Worker) isSilence(err error) bool {
 	_, isUnanswered := errors.AsType[*responseTimeoutError](err)
-	return isUnanswered || ReasonOf(err) == Late && w.node.SilentSince.Load() != nil && w.acceptsWhileSilent.Load()
+	return isUnanswered || (ReasonOf(err) == Late && w.node.SilentSince.Load() != nil && w.acceptsWhileSilent.Load())
 }
 
 // recordResponse ends the worker's silence, and reports whether there was one.

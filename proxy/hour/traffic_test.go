@@ -40,7 +40,7 @@ func TestBucketsAreNarrow(t *testing.T) {
 	for took := 8 * time.Microsecond; took < 2*time.Minute; took += took/50 + 1 {
 		i := bucketOf(took)
 		from, to := lowerBound(i), lowerBound(i+1)
-		if s := took.Seconds(); s < from && i > 0 || s >= to || to > from*1.2500001 {
+		if s := took.Seconds(); (s < from && i > 0) || s >= to || to > from*1.2500001 {
 			t.Fatalf("%s is in bucket %d, from %g to %g", took, i, from, to)
 		}
 	}

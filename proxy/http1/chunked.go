@@ -250,7 +250,7 @@ func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
 }
 
 func trailerAllowed(name []byte) bool {
-	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || len(name) > 3 && bytesconv.EqualLower(name[:3], "if-") {
+	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || (len(name) > 3 && bytesconv.EqualLower(name[:3], "if-")) {
 		return false
 	}
 	for _, never := range forbiddenTrailers {

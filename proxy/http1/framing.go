@@ -114,7 +114,7 @@ func parseDecimal(v []byte) (int64, bool) {
 	var n int64
 	for _, c := range v {
 		c -= '0'
-		if c > 9 || n >= math.MaxInt64/10 && n > (math.MaxInt64-int64(c))/10 {
+		if c > 9 || (n >= math.MaxInt64/10 && n > (math.MaxInt64-int64(c))/10) {
 			return 0, false
 		}
 		n = n*10 + int64(c)

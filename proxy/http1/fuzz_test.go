@@ -213,7 +213,7 @@ func checkResponseProperties(t *testing.T, b []byte, at int, head bool) {
 	if kind == ByChunks && r.Minor == 0 {
 		got = kind // net/http ignores Transfer-Encoding in HTTP/1.0
 	}
-	if got != kind || kind == ByLength && q.ContentLength != length {
+	if got != kind || (kind == ByLength && q.ContentLength != length) {
 		t.Fatalf("body %d of %d, net/http %d of %d", kind, length, got, q.ContentLength)
 	}
 	sameFields(t, r.Fields, whole, q.Header)

@@ -102,7 +102,7 @@ func nameOf(b []byte) Name {
 	switch first, second := s[0]|0x20, s[1]|0x20; {
 	case first == 'x' && len(s) >= len(forwarded) && s[len(forwarded)-1] == '-' && bytesconv.EqualLower(s[:len(forwarded)], forwarded):
 		return XForwardedOther
-	case (first == 's' && second == 's' || first == 'c' && second == 'l') && isClientCertName(s):
+	case ((first == 's' && second == 's') || (first == 'c' && second == 'l')) && isClientCertName(s):
 		return ClientCert
 	}
 	return Other
@@ -120,7 +120,7 @@ func isClientCertName(s string) bool {
 			continue
 		}
 		i := 0
-		for i < len(name) && (bytesconv.ToLower(s[i]) == name[i] || s[i] == '_' && name[i] == '-') {
+		for i < len(name) && (bytesconv.ToLower(s[i]) == name[i] || (s[i] == '_' && name[i] == '-')) {
 			i++
 		}
 		if i == len(name) {

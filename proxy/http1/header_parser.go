@@ -149,7 +149,7 @@ func (s *headerParser) parseUnnamedLine(b []byte, i int) (lineKind, *Error) {
 		return blank, nil
 	case i == s.line && isBlank(c):
 		return incomplete, errFold
-	case c < 0x20 && c != '\t' || c == 0x7f:
+	case (c < 0x20 && c != '\t') || c == 0x7f:
 		return incomplete, errControl
 	}
 	return incomplete, errName
@@ -172,7 +172,7 @@ func (s *headerParser) lineEnd(b []byte, i int) (int, *Error) {
 		return 0, nil
 	case b[i] == '\n' && s.bareLF:
 		return 1, nil
-	case b[i] == '\n' || b[i] == '\r' && s.bareLF:
+	case b[i] == '\n' || (b[i] == '\r' && s.bareLF):
 		return 0, errLineEnd
 	case b[i] != '\r':
 		return 0, errControl

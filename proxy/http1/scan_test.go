@@ -19,7 +19,7 @@ func checkScans(t *testing.T, b []byte, from int) {
 		t.Fatalf("%q from %d: control character at %d and %d, want %d", b, from, got, portable, want)
 	}
 	want = index(func(c byte) bool { return c != '-' && (c|0x20 < 'a' || c|0x20 > 'z') })
-	if got := skipLettersAndHyphens(b, from); got > want || got < from || got < want && len(b)-got >= 8 {
+	if got := skipLettersAndHyphens(b, from); got > want || got < from || (got < want && len(b)-got >= 8) {
 		t.Fatalf("%q from %d: the letters end at %d, want %d", b, from, got, want)
 	}
 }

@@ -15,7 +15,7 @@ func ValidFieldName[T Text](s T) bool { return allInClass(s, inToken) }
 // ValidFieldValue reports whether s is a valid field value: it has no control characters except
 // HTAB, and no leading or trailing whitespace (RFC 9110, section 5.5).
 func ValidFieldValue[T Text](s T) bool {
-	return len(s) == 0 || !isBlank(s[0]) && !isBlank(s[len(s)-1]) && scanText(bytesconv.UnsafeBytes(s), 0) == len(s)
+	return len(s) == 0 || (!isBlank(s[0]) && !isBlank(s[len(s)-1]) && scanText(bytesconv.UnsafeBytes(s), 0) == len(s))
 }
 
 // ValidTarget reports whether s is "*" or a path with an optional query. The bytes 0x21 to 0xFF are
@@ -52,7 +52,7 @@ func ValidHost[T Text](s T) bool {
 			return false
 		}
 	}
-	return i == len(s) || s[i] == ':' && validPort(s[i+1:])
+	return i == len(s) || (s[i] == ':' && validPort(s[i+1:]))
 }
 
 func validPort[T Text](s T) bool {
@@ -96,12 +96,12 @@ func validIPv6[T Text](s T) bool {
 			}
 			break
 		}
-		if i == start || i-start > 4 || i < len(s) && s[i] != ':' {
+		if i == start || i-start > 4 || (i < len(s) && s[i] != ':') {
 			return false
 		}
 		groups++
 	}
-	return groups == 8 && !short || groups < 8 && short
+	return (groups == 8 && !short) || (groups < 8 && short)
 }
 
 func validIPv4[T Text](s T) bool {

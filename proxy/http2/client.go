@@ -62,7 +62,7 @@ func NewClient(c Config) *Conn {
 
 // IsServerPreface reports whether b can be the start of a server's preface, which is a SETTINGS frame.
 func IsServerPreface(b []byte) bool {
-	return len(b) < 4 || b[0] == 0 && frameType(b[3]) == kindSettings
+	return len(b) < 4 || (b[0] == 0 && frameType(b[3]) == kindSettings)
 }
 
 // MaxStreams returns the number of concurrent streams that the server permits, or 0 if the client can open

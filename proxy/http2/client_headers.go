@@ -90,7 +90,7 @@ func (c *Conn) handleResponseBlock(f *frame, block []byte) *connError {
 	switch {
 	case c.decoder.bad:
 		return errFields
-	case !valid || s.hasResponse != (status == 0) || s.hasResponse && !end || status/100 == 1 && end || len(s.Request) > c.cfg.HeaderBytes:
+	case !valid || s.hasResponse != (status == 0) || (s.hasResponse && !end) || (status/100 == 1 && end) || len(s.Request) > c.cfg.HeaderBytes:
 		return c.failStream(f.stream, s, ProtocolError)
 	case s.hasResponse:
 		s.Trailers = h.appendTrailers(s.Trailers[:0], true)

@@ -99,7 +99,7 @@ func (c *Conn) creditFloodBudget(n int) {
 func (c *Conn) waitForBackpressure() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for !c.closed && (c.writing && c.queuedBytes() > 2*maxQueuedOutput || c.cfg.Streams > 0 && len(c.streams)-c.open > c.cfg.Streams) {
+	for !c.closed && ((c.writing && c.queuedBytes() > 2*maxQueuedOutput) || (c.cfg.Streams > 0 && len(c.streams)-c.open > c.cfg.Streams)) {
 		c.cond.Wait()
 	}
 }

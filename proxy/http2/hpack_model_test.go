@@ -123,7 +123,7 @@ func sameAsModel(t *testing.T, blocks [][]byte) {
 			}
 		}
 		checkTable(t, &d.table)
-		if d.bad && (d.begun && before[0]&0xe0 == 0x20 || longNumber(before)) {
+		if d.bad && ((d.begun && before[0]&0xe0 == 0x20) || longNumber(before)) {
 			// Known difference: package hpack accepts longer integers, and also a size update
 			// between fields if the table is empty.
 			return

@@ -102,7 +102,7 @@ func FuzzPlainLine(f *testing.F) {
 func checkHuffman(t *testing.T, coded []byte) {
 	got := stringBuffer{[]byte("x")}
 	want, err := hpack.HuffmanDecodeToString(coded)
-	if ok := got.decodeHuffman(coded); ok != (err == nil) || ok && string(got.b) != "x"+want {
+	if ok := got.decodeHuffman(coded); ok != (err == nil) || (ok && string(got.b) != "x"+want) {
 		t.Fatalf("%x: got %q, %t, want %q, %v", coded, got.b, ok, want, err)
 	}
 }

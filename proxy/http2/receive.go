@@ -196,7 +196,7 @@ func (c *Conn) handleData(f *frame) *connError {
 	switch {
 	case s.body.available < 0:
 		return c.failStream(f.stream, s, FlowControlError)
-	case c.client != nil && !s.hasResponse, s.left >= 0 && (int64(len(data)) > s.left || end && int64(len(data)) < s.left):
+	case c.client != nil && !s.hasResponse, s.left >= 0 && (int64(len(data)) > s.left || (end && int64(len(data)) < s.left)):
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	if s.left >= 0 {
@@ -225,7 +225,7 @@ func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <=
 // data. Such in-flight frames are not charged to the flood budget, because one window can hold many
 // small frames. c.mu must be held.
 func (c *Conn) handleClosedStreamFrame(id uint32, s *Stream, data bool) *connError {
-	switch onItsWay := s == nil && c.resetStreams.has(id) || s != nil && s.aborted && !s.cancelled; {
+	switch onItsWay := (s == nil && c.resetStreams.has(id)) || (s != nil && s.aborted && !s.cancelled); {
 	case c.client != nil: // see Stream.Release
 		return nil
 	case !onItsWay:
@@ -310,7 +310,7 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 		return c.handleResponseBlock(f, block)
 	}
 	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
-	if !opens && s == nil && !c.resetStreams.has(f.stream) || s != nil && s.closed && !s.aborted {
+	if (!opens && s == nil && !c.resetStreams.has(f.stream)) || (s != nil && s.closed && !s.aborted) {
 		return errEnded
 	}
 	h := getHeaderBlock(c.cfg.HeaderBytes)
@@ -337,7 +337,7 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 		return c.openStream(s, h, end)
 	case s == nil || s.aborted || s.receivedEnd:
 		return c.handleClosedStreamFrame(f.stream, s, false)
-	case !end || bad != nil && bad != errLong || h.pseudo || s.left > 0:
+	case !end || (bad != nil && bad != errLong) || h.pseudo || s.left > 0:
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	s.Trailers = h.appendTrailers(s.Trailers[:0], bad == nil)

@@ -196,7 +196,7 @@ func (h *headerBlock) addPseudo(name, value string) *http1.Error {
 // validScheme reports whether s has the syntax of a URI scheme (RFC 3986, section 3.1).
 func validScheme(s string) bool {
 	for i, c := range []byte(s) {
-		letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+		letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
 		if !letter && (i == 0 || strings.IndexByte("0123456789+-.", c) < 0) {
 			return false
 		}

@@ -192,7 +192,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 	var stalled time.Duration
 	c.mu.Lock()
 	for {
-		if s.aborted || s.interrupted && c.client != nil {
+		if s.aborted || (s.interrupted && c.client != nil) {
 			c.endTurn(s)
 			c.giveTurn()
 			c.mu.Unlock()
@@ -203,7 +203,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 			out := c.outputBuffer()
 			out.b = s.appendHeaderFrames(out.b, head)
 			ends := end && n == len(data)
-			if n > 0 || ends && len(head) == 0 {
+			if n > 0 || (ends && len(head) == 0) {
 				out.b = s.appendData(out.b, data[:n], ends)
 			}
 			c.window -= n
@@ -251,7 +251,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 // at all. c.mu must be held.
 func (c *Conn) sendAllowance(s *Stream, head, data int) (n int, may bool) {
 	room := maxQueuedOutput - c.queuedBytes()
-	if room <= 0 || c.turn != s && (c.turn != nil || len(c.waiting) > 0) {
+	if room <= 0 || (c.turn != s && (c.turn != nil || len(c.waiting) > 0)) {
 		return 0, false
 	}
 	n = max(0, min(data, s.window, c.window, room))
@@ -346,7 +346,7 @@ func (c *Conn) closeStream(s *Stream, why Code) {
 		c.queueReset(s.id, InternalError)
 	// After a complete response, a reset with NO_ERROR asks the client to stop uploading (RFC 9113,
 	// section 8.1).
-	case !s.sentEnd || !s.receivedEnd && s.left != 0 || why != NoError:
+	case !s.sentEnd || (!s.receivedEnd && s.left != 0) || why != NoError:
 		c.queueReset(s.id, why)
 	}
 	if !s.receivedEnd && !s.cancelled {

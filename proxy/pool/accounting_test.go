@@ -38,7 +38,7 @@ func TestRandomOperationsPreserveInvariants(t *testing.T) {
 		watcher.Go(func() {
 			for {
 				s := p.Stats()
-				if s.Open > limit || s.Dials > conf.MaxDials || s.Idle+s.Dials > s.Open || s.Idle > 0 && s.Waiting > 0 {
+				if s.Open > limit || s.Dials > conf.MaxDials || s.Idle+s.Dials > s.Open || (s.Idle > 0 && s.Waiting > 0) {
 					r.Errorf("%+v with %+v", s, conf)
 				}
 				select {
@@ -56,7 +56,7 @@ func TestRandomOperationsPreserveInvariants(t *testing.T) {
 		close(stop)
 		watcher.Wait()
 		p.running.Wait() // wait for dials that are still running because another connection served their caller
-		if s := p.Stats(); s.Waiting != 0 || s.Dials != 0 || s.Open != s.Idle || conf.MaxIdle == 0 && s.Idle != 0 {
+		if s := p.Stats(); s.Waiting != 0 || s.Dials != 0 || s.Open != s.Idle || (conf.MaxIdle == 0 && s.Idle != 0) {
 			r.Errorf("when all is over: %+v", s)
 		}
 		p.Close()

@@ -41,7 +41,7 @@ func (h *keepAliveModel) staysOpen(c *Conn, rested time.Duration) bool {
 // use any connection, and thereby tests the worker's behaviour, unless another request has just
 // raced with a close.
 func (h *keepAliveModel) allowsReuse(c *Conn, once bool, now time.Duration) bool {
-	return h.staysOpen(c, c.idleFor(now)) || !once && now-h.lastRace >= closeDelay
+	return h.staysOpen(c, c.idleFor(now)) || (!once && now-h.lastRace >= closeDelay)
 }
 
 // recordOpen records that a connection stayed open after the given number of responses. If that

@@ -267,7 +267,7 @@ func (p *Pool) Put(c *Conn, keepAlive int) {
 		c.detached = false
 		p.open++
 	}
-	kept := !c.detached && (c.Private && p.parkPinned(c, now) || !c.Private && p.recycle(c, now))
+	kept := !c.detached && ((c.Private && p.parkPinned(c, now)) || (!c.Private && p.recycle(c, now)))
 	p.mu.Unlock()
 	if !kept {
 		p.discard(c, false)

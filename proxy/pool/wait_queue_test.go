@@ -233,7 +233,7 @@ func TestNobodyWaitsLongerThanADial(t *testing.T) {
 
 func isTimeout(err error) bool {
 	var timeout interface{ Timeout() bool }
-	return errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, os.ErrDeadlineExceeded)
+	return (errors.As(err, &timeout) && timeout.Timeout()) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // A result can be delivered just as the waiter is cancelled or times out.

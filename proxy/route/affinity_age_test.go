@@ -111,7 +111,7 @@ func (b *browser) wantWorker(t *testing.T, w *fixture, path string, isCacheable 
 	}
 	for line := range strings.Lines(string(d.ReviseCookies(d.AppendCookies(nil, f), f, false, isCacheable))) {
 		c, err := http.ParseSetCookie(strings.TrimSpace(line))
-		if err != nil || isCacheable && c.Value != "" {
+		if err != nil || (isCacheable && c.Value != "") {
 			t.Fatalf("sets %q: %v", line, err)
 		}
 		b.jar.SetCookies(shopURL, []*http.Cookie{c})

@@ -91,7 +91,7 @@ func TestAffinityCookieCoversAllContexts(t *testing.T) {
 				for i, paths := range c.paths {
 					for path := range strings.FieldsSeq(paths) {
 						d := visitWithJar(t, c.world, jar, path)
-						if was, ok := workers[i]; ok && (was != d.Node.Route || !d.Sticky) || !ok && d.Session+d.Wanted != "" {
+						if was, ok := workers[i]; (ok && (was != d.Node.Route || !d.Sticky)) || (!ok && d.Session+d.Wanted != "") {
 							t.Errorf("%s: client %d was on %q, %s goes to %s with the route %q", name, client, was, path, d.Node.Route, d.Wanted)
 						}
 						workers[i], used[d.Node.Route] = d.Node.Route, true
@@ -313,7 +313,7 @@ func TestCookieValueCanBeARoute(t *testing.T) {
 	s.Affinity.Cookie = "SRV"
 	w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s}, appCommand(fsm.OpStop, "w4", "localhost", "/shop"))
 	for value, want := range map[string]string{"w2": "w2", "w3.w2": "w3", "w4.w2": "w2", "8F3A.w3": "w3", "8F3A": ""} {
-		if d := Decide(w.table, pathRequest("/shop", "SRV="+value)); d.Sticky != (want != "") || d.Sticky && d.Node.Route != want {
+		if d := Decide(w.table, pathRequest("/shop", "SRV="+value)); d.Sticky != (want != "") || (d.Sticky && d.Node.Route != want) {
 			t.Errorf("SRV=%s reached %s, sticky %v", value, d.Node.Route, d.Sticky)
 		}
 	}

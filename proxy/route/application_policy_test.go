@@ -91,7 +91,7 @@ func TestFailoverAppliesToOneApplication(t *testing.T) {
 				t.Errorf("failover %t: a session of %s1 does not stay in its domain: %s", allowed, site, d.Why)
 			}
 			f := siteRequest(site, "JSESSIONID=x."+site+"3")
-			if d := Decide(w.table, f); (d.Node != nil) != leaves || !leaves && (d.Why != Forced || d.Status != 503) {
+			if d := Decide(w.table, f); (d.Node != nil) != leaves || (!leaves && (d.Why != Forced || d.Status != 503)) {
 				t.Errorf("failover %t: a session of %s3: %s", allowed, site, d.Why)
 			}
 			if steps := w.explainedSteps(f); strings.Contains(steps, "the application's failover is") != (site == "a") {

@@ -91,7 +91,7 @@ func (t *Table) isUnambiguous(f *Request, m *rules.Matched, g *pathGroup) bool {
 // request before Decide is called.
 func (d *Decision) ByRules(f *Request) bool {
 	m := f.matched
-	if !m.Any() || f.Path.Collapsed != "" && !actsBeforeDecide(m) {
+	if !m.Any() || (f.Path.Collapsed != "" && !actsBeforeDecide(m)) {
 		return false
 	}
 	*d = Decision{}

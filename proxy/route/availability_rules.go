@@ -35,7 +35,7 @@ func (s *survey) checkRules() {
 	for i := range s.table.rules.List {
 		r := &s.table.rules.List[i]
 		s.budget = max(s.budget, 0) + samplesPerRule
-		if !r.Forwards() || r.Action == "" && !r.ReplacesPath() && !r.ListsHosts() {
+		if !r.Forwards() || (r.Action == "" && !r.ReplacesPath() && !r.ListsHosts()) {
 			continue
 		}
 		var hosts []string // nil if the rule matches the aliases of the workers
@@ -126,7 +126,7 @@ func (s *survey) findCoveredPath(r *rules.Rule, host, balancer string) string {
 	at, _ := slices.BinarySearch(paths, prefix)
 	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix); at++ {
 		// Without a budget, assume a context: a sample for a path that has none is not reported.
-		if s.budget--; reaches(r, paths[at]) && hasContext(paths[at]) || s.budget <= 0 {
+		if s.budget--; (reaches(r, paths[at]) && hasContext(paths[at])) || s.budget <= 0 {
 			return paths[at]
 		}
 	}

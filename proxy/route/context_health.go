@@ -200,14 +200,14 @@ func (e *selection) failsCheck(c *candidate) bool {
 // isExcludedByCheck reports whether c receives no new sessions because it fails the health check of
 // its application, or has not passed it yet.
 func (e *selection) isExcludedByCheck(c *candidate) bool {
-	return e.table.hasApplications && (e.failsCheck(c) || c.context.AwaitsCheck() && e.hasBetterChecked(c))
+	return e.table.hasApplications && (e.failsCheck(c) || (c.context.AwaitsCheck() && e.hasBetterChecked(c)))
 }
 
 // hasBetterChecked reports whether the health check says more in favor of another worker than of c, which
 // awaits its result.
 func (e *selection) hasBetterChecked(c *candidate) bool {
 	v := e.verdict()
-	return v == verdictSomePass || v == verdictSomePassed && !c.context.wasChecked.Load()
+	return v == verdictSomePass || (v == verdictSomePassed && !c.context.wasChecked.Load())
 }
 
 func (c *candidate) failsCheck() bool {

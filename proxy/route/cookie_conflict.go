@@ -75,7 +75,7 @@ func (t *Table) mayBeEcho(f *Request, name, value string) bool {
 func isDeletion(setCookie string) bool {
 	_, attributes, _ := strings.Cut(setCookie, ";")
 	c, err := http.ParseSetCookie("name=;" + attributes) // the parser rejects some values that browsers accept
-	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
+	return err == nil && (c.MaxAge < 0 || (c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now())))
 }
 
 // setsCookie reports whether YieldCookie has seen the application set the named affinity cookie.

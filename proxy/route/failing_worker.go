@@ -54,7 +54,7 @@ func (t *Table) InGrace() iter.Seq[Deployment] {
 		checks := 0
 		for d := range t.Deployments() {
 			c := &candidate{node: d.Node, context: d.Context}
-			if !d.Node.Suspect() && !c.failsCheck() || c.workerFailure().Is(failure.Dead) {
+			if (!d.Node.Suspect() && !c.failsCheck()) || c.workerFailure().Is(failure.Dead) {
 				continue
 			}
 			e := t.selectionAmongPeers(&d)

@@ -19,7 +19,7 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 			return false
 		}
 		own, deployed := t.paths.get(a.path)
-		return !deployed || a.balancer != "" && !t.admitsGroup(own, &contextFilter{balancer: a.balancer})
+		return !deployed || (a.balancer != "" && !t.admitsGroup(own, &contextFilter{balancer: a.balancer}))
 	case t.useAlias == aliasNever:
 		return longer
 	}
@@ -56,7 +56,7 @@ func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expecte
 		return nil
 	}
 	a := t.expected.itemListing(host)
-	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || a.required == 0 && !t.hasRival(a, g, balancer) {
+	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || (a.required == 0 && !t.hasRival(a, g, balancer)) {
 		return nil
 	}
 	return a

@@ -61,11 +61,11 @@ func (t *Table) isKnownAlias(name string) bool {
 	if registered && t.claims.unclaimed.size > 0 {
 		return !t.isUnclaimed(name)
 	}
-	return registered || t.remembered.vacant > 0 && t.remembers(name)
+	return registered || (t.remembered.vacant > 0 && t.remembers(name))
 }
 
 // ignoresHost reports whether a request can go to a virtual host that lacks its host name. The argument
 // is true if that name is a known alias.
 func (t *Table) ignoresHost(known bool) bool {
-	return t.useAlias == aliasNever || t.useAlias == aliasAuto && !known
+	return t.useAlias == aliasNever || (t.useAlias == aliasAuto && !known)
 }

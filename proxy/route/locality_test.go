@@ -522,7 +522,7 @@ func TestExplanationDescribesTheZone(t *testing.T) {
 					details = append(details, step.Detail)
 				}
 			}
-			if got := strings.Join(details, "\n"); !strings.Contains(got, text) || text == "" && got != "" {
+			if got := strings.Join(details, "\n"); !strings.Contains(got, text) || (text == "" && got != "") {
 				t.Errorf("dc%d explains %q, want %q", zone, got, text)
 			}
 		}

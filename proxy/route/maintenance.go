@@ -98,7 +98,7 @@ func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGro
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a
 // path_prefix, "*" has no special meaning in a context.
 func isWithinContext(path, context string) bool {
-	return context == "/" || strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
+	return context == "/" || (strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/'))
 }
 
 // respondOnHold sets d to the maintenance response for h.

@@ -201,7 +201,7 @@ func cloneWithSpare[T any](list []T) []T { return append(make([]T, 0, len(list)+
 
 // firstKey returns the lowest key in the host group.
 func (p *hostGroup) firstKey() int64 {
-	if len(p.enabled) == 0 || len(p.notEnabled) > 0 && p.notEnabled[0].key < p.enabled[0].key {
+	if len(p.enabled) == 0 || (len(p.notEnabled) > 0 && p.notEnabled[0].key < p.enabled[0].key) {
 		return p.notEnabled[0].key
 	}
 	return p.enabled[0].key

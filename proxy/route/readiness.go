@@ -38,7 +38,7 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	for _, v := range record.VHosts {
 		for _, c := range v.Contexts {
 			x, name := w.entryOf(v.ID, c.Path), id.Host+string(c.Path)
-			if x == nil || path != "" && !id.Selects(v.Aliases, c.Path) || path == "" && blocks(c.Hold) {
+			if x == nil || (path != "" && !id.Selects(v.Aliases, c.Path)) || (path == "" && blocks(c.Hold)) {
 				continue
 			}
 			o := obstacles(&v, &c) &^ eligibility.Unreachable // the proxy probes the worker again

@@ -172,7 +172,7 @@ func newVersionIf(yes bool) fsm.Version {
 }
 
 func (r *rollout) isTester(f *Request) bool {
-	return r.testerCookie != "" && f.hasCookie(r.testerCookie, r.testerValue) ||
+	return (r.testerCookie != "" && f.hasCookie(r.testerCookie, r.testerValue)) ||
 		slices.ContainsFunc(r.testers, func(p netip.Prefix) bool { return p.Contains(f.Client.Unmap()) })
 }
 
@@ -211,7 +211,7 @@ func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
 // redirects a client whose session has expired, which would be endless if anything else selected it.
 func (d *Decision) IsDraining() bool {
 	t := d.assignment.trial
-	return d.byRoute && (d.disabled || t != nil && t.startsNoSessionsOn(d.Node))
+	return d.byRoute && (d.disabled || (t != nil && t.startsNoSessionsOn(d.Node)))
 }
 
 // startsNoSessionsOn reports whether t is a rollout that sends all new sessions to the other version.

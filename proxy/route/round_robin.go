@@ -208,7 +208,7 @@ func (e *selection) nextInRound() (best *candidate) {
 			if c.key < first {
 				passed = 1
 			}
-			if passed > late || passed == late && best != nil && c.key > best.key {
+			if passed > late || (passed == late && best != nil && c.key > best.key) {
 				continue
 			}
 			if step, past := r.position(h.round() + passed); past < step && r.class() == classUp && !e.zone.excludes(c.node) {

@@ -17,7 +17,7 @@ func (d *Decision) NoteCookies(values []string) {
 	for _, v := range values {
 		name, value := parseSetCookie(v)
 		_, suffix, _ := strings.Cut(value, ".") // Jetty appends a name of its own, node0 by default
-		hasRoute := strings.HasPrefix(suffix, d.Node.Route) || strings.HasPrefix(value, d.Node.Route) && name != "JSESSIONID"
+		hasRoute := strings.HasPrefix(suffix, d.Node.Route) || (strings.HasPrefix(value, d.Node.Route) && name != "JSESSIONID")
 		if name == d.Policy.Cookie && hasRoute {
 			d.Context.routeless.Store(nil)
 			return

@@ -79,7 +79,7 @@ func (t *Table) findBypass(r *rules.Rule, stranger netip.Addr, path string, othe
 		}
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, ".") || name == "*" || name != "" && r.ListsHost(name) {
+		if strings.HasPrefix(name, ".") || name == "*" || (name != "" && r.ListsHost(name)) {
 			continue
 		}
 		if there := t.probeRoute(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&

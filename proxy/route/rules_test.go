@@ -185,7 +185,7 @@ func TestAccessRulesDenyRequests(t *testing.T) {
 	} {
 		f := requestFromText(t, text)
 		d := Decide(table, f)
-		if status := map[Reason]int{None: 0, Redirected: 302, ToHTTPS: 308, EmptySegment: 400}[d.Why]; d.Why != want || d.Why < NotAllowed && d.Status != status || d.Why >= NotAllowed && d.Status != 403 {
+		if status := map[Reason]int{None: 0, Redirected: 302, ToHTTPS: 308, EmptySegment: 400}[d.Why]; d.Why != want || (d.Why < NotAllowed && d.Status != status) || (d.Why >= NotAllowed && d.Status != 403) {
 			t.Errorf("%s: %d %s, want %s", text, d.Status, d.Why, want)
 		}
 		f.Certificate = true
@@ -197,7 +197,7 @@ func TestAccessRulesDenyRequests(t *testing.T) {
 		var early Decision
 		f.Certificate = false
 		table.Match(f, &m)
-		if answered := early.ByRules(f); f.Path.Collapsed == "" && (answered != (want != None) || early != d && answered) {
+		if answered := early.ByRules(f); f.Path.Collapsed == "" && (answered != (want != None) || (early != d && answered)) {
 			t.Errorf("%s before the body: %+v, want %+v", text, early, d)
 		}
 	}
@@ -485,7 +485,7 @@ func TestDeniesPath(t *testing.T) {
 		f := pathRequest("/a/")
 		table.Match(f, new(Matched))
 		p, _ := ParsePath(target, PathOptions{})
-		if d := new(Decision); d.DeniesPath(f, p) != want || want && d.Status != 403 {
+		if d := new(Decision); d.DeniesPath(f, p) != want || (want && d.Status != 403) {
 			t.Errorf("%s: status %d, want denial: %t", target, d.Status, want)
 		}
 	}

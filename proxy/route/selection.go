@@ -133,7 +133,7 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 				} else {
 					score = order.score(c)
 				}
-				if at < pass || isRemote != isBestRemote || score < bestScore || score == bestScore && order.winsTie(c, best) {
+				if at < pass || isRemote != isBestRemote || score < bestScore || (score == bestScore && order.winsTie(c, best)) {
 					best, pass, bestScore, isBestRemote = c, at, score, isRemote
 				}
 			}
@@ -152,7 +152,7 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || e.skipsFull && e.lacksCapacity(c) || e.skipsCold && e.table.isCold(c)
+	return slices.Contains(e.tried, c.node) || (e.skipsFull && e.lacksCapacity(c)) || (e.skipsCold && e.table.isCold(c))
 }
 
 // isSkippedOutlier is separate from isExcluded so that the compiler can inline it.

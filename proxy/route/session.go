@@ -98,7 +98,7 @@ func findCookie(line, name string, from int) (at, start, end int) {
 			at = from + i
 		}
 		from = at + 1
-		if at > 0 && !isCookieSeparator(line[at-1]) || !strings.HasPrefix(line[at:], name) {
+		if (at > 0 && !isCookieSeparator(line[at-1])) || !strings.HasPrefix(line[at:], name) {
 			continue
 		}
 		from = at + len(name)

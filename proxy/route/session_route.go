@@ -133,7 +133,7 @@ func (e *selection) classifySession(f *Request) {
 	switch {
 	case e.own != nil:
 		e.kind = sessionSticky
-	case e.nodeContext != nil || e.node != nil && e.hasNonEnabledContext(e.node):
+	case e.nodeContext != nil || (e.node != nil && e.hasNonEnabledContext(e.node)):
 		e.kind = sessionBlocked
 	case e.recentlyHadApplication(f.host):
 		e.kind = sessionUndeployed
@@ -223,7 +223,7 @@ func (e *selection) isRouteList(value string) bool {
 		return remembered || e.balancerMember(r) != nil
 	}
 	first, rest := e.nextRanked(value)
-	return isKnown(value) || rest != "" && e.policy.Delimiter != "" && isKnown(first)
+	return isKnown(value) || (rest != "" && e.policy.Delimiter != "" && isKnown(first))
 }
 
 // nextRanked splits the first route off a ranked list.

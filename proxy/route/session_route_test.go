@@ -49,7 +49,7 @@ func TestShutdownKeepsSessionsInTheirZoneAndVersion(t *testing.T) {
 			for id := range 50 {
 				got[c.send(1, pathRequest("/shop", fmt.Sprintf(test.cookie, id)))]++
 			}
-			if test.stays && got["dc2-2"] != 50 || !test.stays && got["dc1-2"]+got["dc2-3"] != 50 {
+			if (test.stays && got["dc2-2"] != 50) || (!test.stays && got["dc1-2"]+got["dc2-3"] != 50) {
 				t.Errorf("%s: sessions go to %v", name, slices.Sorted(maps.Keys(got)))
 			}
 		})

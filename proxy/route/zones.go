@@ -85,5 +85,5 @@ func (p *zonePreference) excludes(n *Node) bool { return p.kind != preferNoZone 
 
 func (p *zonePreference) includes(n *Node) bool {
 	name := n.Zone()
-	return name == p.name || name == "" && p.kind == preferSessionZone
+	return name == p.name || (name == "" && p.kind == preferSessionZone)
 }

@@ -200,7 +200,7 @@ func TestWriteReadWriteFails(t *testing.T) {
 		go func() { peerDiscard(tcp, 1000); tcp.SetLinger(0); tcp.Close() }()
 		out := make([]byte, 64<<20)
 		wrote, n, err := c.WriteRead(out, make([]byte, 9))
-		if wrote >= len(out) || n != 0 || !oserr.Is(err, syscall.ECONNRESET) && !oserr.Is(err, syscall.EPIPE) {
+		if wrote >= len(out) || n != 0 || (!oserr.Is(err, syscall.ECONNRESET) && !oserr.Is(err, syscall.EPIPE)) {
 			t.Fatalf("got %d, %d, %v", wrote, n, err)
 		}
 	})

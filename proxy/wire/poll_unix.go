@@ -16,7 +16,7 @@ func pollNow(fd uintptr, events int16) bool {
 		p := [1]unix.PollFd{{Fd: int32(fd), Events: events}}
 		n, err := unix.Poll(p[:], 0)
 		if err != unix.EINTR {
-			return err != nil || n > 0 && p[0].Revents&events != 0
+			return err != nil || (n > 0 && p[0].Revents&events != 0)
 		}
 	}
 }

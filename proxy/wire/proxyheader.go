@@ -67,7 +67,7 @@ func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	for _, x := range extensions {
 		// The first byte of the SSL TLV holds flags. Bit 0 (PP2_CLIENT_SSL) means that the client
 		// used TLS.
-		h.TLS = h.TLS || x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0
+		h.TLS = h.TLS || (x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0)
 	}
 	return h, rest, nil
 }

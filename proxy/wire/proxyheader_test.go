@@ -98,7 +98,7 @@ func TestProxyHeader(t *testing.T) {
 					}
 					return
 				}
-				if test.want != local && src != netip.MustParseAddrPort(test.want) || isLocal && src.IsValid() {
+				if (test.want != local && src != netip.MustParseAddrPort(test.want)) || (isLocal && src.IsValid()) {
 					t.Fatalf("got %v, want %s", src, test.want)
 				}
 				more, err := io.ReadAll(c)

@@ -30,7 +30,7 @@ func (c *Conn) tryReadAll(fd uintptr, b []byte) (n int, emptied bool, err error)
 	switch {
 	case e == unix.EAGAIN:
 		return 0, false, syscall.EAGAIN
-	case e == unix.EINTR || e == 0 && received == 0:
+	case e == unix.EINTR || (e == 0 && received == 0):
 		n, err = c.tryRead(fd, b)
 		return n, false, err
 	case e != 0:

@@ -167,7 +167,7 @@ func spliceBreaks(t *testing.T, newRelay func(testing.TB) relay) {
 		})
 		go func() { peerDiscard(r.client, 1000); r.client.SetLinger(0); r.client.Close() }()
 		_, ok, fromDst, err := r.from.Splice(r.to, -1)
-		if !ok || !fromDst || !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+		if !ok || !fromDst || (!errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE)) {
 			t.Fatal(ok, fromDst, err)
 		}
 		r.from.Close()

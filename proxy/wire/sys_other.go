@@ -36,5 +36,5 @@ func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 32<
 func hungUp(fd uintptr) bool {
 	var b [1]byte
 	n, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
-	return err == nil && n == 0 || pollNow(fd, unix.POLLHUP|unix.POLLERR)
+	return (err == nil && n == 0) || pollNow(fd, unix.POLLHUP|unix.POLLERR)
 }

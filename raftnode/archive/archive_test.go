@@ -173,7 +173,7 @@ func TestBlockMergingIsInvisibleToReaders(t *testing.T) {
 		t.Errorf("%d blocks were not joined", len(first.blocks))
 	}
 	for _, at := range []uint64{2, first.lastIndex() - 1, first.lastIndex(), first.lastIndex() + 1, h.last} {
-		if _, rec, err := r.StateAt(at); err != nil || rec.Index != at && rec.Index+1 != at || len(rec.Entry.Commands) != 1 {
+		if _, rec, err := r.StateAt(at); err != nil || (rec.Index != at && rec.Index+1 != at) || len(rec.Entry.Commands) != 1 {
 			t.Errorf("state at %d: entry %d, %v", at, rec.Index, err)
 		}
 	}

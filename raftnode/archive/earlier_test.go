@@ -116,7 +116,7 @@ func TestEarlierEntriesStayWithinRetention(t *testing.T) {
 			withBothPeers(t, func(t *testing.T, j *joiner) {
 				limit(j)
 				got := j.run()
-				if got.Entries < 110 || got.Entries > 315 || j.cfg.MaxBytes > 0 && got.Bytes > j.cfg.MaxBytes {
+				if got.Entries < 110 || got.Entries > 315 || (j.cfg.MaxBytes > 0 && got.Bytes > j.cfg.MaxBytes) {
 					t.Errorf("%+v", got)
 				}
 				j.batches.Store(0)

@@ -101,7 +101,7 @@ func (r *Reader) writeSegments(out *tar.Writer) error {
 // sanitizeDirName converts a replica name to a valid directory name.
 func sanitizeDirName(name string) string {
 	name = strings.Map(func(r rune) rune {
-		if strings.ContainsRune("._-", r) || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
+		if strings.ContainsRune("._-", r) || ('0' <= r && r <= '9') || ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') {
 			return r
 		}
 		return '_'

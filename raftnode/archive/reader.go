@@ -139,7 +139,7 @@ func (c *replicaArchive) searchRecords(z *zstd.Decoder, after, to uint64, wanted
 			if errors.Is(err, fs.ErrNotExist) {
 				err = nil // deleted by retention; the next entry reveals the gap
 			}
-			if !more || err != nil && !yield(Record{}, err) {
+			if !more || (err != nil && !yield(Record{}, err)) {
 				return
 			}
 		}

@@ -335,7 +335,7 @@ func (w *Writer) signalStarted() {
 // endsBefore reports whether next must start a new segment after o. A long idle period ends a
 // segment, because retention deletes only whole segments.
 func (w *Writer) endsBefore(o *segmentWriter, next *Record) bool {
-	return o.isFull(next) || w.cfg.MaxAge > 0 && o.timeDelta(next) > w.maxIdleAge()
+	return o.isFull(next) || (w.cfg.MaxAge > 0 && o.timeDelta(next) > w.maxIdleAge())
 }
 
 // finishLive finishes the live segment, if there is one.
@@ -431,7 +431,7 @@ func (w *Writer) takeExpired(now time.Time) []*segment {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	total, n, old := w.totalBytes(), 0, w.countExpired(w.allSegments(), now.UnixMilli())
-	for ; n < len(w.done) && (n < old || w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes); n++ {
+	for ; n < len(w.done) && (n < old || (w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes)); n++ {
 		total -= w.done[n].end.at
 	}
 	list := w.done[:n]

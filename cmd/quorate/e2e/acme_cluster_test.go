@@ -79,7 +79,7 @@ func (c *acmeCluster) awaitCertificate(old *x509.Certificate) (cert *x509.Certif
 			if err != nil {
 				return err
 			}
-			if got.Equal(old) || cert != nil && !got.Equal(cert) {
+			if got.Equal(old) || (cert != nil && !got.Equal(cert)) {
 				return fmt.Errorf("%s serves the serial number %x", r.Name, got.SerialNumber)
 			}
 			cert = got

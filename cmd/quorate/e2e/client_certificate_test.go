@@ -53,7 +53,7 @@ func TestInvalidClientCertificateIsRefusedOnlyWhereRequired(t *testing.T) {
 			if resp.StatusCode != want {
 				t.Errorf("%s: %s, want %d", path, resp.Status, want)
 			}
-			if reason, _ := waitAccessLog(c, path)["error"].(string); want == 403 && !strings.Contains(reason, "shared.rules[0] requires: x509: ") || want == 403 && !strings.Contains(reason, x.reason) {
+			if reason, _ := waitAccessLog(c, path)["error"].(string); (want == 403 && !strings.Contains(reason, "shared.rules[0] requires: x509: ")) || (want == 403 && !strings.Contains(reason, x.reason)) {
 				t.Errorf("%s: the access log says %q, want %s", path, reason, x.reason)
 			}
 		}

@@ -58,7 +58,7 @@ func TestComposeFileLoads(t *testing.T) {
 		}
 		own := false
 		for _, v := range s.Volumes {
-			own = own || v.Source == name && v.Target == "/var/lib/quorate"
+			own = own || (v.Source == name && v.Target == "/var/lib/quorate")
 		}
 		if !own {
 			t.Errorf("%s: no volume of its own: %v", name, s.Volumes)

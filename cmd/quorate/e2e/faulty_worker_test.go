@@ -93,7 +93,7 @@ func testFaultyWorker(t *testing.T, p workerProtocol, kind workerFault, slow, wi
 	}
 	// Only a slow worker must keep getting a share of the requests. An unresponsive worker gets no
 	// more once a health check has detected it.
-	if there == 0 || kind == faultSlow && there < len(sick)/8 {
+	if there == 0 || (kind == faultSlow && there < len(sick)/8) {
 		t.Errorf("the sick worker got %d of %d requests: nothing was measured", there, len(sick))
 	}
 	t.Logf("figure: %d of %d requests were sent to the %s worker, %d ended without its answer", there, len(sick), kind, failed)

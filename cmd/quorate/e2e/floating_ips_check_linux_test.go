@@ -251,7 +251,7 @@ func reportFaults(t *testing.T, results []faultResult) {
 				}
 			}
 			switch row := fault.name + ", " + familyName; {
-			case own.runs == 0 || fault.asKeepalived && other.runs == 0:
+			case own.runs == 0 || (fault.asKeepalived && other.runs == 0):
 				t.Errorf("%s: no measurement", row)
 			case fault.planned && own.failed.worst > 0:
 				t.Errorf("%s: up to %d requests failed, for example: %s", row, own.failed.worst, own.anError)

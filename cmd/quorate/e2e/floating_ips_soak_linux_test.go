@@ -31,7 +31,7 @@ func TestSoakFloatingIPsStayUnderCPULoad(t *testing.T) {
 			stats := c.observe(func() { time.Sleep(duration) })
 			moves := c.acquisitions() - before
 			t.Logf("figure: %s: %d moves in %s; IPv4 %+v; IPv6 %+v", manager, moves, duration, stats[0], stats[1])
-			if before == 0 || manager == byQuorate && moves > 0 {
+			if before == 0 || (manager == byQuorate && moves > 0) {
 				t.Errorf("%d acquisitions at startup and %d under load, want some and none", before, moves)
 			}
 		})

@@ -335,7 +335,7 @@ func (r latencyComparison) compare(t testing.TB, what string, with, without func
 		a, b = append(a, x), append(b, y)
 		x, y = quantile(slices.Clone(a), 0.5), quantile(slices.Clone(b), 0.5)
 		good := float64(x) <= r.limit*float64(y)+float64(e2ekit.Scale(r.slack))
-		if n+1 < r.minRounds || n+1 < r.maxRounds && !good {
+		if n+1 < r.minRounds || (n+1 < r.maxRounds && !good) {
 			continue
 		}
 		t.Logf("figure: %s: p99 %s, without %s: %.2f times (medians of %d windows each)", what,

@@ -162,7 +162,7 @@ func (u *mixedClient) sendHTTP1(me *localcluster.User, method, version string, l
 		<-sent
 		return err
 	}
-	if resp.Close || version == "1.0" && !strings.EqualFold(resp.Header.Get("Connection"), "keep-alive") {
+	if resp.Close || (version == "1.0" && !strings.EqualFold(resp.Header.Get("Connection"), "keep-alive")) {
 		me.HangUp()
 	}
 	if err := <-sent; err != nil && me.Conn != nil {

@@ -41,7 +41,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	}
 	for _, name := range []string{"replica.json", "resync.json", "raft/log.db", "raft/snapshots"} {
 		info, err := os.Stat(filepath.Join(c.Replicas[2].Dir, name))
-		if err != nil || os.Geteuid() == 0 && info.Sys().(*syscall.Stat_t).Uid != service {
+		if err != nil || (os.Geteuid() == 0 && info.Sys().(*syscall.Stat_t).Uid != service) {
 			t.Errorf("%s is not the service's any more: %+v, %v", name, info, err)
 		}
 	}

@@ -79,7 +79,7 @@ func TestRequestsAreFoundOnAnyReplica(t *testing.T) {
 	for _, command := range []string{"requests", "requests -o json", "requests --top", "why " + id, "why -o json " + id, "why " + hostile} {
 		code, out, errs := c.RunCLI(0, strings.Fields(command)...)
 		if text := out + errs; code != 0 || strings.Contains(text, "PLANTED") || strings.Contains(text, strings.Repeat("x", 256)) || strings.ContainsAny(text, "\x1b") ||
-			!strings.Contains(command, "json") && strings.ContainsAny(text, "\u009b\u202e") {
+			(!strings.Contains(command, "json") && strings.ContainsAny(text, "\u009b\u202e")) {
 			t.Errorf("%s: exit code %d:\n%s", command, code, text)
 		}
 	}

@@ -109,7 +109,7 @@ func (p *scalePair) compare(operation string, s sampling, run func(*scaleCluster
 	p.t.Helper()
 	var runs [2][]float64
 	var decile cost
-	for n := 0; n < s.samples || n < 4*s.samples && decile.ratio() > s.limit; n++ {
+	for n := 0; n < s.samples || (n < 4*s.samples && decile.ratio() > s.limit); n++ {
 		for i, c := range p.clusters {
 			if s.before != nil {
 				s.before(c)

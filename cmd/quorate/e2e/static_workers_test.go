@@ -167,7 +167,7 @@ func TestStaticWorkerNeedsTrustedCertificate(t *testing.T) {
 	add := func(warning string) {
 		t.Helper()
 		code, _, errors := c.RunCLI(0, "workers", "add", "api-1", "--url", "https://"+l.Addr().String(), "--context", "/api")
-		if code != 0 || !strings.Contains(errors, warning) || warning == "" && errors != "" {
+		if code != 0 || !strings.Contains(errors, warning) || (warning == "" && errors != "") {
 			t.Errorf("exit %d, %q, want %q", code, errors, warning)
 		}
 	}

@@ -118,7 +118,7 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 			for _, command := range commands {
 				// A replica of the release does not know the settings and commands, so only the upgraded ones can give the reason.
 				code, out, errs := c.RunCLI(asked, strings.Fields(command)...)
-				if code == 0 || asked < i && !strings.Contains(errs, "upgrade") {
+				if code == 0 || (asked < i && !strings.Contains(errs, "upgrade")) {
 					t.Errorf("%d of 3 replicas are upgraded; %s on %s: exit code %d\n%s%s", i, command, c.Replicas[asked].Name, code, out, errs)
 				}
 			}

@@ -257,7 +257,7 @@ func (a *agent) awaitIdle(ctx context.Context, deadline time.Time) {
 		}
 		left := a.Idle - time.Since(active)
 		switch {
-		case a.Idle == 0 || left <= 0 && !first: // at first, some replica may still be starting sessions
+		case a.Idle == 0 || (left <= 0 && !first): // at first, some replica may still be starting sessions
 			return
 		case !time.Now().Before(deadline):
 			a.Log.Warn("sessions are still active; to wait longer, raise --stop-timeout", "idle_for", time.Since(active).Round(time.Second))

@@ -42,7 +42,7 @@ func (t *task) obtain(ctx context.Context) error {
 func (t *task) openOrder(ctx context.Context, account acme.Account) (acme.Order, error) {
 	if r := &t.record; r.OrderURL != "" && t.keyring.Has(r.OrderKey) {
 		order, err := t.client.GetOrder(ctx, account, acme.Order{Location: r.OrderURL})
-		lost := isPermanent(err) || err != nil && r.Failures > 0 && time.Since(time.UnixMilli(r.FailingSince)) > maxOrderOutage
+		lost := isPermanent(err) || (err != nil && r.Failures > 0 && time.Since(time.UnixMilli(r.FailingSince)) > maxOrderOutage)
 		expired := err == nil && order.Status != acme.StatusValid && !order.Expires.IsZero() && time.Now().After(order.Expires)
 		if t.resumed = !lost && !expired; t.resumed {
 			return order, err

@@ -215,7 +215,7 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		}
 	}
 	requests := compare.Merge(derived, logged)
-	if len(x.logs) > 0 && log.Lines == log.Unreadable+log.OtherMethods || len(requests) == 0 {
+	if (len(x.logs) > 0 && log.Lines == log.Unreadable+log.OtherMethods) || len(requests) == 0 {
 		err := fmt.Errorf("no GET or HEAD request found in %s (%d unreadable)", textfmt.Plural(log.Lines, "log line", "log lines"), log.Unreadable)
 		return nil, textfmt.WithHint(err, "For a custom format, pass httpd's LogFormat string to --log-format.")
 	}

@@ -108,7 +108,7 @@ func contextPaths(q *nameQuery) []string {
 	isShared := map[string]bool{}
 	for _, c := range contexts {
 		host, known := hosts[c.Path]
-		isShared[c.Path] = isShared[c.Path] || known && host != c.Host
+		isShared[c.Path] = isShared[c.Path] || (known && host != c.Host)
 		hosts[c.Path] = c.Host
 	}
 	return collectNames(contexts, func(c admin.Context) string {

@@ -45,7 +45,7 @@ func adviseOnStoppingZone(s *admin.Status, zone string) (warning string, steps [
 		case r.Voter:
 			failed = append(failed, r.Name)
 		}
-		if r.Reachable && (successor == nil || r.Role == "leader" || r.Voter && !successor.Voter) {
+		if r.Reachable && (successor == nil || r.Role == "leader" || (r.Voter && !successor.Voter)) {
 			successor = &r
 		}
 	}

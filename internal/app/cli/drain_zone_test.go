@@ -193,7 +193,7 @@ func TestAdviceOnStoppingAZone(t *testing.T) {
 		for _, line := range steps {
 			got += "; " + strings.TrimSpace(line)
 		}
-		if !strings.HasSuffix(got, want) || want == "" && got != "" {
+		if !strings.HasSuffix(got, want) || (want == "" && got != "") {
 			t.Errorf("%s:\ngot  %s\nwant %s", layout, got, want)
 		}
 	}

@@ -108,7 +108,7 @@ func (i *holdTarget) validateArgs(cmd *cobra.Command, workers []string) error {
 		return errors.New("specify a WORKER, --domain NAME, --zone NAME, or --context PATH for an application on all workers")
 	case hasWorkers && i.Page != "":
 		return errors.New("--page cannot be used with a WORKER: its clients fail over to other workers and never see the page")
-	case i.Keep < 0 || i.Keep > 0 && !hasWorkers:
+	case i.Keep < 0 || (i.Keep > 0 && !hasWorkers):
 		return fmt.Errorf("--keep: %d: must not be negative, and requires a WORKER, --domain or --zone", i.Keep)
 	case i.Alias != "" && i.Path == "":
 		return errors.New("--alias requires --context")
@@ -263,7 +263,7 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 			}
 			for _, name := range c.Aliases {
 				domain, wild := strings.CutPrefix(strings.ToLower(name), "*")
-				if c.More > 0 || strings.EqualFold(name, i.Alias) || wild && strings.HasSuffix(strings.ToLower(i.Alias), domain) {
+				if c.More > 0 || strings.EqualFold(name, i.Alias) || (wild && strings.HasSuffix(strings.ToLower(i.Alias), domain)) {
 					return
 				}
 				names = append(names, name)

@@ -53,7 +53,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	for _, w := range list.Workers {
 		isMember := i.group.includes(w.Domain, w.Zone)
-		if i.Path == "" || serving[w.Route] || isMember && mayHaveUndeployed(w) {
+		if i.Path == "" || serving[w.Route] || (isMember && mayHaveUndeployed(w)) {
 			groups = append(groups, i.group.nameOf(w.Domain, w.Zone))
 			if isMember {
 				names = append(names, w.Route)
@@ -164,7 +164,7 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 	isHeld := func(h *admin.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() && !h.AllWorkers }
 	held := map[string]bool{}
 	for _, w := range list.Workers {
-		held[w.Route] = i.Path == "" && isHeld(w.Hold) || slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+		held[w.Route] = (i.Path == "" && isHeld(w.Hold)) || slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
 			return c.Path == i.Path && isHeld(c.Hold) && (i.Alias == "" || i.application().Selects(c.Aliases, fsm.Path(c.Path)))
 		})
 	}

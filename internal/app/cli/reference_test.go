@@ -142,7 +142,7 @@ func TestCLIReference(t *testing.T) {
 	}
 	page.WriteString(spellingTable())
 	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(globals))), func(c *cobra.Command) bool {
-		return c.Hidden || c.Name() == "help" || c.Name() == "list" || c.HasParent() && c.Parent().Name() == "completion"
+		return c.Hidden || c.Name() == "help" || c.Name() == "list" || (c.HasParent() && c.Parent().Name() == "completion")
 	}) {
 		writeCommandReference(&page, c, groups)
 	}

@@ -214,7 +214,7 @@ func (s *stepper) stepForward() {
 	for item, err := range history.Merge(s.a.Records(index+1, 0), s.observations.Events(from, time.Time{})) {
 		index = cmp.Or(item.Record.Index, index)
 		e := item.Observation
-		if err == nil && (e == nil && !s.matchesFilter(&item.Record) || e != nil && !s.isShown(e)) {
+		if err == nil && ((e == nil && !s.matchesFilter(&item.Record)) || (e != nil && !s.isShown(e))) {
 			continue
 		}
 		s.show(index, e, err)

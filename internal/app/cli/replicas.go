@@ -178,7 +178,7 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 		next := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return !r.Voter && r.Reachable && r.ID != gone })
 		known := slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == gone })
 		left := time.Until(end)
-		if left <= 0 || !known && (s.Cluster.Voters >= s.Cluster.WantedVoters || next < 0) {
+		if left <= 0 || (!known && (s.Cluster.Voters >= s.Cluster.WantedVoters || next < 0)) {
 			return s, nil
 		}
 		if !known {

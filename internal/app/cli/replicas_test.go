@@ -59,7 +59,7 @@ func TestReplicaStopAdviceReflectsRedundancy(t *testing.T) {
 		change(&s)
 		var b bytes.Buffer
 		printReplicaStopAdvice(&b, &s)
-		if got := strings.Join(strings.Fields(b.String()), " "); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := strings.Join(strings.Fields(b.String()), " "); !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

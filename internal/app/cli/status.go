@@ -47,7 +47,7 @@ being served.`,
 			} else {
 				printStatus(g.stdout, s, g.findFailureSources(cmd.Context(), s), time.Now(), g.colourMode())
 			}
-			if wait == 0 && !s.Cluster.Healthy || wait > 0 && pendingCondition(s) != "" {
+			if (wait == 0 && !s.Cluster.Healthy) || (wait > 0 && pendingCondition(s) != "") {
 				return exitCodeError(3)
 			}
 			return nil
@@ -73,7 +73,7 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		left := time.Until(end)
 		code := endpoint.CodeOf(err)
 		unauthorized := code == endpoint.Unauthorized || code == endpoint.Forbidden
-		if left <= 0 || unauthorized || err == nil && pendingCondition(s) == "" {
+		if left <= 0 || unauthorized || (err == nil && pendingCondition(s) == "") {
 			return s, raw, err
 		}
 		what := pendingCondition(s)
@@ -105,7 +105,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 		// The advice for a code is printed once for each application, after its last problem.
 		advice := s.Advice(p)
 		sharesAdvice := func(q admin.Problem) bool {
-			return q.Code == p.Code && (q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause || s.Advice(q) == advice)
+			return q.Code == p.Code && ((q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause) || s.Advice(q) == advice)
 		}
 		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
 			if p.Remedy != "" {

@@ -100,7 +100,7 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 	}
 	hasCommand := cmd.ArgsLenAtDash() == 0 && len(args) > 0
 	switch {
-	case r.selector == "" || !hasCommand && !r.abandon:
+	case r.selector == "" || (!hasCommand && !r.abandon):
 		return errors.New("specify --context APPLICATION, and then the command after --")
 	case r.Parallel < 1 || r.Keep < 1:
 		return errors.New("--parallel and --keep must be at least 1")
@@ -108,7 +108,7 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 		return errors.New("--timeout and --doubt-timeout must be positive")
 	case min(r.Settle, r.Observe, r.Deadline, r.script.timeout) < 0:
 		return errors.New("--settle, --observe, --deadline and --command-timeout must not be negative")
-	case cmd.Flags().Changed("domain") && r.Domain == "" || cmd.Flags().Changed("worker") && len(r.Options.Workers) == 0:
+	case (cmd.Flags().Changed("domain") && r.Domain == "") || (cmd.Flags().Changed("worker") && len(r.Options.Workers) == 0):
 		return errors.New("--domain and --worker must not be empty")
 	case cmd.Flags().Changed("balancer") && r.Balancer == "":
 		return errors.New("--balancer must not be empty")

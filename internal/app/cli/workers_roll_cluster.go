@@ -82,8 +82,8 @@ func (r rollCluster) retry(ctx context.Context, subject string, patient bool, ch
 		if err == nil {
 			return nil
 		}
-		uncertain = uncertain || isTransient(err) && endpoint.CodeOf(err) != endpoint.NoQuorum
-		mayPass := isTransient(err) || patient && statusCodeOf(err) == http.StatusConflict
+		uncertain = uncertain || (isTransient(err) && endpoint.CodeOf(err) != endpoint.NoQuorum)
+		mayPass := isTransient(err) || (patient && statusCodeOf(err) == http.StatusConflict)
 		if !mayPass || time.Since(began) > rollPatience {
 			return classify(err, uncertain)
 		}

@@ -20,7 +20,7 @@ func Conditions(in *Input, previous []admin.Event) []admin.Event {
 	a := analyze(in)
 	list, earlier := a.heldApplications(), observation.Conditions{}.After(previous)
 	for _, u := range a.unserved[:min(len(a.unserved), maxUnavailable)] {
-		if u.Secondary || u.replica != "" && u.replica != in.Self.Name {
+		if u.Secondary || (u.replica != "" && u.replica != in.Self.Name) {
 			continue
 		}
 		why := a.served.describe([]unservedApp{u})[0].Why

@@ -95,7 +95,7 @@ func TestAfter500ReleasesAllWorkersServeAndOnlyAnOperatorsHoldIsListed(t *testin
 			}
 		}
 		holds := workerIntents(r.state)
-		if len(holds) != 1 || holds[0].Route != "held" || c.domains > 0 && len(r.state.Intents()) != 1 {
+		if len(holds) != 1 || holds[0].Route != "held" || (c.domains > 0 && len(r.state.Intents()) != 1) {
 			t.Errorf("%+v: %d records, and the holds %v", c, len(r.state.Intents()), holds)
 		}
 	}

@@ -75,7 +75,7 @@ func (a *analysis) downApplications() map[appid.ID]bool {
 			down[appid.ID{Path: fsm.Path(u.Context)}] = true
 		}
 		for _, host := range u.Hosts {
-			if !u.Partial || u.Rule == "" && u.Replica == "" {
+			if !u.Partial || (u.Rule == "" && u.Replica == "") {
 				down[appid.ID{Host: host, Path: fsm.Path(u.Context)}] = true
 			}
 		}

@@ -136,7 +136,7 @@ func reportedShortages(state *fsm.State, w *admin.WorkerSums) []admin.Shortage {
 		reported[u.Context] = true
 	}
 	return slices.DeleteFunc(slices.Clone(w.Shortages), func(x admin.Shortage) bool {
-		return x.Available == 0 && reported[x.Context] || isHeldOnAllWorkers(state, x.Context, x.Hosts)
+		return (x.Available == 0 && reported[x.Context]) || isHeldOnAllWorkers(state, x.Context, x.Hosts)
 	})
 }
 

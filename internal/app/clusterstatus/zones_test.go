@@ -47,7 +47,7 @@ func withCut(a, b string) func(*Input) {
 		for i := range in.Members {
 			from := &in.Members[i]
 			for _, to := range in.Members {
-				isCut := from.ID == a && to.ID == b || from.ID == b && to.ID == a
+				isCut := (from.ID == a && to.ID == b) || (from.ID == b && to.ID == a)
 				if to.ID != from.ID {
 					from.Report.Links = append(from.Report.Links, connectivity.Link{To: to.ID, Up: !isCut, Age: 60_000})
 				}

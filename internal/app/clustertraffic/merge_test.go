@@ -50,7 +50,7 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 	}
 	for i, want := range []float64{10, 2, 0, 0} {
 		r := h.Replicas[i]
-		if r.Name != members[i].Name || r.Silent != (want == 0) || r.Rates == nil || !r.Silent && r.Rates[239].Requests != want {
+		if r.Name != members[i].Name || r.Silent != (want == 0) || r.Rates == nil || (!r.Silent && r.Rates[239].Requests != want) {
 			t.Errorf("%s, want %g requests per second: %+v", members[i].Name, want, r)
 		}
 	}

@@ -85,7 +85,7 @@ func FuzzLogLine(f *testing.F) {
 		s := &Sample{Max: 1}
 		l.Read(strings.NewReader(line), s, func() {})
 		for _, r := range Merge(s, &Sample{Max: 1}) {
-			if r.Method != "GET" && r.Method != "HEAD" || !safe.MatchString(r.Host+" "+r.Target) {
+			if (r.Method != "GET" && r.Method != "HEAD") || !safe.MatchString(r.Host+" "+r.Target) {
 				t.Errorf("%q", r)
 			}
 		}

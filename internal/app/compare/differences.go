@@ -72,13 +72,13 @@ func (o *Options) differences(r Request, old, now response) (list []difference) 
 	// The proxies' own pages differ by design. httpd's have this exact Content-Type, and quorate's
 	// cannot be stored.
 	noStore := now.header.Get("Cache-Control") == "no-store"
-	own := old.status >= 300 && (old.header.Get("Content-Type") == "text/html; charset=iso-8859-1" || noStore && old.header.Get("Cache-Control") != "no-store")
+	own := old.status >= 300 && (old.header.Get("Content-Type") == "text/html; charset=iso-8859-1" || (noStore && old.header.Get("Cache-Control") != "no-store"))
 	for name, kind := range comparedHeaders {
 		a, b := normalize(name, old.header, o.Old, r), normalize(name, now.header, o.New, r)
 		switch {
 		case a == b:
 		case kind == redirectTarget && old.header.Get(name) == now.header.Get(name):
-		case own && (kind == mediaType || kind == cachingHeader && (noStore || old.status < 400)):
+		case own && (kind == mediaType || (kind == cachingHeader && (noStore || old.status < 400))):
 		case own && kind == securityHeader && a == "": // httpd's Header directive skips its own pages without "always"
 		default:
 			list = append(list, difference{kind, name, a, b})
@@ -152,7 +152,7 @@ func (d difference) confirms(first difference) bool {
 		return d.header == first.header
 	}
 	old1, old2, new1, new2 := tokens(first.old), tokens(d.old), tokens(first.new), tokens(d.new)
-	if d == first || len(old1) != len(new1) && len(old2) != len(new2) {
+	if d == first || (len(old1) != len(new1) && len(old2) != len(new2)) {
 		return true
 	}
 	for i := range min(len(old1), len(old2), len(new1), len(new2)) {

@@ -190,7 +190,7 @@ func (c *site) addFiles(host *string, parent, pattern string, isRegex bool) {
 	}
 	for _, p := range append(c.rootsFor(host), c.locate(host, parent)...) {
 		for _, name := range examples(pattern, isRegex) {
-			if !matches(name) || strings.HasPrefix(name, ".") && matches("x"+name) {
+			if !matches(name) || (strings.HasPrefix(name, ".") && matches("x"+name)) {
 				name = "x" + name
 			}
 			c.paths = append(c.paths, place{host: p.host, url: path.Join(p.url, name)})

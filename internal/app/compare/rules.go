@@ -34,7 +34,7 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 	table, settings, port := sharedsettings.PreviewTable(cfg), localconfig.RequestSettings(cfg), 0
 	// If no listener has the port, assume a port mapping to the first listener for the scheme.
 	for i, l := range cfg.Traffic.Listeners {
-		if _, p, _ := net.SplitHostPort(l.Address); p == o.New.Port || port == 0 && (l.TLS != nil) == (o.New.Scheme == "https") {
+		if _, p, _ := net.SplitHostPort(l.Address); p == o.New.Port || (port == 0 && (l.TLS != nil) == (o.New.Scheme == "https")) {
 			port = settings.Listeners[i].RulesPort
 		}
 	}

@@ -117,7 +117,7 @@ func (e *entryBuffer) observationsFrom(number int) ([]admin.Event, int) {
 func (e *entryBuffer) firstObservations(since admin.Since, last uint64) (stored iter.Seq[admin.Event], number int) {
 	all, end := e.observationsFrom(0)
 	stored = slices.Values([]admin.Event(nil))
-	if !since.Seen || since.Moment == "" && since.ID == "" {
+	if !since.Seen || (since.Moment == "" && since.ID == "") {
 		return stored, end
 	}
 	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has already validated since.Moment

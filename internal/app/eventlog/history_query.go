@@ -221,7 +221,7 @@ func (x *historyQuery) collectArchived() {
 
 // hasEnough reports whether the collected events are sufficient for the result.
 func (x *historyQuery) hasEnough() bool {
-	return !x.since.IsZero() && !x.began.After(x.since) || len(history.Tell(x.wanted.Of(x.events, x.until.State))) > x.q.Limit
+	return (!x.since.IsZero() && !x.began.After(x.since)) || len(history.Tell(x.wanted.Of(x.events, x.until.State))) > x.q.Limit
 }
 
 // mergeObservations merges the local observations into the collected events, and drops everything
@@ -260,7 +260,7 @@ func (x *historyQuery) coalesce(events []admin.Event) []admin.Happening {
 // newestFirst orders events from newest to oldest. An observation carries the index of the state at
 // that time, so it is newer than the entry with the same index.
 func newestFirst(a, b admin.Event) int {
-	if c := cmp.Compare(b.Index, a.Index); c != 0 || a.Position >= 0 && b.Position >= 0 {
+	if c := cmp.Compare(b.Index, a.Index); c != 0 || (a.Position >= 0 && b.Position >= 0) {
 		return c
 	}
 	if a.Position < 0 && b.Position < 0 {

@@ -137,7 +137,7 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 	if !o.seen {
 		tell(admin.Event{Op: "START", Detail: fmt.Sprintf("%s ago, version %s", textfmt.Duration(v.At.Sub(v.Started)), v.Version), Brief: "version " + v.Version})
 	}
-	if v.Leader != o.leader || v.Term != o.term && v.Leader != "" {
+	if v.Leader != o.leader || (v.Term != o.term && v.Leader != "") {
 		if v.Leader == "" {
 			const why = "election in progress or quorum lost"
 			tell(admin.Event{Op: "LEADER", Term: v.Term, Detail: "none: " + why, Brief: why})

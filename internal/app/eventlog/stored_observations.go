@@ -59,7 +59,7 @@ func (s *storedObservations) around(t, end time.Time) []admin.Event {
 	defer s.mu.Unlock()
 	s.reader.Refresh()
 	c := &s.cached
-	if c.to.Equal(end) && c.bytes == s.reader.BytesBefore(end) || c.from.IsZero() && c.to.After(end) && c.bytes == s.reader.BytesBefore(c.to) {
+	if (c.to.Equal(end) && c.bytes == s.reader.BytesBefore(end)) || (c.from.IsZero() && c.to.After(end) && c.bytes == s.reader.BytesBefore(c.to)) {
 		return c.events
 	}
 	*c = storedPage{from: end, to: end, bytes: s.reader.BytesBefore(end)}

@@ -71,5 +71,5 @@ var outageEndingOps = []string{fsm.EventRemove, fsm.EventDrop, fsm.EventExpire, 
 
 // overlappingSpans returns the spans that overlap the given time range.
 func overlappingSpans(list []admin.Span, from, to time.Time) []admin.Span {
-	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || s.To != nil && s.To.Before(from) })
+	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || (s.To != nil && s.To.Before(from)) })
 }

@@ -133,7 +133,7 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	for _, p := range peers {
 		s := p.status.Address(ip.record.Address)
 		if !p.inContact(now) {
-			v.holderGone = v.holderGone || s.Holds && p.exited && now.Sub(p.heard) < burstDuration
+			v.holderGone = v.holderGone || (s.Holds && p.exited && now.Sub(p.heard) < burstDuration)
 			continue
 		}
 		v.peers = append(v.peers, candidate{name: p.status.Name, claim: s.Claim, eligible: s.Eligible, holds: s.Holds,
@@ -179,10 +179,10 @@ func (a *Agent) checkConflict(ip *address, peers []peer, peerHolds bool, now tim
 	byPeer := ip.otherSeen.Sub(ip.otherClaimed) < burstDuration &&
 		slices.ContainsFunc(peers, func(p peer) bool { return claimID(p.status.Name) == ip.otherID })
 	// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
-	foreign := !byPeer && (ip.probe == probeAnswered || ip.probe == probeClaimed && ip.claim.Quorum)
+	foreign := !byPeer && (ip.probe == probeAnswered || (ip.probe == probeClaimed && ip.claim.Quorum))
 	// Packets from a previous holder are normal shortly after a move.
 	conflict := ip.contested.update(!ip.holds && !peerHolds && foreign, now) > burstDuration ||
-		ip.holds && !byPeer && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory
+		(ip.holds && !byPeer && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory)
 	if conflict && !ip.conflict {
 		a.cfg.Log.Warn("floating IP used by another host", "address", ip.addr, "mac", ip.other.String())
 	}

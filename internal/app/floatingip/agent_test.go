@@ -249,7 +249,7 @@ func TestRandomFaults(t *testing.T) {
 			time.Sleep(8 * time.Second)
 			for i, ip := range ips {
 				holder := s.holderAfter(0, ip)
-				if s.holderAfter(2*time.Second, ip) != holder || holder.cluster().HasLeader && s.record(i).Holder != holder.name {
+				if s.holderAfter(2*time.Second, ip) != holder || (holder.cluster().HasLeader && s.record(i).Holder != holder.name) {
 					t.Errorf("%s: holder %s, then %v, record %+v", ip, holder, s.holders(ip), s.record(i))
 				}
 			}

@@ -180,7 +180,7 @@ func decide(v view, load map[string]int) decision {
 	switch {
 	case v.starting || v.onlyOthersHearHolder():
 		return d
-	case v.probe == probeUnanswered || v.probe == probeIsolated && !v.holderMayLive:
+	case v.probe == probeUnanswered || (v.probe == probeIsolated && !v.holderMayLive):
 		d.reason = "no host responds for the address"
 	case v.probe == probeAnswered && v.holderGone:
 		d.reason = "the holder has exited"
@@ -203,7 +203,7 @@ func decideAsHolder(v view, load map[string]int) decision {
 		return decision{}
 	}
 	outranks := func(c candidate) bool { return c.holds && !c.silent && c.claim.beats(v.self.claim) }
-	if v.rival != nil && v.rival.beats(v.self.claim) || v.anyPeer(outranks) {
+	if (v.rival != nil && v.rival.beats(v.self.claim)) || v.anyPeer(outranks) {
 		return decision{action: actionRelease, reason: "another replica holds the address and takes precedence"}
 	}
 	var next string

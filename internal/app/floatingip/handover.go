@@ -119,7 +119,7 @@ func (a *Agent) HandOver(ctx context.Context) {
 	for {
 		own := a.status.Load()
 		moving := slices.ContainsFunc(own.Addresses, func(s AddressStatus) bool { return s.Draining || s.HandedTo != "" })
-		if own.Stopping && !moving || syncutil.Sleep(ctx, tick/5) != nil {
+		if (own.Stopping && !moving) || syncutil.Sleep(ctx, tick/5) != nil {
 			return
 		}
 	}

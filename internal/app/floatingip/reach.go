@@ -87,15 +87,15 @@ func (a *Agent) checkReach(ip *address, v *view, peers []peer, now time.Time) {
 		switch {
 		case ip.holds:
 		case p.exited || now.Sub(p.heard) > silentAfter:
-			exited = exited || isHolder && p.exited
+			exited = exited || (isHolder && p.exited)
 		case s.Holds:
 			ip.noteHolder(s.Claim.ID, now)
 		case isHolder:
 			ip.holder = knownHolder{}
 		}
 	}
-	ip.linkWasDown = ip.linkWasDown || ip.link.name != "" && !ip.link.up && len(peers) > 0
-	v.holderMayLive = ip.holder.id != 0 && !exited || ip.linkWasDown
+	ip.linkWasDown = ip.linkWasDown || (ip.link.name != "" && !ip.link.up && len(peers) > 0)
+	v.holderMayLive = (ip.holder.id != 0 && !exited) || ip.linkWasDown
 	v.holderQuiet = ip.holder.id != 0 && now.Sub(ip.holder.since) > quietAfter && now.Sub(ip.holder.heard) > quietAfter
 
 	r, isolated, unanswered := &ip.reach, ip.probe == probeIsolated, ip.probe == probeUnanswered

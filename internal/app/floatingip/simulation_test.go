@@ -264,7 +264,7 @@ func (h *host) send(_ link, p packet) error {
 			h.inbox = append(h.inbox, packet{ip: p.ip, sender: testMAC})
 		}
 		for _, o := range h.s.hosts {
-			if o == h && !h.s.hairpin || !o.onSegment() {
+			if (o == h && !h.s.hairpin) || !o.onSegment() {
 				continue
 			}
 			o.inbox = append(o.inbox, p)
@@ -278,7 +278,7 @@ func (h *host) send(_ link, p packet) error {
 
 func (h *host) watchTraffic(indexes []int) (active []int) {
 	h.s.do(func() {
-		if h.neighbor || h.onSegment() && !h.s.idle && slices.Contains(slices.Collect(maps.Values(h.s.cache)), h) {
+		if h.neighbor || (h.onSegment() && !h.s.idle && slices.Contains(slices.Collect(maps.Values(h.s.cache)), h)) {
 			active = indexes
 		}
 	})

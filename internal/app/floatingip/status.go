@@ -74,7 +74,7 @@ func (a *Agent) Statuses() []Status {
 // Receive stores the status that a peer has sent, and returns this replica's status.
 func (a *Agent) Receive(peerID string, s Status) Status {
 	a.peers.update(peerID, func(p *peer) {
-		if s.Name == "" || s.Run == p.status.Run && s.Sequence <= p.status.Sequence {
+		if s.Name == "" || (s.Run == p.status.Run && s.Sequence <= p.status.Sequence) {
 			return
 		}
 		if !slices.Equal(s.Addresses, p.status.Addresses) {

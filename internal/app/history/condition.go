@@ -224,7 +224,7 @@ func (c *stateCounts) countIfUsable(n *fsm.Node, selector string) int {
 			o |= eligibility.Unreachable
 		case e.Op == observation.Override:
 			isWithdrawn = isWithdrawn || slices.Contains([]string{fsm.OpDisable.String(), fsm.OpStop.String(), fsm.OpRemove.String()}, e.Code)
-			isEnabledAgain = isEnabledAgain || e.Context != "" && e.Code == fsm.OpEnable.String()
+			isEnabledAgain = isEnabledAgain || (e.Context != "" && e.Code == fsm.OpEnable.String())
 		case e.Alias == observation.FirstAlias(v.Aliases):
 			o |= eligibility.OfHealth(strings.ToLower(e.Op), c.ignored.include(v.Aliases, id.Path))
 		}

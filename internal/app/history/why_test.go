@@ -106,7 +106,7 @@ func TestExplainReportsAuthentication(t *testing.T) {
 	for path, want := range map[string]bool{"/shop/a": true, "/shop/open": false, "/shop/closed": false} {
 		why := unobserved(proxy.TableOf(state)).Explain(admin.WhyRequest{Path: path}, &proxy.Config{})
 		got := why.Steps[len(why.Steps)-1].Detail
-		if strings.Contains(got, "authentication") != want || want && got != "w1, only after authentication by shared.rules[2]" {
+		if strings.Contains(got, "authentication") != want || (want && got != "w1, only after authentication by shared.rules[2]") {
 			t.Errorf("%s: %q", path, got)
 		}
 	}

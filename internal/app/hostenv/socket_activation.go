@@ -60,7 +60,7 @@ func (all *Sockets) Take(address string) net.Listener {
 		return nil // the caller's subsequent Listen reports the invalid address
 	}
 	for i, s := range *all {
-		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || isWildcard(a.IP) && isWildcard(want.IP)) {
+		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || (isWildcard(a.IP) && isWildcard(want.IP))) {
 			*all = slices.Delete(*all, i, i+1)
 			return s.Listener
 		}

@@ -67,7 +67,7 @@ func (b *builder) conditions() (merged []Condition) {
 		}
 		m := &merged[at]
 		m.seenFor[c.SeenBy[0]] += b.cut(c.Interval).Duration()
-		if c.To.After(m.To) || c.To.Equal(m.To) && c.Ongoing {
+		if c.To.After(m.To) || (c.To.Equal(m.To) && c.Ongoing) {
 			m.To, m.Ongoing = c.To, c.Ongoing
 		}
 		if !slices.Contains(m.SeenBy, c.SeenBy[0]) {

@@ -41,7 +41,7 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 	case "stdout":
 		to.Writer = stdout
 	}
-	asText := c.Log.Format == "text" || c.Log.Format == "auto" && textfmt.IsTerminal(to.Writer)
+	asText := c.Log.Format == "text" || (c.Log.Format == "auto" && textfmt.IsTerminal(to.Writer))
 	l.newLogger = func(w io.Writer) *slog.Logger {
 		var h slog.Handler
 		if asText {

@@ -29,7 +29,7 @@ func TestFlappingIsCoalescedAndEndsInTheTrueState(t *testing.T) {
 		if len(recorded) != min(changes, flapChanges+1) {
 			t.Errorf("%d changes: %d events", changes, len(recorded))
 		}
-		if e := conditions.Find(lost("w1")); (e != nil) != (changes%2 == 1) || e != nil && e.Flapping {
+		if e := conditions.Find(lost("w1")); (e != nil) != (changes%2 == 1) || (e != nil && e.Flapping) {
 			t.Errorf("%d changes: at the end, the condition is %+v", changes, e)
 		}
 		want := fmt.Sprintf("after %d further changes", changes-flapChanges)

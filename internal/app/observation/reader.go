@@ -216,7 +216,7 @@ func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Eve
 				spansEnd = e.Time.Add(fileSpan)
 				spans = r.Spans(e.Time, spansEnd.Add(grace))
 			}
-			isWanted := e.Replica == replica || !IsOfObserver(&e) && e.Replica == observerAt(spans, replica, e.Time)
+			isWanted := e.Replica == replica || (!IsOfObserver(&e) && e.Replica == observerAt(spans, replica, e.Time))
 			if isWanted && IsListed(&e) && !yield(e) {
 				return
 			}
@@ -306,7 +306,7 @@ func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
 	spans := r.Spans(from, end.Add(copyDelay))
 	for i, s := range spans {
 		resumes := i+1 < len(spans) && spans[i+1].Replica == s.Replica
-		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || !resumes && last.Sub(s.To) < copyDelay {
+		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || (!resumes && last.Sub(s.To) < copyDelay) {
 			continue
 		}
 		gap := admin.Event{Time: s.To, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "no observations from here on"}

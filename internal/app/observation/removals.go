@@ -11,7 +11,7 @@ type removals struct {
 // removalsEndingAt returns the run of Gone events whose last one is events[i]. It reports false for any
 // other event.
 func removalsEndingAt(events []admin.Event, i int) (removals, bool) {
-	if events[i].Op != Gone || i+1 < len(events) && events[i+1].Op == Gone {
+	if events[i].Op != Gone || (i+1 < len(events) && events[i+1].Op == Gone) {
 		return removals{}, false
 	}
 	r := removals{workers: map[string]*admin.Event{}, replicas: map[string]*admin.Event{}}

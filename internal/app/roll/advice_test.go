@@ -105,8 +105,8 @@ func TestEveryPrintedCommandEndsAStoppedDeployment(t *testing.T) {
 					hinted, _ := errors.AsType[textfmt.Hinted](err)
 					ways := waysOut(hinted.Hint)
 					count = len(ways)
-					if count <= i || c.updated != nil && !strings.Contains(hinted.Hint, "To go back") ||
-						errors.Is(err, errHarm) && !strings.Contains(hinted.Hint, "--skip-judgement") {
+					if count <= i || (c.updated != nil && !strings.Contains(hinted.Hint, "To go back")) ||
+						(errors.Is(err, errHarm) && !strings.Contains(hinted.Hint, "--skip-judgement")) {
 						t.Fatalf("a way out is missing:\n%s", hinted.Hint)
 					}
 					for _, command := range ways[i] {

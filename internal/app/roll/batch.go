@@ -33,7 +33,7 @@ func (d *Deployment) checkUndisturbed(ctx context.Context, w *worker) error {
 func (d *Deployment) withdraw(ctx context.Context, w *worker, c Change) error {
 	c.Target, c.Reason = d.targetOf(w), d.reasonFor(w)
 	err := d.Cluster.Change(ctx, c)
-	if !c.DryRun && (err == nil || w.reason == "" && errors.Is(err, ErrUncertain)) {
+	if !c.DryRun && (err == nil || (w.reason == "" && errors.Is(err, ErrUncertain))) {
 		w.reason = c.Reason
 	}
 	return err

@@ -293,7 +293,7 @@ func TestSkippedJudgementIsRecordedAndGivesNoEvidence(t *testing.T) {
 			c.rolls.Recorded = isRecorded
 			c.onUpdate = func(string) error { return errors.New("failed") }
 			c.want(t, c.run(t, skipJudgement), "failed", "w1", "w1")
-			if isRecorded && !c.rolls.Rolls[0].SkipJudgement || !isRecorded && !strings.HasSuffix(c.holds["w1"].Reason, "without judgement") {
+			if (isRecorded && !c.rolls.Rolls[0].SkipJudgement) || (!isRecorded && !strings.HasSuffix(c.holds["w1"].Reason, "without judgement")) {
 				t.Errorf("not recorded in %+v or %+v", c.rolls, c.holds)
 			}
 			d := c.deployment()

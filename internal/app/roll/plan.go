@@ -111,7 +111,7 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 // selectFrom returns the workers that the options select.
 func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *admin.Worker) bool {
-		return d.Domain != "" && w.Domain != d.Domain || d.Workers != nil && !slices.Contains(d.Workers, w.Route)
+		return (d.Domain != "" && w.Domain != d.Domain) || (d.Workers != nil && !slices.Contains(d.Workers, w.Route))
 	})
 	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
@@ -146,7 +146,7 @@ func (d *Deployment) addWorkers(s *snapshot) (added []*worker, err error) {
 // The selector can match another site later, for example while the workers of its own are away.
 func (d *Deployment) isOfSameSite(w *admin.Worker) bool {
 	c := contextOf(w, d.path(), d.aliasOn(w))
-	return d.hosts == nil || c != nil && d.hosts[c.Host]
+	return d.hosts == nil || (c != nil && d.hosts[c.Host])
 }
 
 // findHosts returns the host names in the identities of the workers' application.

@@ -156,7 +156,7 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 	var updated []string
 	for _, recorded := range r.Workers {
 		w, x := &worker{RollWorker: recorded}, s.byName[recorded.Route]
-		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || x != nil && d.Domain != "" && x.Domain == d.Domain
+		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || (x != nil && d.Domain != "" && x.Domain == d.Domain)
 		switch {
 		case d.workers[w.Route] != nil:
 		case w.Stage == admin.RollUpdated && isSameVersion:

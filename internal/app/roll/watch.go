@@ -187,7 +187,7 @@ func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) err
 		hasTraffic := r.Old.Requests+r.New.Requests > 0
 		lacksRequests := hasTraffic && r.New.Requests-before < enoughRequests
 		waited := time.Since(began)
-		isEarly := isAfterRelease && (waited < d.Settle || lacksRequests && waited < d.Observe)
+		isEarly := isAfterRelease && (waited < d.Settle || (lacksRequests && waited < d.Observe))
 		if fault == "" {
 			lastFaultless = time.Now()
 		}

@@ -210,7 +210,7 @@ func (a *analysis) doubt(l *level, c *criteria) string {
 	}
 	for _, p := range periods {
 		all, groups := p.overall(l, c), p.comparable(l, c)
-		isWorse := func(g comparison) bool { return g.increase() > limit || l.warmUp > 0 && g.losesTheRest() }
+		isWorse := func(g comparison) bool { return g.increase() > limit || (l.warmUp > 0 && g.losesTheRest()) }
 		switch {
 		case !isWorse(all) && !(isWorse(groups[0]) && groups[0].new.Failures >= errorrate.MinFailures):
 		case a.whole.hasWitnesses(l, c) && !isWorse(groups[0]) && !isWorse(groups[1]):

@@ -144,7 +144,7 @@ func (j *judge) compareLevels(c *criteria, now time.Time) Verdict {
 		l := &levels[i]
 		// A level without requests of its own shows no more than the one before it. A slow response is
 		// better than none, however many there are.
-		if v.New.With(l.result) <= 0 || c.isOther && !j.isCurrent(l, c) || isRepair && l.result == errorrate.Slow {
+		if v.New.With(l.result) <= 0 || (c.isOther && !j.isCurrent(l, c)) || (isRepair && l.result == errorrate.Slow) {
 			j.harmSince[i] = time.Time{}
 			continue
 		}

@@ -54,7 +54,7 @@ func (l *lossLog) observe(members []member, now time.Time) {
 	was := l.working
 	l.working = map[fsm.JVMRoute]fsm.Version{}
 	for _, m := range members {
-		if m.condition == working || m.condition == unproven && was[m.route] != fsm.NoVersion {
+		if m.condition == working || (m.condition == unproven && was[m.route] != fsm.NoVersion) {
 			l.working[m.route] = m.version
 		}
 		if m.condition != down {
@@ -95,7 +95,7 @@ func (l *lossLog) harm(now time.Time) string {
 }
 
 func (l *lossLog) doubt(now time.Time) string {
-	if len(l.losses) == 0 || len(l.losses) == 1 && now.Sub(l.last().at) >= lossDoubt {
+	if len(l.losses) == 0 || (len(l.losses) == 1 && now.Sub(l.last().at) >= lossDoubt) {
 		return ""
 	}
 	return l.describe(now) + ", which may happen again"

@@ -197,7 +197,7 @@ func (s *Server) fetchObservations(ctx context.Context, latest bool) (missing []
 			if err != nil {
 				return missing, err
 			}
-			hasMore = hasMore || hasGrown && observation.IsPartial(list)
+			hasMore = hasMore || (hasGrown && observation.IsPartial(list))
 		}
 		if hasMore {
 			if err := store.Tidy(time.Now()); err != nil {

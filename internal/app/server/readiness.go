@@ -23,7 +23,7 @@ func (s *Server) notReady() []string {
 		reasons = append(reasons, "cluster not formed")
 	} else if !s.hasState.Load() {
 		reasons = append(reasons, "workers not known yet")
-	} else if !s.catchUp.isDone() || !s.cfg.Standalone() && s.replica.Pauses() != int(s.handledPauses.Load()) {
+	} else if !s.catchUp.isDone() || (!s.cfg.Standalone() && s.replica.Pauses() != int(s.handledPauses.Load())) {
 		reasons = append(reasons, "catching up")
 	} else if s.proxy.Table().State().ClusterID() == "" { // the table follows the cluster's first entry with a delay
 		reasons = append(reasons, "workers not known yet")

@@ -99,7 +99,7 @@ func TestCheckApplyAndAPIAgree(t *testing.T) {
 		for _, prune := range []bool{false, true} {
 			v := judgeFile(t, text, prune)
 			valid := v.check == nil
-			if valid != (v.apply == nil) || valid != (v.api == nil) || valid && i < len(invalid) {
+			if valid != (v.apply == nil) || valid != (v.api == nil) || (valid && i < len(invalid)) {
 				t.Errorf("prune %t:\n%s\ncheck: %v\napply: %v\nAPI: %v", prune, text, v.check, v.apply, v.api)
 			}
 			if valid {

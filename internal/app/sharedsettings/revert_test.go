@@ -40,7 +40,7 @@ func TestRevertIsExactOrRefused(t *testing.T) {
 		recent.Note(raftnode.Applied{Index: 20, State: now}, false)
 		text := recent.RevertText(old.Redacted(), index, func(after, to uint64) bool { return c.unchanged && after == index && to == c.startedAt })
 		reverted, _, err := new(Bodies).Merge(text, now.Settings(), false)
-		if c.exact && (err != nil || len(reverted.Differences(old.Settings())) > 0) || !c.exact && endpoint.CodeOf(err) != endpoint.MaskedSecret {
+		if (c.exact && (err != nil || len(reverted.Differences(old.Settings())) > 0)) || (!c.exact && endpoint.CodeOf(err) != endpoint.MaskedSecret) {
 			t.Errorf("%s: %v for\n%s", c.name, err, text)
 		}
 	}

@@ -57,7 +57,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 			text = []byte("shared: {workers: []}")
 		}
 		got := apply(text)
-		if x.want == "" && len(got) > 0 || x.want != "" && (len(got) == 0 || !strings.Contains(strings.Join(got, "\n"), x.want)) {
+		if (x.want == "" && len(got) > 0) || (x.want != "" && (len(got) == 0 || !strings.Contains(strings.Join(got, "\n"), x.want))) {
 			t.Errorf("%s changes %q, want %q", text, got, x.want)
 		}
 		if again := apply(text); len(again) > 0 {

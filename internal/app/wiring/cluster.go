@@ -109,7 +109,7 @@ func (c Cluster) Gone(t *route.Table, r fsm.JVMRoute, silent, reached func(fsm.J
 		isSilent, isReached = true, false
 	}
 	for _, m := range peers {
-		if !m.Reachable || hasLeader && slices.Contains(m.Report.Provisional, r) {
+		if !m.Reachable || (hasLeader && slices.Contains(m.Report.Provisional, r)) {
 			continue
 		}
 		for _, h := range m.Report.Heard {

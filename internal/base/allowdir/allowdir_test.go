@@ -75,7 +75,7 @@ func (x *tree) wantServed(root, name, want string) {
 // wantRefused accepts any error if want is nil.
 func (x *tree) wantRefused(root, name string, want error) {
 	x.t.Helper()
-	if got, err := x.openTwice(root, name); err == nil || want != nil && !errors.Is(err, want) {
+	if got, err := x.openTwice(root, name); err == nil || (want != nil && !errors.Is(err, want)) {
 		x.t.Errorf("%s in %s: got %q, %v; want the error %v", name, root, got, err, want)
 	}
 }

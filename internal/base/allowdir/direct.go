@@ -49,7 +49,7 @@ func (s *snapshot) knownRoot(root string) *checkedRoot {
 		return err == nil && os.SameFile(now, r.info)
 	}
 	root = filepath.Clean(root)
-	if !leadsThere(root) || r.path != root && !leadsThere(r.path) {
+	if !leadsThere(root) || (r.path != root && !leadsThere(r.path)) {
 		return nil
 	}
 	return r

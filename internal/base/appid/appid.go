@@ -49,7 +49,7 @@ func namesHost(aliases []string, host string) bool {
 	host = fsm.CanonicalHost(host)
 	return slices.ContainsFunc(aliases, func(alias string) bool {
 		alias = fsm.CanonicalHost(alias)
-		return alias == host || strings.HasPrefix(alias, "*.") && strings.HasSuffix(host, alias[1:])
+		return alias == host || (strings.HasPrefix(alias, "*.") && strings.HasSuffix(host, alias[1:]))
 	})
 }
 

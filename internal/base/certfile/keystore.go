@@ -76,7 +76,7 @@ func (f *pemFile) keystoreError(pw password, err error) error {
 func (f *pemFile) selectKey(keys []keystoreItem, alias string) (keystoreItem, error) {
 	var aliases []string
 	for _, key := range keys {
-		if alias == "" && len(keys) == 1 || alias != "" && strings.EqualFold(key.alias, alias) {
+		if (alias == "" && len(keys) == 1) || (alias != "" && strings.EqualFold(key.alias, alias)) {
 			return key, nil
 		}
 		aliases = append(aliases, key.alias)

@@ -133,7 +133,7 @@ func TestDirectoryWithFailedDownload(t *testing.T) {
 				t.Fatal(err)
 			}
 			for source, rejected := range map[Source]bool{{CRLDir: dir}: want.inCRLDir, {CADir: dir}: want.inCADir} {
-				if _, err := source.Load(); (err != nil) != rejected || rejected && !strings.HasPrefix(err.Error(), file+": "+noCRL) {
+				if _, err := source.Load(); (err != nil) != rejected || (rejected && !strings.HasPrefix(err.Error(), file+": "+noCRL)) {
 					t.Errorf("%s with %q in %+v: %v", name, content, source, err)
 				}
 			}

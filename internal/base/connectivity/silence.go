@@ -19,7 +19,7 @@ func (p Picture) mayServeUnseen(r Replica) bool {
 		return false
 	}
 	hasEnded := slices.ContainsFunc(p, func(other Replica) bool {
-		return other.linkTo(r.ID).Refused || other.Responds && other.Name == r.Name
+		return other.linkTo(r.ID).Refused || (other.Responds && other.Name == r.Name)
 	})
 	return !hasEnded || p.isRunning(r)
 }

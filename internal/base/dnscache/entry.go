@@ -193,5 +193,5 @@ func (e *entry) isUnused() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	idle := time.Since(e.queried)
-	return len(e.watchers) == 0 && (idle > maxIdle || e.addresses == nil && idle > queryTimeout)
+	return len(e.watchers) == 0 && (idle > maxIdle || (e.addresses == nil && idle > queryTimeout))
 }

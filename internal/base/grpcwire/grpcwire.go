@@ -109,7 +109,7 @@ func IsSingleMessage(body []byte, encoding string) bool {
 	if len(body) < prefixLen || int64(binary.BigEndian.Uint32(body[1:])) != int64(len(body)-prefixLen) {
 		return false
 	}
-	return body[0] == 0 || body[0] == 1 && encoding != "" && encoding != "identity"
+	return body[0] == 0 || (body[0] == 1 && encoding != "" && encoding != "identity")
 }
 
 // Messages finds the message boundaries in one direction of a call.

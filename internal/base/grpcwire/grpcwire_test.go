@@ -53,7 +53,7 @@ func TestCheckHealth(t *testing.T) {
 	}))
 	defer server.Close()
 	for service, want := range map[string]string{WholeServer: "", "busy": "not SERVING", "other": "NOT_FOUND"} {
-		if err := CheckHealth(t.Context(), server.Client().Transport, server.URL, service, nil); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := CheckHealth(t.Context(), server.Client().Transport, server.URL, service, nil); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", service, err, want)
 		}
 	}

@@ -37,5 +37,5 @@ func Host(address string) string {
 // IsWildcard reports whether a listener on host accepts connections on all local addresses.
 func IsWildcard(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "" || err == nil && ip.Unmap().IsUnspecified()
+	return host == "" || (err == nil && ip.Unmap().IsUnspecified())
 }

@@ -170,7 +170,7 @@ func Parse(format string) ([]Item, error) {
 
 var errControl = errors.New("must be a single line without control characters")
 
-func isControl(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
+func isControl(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }
 
 // parseDirective returns the items for a directive. The braces argument is "" or "{argument}".
 func parseDirective(braces, letter string) ([]Item, error) {

@@ -213,7 +213,7 @@ func (w *Writer) Dropped() uint64 { return w.dropped.Load() }
 func (w *Writer) appendLocked(lines []byte) (begun, complete bool) {
 	noRoom := len(w.open)+len(lines) > cap(w.open)
 	complete = noRoom && len(w.open) > 0 && w.held >= batchBuffers*bufferSize
-	if w.ended || noRoom && !w.rotateBuffer(len(lines)) {
+	if w.ended || (noRoom && !w.rotateBuffer(len(lines))) {
 		w.dropped.Add(countLines(lines))
 		return false, false
 	}

@@ -375,7 +375,7 @@ func TestChunksAreAtomic(t *testing.T) {
 	text := ""
 	for rest := b; len(rest) > 0; {
 		p := w.nextChunk(rest)
-		if len(p) > atomicSize && countLines(p) != 1 || p[len(p)-1] != '\n' {
+		if (len(p) > atomicSize && countLines(p) != 1) || p[len(p)-1] != '\n' {
 			t.Fatalf("a part of %d bytes with %d lines", len(p), countLines(p))
 		}
 		text, rest = text+string(p), rest[len(p):]

@@ -156,7 +156,7 @@ func TestRandomOperations(t *testing.T) {
 			}
 			used := map[string]int{}
 			for _, r := range with(Admitted) {
-				if used[r.worker]++; perWorker > 0 && used[r.worker] > perWorker || total > 0 && len(with(Admitted)) > total {
+				if used[r.worker]++; (perWorker > 0 && used[r.worker] > perWorker) || (total > 0 && len(with(Admitted)) > total) {
 					t.Fatalf("in flight: %v", used)
 				}
 			}

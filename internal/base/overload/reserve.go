@@ -183,7 +183,7 @@ func (q *Queue) updateReserves() (changed bool) {
 
 // isKnown reports whether a worker competes for the total.
 func (q *Queue) isKnown(l *limit) bool {
-	return q.total.size > 0 && (l.now != Demand{} || l.usedAt > 0 && q.round-l.usedAt <= idleRounds)
+	return q.total.size > 0 && (l.now != Demand{} || (l.usedAt > 0 && q.round-l.usedAt <= idleRounds))
 }
 
 // removeWorker stops counting the requests of a worker, and passes on their slots.

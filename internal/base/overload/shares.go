@@ -168,7 +168,7 @@ func (a *Application) share(self string, replicas int, peers []Peer) {
 		a.resize(l, min(granted, l.claim))
 	})
 	maps.DeleteFunc(a.workers, func(_ string, l *limit) bool {
-		hasEqualShare := a.settings.PerWorker == 0 || l.isIdle && l.size == a.initial
+		hasEqualShare := a.settings.PerWorker == 0 || (l.isIdle && l.size == a.initial)
 		return hasEqualShare && l.now == Demand{} && !a.isKnown(l)
 	})
 	a.total.peak, a.blocked = a.total.now, a.visitors.first != nil || a.passed.first != nil

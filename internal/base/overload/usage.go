@@ -56,7 +56,7 @@ func (u *Usage) Add(o Usage) {
 		}
 		u.SlowWorkers = slow
 	}
-	if u.OverloadedSince.IsZero() || o.IsOverloaded() && o.OverloadedSince.Before(u.OverloadedSince) {
+	if u.OverloadedSince.IsZero() || (o.IsOverloaded() && o.OverloadedSince.Before(u.OverloadedSince)) {
 		u.OverloadedSince = o.OverloadedSince
 	}
 }

@@ -31,7 +31,7 @@ func TestTableIsComplete(t *testing.T) {
 	var listed []string
 	for _, k := range All() {
 		listed = append(listed, k.Code)
-		if k.Severity != Error && k.Severity != Warning || k.Meaning == "" || k.Do == "" {
+		if (k.Severity != Error && k.Severity != Warning) || k.Meaning == "" || k.Do == "" {
 			t.Errorf("%s: not all fields are given: %+v", k.Code, k)
 		}
 	}

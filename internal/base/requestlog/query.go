@@ -157,7 +157,7 @@ func (q *Query) addKinds(list string) error {
 	for name := range strings.SplitSeq(strings.ToLower(list), ",") {
 		name, before := strings.TrimSpace(name), len(q.kinds)
 		for k := outcome.Unknown + 1; k < outcome.NumKinds; k++ {
-			if name == k.String() || name == "failed" && k.FailsUser() {
+			if name == k.String() || (name == "failed" && k.FailsUser()) {
 				q.kinds = append(q.kinds, k)
 			}
 		}
@@ -235,7 +235,7 @@ func (q *Query) canMatch(c class) bool {
 		return !q.onlyJudged
 	}
 	if q.kinds != nil && !slices.ContainsFunc(q.kinds, func(k outcome.Kind) bool { return !k.FailsUser() }) {
-		return c == failed || c == slow && slices.Contains(q.kinds, outcome.Abandoned)
+		return c == failed || (c == slow && slices.Contains(q.kinds, outcome.Abandoned))
 	}
 	lowest := 100
 	if q.statuses != nil {

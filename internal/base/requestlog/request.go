@@ -151,7 +151,7 @@ var startsParameter = [256]bool{';': true, '?': true, '#': true, '%': true}
 // parameterStart returns the index of the first semicolon, even an encoded one, of the query or fragment, or len(path).
 func parameterStart(path string) int {
 	for i := range len(path) {
-		if c := path[i]; startsParameter[c] && (c != '%' || len(path) > i+2 && path[i+1] == '3' && path[i+2]|0x20 == 'b') {
+		if c := path[i]; startsParameter[c] && (c != '%' || (len(path) > i+2 && path[i+1] == '3' && path[i+2]|0x20 == 'b')) {
 			return i
 		}
 	}

@@ -52,7 +52,7 @@ func Text(name string) ([]byte, error) {
 // Clean removes a UTF-8 byte order mark from text. It returns ErrUTF16 for UTF-16 text.
 func Clean(text []byte) ([]byte, error) {
 	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) ||
-		len(text) > 1 && (text[0] == 0) != (text[1] == 0) {
+		(len(text) > 1 && (text[0] == 0) != (text[1] == 0)) {
 		return nil, ErrUTF16
 	}
 	return bytes.TrimPrefix(text, []byte("\ufeff")), nil

@@ -113,7 +113,7 @@ func Word(s string) string {
 		switch {
 		case r == '\'':
 			b.WriteString(`'\''`)
-		case r == '\n' || unicode.IsPrint(r) && r != utf8.RuneError: // keep a newline literal, because $(printf ...) would strip it
+		case r == '\n' || (unicode.IsPrint(r) && r != utf8.RuneError): // keep a newline literal, because $(printf ...) would strip it
 			b.WriteRune(r)
 		default:
 			b.WriteString(`'"$(printf '`)

@@ -26,7 +26,7 @@ const (
 // parseParent parses a traceparent header (W3C Trace Context, section 3.2).
 func parseParent(s string) (c spanContext, ok bool) {
 	const size = 55
-	if len(s) < size || len(s) > size && (s[:2] == "00" || s[size] != '-') || s[:2] == "ff" || s[2] != '-' || s[35] != '-' || s[52] != '-' {
+	if len(s) < size || (len(s) > size && (s[:2] == "00" || s[size] != '-')) || s[:2] == "ff" || s[2] != '-' || s[35] != '-' || s[52] != '-' {
 		return c, false
 	}
 	var b [1 + 16 + 8 + 1]byte
@@ -61,7 +61,7 @@ func (t *Tracer) Start(parent string, fromTrustedProxy bool) (tr Trace) {
 		return tr
 	}
 	if caller, ok := parseParent(parent); ok {
-		tr.caller, tr.Continued = caller, s.Trust == "all" || s.Trust == "trusted_proxies" && fromTrustedProxy
+		tr.caller, tr.Continued = caller, s.Trust == "all" || (s.Trust == "trusted_proxies" && fromTrustedProxy)
 	}
 	if tr.Continued {
 		tr.own = tr.caller

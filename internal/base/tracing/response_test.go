@@ -79,7 +79,7 @@ func TestResponsesDecideWhatCountsAsExported(t *testing.T) {
 		if exported, dropped := tracer.Counts(); exported != res.accepted || dropped != 3-res.accepted || sends.Load() != 1 {
 			t.Errorf("%#v: %d exported, %d dropped, sent %d times", res, exported, dropped, sends.Load())
 		}
-		if !strings.Contains(log.String(), res.logged) || res.logged == "" && log.Len() > 0 {
+		if !strings.Contains(log.String(), res.logged) || (res.logged == "" && log.Len() > 0) {
 			t.Errorf("%#v: logged %q", res, &log)
 		}
 		if err := Probe(t.Context(), Settings{Endpoint: c.URL}); (err == nil) != (res.accepted == 3) {

@@ -95,7 +95,7 @@ func (l *Locality) Plan(r Round) {
 			continue
 		}
 		supply, exists := r.Weigh(key, f.application)
-		if !exists || r.Own.Zone == "" || own.Smoothed < minDemand && f.Split() != nil {
+		if !exists || r.Own.Zone == "" || (own.Smoothed < minDemand && f.Split() != nil) {
 			l.flows.Delete(key)
 			continue
 		}

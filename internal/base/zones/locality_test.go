@@ -101,7 +101,7 @@ func TestUnusedFlowsAreForgotten(t *testing.T) {
 		l.Plan(Round{Own: l.Report(start.Add(time.Duration(second) * time.Second)), Weigh: func(_ uint64, a Application) (Supply, bool) {
 			return Supply{Weights: Weights{"dc1": 1}}, a.Path == "/idle"
 		}})
-		if l.Flow(2) != nil || second == 60 && l.Flow(1) == nil || second == 120 && l.Flow(1) != nil {
+		if l.Flow(2) != nil || (second == 60 && l.Flow(1) == nil) || (second == 120 && l.Flow(1) != nil) {
 			t.Fatalf("after %d s, the flows are %v and %v", second, l.Flow(1), l.Flow(2))
 		}
 	}

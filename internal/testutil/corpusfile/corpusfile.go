@@ -119,7 +119,7 @@ func isWord(who Side, raw string) bool {
 		first, _, _ := strings.Cut(raw, " ")
 		first, _, _ = strings.Cut(first, "|")
 		n, err := strconv.Atoi(first)
-		return raw == "ok" || raw == "ok closed" || err == nil && len(first) == 3 && n >= 100
+		return raw == "ok" || raw == "ok closed" || (err == nil && len(first) == 3 && n >= 100)
 	}
 	return false
 }

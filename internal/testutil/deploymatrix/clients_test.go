@@ -216,7 +216,7 @@ func (w *world) deliver(r *request, x *worker, status int) {
 	}
 	o.requests++
 	isOwn := x != nil && c.worker == x && c.life == x.life
-	isMishap := status == backgroundError || status == connectionLost && x.hadMishap
+	isMishap := status == backgroundError || (status == connectionLost && x.hadMishap)
 	isServed := status == 200 || status == usualRedirect
 	switch {
 	case !isServed && !isMishap:

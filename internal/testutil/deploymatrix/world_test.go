@@ -208,7 +208,7 @@ func (q *eventQueue) Push(any)      { panic("use world.after") }
 func (q *eventQueue) Pop() any      { q.list = q.list[:len(q.list)-1]; return nil }
 func (q *eventQueue) Less(i, j int) bool {
 	a, b := &q.list[i], &q.list[j]
-	return a.at < b.at || a.at == b.at && a.order < b.order
+	return a.at < b.at || (a.at == b.at && a.order < b.order)
 }
 
 func (w *world) after(d time.Duration, f func()) {

@@ -66,7 +66,7 @@ func importViolation(pkg, imported string) string {
 	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
 		return ""
 	}
-	if to == "fsm" || from == "mcmp" && target == "proxy/http1" {
+	if to == "fsm" || (from == "mcmp" && target == "proxy/http1") {
 		return ""
 	}
 	return "components do not import each other: add a function to the Config and supply it in internal/app/server"

@@ -165,7 +165,7 @@ func (test taggedTest) isSelectedBy(args []string) bool {
 			flags[args[i-1]] = arg
 		}
 		tree, isTree := strings.CutSuffix(arg, "/...")
-		inPackages = inPackages || arg == dir || isTree && strings.HasPrefix(dir+"/", tree+"/")
+		inPackages = inPackages || arg == dir || (isTree && strings.HasPrefix(dir+"/", tree+"/"))
 	}
 	if !inPackages || !regexp.MustCompile(flags["-run"]).MatchString(test.name) || regexp.MustCompile(flags["-skip"]).MatchString(test.name) {
 		return false

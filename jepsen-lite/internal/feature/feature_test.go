@@ -12,8 +12,8 @@ func TestSeedsEnableEveryPairOfFeaturesAndOmitEach(t *testing.T) {
 			together, apart := false, a == b
 			for seed := range uint64(50) {
 				s := Choose(seed)
-				together = together || s.Has(a) && s.Has(b)
-				apart = apart || s.Has(a) && !s.Has(b)
+				together = together || (s.Has(a) && s.Has(b))
+				apart = apart || (s.Has(a) && !s.Has(b))
 			}
 			if !together || !apart {
 				t.Errorf("%s and %s: together %t, apart %t", a, b, together, apart)

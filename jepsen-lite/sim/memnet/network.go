@@ -138,7 +138,7 @@ func (n *Network) nextPort() int {
 
 // earlier returns the earlier of two times. Zero means never.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

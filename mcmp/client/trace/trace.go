@@ -74,7 +74,7 @@ func (t *Trace) Exchanges(prefix string) []Exchange {
 	var list []Exchange
 	last := make(map[key]int)
 	for _, e := range t.Events {
-		if e.Kind != Sent && e.Kind != Got || !strings.HasPrefix(e.Peer, prefix) {
+		if (e.Kind != Sent && e.Kind != Got) || !strings.HasPrefix(e.Peer, prefix) {
 			continue
 		}
 		k := key{e.Peer, e.Conn}
@@ -181,7 +181,7 @@ func (t *Trace) parseEvent(line string) (int, error) {
 	case e.Kind == Open && len(words) == 0, e.Kind == Refused && len(words) == 0:
 	case (e.Kind == Close || e.Kind == Reset) && len(words) == 1 && (words[0] == "worker" || words[0] == "balancer"):
 		e.Who = words[0]
-	case (e.Kind == Sent || e.Kind == Got) && (len(words) == 1 || len(words) == 3 && words[1] == "until"):
+	case (e.Kind == Sent || e.Kind == Got) && (len(words) == 1 || (len(words) == 3 && words[1] == "until")):
 		if size, err = strconv.Atoi(words[0]); err != nil || size < 1 {
 			return 0, fmt.Errorf("want a number of bytes, got %q", words[0])
 		}

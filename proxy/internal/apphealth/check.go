@@ -90,7 +90,7 @@ func (m *Monitor) probe(ctx context.Context, x *member, d *route.Deployment, set
 	}
 	// The wait for the first result counts as a failure, so that the other workers' grace periods run
 	// from the time at which this one passes.
-	if isFirst || err != nil && x.check.failure != "" {
+	if isFirst || (err != nil && x.check.failure != "") {
 		x.recordFailure(isFirst, wasFailing)
 	}
 	m.publish(x, time.Now())

@@ -44,7 +44,7 @@ func FuzzAcceptEncoding(f *testing.F) {
 		var a Accepted
 		a.Add(header)
 		short, long := a.Choose(true), a.Choose(false)
-		if (short == Identity) != (long == Identity) || short != Identity && !(a.weightOf(short) > 0 && a.weightOf(long) > 0) {
+		if (short == Identity) != (long == Identity) || (short != Identity && !(a.weightOf(short) > 0 && a.weightOf(long) > 0)) {
 			t.Errorf("%q: %v and %v", header, short, long)
 		}
 	})
@@ -75,7 +75,7 @@ func TestEveryBlockCanBeDecoded(t *testing.T) {
 					r.Multistream(false) // browsers read only one member
 					got, err = io.ReadAll(r)
 				}
-				if !bytes.Equal(got, input) || left == 0 && err != nil {
+				if !bytes.Equal(got, input) || (left == 0 && err != nil) {
 					t.Fatalf("%v at level %d: %d of %d bytes decoded: %v", coding, level, len(got), len(input), err)
 				}
 			}

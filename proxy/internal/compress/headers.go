@@ -64,11 +64,11 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 	} else if h.find("Content-Range") != nil {
 		return false
 	}
-	if h.Status == 204 || h.Status == 205 || length >= 0 && length < max(1, s.MinBytes) && h.Status != 304 || h.lists("Cache-Control", "no-transform") {
+	if h.Status == 204 || h.Status == 205 || (length >= 0 && length < max(1, s.MinBytes) && h.Status != 304) || h.lists("Cache-Control", "no-transform") {
 		return false
 	}
 	for _, name := range exactBodyHeaders {
-		if h.find(name) != nil || length < 0 && h.lists("Trailer", name) {
+		if h.find(name) != nil || (length < 0 && h.lists("Trailer", name)) {
 			return false
 		}
 	}
@@ -83,7 +83,7 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 	}
 	return mediaType != "text/event-stream" && slices.ContainsFunc(s.MediaTypes, func(pattern string) bool {
 		prefix, suffix, wildcard := strings.Cut(pattern, "*")
-		return pattern == mediaType || wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix)
+		return pattern == mediaType || (wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix))
 	})
 }
 

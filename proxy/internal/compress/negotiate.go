@@ -70,7 +70,7 @@ func (a *Accepted) Choose(oneBlock bool) Coding {
 	switch best := max(gzip, zstd); {
 	case best == 0 || best < a.weightOf(Identity):
 		return Identity
-	case zstd > gzip || zstd == gzip && oneBlock && a.listed[Zstd]:
+	case zstd > gzip || (zstd == gzip && oneBlock && a.listed[Zstd]):
 		return Zstd
 	}
 	return Gzip

@@ -128,7 +128,7 @@ func (p *Pool) choose(want Criteria) (c *Conn, ready bool) {
 func (p *Pool) confirm(c *Conn, want Criteria) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !c.shared || c.reserved <= p.maxStreams && p.mayShare(want) {
+	if !c.shared || (c.reserved <= p.maxStreams && p.mayShare(want)) {
 		return true
 	}
 	p.release(c)
@@ -166,7 +166,7 @@ func (p *Pool) takeIdle(serverName string) *Conn {
 		}
 		p.idle = slices.Delete(p.idle, i, i+1)
 		// The reader may not have noticed yet that the worker has closed the connection.
-		if c.socket == nil || c.hasRoom() && !c.socket.Gone() {
+		if c.socket == nil || (c.hasRoom() && !c.socket.Gone()) {
 			return c
 		}
 		go c.Retire()

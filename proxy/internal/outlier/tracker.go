@@ -131,7 +131,7 @@ func (t *Tracker) eject(now time.Time) {
 func (t *Tracker) advanceEjection(now time.Time) {
 	switch x, elapsed := t.experiment, now.Sub(t.changed); {
 	case x.phase == phaseEjected:
-		if elapsed >= t.period && t.sessionsServed >= sessionsPerTrial || elapsed >= maxTrialWait {
+		if (elapsed >= t.period && t.sessionsServed >= sessionsPerTrial) || elapsed >= maxTrialWait {
 			t.experiment, t.changed = &Experiment{phase: phaseTrial}, now
 		}
 	case x.trialPassed():

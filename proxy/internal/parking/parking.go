@@ -198,7 +198,7 @@ func (w *watch) unsubscribe() {
 
 // Earliest returns the earlier of two deadlines, where the zero time means no deadline.
 func Earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

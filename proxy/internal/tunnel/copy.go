@@ -69,7 +69,7 @@ func (d *direction) copy() (err error) {
 	}()
 	movedBefore := d.startInterval()
 	for {
-		if t.isAborted() || d.frames != nil && t.GoingAway() && !t.sendClose() {
+		if t.isAborted() || (d.frames != nil && t.GoingAway() && !t.sendClose()) {
 			return errShutdown
 		}
 		n, err := d.read()

@@ -77,7 +77,7 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 			return err
 		}
 		return logs.ForEach(func(k, v []byte) error {
-			if len(k) != 8 || last != 0 && binary.BigEndian.Uint64(k) != last+1 {
+			if len(k) != 8 || (last != 0 && binary.BigEndian.Uint64(k) != last+1) {
 				return fmt.Errorf("%w: entry %d is followed by %x", ErrDamaged, last, k)
 			}
 			last = binary.BigEndian.Uint64(k)

@@ -415,7 +415,7 @@ func TestStoreMatchesModel(t *testing.T) {
 				}
 				at := index("at", max(w.logs[0].index, w.snap.index), max(last(), w.snap.index))
 				terms, ok := w.term(at)
-				if !ok || !w.agrees() && w.snap.index != 0 {
+				if !ok || (!w.agrees() && w.snap.index != 0) {
 					t.Skip("the log does not hold it")
 				}
 				w.snap = position{at, terms}

@@ -124,7 +124,7 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 		wish(Demote, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
 	}
 	wish(Drop, c.firstMatching(func(m Member) bool {
-		return !m.Voter && (m.Unreachable >= p.Forget || m.Transient && m.Unreachable >= max(1, p.ForgetTransient))
+		return !m.Voter && (m.Unreachable >= p.Forget || (m.Transient && m.Unreachable >= max(1, p.ForgetTransient)))
 	}))
 	for _, id := range c.Joining {
 		wish(Add, id)

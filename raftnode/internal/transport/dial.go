@@ -76,7 +76,7 @@ func (e *DialError) Error() string {
 	if errno, ok := oserr.Errno(e.cause); ok {
 		why = errno.Error()
 	}
-	if timeout, ok := errors.AsType[net.Error](e.cause); errors.Is(e.cause, os.ErrDeadlineExceeded) || ok && timeout.Timeout() {
+	if timeout, ok := errors.AsType[net.Error](e.cause); errors.Is(e.cause, os.ErrDeadlineExceeded) || (ok && timeout.Timeout()) {
 		why = "timeout"
 	}
 	if dns, ok := errors.AsType[*net.DNSError](e.cause); ok {

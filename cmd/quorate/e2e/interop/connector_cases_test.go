@@ -184,7 +184,7 @@ func (x *cell) checkDownloads(c *http.Client, base string) error {
 			if err != nil {
 				return err
 			}
-			wrong := len(text) != n || resp.StatusCode != 200 || length != "" && resp.ContentLength != int64(n)
+			wrong := len(text) != n || resp.StatusCode != 200 || (length != "" && resp.ContentLength != int64(n))
 			for i := 0; i < len(text) && !wrong; i++ {
 				wrong = text[i] != byte(i%251)
 			}

@@ -207,7 +207,7 @@ func (k *deployScenario) blueGreen(green string, target ...string) {
 		for u := range visits {
 			visits[u]++
 			a, _, err := u.Do(k.traffic[visits[u]%3], shopVisits[0])
-			if _, n := a.Session(); err != nil || n != visits[u] || n == 1 && !strings.HasPrefix(a.Worker, version) {
+			if _, n := a.Session(); err != nil || n != visits[u] || (n == 1 && !strings.HasPrefix(a.Worker, version)) {
 				k.T.Errorf("visit %d while new sessions belong to %s: %+v, %v", visits[u], version, a, err)
 			}
 		}

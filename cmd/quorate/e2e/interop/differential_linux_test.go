@@ -423,7 +423,7 @@ func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []strin
 		return &fault{r, "denied before, served now", fmt.Sprintf("httpd %s, quorate %s %s", h, q, quorate.worker)}
 	case !exact:
 		return nil
-	case denied && !served && (q == "none" || q[0] == '4' || q[0] == '3' && (h != "404" || strings.Contains(r.URL, "%2F"))):
+	case denied && !served && (q == "none" || q[0] == '4' || (q[0] == '3' && (h != "404" || strings.Contains(r.URL, "%2F")))):
 		return nil // quorate evaluates redirects and rejections in another order
 	case fromFiles && r.Method != http.MethodGet && q[0] == '4':
 		return nil // files are served only for GET and HEAD
@@ -449,7 +449,7 @@ func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []strin
 		excused := slices.ContainsFunc(excuses, func(e struct{ warning, difference *regexp.Regexp }) bool {
 			return e.difference.MatchString(d+" /"+strings.SplitN(r.URL, "/", 4)[3]) && slices.ContainsFunc(warnings, e.warning.MatchString)
 		})
-		if comparedFact.MatchString(d) && !excused && (what != "page" || h == "200" && fromFiles) {
+		if comparedFact.MatchString(d) && !excused && (what != "page" || (h == "200" && fromFiles)) {
 			return &fault{r, what, d}
 		}
 	}

@@ -134,7 +134,7 @@ func (g *generator) body(context string, n, depth int) (c configuration) {
 		group := g.groups[g.IntN(len(g.groups))]
 		s := group[g.IntN(len(group))]
 		inner := sectionContexts[s.text[:3]]
-		if !strings.Contains(s.contexts, context) && g.IntN(20) > 0 || inner != "" && depth > 1 {
+		if (!strings.Contains(s.contexts, context) && g.IntN(20) > 0) || (inner != "" && depth > 1) {
 			continue
 		}
 		n--

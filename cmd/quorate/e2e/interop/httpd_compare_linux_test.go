@@ -191,7 +191,7 @@ func compareServers(t *testing.T, folder string) (sum comparison) {
 // compareResponses reports the unexpected differences between the two responses to a request.
 func (s *site) compareResponses(r *testRequest, httpd, quorate *outcome, sum *comparison) {
 	differences := httpd.differences(r, quorate)
-	opened := httpd.refused() && (quorate.worker != "" || httpd.facts["status"] != "404" && strings.HasPrefix(quorate.facts["status"], "2"))
+	opened := httpd.refused() && (quorate.worker != "" || (httpd.facts["status"] != "404" && strings.HasPrefix(quorate.facts["status"], "2")))
 	if opened {
 		differences = []string{"httpd refuses it, quorate lets it through"}
 	}

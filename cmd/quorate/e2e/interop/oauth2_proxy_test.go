@@ -83,7 +83,7 @@ func TestCheckOAuth2Proxy(t *testing.T) {
 			return err
 		}
 		defer response.Body.Close()
-		if text, _ := io.ReadAll(response.Body); response.StatusCode != status || body != "" && string(text) != body {
+		if text, _ := io.ReadAll(response.Body); response.StatusCode != status || (body != "" && string(text) != body) {
 			return fmt.Errorf("%s: %s %q, want %d %q", url, response.Status, text, status, body)
 		}
 		return nil

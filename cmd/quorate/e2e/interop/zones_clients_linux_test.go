@@ -112,7 +112,7 @@ func getSession(client *http.Client, address, session string) (worker, newSessio
 			newSession = cookie.Value
 		}
 	}
-	if response.StatusCode != http.StatusOK || session == "" && newSession == "" {
+	if response.StatusCode != http.StatusOK || (session == "" && newSession == "") {
 		return "", "", fmt.Errorf("status %d with the new session %q: %.200s", response.StatusCode, newSession, body)
 	}
 	return response.Header.Get("X-Worker"), newSession, nil

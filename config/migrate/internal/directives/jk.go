@@ -55,7 +55,7 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		}
 	}
 	for _, h := range hosts {
-		if h != main && (h.copies == "on" || h.copies == "" && main.copies == "all") {
+		if h != main && (h.copies == "on" || (h.copies == "" && main.copies == "all")) {
 			h.mounts = slices.Concat(main.mounts, h.mounts)
 		}
 		j.addProxyPasses(h, forwardsUnparsedURI(slices.Concat(main.all, h.all)))

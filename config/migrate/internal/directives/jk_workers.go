@@ -160,7 +160,7 @@ func (w *jkWorkers) stickyParams(balancer string) []string {
 }
 
 func parseJKBool(s string) bool {
-	return s != "" && strings.ContainsRune("1tTyY", rune(s[0])) || strings.EqualFold(s, "on")
+	return (s != "" && strings.ContainsRune("1tTyY", rune(s[0]))) || strings.EqualFold(s, "on")
 }
 
 // unlimitedTimeout replaces mod_jk's default of waiting indefinitely, which quorate does not

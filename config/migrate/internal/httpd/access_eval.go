@@ -36,7 +36,7 @@ const anyUser = ":"
 // matches reports whether m matches the request. m must either contain the request's area or be
 // disjoint from it.
 func (v *accessRequest) matches(m match) bool {
-	if m.methods != nil && !slices.Contains(m.methods, v.method) || m.clients != nil && !m.clients.Contains(v.from) {
+	if (m.methods != nil && !slices.Contains(m.methods, v.method)) || (m.clients != nil && !m.clients.Contains(v.from)) {
 		return false
 	}
 	m.methods, m.clients = nil, nil
@@ -66,7 +66,7 @@ func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
 	if w.users != nil && v.user != "" {
 		return w.users[0] == anyUser || slices.Contains(w.users, v.user)
 	}
-	return known || slices.ContainsFunc(w.when, v.matches) || (w.unknown || w.users != nil) && assumed
+	return known || slices.ContainsFunc(w.when, v.matches) || ((w.unknown || w.users != nil) && assumed)
 }
 
 // methodLimit is a <Limit> or <LimitExcept> section. A nil methodLimit applies to all methods.
@@ -283,7 +283,7 @@ func mergeAccess(sections []*section, v *accessRequest) mergedAccess {
 
 // allows reports whether v is allowed access under every possible outcome of the merge.
 func (c *mergedAccess) allows(v *accessRequest) bool {
-	if c.hasUnknownCondition || c.tls && !v.tls {
+	if c.hasUnknownCondition || (c.tls && !v.tls) {
 		return false
 	}
 	fulfilled := !slices.ContainsFunc(c.require, func(r requireState) bool {
@@ -294,6 +294,6 @@ func (c *mergedAccess) allows(v *accessRequest) bool {
 	})
 	return !slices.ContainsFunc(c.compat, func(rules []compatDirective) bool {
 		in, either := evaluateCompat(rules, v)
-		return !(in && fulfilled || either && (in || fulfilled))
+		return !((in && fulfilled) || (either && (in || fulfilled)))
 	})
 }

@@ -35,7 +35,7 @@ func expectClosedFirst(t *testing.T, r *migrate.Result, directive string) {
 	for _, all := range []bool{false, true} {
 		first, _, _ := strings.Cut(migratetest.UnwrappedReport(r, all), "\n")
 		if !strings.Contains(first, "!  "+directive+" ") || !strings.Contains(first, result.RestrictionClosed) ||
-			!strings.Contains(rules, "action: reject, status: 403}") && !strings.Contains(rules, "allow_clients: [none]") {
+			(!strings.Contains(rules, "action: reject, status: 403}") && !strings.Contains(rules, "allow_clients: [none]")) {
 			t.Errorf("%s is not reported first as closed:\n%s%s", directive, r.Report(all), rules)
 		}
 	}

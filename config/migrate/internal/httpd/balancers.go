@@ -49,7 +49,7 @@ const jkPrefix = "mod_jk/"
 func (s *server) balancerNamed(h *host, d *source.Directive, name string) *balancer {
 	name, _, _ = strings.Cut(strings.ToLower(name), "/")
 	key := name
-	if d.Mount || d.Section && d.From != nil {
+	if d.Mount || (d.Section && d.From != nil) {
 		key = jkPrefix + name
 	}
 	if h.balancers[key] == nil {
@@ -61,7 +61,7 @@ func (s *server) balancerNamed(h *host, d *source.Directive, name string) *balan
 
 // inheritedBalancer returns the main server's balancer with that key if h inherits it, or nil.
 func (s *server) inheritedBalancer(h *host, key string) *balancer {
-	inherits := s.inheritsBalancers(h) || h != s.main && strings.HasPrefix(key, jkPrefix)
+	inherits := s.inheritsBalancers(h) || (h != s.main && strings.HasPrefix(key, jkPrefix))
 	if p := s.main.balancers[key]; p != nil && inherits && len(p.members)+len(p.paths) > 0 {
 		return p
 	}
@@ -193,7 +193,7 @@ func (p *balancer) fingerprint() string {
 // sharesSessionsWith reports whether two balancers use the same session cookie. If they have the
 // same name, one of them can have none, because separate workers could not keep their routes.
 func (p *balancer) sharesSessionsWith(q *balancer) bool {
-	return p.sticky.value == q.sticky.value || p.name == q.name && (p.sticky.value == "" || q.sticky.value == "")
+	return p.sticky.value == q.sticky.value || (p.name == q.name && (p.sticky.value == "" || q.sticky.value == ""))
 }
 
 // written returns the balancer that represents p in the new configuration.

@@ -35,7 +35,7 @@ func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSe
 			text = ".*"
 		}
 	}
-	f.section = &section{from: d.Where(), loose: problem != "" || f.section != nil && f.loose}
+	f.section = &section{from: d.Where(), loose: problem != "" || (f.section != nil && f.loose)}
 	depth := strings.Count(strings.TrimSuffix(path.Clean(files.FullName(text)), "/"), "/")
 	switch dir := path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/"))); {
 	case isFiles && isRegex:
@@ -157,7 +157,7 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		w.conv.Warn("%s: quorate lists no directories and negotiates no content", d.Where())
 	case (s.directory.names != nil || s.directory.paths != nil) && source.OneOf(d.Name, "FallbackResource DirectoryIndex RewriteRule"):
 		why = "not converted inside a section with a pattern: move it into a <Directory> and convert again"
-	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || d.Arg(1) == "-" && readFlags(d.Arg(2)).status == ""):
+	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || (d.Arg(1) == "-" && readFlags(d.Arg(2)).status == "")):
 		if d.Arg(1) != "-" {
 			s.section.fallback = d
 		}
@@ -200,17 +200,17 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bo
 
 // deniesEverybody reports whether a directive is "Require all denied" or "Deny from all".
 func deniesEverybody(d *source.Directive) bool {
-	return d.Is("Require") && strings.EqualFold(d.Arg(1), "denied") || d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
+	return (d.Is("Require") && strings.EqualFold(d.Arg(1), "denied")) || (d.Is("Deny") && strings.EqualFold(d.Arg(1), "all"))
 }
 
 // forwardingHandler reports whether a handler sends requests to workers. PHP does not count as a worker.
 func forwardingHandler(name string) bool {
-	return strings.EqualFold(name, "jakarta-servlet") || strings.HasPrefix(name, "proxy:") && !strings.Contains(name, "fcgi:")
+	return strings.EqualFold(name, "jakarta-servlet") || (strings.HasPrefix(name, "proxy:") && !strings.Contains(name, "fcgi:"))
 }
 
 // isFileDirective reports whether a directive affects only local files.
 func isFileDirective(d *source.Directive) bool {
 	return source.OneOf(d.Name, `Options DirectorySlash IndexOptions AddCharset AddEncoding
-		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("AddType") && !strings.Contains(d.Arg(0), "x-httpd-") ||
-		d.Is("AllowOverride") && strings.EqualFold(d.Arg(0), "None") || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
+		AddLanguage LanguagePriority ForceLanguagePriority`) || (d.Is("AddType") && !strings.Contains(d.Arg(0), "x-httpd-")) ||
+		(d.Is("AllowOverride") && strings.EqualFold(d.Arg(0), "None")) || (d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1)
 }

@@ -45,7 +45,7 @@ func TestLocalFilesBecomeRules(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := migratetest.ConvertText(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\nProxyPass /api balancer://one/api\n"+c.text+"\n</VirtualHost>\n")
-			if got := migratetest.ListItems(t, r, "shared.rules"); got != c.want && !strings.Contains(got, "\n"+c.want+"\n") || migratetest.ManualSteps(r) != c.manual {
+			if got := migratetest.ListItems(t, r, "shared.rules"); (got != c.want && !strings.Contains(got, "\n"+c.want+"\n")) || migratetest.ManualSteps(r) != c.manual {
 				t.Errorf("rules:\n%s\nwant\n%s\nmanual steps %q, want %q\n%s", got, c.want, migratetest.ManualSteps(r), c.manual, r.Report(false))
 			}
 			if !strings.Contains(migratetest.ListItems(t, r, "traffic.allowed_directories"), "/srv/www") {
@@ -75,7 +75,7 @@ func TestOverlappingPatternsAreBounded(t *testing.T) {
 		}
 		r := migratetest.ConvertText(t, text)
 		rules := migratetest.ListItems(t, r, "shared.rules")
-		if migratetest.ManualSteps(r) != manual || manual == "" && strings.Count(rules, "allow_clients") != 30 || manual != "" && rules != "{action: route, balancer: one, allow_clients: [none]}" {
+		if migratetest.ManualSteps(r) != manual || (manual == "" && strings.Count(rules, "allow_clients") != 30) || (manual != "" && rules != "{action: route, balancer: one, allow_clients: [none]}") {
 			t.Errorf("%s\n%s", rules, r.Report(false))
 		}
 	}

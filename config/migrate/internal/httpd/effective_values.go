@@ -196,7 +196,7 @@ func (r *rule) forwardedPath(area match) string {
 func (s *server) directWorkerOf(h *host, r rule, area match) *member {
 	path := r.forwardedPath(area)
 	for _, m := range s.directWorkersFor(h, r.via) {
-		if strings.HasPrefix(path, m.path) || path+"/" == m.path && r.via.path == m.path {
+		if strings.HasPrefix(path, m.path) || (path+"/" == m.path && r.via.path == m.path) {
 			return m
 		}
 	}

@@ -77,7 +77,7 @@ func (s *server) conditionOf(d *source.Directive, h *host) (list []match, ok boo
 		return s.matchExpression(h, d.Arg(0))
 	case d.Is("BrowserMatch"), d.Is("BrowserMatchNoCase"):
 		c.variable, c.pattern = "HTTP:USER-AGENT", d.Arg(0)
-	case !d.Is("SetEnvIf") && !d.Is("SetEnvIfNoCase") || s.setters[strings.ToLower(d.Arg(0))] != nil:
+	case (!d.Is("SetEnvIf") && !d.Is("SetEnvIfNoCase")) || s.setters[strings.ToLower(d.Arg(0))] != nil:
 		return nil, false
 	case headerName.MatchString(c.variable):
 		c.variable = "HTTP:" + c.variable
@@ -106,7 +106,7 @@ func (s *server) matchVariables(h *host, names ...string) (all []match, ok bool)
 				continue
 			}
 			some, ok := s.conditionOf(by.d, by.host)
-			if !ok || !by.plain || by.host != h && by.host != s.main {
+			if !ok || !by.plain || (by.host != h && by.host != s.main) {
 				return nil, false
 			}
 			list = appendAlternatives(list, some)
@@ -193,7 +193,7 @@ func handleJkEnvVar(w *walker, d *source.Directive, s scope) outcome {
 	name := d.Arg(0)
 	value := cmp.Or(map[string]string{"REMOTE_ADDR": "$client_ip", "UNIQUE_ID": "$request_id"}[name], strings.ReplaceAll(d.Arg(1), "$", "$$"))
 	setters := w.server.setters[strings.ToLower(name)]
-	if value == "" && setters == nil || reservedVariable.MatchString(name) || w.conv.IsSecret(name, value) || slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") }) {
+	if (value == "" && setters == nil) || reservedVariable.MatchString(name) || w.conv.IsSecret(name, value) || slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") }) {
 		return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive this request attribute, because its value is computed or secret")
 	}
 	if value != "" {

@@ -148,7 +148,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case how == "setifempty" && d.Is("RequestHeader"):
 		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
-	case c.action == "" || c.action == "edit" && len(options) == 0:
+	case c.action == "" || (c.action == "edit" && len(options) == 0):
 		return unconverted("rules do not support " + how + " for these headers")
 	case c.action == "edit":
 		if c.regex, value, options = value, options[0], options[1:]; checkRegex(c.regex) != "" {
@@ -163,7 +163,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			some, ok = w.server.matchExpression(s.host, expression)
 			c.late = true
 		}
-		if when = intersectAll(when, some); !ok || len(when) > 1 && (c.action == "add" || c.action == "edit") {
+		if when = intersectAll(when, some); !ok || (len(when) > 1 && (c.action == "add" || c.action == "edit")) {
 			return unconverted(o + ": " + cannotMatch + "this condition")
 		}
 	}
@@ -267,7 +267,7 @@ func (w *walker) convertRouteCookie(d *source.Directive, s scope, cookie string)
 
 // mayUseAJP reports whether a directive of h can apply to the requests for a static AJP worker.
 func (s *server) mayUseAJP(h *host) bool {
-	return h.mentionsAJP || s.main.mentionsAJP || h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.mentionsAJP })
+	return h.mentionsAJP || s.main.mentionsAJP || (h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.mentionsAJP }))
 }
 
 // isBuiltInHeader reports whether quorate already makes this header change automatically. If so,
@@ -286,12 +286,12 @@ func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s
 	host := strings.Contains(value, "http_host") || strings.Contains(value, "server_name")
 	same, managed := map[string]bool{
 		"x-real-ip": false, "x-forwarded-for": strings.Contains(value, "remote_addr"), "x-forwarded-host": host, "x-forwarded-server": host,
-		"x-forwarded-proto": strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https", "x-forwarded-port": strings.Contains(value, "server_port"),
+		"x-forwarded-proto": strings.Contains(value, "request_scheme") || (s.host.tls.on != nil && value == "https"), "x-forwarded-port": strings.Contains(value, "server_port"),
 	}[strings.ToLower(name)]
-	if w.server.mayUseAJP(s.host) || w.server.cluster && strings.EqualFold(name, "X-Forwarded-Proto") {
+	if w.server.mayUseAJP(s.host) || (w.server.cluster && strings.EqualFold(name, "X-Forwarded-Proto")) {
 		same = false // quorate adds these headers only for HTTP workers
 	}
-	return "quorate manages this header automatically", same || managed && how == "unset"
+	return "quorate manages this header automatically", same || (managed && how == "unset")
 }
 
 // handleAddDefaultCharset reports AddDefaultCharset, which httpd also applies to the responses of

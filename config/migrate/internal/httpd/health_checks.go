@@ -77,7 +77,7 @@ func (w *walker) applyHealthCheck(d *source.Directive, m *member, params []strin
 	switch {
 	case h.probe == "" || h.probe == "none":
 		key, note = "upstream.health", "httpd performed no health check without hcmethod, and quorate uses its own"
-	case h.probe == "get" || h.probe == "head" || h.probe == "options" && h.path != "":
+	case h.probe == "get" || h.probe == "head" || (h.probe == "options" && h.path != ""):
 		path := strings.TrimRight(m.path, "/") + "/" + strings.TrimLeft(h.path, "/")
 		if h.path == "" {
 			path = m.path

@@ -100,7 +100,7 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 		t, ok := parseDuration(first)
 		rate, rated := strings.CutPrefix(options, "minrate=")
 		switch {
-		case !ok || stage != "header" && stage != "body" && stage != "handshake":
+		case !ok || (stage != "header" && stage != "body" && stage != "handshake"):
 			kind, note = result.Manual, arg+": expected handshake, header or body, with a duration"
 		case stage == "header":
 			w.setGlobal(d, s, "traffic.timeouts.header", result.Seconds(t))
@@ -283,7 +283,7 @@ func (c *converter) writePreserveHost(s *server) {
 				}
 			}
 			preserved[h] = list
-			differs = differs || h.forwardsRequests(s) && !slices.ContainsFunc(list, func(m match) bool { return m.covers(&everything) })
+			differs = differs || (h.forwardsRequests(s) && !slices.ContainsFunc(list, func(m match) bool { return m.covers(&everything) }))
 		}
 	}
 	if !differs {

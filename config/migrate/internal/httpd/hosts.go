@@ -128,7 +128,7 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 		}
 		h.scanProxyDirective(d)
 		h.configuresRewrite = h.configuresRewrite || strings.HasPrefix(strings.ToLower(d.Name), "rewrite")
-		h.mentionsAJP = h.mentionsAJP || !d.Section && strings.Contains(strings.ToLower(strings.Join(d.Args, " ")), "ajp://")
+		h.mentionsAJP = h.mentionsAJP || (!d.Section && strings.Contains(strings.ToLower(strings.Join(d.Args, " ")), "ajp://"))
 		switch {
 		case d.Is("BalancerInherit"):
 			h.ownBalancersOnly = isOff(d.Arg(0))
@@ -289,7 +289,7 @@ func (s *server) prefersWildcard(address string, specific []string) bool {
 	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.hostsAt(a), (*host).isMCMPOnly) }) {
 		return false
 	}
-	return len(s.hostsAt(address)) > 0 || !s.assumedListens && s.main.forwardsRequests(s)
+	return len(s.hostsAt(address)) > 0 || (!s.assumedListens && s.main.forwardsRequests(s))
 }
 
 // isLoopback reports whether HOST:PORT is reachable only from the local host.
@@ -477,7 +477,7 @@ func addressMatchScore(listener, text string) int {
 		lh = "127.0.0.1"
 	}
 	address, port := splitVirtualHostAddress(text)
-	if address != "" && !strings.EqualFold(address, lh) || port != "*" && port != lp {
+	if (address != "" && !strings.EqualFold(address, lh)) || (port != "*" && port != lp) {
 		return 0
 	}
 	scores := map[bool]int{true: 1}

@@ -39,7 +39,7 @@ func (h *host) isMCMPOnly() bool {
 
 // isMCMPOnlyPort reports whether a port is dedicated to MCMP.
 func (s *server) isMCMPOnlyPort(port string) bool {
-	return s.main.mcmp && port == result.DefaultMCMPPort ||
+	return (s.main.mcmp && port == result.DefaultMCMPPort) ||
 		slices.ContainsFunc(s.hosts, func(h *host) bool { return h.isMCMPOnly() && slices.Contains(h.boundPorts(), port) })
 }
 

@@ -45,14 +45,14 @@ var hasExtension = regexp.MustCompile(`[^/]\.[a-zA-Z]\w*$`)
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
 func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	stock := isStockAlias(strings.TrimRight(d.Arg(0), "/"), d.Arg(1))
-	if stock = stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual"); stock && (s.host.isMCMPOnly() || d.Is("AliasMatch") || !strings.HasPrefix(d.Arg(0), "/cgi-bin")) {
+	if stock = (stock && s.host == w.server.main) || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual"); stock && (s.host.isMCMPOnly() || d.Is("AliasMatch") || !strings.HasPrefix(d.Arg(0), "/cgi-bin")) {
 		return needless("part of httpd's default configuration")
 	}
 	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
 	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
 		p, problem = readPattern(d.Arg(0))
 		file, keep = p.mapPrefix(p.toTemplate(file, nil), p.match)
-	} else if _, err := w.conv.files.ReadFile(w.conv.files.FullName(file)); err == nil || hasExtension.MatchString(file) && hasExtension.MatchString(p.prefix) {
+	} else if _, err := w.conv.files.ReadFile(w.conv.files.FullName(file)); err == nil || (hasExtension.MatchString(file) && hasExtension.MatchString(p.prefix)) {
 		p.match, keep = match{path: p.prefix}, false
 	} else if hasExtension.MatchString(file) && w.conv.files.ListDir(file) == nil {
 		problem = "it is unknown whether the target is a file or a directory: convert on the old server, or end a directory with /"
@@ -243,7 +243,7 @@ func isFileFallback(d *source.Directive, conditions []condition) bool {
 // handleAddHandler records the extensions of scripts in AddHandler and AddType, whose source code must not be served.
 func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
 	for _, extension := range d.Args[min(1, len(d.Args)):] {
-		if d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-") || d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler") {
+		if (d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-")) || (d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler")) {
 			w.server.scripts = appendNew(w.server.scripts, regexp.QuoteMeta(strings.TrimPrefix(extension, ".")))
 			w.conv.Warn("%s: no host serves paths with the extensions of this handler from files or a JkMount", d.Where())
 		}
@@ -281,7 +281,7 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 				continue
 			}
 			for _, o := range slices.Backward(sections[:i]) { // an earlier section can supply the other setting
-				if in.indexes == nil && o.indexes != nil || in.fallback == nil && o.fallback != nil {
+				if (in.indexes == nil && o.indexes != nil) || (in.fallback == nil && o.fallback != nil) {
 					parts = append(parts, intersectAll(in.where, o.where)...)
 				}
 			}

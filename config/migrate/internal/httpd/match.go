@@ -81,8 +81,8 @@ func (m *match) decides(p predicate) (holds, known bool) {
 
 // covers reports whether m is known to match every request that n matches.
 func (m *match) covers(n *match) bool {
-	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) &&
-		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(p.start+"*", m.prefix) }) {
+	if (m.path != "" && m.path != n.path) || (m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) &&
+		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(p.start+"*", m.prefix) })) {
 		return false
 	}
 	return isSubset(n.methods, m.methods) && (m.scheme == "" || m.scheme == n.scheme) && m.coversClients(n) &&
@@ -90,7 +90,7 @@ func (m *match) covers(n *match) bool {
 }
 
 func (m *match) coversClients(n *match) bool {
-	return m.clients == nil || n.clients != nil && len(n.clients.Subtract(m.clients)) == 0
+	return m.clients == nil || (n.clients != nil && len(n.clients.Subtract(m.clients)) == 0)
 }
 
 // overlaps reports whether a request might match both m and n.
@@ -110,14 +110,14 @@ func (m match) excludesPrefix(prefix string) bool {
 // isSubset reports whether the first list is a subset of the second. An empty list stands for all
 // values.
 func isSubset(some, all []string) bool {
-	return len(all) == 0 || len(some) > 0 && !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) })
+	return len(all) == 0 || (len(some) > 0 && !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(all, s) }))
 }
 
 // intersect returns the requests that both m and n match. It returns false if there are none.
 func (m match) intersect(n match) (match, bool) {
 	switch {
 	case m.path != "":
-		if n.path != "" && n.path != m.path || n.path == "" && !ruletext.Within(m.path, n.prefix) {
+		if (n.path != "" && n.path != m.path) || (n.path == "" && !ruletext.Within(m.path, n.prefix)) {
 			return m, false
 		}
 	case n.path != "":
@@ -202,7 +202,7 @@ func without(list, excluded []match) []match {
 		rest, ok := negate(anyClient)
 		var kept []match
 		for _, m := range list {
-			if !m.overlaps(x) || !x.coversClients(&m) || !ok && !x.covers(&m) {
+			if !m.overlaps(x) || !x.coversClients(&m) || (!ok && !x.covers(&m)) {
 				kept = append(kept, m)
 			} else if !x.covers(&m) {
 				kept = append(kept, intersectAll([]match{m}, rest)...)

@@ -78,7 +78,7 @@ func mcmpNetworks(sections []*section, h *host, certified bool) ipset.Set {
 // registrationNetworks returns the networks that can register on a host, and the FILE:LINE of the
 // deciding section ("" if there is none).
 func (s *server) registrationNetworks(h *host) (from ipset.Set, at string) {
-	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || h.tls.clientAuth == "" && s.main.tls.clientAuth == "require")
+	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || (h.tls.clientAuth == "" && s.main.tls.clientAuth == "require"))
 	sections := s.registrationSections(h)
 	from = mcmpNetworks(sections, h, certified)
 	for _, in := range sections {
@@ -157,7 +157,7 @@ func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricte
 				}
 			}
 			c.reportLostRestrictions(d.Body, unrestricted)
-		case !limitsAccess(d) || d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL") || d.Is("Require") && strings.HasPrefix(d.Arg(0), "ssl"):
+		case !limitsAccess(d) || d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL") || (d.Is("Require") && strings.HasPrefix(d.Arg(0), "ssl")):
 		case unrestricted && isAccessDirective(d):
 			c.Note(d, result.Manual, keyRegistration, unrestrictedPort)
 		}

@@ -52,7 +52,7 @@ func readPattern(text string) (p pattern, problem string) {
 	switch m := prefixPattern.FindStringSubmatch(withRootSlash(rest)); {
 	case anyPath.MatchString(rest):
 		p.match = matchWhen(excluded...)
-	case m == nil || strings.Contains(m[1], "*") || strings.Contains(m[1], "//") || m[3] != "" && strings.HasSuffix(m[1], "/"):
+	case m == nil || strings.Contains(m[1], "*") || strings.Contains(m[1], "//") || (m[3] != "" && strings.HasSuffix(m[1], "/")):
 		p.match = match{prefix: directoryOf(literalPrefix(rest)), when: all}
 	case m[2] != "":
 		p.match = match{path: unescape.Replace(m[1]), when: excluded}
@@ -159,7 +159,7 @@ func (p *pattern) startsWithSlash(template string) bool {
 	text, n := p.re.String(), int(template[1]-'1')
 	groups := capturingGroups(text)
 	return strings.HasPrefix(template, wholePath) || template[1] == '0' ||
-		n >= 0 && n < len(groups) && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/"))
+		(n >= 0 && n < len(groups) && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/")))
 }
 
 // restoreWholePath replaces backreferences that add up to the request path with wholePath, as for
@@ -244,7 +244,7 @@ func (p *pattern) toTemplate(target string, variable func(string) string) string
 		switch {
 		case s[0] == '%' && variable != nil:
 			return variable(s)
-		case s[0] != '$' || len(s) == 1 || p.re == nil && variable == nil:
+		case s[0] != '$' || len(s) == 1 || (p.re == nil && variable == nil):
 			return strings.ReplaceAll(strings.TrimPrefix(s, `\`), "$", "$$")
 		case p.re == nil || int(s[1]-'0') > p.re.NumSubexp():
 			return ""

@@ -63,7 +63,7 @@ func (r reverseDirective) appliesTo(route *rule, replaces bool) bool {
 		return true
 	}
 	public := strings.TrimRight(r.d.Arg(0), "/")
-	return public == prefix || route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public))
+	return public == prefix || (route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public)))
 }
 
 // hasURL reports whether a URL refers to the balancer or to one of its members.
@@ -156,7 +156,7 @@ func (s *server) reversesURL(h *host, worker string) bool {
 		return true // registered workers can have addresses that the configuration does not list
 	}
 	return slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(worker) }) ||
-		slices.Contains(h.names, strings.ToLower(u.Hostname())) && (h.tls.on == nil || !strings.EqualFold(u.Scheme, "http"))
+		(slices.Contains(h.names, strings.ToLower(u.Hostname())) && (h.tls.on == nil || !strings.EqualFold(u.Scheme, "http")))
 }
 
 // canonicalAddress returns the HOST:PORT of u, with all loopback addresses replaced by localhost.

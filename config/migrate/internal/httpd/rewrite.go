@@ -124,7 +124,7 @@ func (s *server) rewriteOrder(h *host) []*host {
 		return slices.ContainsFunc(list, func(o string) bool { return strings.EqualFold(o, option) })
 	}
 	inherits := func(own, imposed string) bool {
-		return h != s.main && (has(options, own) || has(s.main.rewriteOptions, imposed) && !has(options, "IgnoreInherit"))
+		return h != s.main && (has(options, own) || (has(s.main.rewriteOptions, imposed) && !has(options, "IgnoreInherit")))
 	}
 	switch {
 	case inherits("Inherit", "InheritDown"):
@@ -138,7 +138,7 @@ func (s *server) rewriteOrder(h *host) []*host {
 // usesRewriteRules reports whether the RewriteRules of h apply to any host.
 func (s *server) usesRewriteRules(h *host) bool {
 	return isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) ||
-		h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && slices.Contains(s.rewriteOrder(o), h) })
+		(h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && slices.Contains(s.rewriteOrder(o), h) }))
 }
 
 // rewritesAfter returns the RewriteRules that can follow d, in its own host or through inheritance.
@@ -187,7 +187,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	}
 	// unconverted denies the requests of the rule, unless it only redirects everyone or shows a maintenance page.
 	unconverted := func(why string) outcome {
-		if strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions) || strings.Contains(why, fixedFile) {
+		if (strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions)) || strings.Contains(why, fixedFile) {
 			return manual(key, why)
 		}
 		s.host.deny(d.Where(), areas...)
@@ -335,7 +335,7 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 			r.problem = "these requests now receive 404, because the target depends on what the workers register. " +
 				"For an application, add ProxyPass " + target.base() + " balancer://NAME" + target.base() + ", with its balancer (by default, " + s.defaultBalancer + "). " +
 				"Otherwise add ProxyPass " + target.base() + " !. Then convert again"
-		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "" ||
+		case !covered || a.path != "" || a.kind == "redirect" || (a.kind == "files" && target.path == "") ||
 			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
 			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {
 				return o.overlaps(target) || overlapsOriginal(o.match) // httpd tests these against either path

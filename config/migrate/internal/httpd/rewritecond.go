@@ -53,7 +53,7 @@ func (s *server) matchConditions(h *host, all []condition) (list, excluded []mat
 		last := !c.or || i == len(all)-1
 		if c.not {
 			rest, ok := negate(some...)
-			if !ok && (!last || i > 0 && all[i-1].or) {
+			if !ok && (!last || (i > 0 && all[i-1].or)) {
 				return nil, nil, cannotMatch + "a negated client address in combination with OR"
 			} else if !ok {
 				excluded, rest = append(excluded, some...), []match{everything}
@@ -286,7 +286,7 @@ func readExpression(text string) (c condition, ok bool) {
 		return condition{variable: "REMOTE_ADDR", pattern: m[2], equal: true, not: m[1] != ""}, true
 	}
 	m := comparisonExpr.FindStringSubmatch(text)
-	if m == nil || m[3] == "-strmatch" || m[3] == "-ipmatch" && !strings.HasSuffix(m[2], "REMOTE_ADDR") {
+	if m == nil || m[3] == "-strmatch" || (m[3] == "-ipmatch" && !strings.HasSuffix(m[2], "REMOTE_ADDR")) {
 		return c, false
 	}
 	last := len(m) - 1

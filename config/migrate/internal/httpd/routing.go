@@ -184,7 +184,7 @@ func (w *walker) setMappedRoute(r *rule, d *source.Directive, h *host, p *patter
 	if problem != "" {
 		return nil, problem
 	}
-	if dynamic || !keep && r.path == "" {
+	if dynamic || (!keep && r.path == "") {
 		if strings.Count(fixed, "/") < 3 && dynamic {
 			t.path = ""
 		}
@@ -232,7 +232,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	}
 	where, p, list := s.section.where, pattern{}, &s.section.actions
 	away, keep, caveat := status[0] == '3', false, ""
-	if len(args) > 1 || !away && len(args) == 1 { // the directive has a URL path argument
+	if len(args) > 1 || (!away && len(args) == 1) { // the directive has a URL path argument
 		ok := true
 		if p, keep = (pattern{match: match{prefix: args[0]}}), !d.Is("RedirectMatch"); !keep {
 			p, caveat, ok = readActionPattern(args[0], status >= "400")
@@ -394,7 +394,7 @@ func handleSetHandler(w *walker, d *source.Directive, s scope) outcome {
 // proxiesOf returns the ProxyPass rules that apply to a host. A virtual host inherits those of the
 // main server, unless both the virtual host and the main server have ProxyPassInherit Off.
 func (s *server) proxiesOf(h *host) []rule {
-	if h == s.main || h.ownProxiesOnly && s.main.ownProxiesOnly {
+	if h == s.main || (h.ownProxiesOnly && s.main.ownProxiesOnly) {
 		return h.proxies
 	}
 	return slices.Concat(s.main.proxies, h.proxies)

@@ -91,7 +91,7 @@ func (r rule) narrowTo(where match) (rule, bool) {
 	if r.match, ok = r.intersect(where); !ok {
 		return r, false
 	}
-	if r.act == nil || !r.act.keep && r.act.replace == "" {
+	if r.act == nil || (!r.act.keep && r.act.replace == "") {
 		return r, true
 	}
 	r.match = r.inWholeSegments()
@@ -176,7 +176,7 @@ func isUnused(all []rule, r *rule) bool {
 		return false
 	}
 	at := slices.IndexFunc(all, func(a rule) bool {
-		return a.key == keyAction && (a.covers(&r.match) || a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix)) // a closed rule is temporary
+		return a.key == keyAction && (a.covers(&r.match) || (a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix))) // a closed rule is temporary
 	})
 	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }

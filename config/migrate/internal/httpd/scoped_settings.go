@@ -111,7 +111,7 @@ func verifiesWorker(u *use) bool {
 }
 
 func canUpgrade(u *use) bool {
-	return usesHTTP(u) || isStatic(u) && u.target.balancer.written().connectors != nil
+	return usesHTTP(u) || (isStatic(u) && u.target.balancer.written().connectors != nil)
 }
 
 func canRetry(u *use) bool {
@@ -173,7 +173,7 @@ func setsAffinityCookie(u *use) bool {
 }
 
 func readsRouteCookie(u *use) bool {
-	return !u.files && (!isStatic(u) || stickyCookie(u).value != "" && !setsAffinityCookie(u))
+	return !u.files && (!isStatic(u) || (stickyCookie(u).value != "" && !setsAffinityCookie(u)))
 }
 
 func routeCookieName(u *use) setting {

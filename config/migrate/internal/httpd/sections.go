@@ -363,7 +363,7 @@ func limitsAccess(d *source.Directive) bool {
 			return slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return strings.EqualFold(in.Name+strings.Join(in.Args, ""), text) })
 		}
 		open := has("allowfromall") && !has("orderallow,deny") && !has("ordermutual-failure")
-		return (has("orderallow,deny") || has("ordermutual-failure")) && !has("allowfromall") || slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return limitsAccess(in) && !(open && in.Is("Deny")) })
+		return ((has("orderallow,deny") || has("ordermutual-failure")) && !has("allowfromall")) || slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return limitsAccess(in) && !(open && in.Is("Deny")) })
 	}
 	switch value := strings.ToLower(strings.Join(d.Args, " ")); strings.ToLower(d.Name) {
 	case "require":
@@ -390,14 +390,14 @@ func limitsAccess(d *source.Directive) bool {
 	case "sethandler": // with a local handler, the request never reaches a worker
 		return value != "none" && !forwardingHandler(d.Arg(0))
 	}
-	return accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth") || slices.ContainsFunc(assignmentsOf(d), excludesFromProxy)
+	return (accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth")) || slices.ContainsFunc(assignmentsOf(d), excludesFromProxy)
 }
 
 // isAccessDirective reports whether d is an access control directive. Such a directive is converted
 // even if its section has to be widened to more paths than in httpd.
 func isAccessDirective(d *source.Directive) bool {
 	return source.OneOf(d.Name, `Require RequireAll RequireAny RequireNone Order Allow Deny Satisfy AuthMerging AuthType AuthName AuthUserFile AuthBasicProvider
-		Limit LimitExcept SSLRequire SSLRequireSSL`) || d.Is("SSLVerifyClient") && limitsAccess(d)
+		Limit LimitExcept SSLRequire SSLRequireSSL`) || (d.Is("SSLVerifyClient") && limitsAccess(d))
 }
 
 // unconvertedKind returns Needless if all directives in body affect only local files, and Manual

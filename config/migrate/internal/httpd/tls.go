@@ -166,7 +166,7 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasC
 		}
 	}
 	if lacksCA {
-		s.mcmpLacksCA = s.mcmpLacksCA || !users && needs != nil
+		s.mcmpLacksCA = s.mcmpLacksCA || (!users && needs != nil)
 		c.Note(asks.tls.on, result.Manual, key+".client_ca_file", "no SSLCACertificateFile is set, so no client certificate is accepted: set client_auth and client_ca_file")
 		return "", ""
 	}

@@ -235,7 +235,7 @@ func (p keyPair) object(more ...any) *yaml.Node {
 // the key cannot be read, a program other than the distribution's prompt implies encryption.
 func (c *converter) passwordFile(s *server, h *host, section, key string) string {
 	dialog := cmp.Or(h.tls.passPhrase, s.main.tls.passPhrase)
-	if text, err := c.files.ReadFile(key); err == nil && !bytes.Contains(text, []byte("ENCRYPTED")) || err != nil && !isPassPhraseProgram(dialog) {
+	if text, err := c.files.ReadFile(key); (err == nil && !bytes.Contains(text, []byte("ENCRYPTED"))) || (err != nil && !isPassPhraseProgram(dialog)) {
 		return ""
 	}
 	file := c.SecretPath(path.Base(key) + ".password")

@@ -124,7 +124,7 @@ func (p *port) capturedNames(h *host, patterns []string) (names []string) {
 				break
 			}
 			for _, n := range p.namesOf(other) {
-				if ruletext.MatchHost(w, n) || strings.ContainsAny(n, "*?") && (ruletext.IsHostPattern(w) || ruletext.IsHostPattern(n)) {
+				if ruletext.MatchHost(w, n) || (strings.ContainsAny(n, "*?") && (ruletext.IsHostPattern(w) || ruletext.IsHostPattern(n))) {
 					names = append(names, n)
 				}
 			}
@@ -322,7 +322,7 @@ func (s *server) commonKeys(sites []*site) map[string]string {
 			common = keys
 		}
 		maps.DeleteFunc(common, func(key, text string) bool {
-			return keys[key] != text || len(s.trusted) > 0 && slices.ContainsFunc(x.rules, func(r rule) bool { return r.key == key && r.scheme != "" })
+			return keys[key] != text || (len(s.trusted) > 0 && slices.ContainsFunc(x.rules, func(r rule) bool { return r.key == key && r.scheme != "" }))
 		})
 	}
 	return common
@@ -374,7 +374,7 @@ func (w *ruleWriter) add(r rule) {
 	// Headers and temporary rejections get items of their own, so that deleting another rule leaves them.
 	key := fmt.Sprint(r.match, strings.HasSuffix(strings.Fields(r.key)[0], "_headers"), r.key == "closed")
 	i, again := w.at[key]
-	if last, has := w.last[r.key]; !again || has && last >= i || r.key == "closed" {
+	if last, has := w.last[r.key]; !again || (has && last >= i) || r.key == "closed" {
 		i = len(w.items)
 		w.items = append(w.items, &ruleItem{node: r.matchNode()})
 		w.at[key] = i

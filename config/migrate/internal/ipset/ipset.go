@@ -29,7 +29,7 @@ func Compare(a, b netip.Prefix) int { return cmp.Or(a.Addr().Compare(b.Addr()), 
 // Contains reports whether one prefix of the set contains all of p.
 func (n Set) Contains(p netip.Prefix) bool {
 	i, same := slices.BinarySearchFunc(n, p, Compare)
-	return same || i > 0 && n[i-1].Bits() <= p.Bits() && n[i-1].Contains(p.Addr())
+	return same || (i > 0 && n[i-1].Bits() <= p.Bits() && n[i-1].Contains(p.Addr()))
 }
 
 // Union returns the addresses that are in n or m.

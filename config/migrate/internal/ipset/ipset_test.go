@@ -48,7 +48,7 @@ func TestWithTextPrefixCoversMatchingAddresses(t *testing.T) {
 		"10.": "10.0.0.0/8", "10.1.": "10.1.0.0/16", "10.2": "10.2.0.0/16 10.20.0.0/14 10.24.0.0/14 10.28.0.0/15 10.200.0.0/13 10.208.0.0/12 10.224.0.0/11",
 		"127.0.0.25": "127.0.0.25/32 127.0.0.250/31 127.0.0.252/30", "10.300": "", "10": "", "fe80:": "", "a.b.": "", "1.2.3.4.5": "",
 	} {
-		if n, ok := WithTextPrefix(text); strings.Join(n.Strings(), " ") != want && ok || ok != (want != "") {
+		if n, ok := WithTextPrefix(text); (strings.Join(n.Strings(), " ") != want && ok) || ok != (want != "") {
 			t.Errorf("%s: %v, %t", text, n, ok)
 		}
 	}

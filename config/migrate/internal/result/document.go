@@ -250,7 +250,7 @@ func flatten(values map[string]string, path string, n *yaml.Node) {
 func equalValues(a, b string) bool {
 	x, xerr := time.ParseDuration(a)
 	y, yerr := time.ParseDuration(b)
-	return a == b || xerr == nil && yerr == nil && x == y
+	return a == b || (xerr == nil && yerr == nil && x == y)
 }
 
 // Seconds formats a duration for the configuration, in whole seconds if possible and otherwise in

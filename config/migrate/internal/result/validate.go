@@ -64,7 +64,7 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 func restrictsAccess(item *yaml.Node) bool {
 	has := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
 	allow := Child(item, "allow_clients")
-	return has("action", "reject") || has("client_certificate", "required") || Child(item, "auth") != nil || allow != nil && allow.Content[0].Value != "all"
+	return has("action", "reject") || has("client_certificate", "required") || Child(item, "auth") != nil || (allow != nil && allow.Content[0].Value != "all")
 }
 
 // MarkManual turns the report entries at the given FILE:LINE into manual steps with the given
@@ -73,7 +73,7 @@ func (b *Builder) MarkManual(from, why string) {
 	known := false
 	for i := range b.Items {
 		item := &b.Items[i]
-		if Location(*item) != from || item.Path != "" && !strings.HasPrefix(item.Path, "shared.") {
+		if Location(*item) != from || (item.Path != "" && !strings.HasPrefix(item.Path, "shared.")) {
 			continue
 		}
 		if known = true; !strings.Contains(item.Note, why) {

@@ -266,7 +266,7 @@ func (t *Tree) CanSearch(pattern string) bool {
 			return true
 		}
 	}
-	return !isAbsolute(pattern) && (t.localRoot == "" && t.isConfigDir(t.serverRoot) || t.localRoot != "" && t.isConfigDir(t.localRoot))
+	return !isAbsolute(pattern) && ((t.localRoot == "" && t.isConfigDir(t.serverRoot)) || (t.localRoot != "" && t.isConfigDir(t.localRoot)))
 }
 
 // Matches is like Glob, but returns nil if the pattern is invalid.

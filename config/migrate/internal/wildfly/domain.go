@@ -163,7 +163,7 @@ func (w *converter) findSocketBindingGroup(domain, profile *element, name string
 		has := func(s *element) bool {
 			return s.get("name") == profile.find("mod-cluster")[0].get("management-socket-binding")
 		}
-		if name != "" && g.get("name") == name || name == "" && slices.ContainsFunc(g.children, has) {
+		if (name != "" && g.get("name") == name) || (name == "" && slices.ContainsFunc(g.children, has)) {
 			fit = append(fit, g)
 		}
 	}

@@ -109,7 +109,7 @@ func Display(name string) string {
 // Matches reports whether any of the normalized names matches host, exactly or as a wildcard.
 func Matches(names []string, host string) bool {
 	for _, n := range names {
-		if n == host || strings.HasPrefix(n, ".") && strings.HasSuffix(host, n) {
+		if n == host || (strings.HasPrefix(n, ".") && strings.HasSuffix(host, n)) {
 			return true
 		}
 	}

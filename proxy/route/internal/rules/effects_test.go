@@ -197,7 +197,7 @@ func TestRateLimitIsCompiledAndDescribed(t *testing.T) {
 	} {
 		m, f := matchRules(t, "/", fsm.Rule{RateLimit: c.limit})
 		got := m.RateLimit()
-		if (got == nil) != (c.burst == 0) || got != nil && (got.Interval != c.interval || got.Burst != c.burst) {
+		if (got == nil) != (c.burst == 0) || (got != nil && (got.Interval != c.interval || got.Burst != c.burst)) {
 			t.Errorf("%+v: got %+v", c.limit, got)
 		}
 		wantExplanation(t, m.set, f, "shared.rules[0] for all requests: rate_limit "+c.description)

@@ -29,7 +29,7 @@ func TestBackslashIsKeptOnlyIfAllReadingsMatchTheSameRules(t *testing.T) {
 		var f Request
 		var m Matched
 		_, got := set.ParseTarget(&f, &m, target, urlpath.Options{EncodedSlash: urlpath.SlashKeep}, nil)
-		if got != want || got == reason.None && f.Path.Target != target {
+		if got != want || (got == reason.None && f.Path.Target != target) {
 			t.Errorf("%s: got %s and %q, want %s", target, got, f.Path.Target, want)
 		}
 		if m.Any() {

@@ -22,7 +22,7 @@ func (tr *trace) addUnmetConditions(s *Set) {
 		conditions := unconditional.conditions
 		unconditional.conditions = nil
 		r, path := &unconditional, f.Path.Match
-		if len(conditions) == 0 || r.ListsHosts() && !r.ListsHost(f.Host) || !r.matchesPort(f.Port) || !r.matches(f, path) {
+		if len(conditions) == 0 || (r.ListsHosts() && !r.ListsHost(f.Host)) || !r.matchesPort(f.Port) || !r.matches(f, path) {
 			continue
 		}
 		for k := range conditions {

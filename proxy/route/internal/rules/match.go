@@ -65,7 +65,7 @@ func (s *Set) Match(f *Request, m *Matched) {
 // rewrites reports whether rewrite_path or rewrite_query applies to the request.
 func (m *Matched) rewrites() bool {
 	r := m.ruleForKey[keyReplacePrefix]
-	return r != nil && r.RewritePath != "" || m.ruleForKey[keyRewriteQuery] != nil
+	return (r != nil && r.RewritePath != "") || m.ruleForKey[keyRewriteQuery] != nil
 }
 
 // dropShadowed removes the rules whose keys are all set by earlier rules.

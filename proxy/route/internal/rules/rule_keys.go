@@ -72,7 +72,7 @@ var ruleKeys = [keyCount]struct {
 	keyReplacePrefix: {
 		// A prefix with "*" cannot be replaced; package config rejects that combination.
 		isSet: func(r *fsm.Rule) bool {
-			return r.RewritePath != "" || r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*")
+			return r.RewritePath != "" || (r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*"))
 		},
 		describe: func(r *Rule) string {
 			if r.RewritePath != "" {

@@ -14,7 +14,7 @@ import (
 
 // Forwards reports whether the requests that r matches can reach a worker.
 func (r *Rule) Forwards() bool {
-	return r.Action == "" || r.Action == "route" || r.Action == "files" && r.files().ToWorkers
+	return r.Action == "" || r.Action == "route" || (r.Action == "files" && r.files().ToWorkers)
 }
 
 // ReplacesPath reports whether r has replace_prefix or rewrite_path.

@@ -31,7 +31,7 @@ func Escape(target string) string {
 
 func mustEscape(c byte, inPath bool) bool {
 	class := byteClasses[c]
-	return class&notASCII != 0 || inPath && class&notInPath != 0
+	return class&notASCII != 0 || (inPath && class&notInPath != 0)
 }
 
 func appendEscaped(b []byte, target string) []byte {

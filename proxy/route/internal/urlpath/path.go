@@ -179,7 +179,7 @@ func (p *Path) decode(o Options, scratch []byte) ([]byte, reason.Reason) {
 		case 0:
 			empty = empty || !last
 		case 1, 2:
-			dots = dots || b[from] == '.' && b[len(b)-1] == '.'
+			dots = dots || (b[from] == '.' && b[len(b)-1] == '.')
 		}
 	}
 	for i := 0; i < len(path); i++ {
