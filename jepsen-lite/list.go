@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/sim"
 )
 
-// table is one section of the output of `list`. docs/jepsen-lite.md contains the same tables.
+// table is one section of the output of `list`. docs/internals/jepsen-lite.md contains the same tables.
 type table struct {
 	title string // heading in the output of `list`
 	head  [2]string

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// docs/jepsen-lite.md contains the tables that `list` prints. Regenerate them with `go test
+// docs/internals/jepsen-lite.md contains the tables that `list` prints. Regenerate them with `go test
 // ./jepsen-lite -rewrite`.
 func TestDocsContainListTables(t *testing.T) {
 	for _, part := range listTables() {
@@ -17,7 +17,7 @@ func TestDocsContainListTables(t *testing.T) {
 				t.Errorf("%s: %q is no row of a table: both cells need text, without bars and ends of lines", part.title, r)
 			}
 		}
-		golden.Section(t, "../docs/jepsen-lite.md", "<!-- "+part.title+", from the code -->", part.markdown())
+		golden.Section(t, "../docs/internals/jepsen-lite.md", "<!-- "+part.title+", from the code -->", part.markdown())
 	}
 }
 

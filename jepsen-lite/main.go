@@ -1,5 +1,5 @@
 // jepsen-lite injects faults into a cluster of real replicas under load, records the history, and
-// checks it against quorate's guarantees. docs/jepsen-lite.md explains its output.
+// checks it against quorate's guarantees. docs/internals/jepsen-lite.md explains its output.
 package main
 
 import (

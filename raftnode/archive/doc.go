@@ -11,5 +11,5 @@
 // Each segment starts with a snapshot of the state, followed by records. Any past state can
 // therefore be rebuilt from one snapshot and the records of at most one segment.
 // A Writer whose archive starts late fetches the earlier segments through Config.Earlier.
-// docs/archive-format.md specifies the file format.
+// docs/internals/archive-format.md specifies the file format.
 package archive

@@ -3,7 +3,7 @@
 // files, also without a quorum, and copies those of the others.
 //
 // An observation is an admin.Event. Most of them begin or end a condition, such as an unreachable worker.
-// docs/archive-format.md specifies the files.
+// docs/internals/archive-format.md specifies the files.
 package observation
 
 import (

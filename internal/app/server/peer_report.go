@@ -19,7 +19,7 @@ import (
 )
 
 // Some state is local to each replica and never enters the Raft log. Replicas exchange it in
-// reports once per second. See "Replicated and local state" in docs/architecture.md.
+// reports once per second. See "Replicated and local state" in docs/internals/architecture.md.
 
 // peerReport returns this replica's report for its peers. It is called only while the replica is
 // running, so all components are open.

@@ -72,7 +72,7 @@ func importViolation(pkg, imported string) string {
 	return "components do not import each other: add a function to the Config and supply it in internal/app/server"
 }
 
-// TestImportsFollowLayers enforces the import rules of docs/architecture.md.
+// TestImportsFollowLayers enforces the import rules of docs/internals/architecture.md.
 func TestImportsFollowLayers(t *testing.T) {
 	testenv.SkipIfShort(t)
 	testenv.DependOnSources(root)
@@ -129,10 +129,10 @@ func TestImportViolation(t *testing.T) {
 	}
 }
 
-// Every Go file that docs/architecture.md mentions exists. A name without a directory can be in any
+// Every Go file that docs/internals/architecture.md mentions exists. A name without a directory can be in any
 // directory.
 func TestFilesInArchitecture(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/architecture.md")
+	page, err := os.ReadFile("../../../docs/internals/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func TestFilesInArchitecture(t *testing.T) {
 	}
 	for _, name := range names {
 		if !there[name] {
-			t.Errorf("docs/architecture.md names %s, which does not exist", name)
+			t.Errorf("docs/internals/architecture.md names %s, which does not exist", name)
 		}
 	}
 }
