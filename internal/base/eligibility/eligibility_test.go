@@ -13,16 +13,20 @@ import (
 func TestManualHasTheTableOfObstacles(t *testing.T) {
 	word := map[bool]string{true: "yes", false: "no"}
 	table := "| Obstacle | Meaning | Can serve | Available | Can replace | Works | Failed |\n|---|---|---|---|---|---|---|\n"
+	summary := "| Obstacle | Meaning | Available |\n|---|---|---|\n"
 	for i, d := range definitions {
 		o := d.obstacle
 		if o != 1<<i || d.name == "" || d.reason == "" {
 			t.Fatalf("row %d is incomplete or out of order: %+v", i, d)
 		}
 		meaning, _, _ := strings.Cut(d.reason, ":")
-		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", d.name, strings.ToUpper(meaning[:1])+meaning[1:],
+		meaning = strings.ToUpper(meaning[:1]) + meaning[1:]
+		summary += fmt.Sprintf("| `%s` | %s | %s |\n", d.name, meaning, word[o.IsAvailable()])
+		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", d.name, meaning,
 			word[o.CanServe()], word[o.IsAvailable()], word[o.CanReplace()], word[o.Works()], word[o.HasFailed()])
 	}
-	golden.Section(t, "../../../docs/health-checks.md", "<!-- obstacles -->", table)
+	golden.Section(t, "../../../docs/health-checks.md", "<!-- obstacles -->", summary)
+	golden.Section(t, "../../../docs/behavior.md", "<!-- obstacles -->", table)
 }
 
 func TestWhyNotSkipsObstaclesThatTheQuestionIgnores(t *testing.T) {
