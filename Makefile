@@ -29,8 +29,20 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 
 .DEFAULT_GOAL := build
 
+# `make help` lists the targets in these groups. Any target that is not named here is a suite.
+EVERYDAY_TARGETS = help build demo test-short test test-e2e lint clean
+TOOL_TARGETS     = mutate cost bench microbench profile
+RELEASE_TARGETS  = gate check soak release package image
+ALL_TARGETS      = $(shell awk -F : '/^[a-z0-9-]+:.*$(HELP_MARK) / { print $$1 }' Makefile)
+SLOW_SUITES      = $(filter-out $(EVERYDAY_TARGETS) $(TOOL_TARGETS) $(RELEASE_TARGETS),$(ALL_TARGETS))
+HELP_MARK       := \#\#
+describe = for target in $(1); do awk -F ':.*$(HELP_MARK) ' -v target=$$target '$$1 == target { printf "  %-22s %s\n", $$1, $$2 }' Makefile; done
+
 help:           ## List the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@printf 'Everyday work:\n'; $(call describe,$(EVERYDAY_TARGETS))
+	@printf '\nMeasurements:\n'; $(call describe,$(TOOL_TARGETS))
+	@printf '\nReleases:\n'; $(call describe,$(RELEASE_TARGETS))
+	@printf '\nSlow suites (CONTRIBUTING.md lists which a change needs):\n'; $(call describe,$(sort $(SLOW_SUITES)))
 
 build:          ## Build the static binary bin/quorate; PGO=auto optimizes it like a release
 	go build -v $(if $(RACE),-race) -pgo=$(PGO_FLAG) -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
@@ -45,7 +57,7 @@ UNCACHED = $(if $(filter-out 1,$(RAPID_SEED))$(RAPID_CHECKS),-count=1)
 # The tests of these packages often wait for timers or the disk, so they start first, and JOBS exceeds the number of CPUs.
 WAITING = ./proxy ./proxy/wire ./raftnode/...
 # The tests of the development tools simulate clusters or run other programs, so they belong to test-e2e.
-TOOLS   = ./jepsen-lite/... ./cmd/bench/... ./internal/testutil/gotest ./internal/testutil/mutate
+TOOLS   = ./jepsen-lite/... ./cmd/bench/... ./internal/testutil/gotest ./internal/testutil/loadgen ./internal/testutil/mutate
 OTHERS  = $$(go list ./... | grep -vxF "$$(go list $(TOOLS))")
 JOBS    = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
@@ -120,7 +132,7 @@ gate: STEPS ?= lint test test-e2e test-race self-test every-fault check-interop 
 gate: export SEEDS ?= 100
 gate:           ## Run the release check, or resume it (needs Debian, root and an idle machine); STEPS selects some
 	.ci/install check
-	.ci/gate $(STEPS)
+	SUITES='lint test test-e2e $(SLOW_SUITES)' .ci/gate $(STEPS)
 
 check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones check-shared-faults check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
 check: export FUZZTIME ?= 3s

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,7 +70,8 @@ func (c *gateClone) write(name, text string) {
 }
 
 // want runs the gate, and checks its result and that it made the targets in one of the given orders.
-func (c *gateClone) want(targets string, passes bool, made ...string) {
+// It returns the output.
+func (c *gateClone) want(targets string, passes bool, made ...string) string {
 	c.t.Helper()
 	c.write("bin/ran", "")
 	out, err := c.command(c.script, strings.Fields(targets)...).CombinedOutput()
@@ -77,6 +79,7 @@ func (c *gateClone) want(targets string, passes bool, made ...string) {
 	if got := strings.Join(strings.Fields(string(ran)), " "); (err == nil) != passes || !slices.Contains(made, got) {
 		c.t.Fatalf("gate %s made %q with error %v, want %q and success = %t:\n%s", targets, got, err, made, passes, out)
 	}
+	return string(out)
 }
 
 func TestGateResumesWithTheStepsThatHaveNotPassed(t *testing.T) {
@@ -137,4 +140,33 @@ func TestGateRecordsNoStepDuringWhichFilesChanged(t *testing.T) {
 	c.want("edits last", false, "edits")
 	c.write("source", "first version\n")
 	c.want("edits last", false, "edits")
+}
+
+func TestGateEndsWithTheSuitesThatHaveNotPassed(t *testing.T) {
+	c := newGateClone(t)
+	c.env = []string{"SUITES=first flaky last"}
+	wantMissing := func(out, want string) {
+		t.Helper()
+		_, got, _ := strings.Cut(out, "make gate STEPS=")
+		if strings.Trim(got, "'\n") != want {
+			t.Errorf("want the missing suites %q at the end of:\n%s", want, out)
+		}
+	}
+	wantMissing(c.want("first flaky", false, "first flaky"), "flaky last")
+	c.write("bin/repaired", "")
+	wantMissing(c.want("flaky+last", true, "flaky last", "last flaky"), "")
+	wantMissing(c.want("edits", false, "edits"), "first flaky last")
+}
+
+func TestGateKnowsEverySuiteOfTheMakefile(t *testing.T) {
+	testenv.SkipUnlessLinux(t, "the slow suites")
+	_, rest, _ := strings.Cut(dryRun(t, "gate"), "SUITES='")
+	suites, steps, _ := strings.Cut(rest, "' .ci/gate ")
+	want := strings.Fields(strings.ReplaceAll(steps, "+", " "))
+	want = append(want, regexp.MustCompile(`(?m)^(check|soak)-[a-z0-9-]+`).FindAllString(readFile(t, "Makefile"), -1)...)
+	for _, suite := range want {
+		if !slices.Contains(strings.Fields(suites), suite) {
+			t.Errorf("%s is not among the gate's suites: %s", suite, suites)
+		}
+	}
 }
