@@ -4,12 +4,14 @@ package helmtest
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // The example Deployment runs Spring Boot under the agent. Its rollouts fail no POST request.
@@ -30,8 +32,9 @@ func TestAgentDeployment(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	run(t, "kubectl rollout status deployment/shop --timeout 5m")
-	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/visit"
-	underLoad(t, "POST "+url, "rollout restart", func(t *testing.T) {
+	service := run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}")
+	order := loadgen.Request{Method: http.MethodPost, Host: service, Path: "/shop/visit", Body: "item=1"}
+	underLoad(t, order, "rollout restart", func(t *testing.T) {
 		for range 2 {
 			run(t, "kubectl rollout restart deployment/shop")
 			run(t, "kubectl rollout status deployment/shop --timeout 5m")

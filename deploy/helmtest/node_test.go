@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // try runs a command line whose arguments contain no spaces.
@@ -59,16 +61,10 @@ func awaitHealthy(t *testing.T, replicas int, flags ...string) (s admin.Status) 
 	return s
 }
 
-// get requests a URL. With the prefix "POST ", it uses that method, which is never retried.
+// get requests a URL.
 func get(url string) error {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	send := client.Get
-	if rest, isPost := strings.CutPrefix(url, "POST "); isPost {
-		send = func(string) (*http.Response, error) {
-			return client.Post(rest, "text/plain", strings.NewReader("item=1"))
-		}
-	}
-	resp, err := send(url)
+	resp, err := client.Get(url)
 	if err != nil {
 		return err
 	}
@@ -79,26 +75,15 @@ func get(url string) error {
 	return err
 }
 
-// underLoad runs a step while it opens a new connection every 10 ms. No request may fail.
-func underLoad(t *testing.T, url, name string, step func(*testing.T)) {
+// underLoad runs a step while it sends a request to the Service on a new connection every 10 ms. No
+// request may fail.
+func underLoad(t *testing.T, request loadgen.Request, name string, step func(*testing.T)) {
 	t.Run(name, func(t *testing.T) {
-		done := make(chan struct{})
-		t.Cleanup(func() { <-done })
-		go func() {
-			defer close(done)
-			requests, failed, slowest := 0, 0, time.Duration(0)
-			for tick := time.Tick(10 * time.Millisecond); t.Context().Err() == nil; <-tick {
-				requests++
-				start := time.Now()
-				err := get(url)
-				if slowest = max(slowest, time.Since(start)); err != nil {
-					if failed++; failed <= 3 {
-						t.Errorf("request %d: %v", requests, err)
-					}
-				}
-			}
-			t.Logf("figure: %d requests, %d failed, slowest %s", requests, failed, slowest.Round(time.Millisecond))
-		}()
+		load := loadgen.Start(t, loadgen.Config{
+			Targets: []string{net.JoinHostPort(request.Host, "80")}, Clients: 1, Rate: 100, Fresh: true, Timeout: 5 * time.Second,
+			Visit: loadgen.Browse(request),
+		})
+		defer func() { t.Logf("figure: %s", load.Stop()) }()
 		step(t)
 	})
 }
@@ -203,7 +188,8 @@ func TestDefaultValues(t *testing.T) {
 	run(t, "kubectl --namespace default run worker --image localhost/quorate:dev --override-type strategic --overrides %s -- "+
 		"demo worker --name w1 --period 2s --mcmp quorate-mcmp.defaults:6666", resources)
 	t.Cleanup(func() { run(t, "kubectl --namespace default delete pod worker") })
-	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
+	page := loadgen.Request{Host: run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}"), Path: "/shop/plain"}
+	url := "http://" + page.Host + page.Path
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
 	// A replica can apply the registration later than the one that responds first.
 	for _, ip := range strings.Fields(run(t, "kubectl get pods -o jsonpath={.items[*].status.podIP}")) {
@@ -211,17 +197,17 @@ func TestDefaultValues(t *testing.T) {
 	}
 	awaitTraffic(t)
 
-	underLoad(t, url, "upgrade", func(t *testing.T) { upgrade(t, "config.access_log.enabled=false", 3) })
-	underLoad(t, url, "delete leader", func(t *testing.T) {
+	underLoad(t, page, "upgrade", func(t *testing.T) { upgrade(t, "config.access_log.enabled=false", 3) })
+	underLoad(t, page, "delete leader", func(t *testing.T) {
 		run(t, "kubectl delete pod %s", awaitHealthy(t, 3).Cluster.Leader)
 		awaitHealthy(t, 3)
 	})
-	underLoad(t, url, "scale", func(t *testing.T) {
+	underLoad(t, page, "scale", func(t *testing.T) {
 		for _, n := range []int{5, 3, 5, 3} {
 			upgrade(t, fmt.Sprint("replicas=", n), n)
 		}
 	})
-	underLoad(t, url, "replace volumes", func(t *testing.T) {
+	underLoad(t, page, "replace volumes", func(t *testing.T) {
 		for i := range 3 {
 			run(t, "kubectl delete pvc/data-quorate-%d pod/quorate-%[1]d", i)
 			run(t, "kubectl wait --for create pod/quorate-%d --timeout 1m", i)
@@ -231,7 +217,7 @@ func TestDefaultValues(t *testing.T) {
 			t.Errorf("the cluster ID changed from %s to %s", cluster, id)
 		}
 	})
-	underLoad(t, url, "rollout waits for a replica that cannot join", func(t *testing.T) {
+	underLoad(t, page, "rollout waits for a replica that cannot join", func(t *testing.T) {
 		const otherPods = "kubectl get pod quorate-0 quorate-1 -o jsonpath={..uid}"
 		before := run(t, otherPods)
 		run(t, "kubectl create secret generic wrong --from-literal secret=%s", strings.Repeat("ab", 32))
@@ -259,7 +245,7 @@ func TestDefaultValues(t *testing.T) {
 	})
 	t.Run("quorum loss", func(t *testing.T) {
 		run(t, "kubectl delete pvc/data-quorate-0 pvc/data-quorate-1 pod/quorate-0 pod/quorate-1")
-		underLoad(t, url, "survivor stays in the Service", func(t *testing.T) {
+		underLoad(t, page, "survivor stays in the Service", func(t *testing.T) {
 			if _, err := try("kubectl wait --for condition=Ready=false pod/quorate-2 --timeout 15s"); err == nil {
 				t.Error("the survivor is not ready")
 			}

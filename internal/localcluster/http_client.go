@@ -25,7 +25,6 @@ type User struct {
 	cfg    *UsersConfig
 	target int
 	cookie string
-	worker string    // the worker that owns the session
 	since  time.Time // when the session started
 }
 
@@ -86,9 +85,6 @@ func (u *User) Ask(path string) (*Seen, error) {
 		kept := u.Conn != nil
 		if !kept {
 			if err := u.dial(got); err != nil {
-				if u.excuseIfDown(began, got) {
-					return got, nil
-				}
 				return got, err
 			}
 		}
@@ -97,8 +93,6 @@ func (u *User) Ask(path string) (*Seen, error) {
 		switch {
 		case err == nil:
 			return got, u.handleResponse(resp, body, got)
-		case u.excuseIfDown(began, got):
-			return got, nil
 		case u.cfg.Retry && retries < len(u.cfg.Targets) && !IsTimeout(err):
 			u.HangUp()
 			retries++
@@ -106,10 +100,6 @@ func (u *User) Ask(path string) (*Seen, error) {
 			u.nextTarget(got)
 		case begun:
 			u.HangUp()
-			if u.cfg.Cut {
-				got.Cut++
-				return got, nil
-			}
 			return got, fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
 		case kept && !IsTimeout(err):
 			u.HangUp() // the connection was closed between two requests
@@ -123,18 +113,6 @@ func (u *User) Ask(path string) (*Seen, error) {
 			return got, fmt.Errorf("no response: %w", err)
 		}
 	}
-}
-
-// excuseIfDown reports whether the replica was down at some time during a failed request. If so, it
-// counts the request in Seen.Died and switches the client to the next address.
-func (u *User) excuseIfDown(since time.Time, got *Seen) bool {
-	if u.cfg.Down == nil || !u.cfg.Down(u.Target(), since) {
-		return false
-	}
-	u.HangUp()
-	got.Died++
-	u.nextTarget(got)
-	return true
 }
 
 // IsTimeout reports whether err is a network timeout.
@@ -172,7 +150,7 @@ func (u *User) readResponse(method string) (*http.Response, []byte, error) {
 
 // handleResponse updates the connection, the session and the statistics after a complete response.
 func (u *User) handleResponse(resp *http.Response, body []byte, got *Seen) error {
-	if resp.Close || u.cfg.Fresh {
+	if resp.Close {
 		u.HangUp()
 	}
 	if resp.Close && u.cfg.Move {
@@ -186,10 +164,6 @@ func (u *User) handleResponse(resp *http.Response, body []byte, got *Seen) error
 	if !u.cfg.Session {
 		return nil
 	}
-	if u.cookie != "" && worker != u.worker {
-		got.Switched++
-	}
-	u.worker = worker
 	for _, c := range resp.Cookies() {
 		if c.Name == "JSESSIONID" {
 			if u.cookie == "" {

@@ -17,7 +17,6 @@ type UsersConfig struct {
 	Paths   func(user, n int) string
 	Session bool          // clients keep the session that they are given
 	Stay    time.Duration // if nonzero, clients start a new session after this time
-	Fresh   bool          // use a new connection for every request
 
 	// Move makes a client switch to the next address after a response with Connection: close or a
 	// refused connection, as a front-end load balancer does. A new connection that is reset before
@@ -28,14 +27,6 @@ type UsersConfig struct {
 	// Retry makes a client retry a request at the next address if the connection breaks before the
 	// response is complete, as browsers do for GET.
 	Retry bool
-
-	// Cut makes clients tolerate truncated responses, and count them in Seen.Cut.
-	Cut bool
-
-	// Down reports whether the replica at the target address was down at any point since the given
-	// time. If so, a broken connection is not a failure, and the client switches to the next
-	// address. An error response is still a failure.
-	Down func(target string, since time.Time) bool
 }
 
 // Seen holds the statistics that clients collected.
@@ -43,18 +34,15 @@ type Seen struct {
 	Requests int
 	Failures int            // requests that did not get a status below 400
 	Failed   []string       // descriptions of the first thousand failures
-	Cut      int            // truncated responses
 	Reset    int            // new connections that were reset before a response; only with UsersConfig.Move
 	Again    int            // retries after a broken connection, or a keep-alive close without notice (RFC 9112, section 9.3.1)
 	Moves    int            // switches to another address
-	Died     int            // requests lost because their replica was down; only with UsersConfig.Down
 	Workers  map[string]int // number of responses by worker
-	Switched int            // responses from a worker other than the session's previous one
 	Slowest  time.Duration
 }
 
 func (y *Seen) String() string {
-	s := fmt.Sprintf("%d requests, %d failed, %d responses truncated, %d retried, slowest %s", y.Requests, y.Failures, y.Cut, y.Again, y.Slowest.Round(time.Millisecond))
+	s := fmt.Sprintf("%d requests, %d failed, %d retried, slowest %s", y.Requests, y.Failures, y.Again, y.Slowest.Round(time.Millisecond))
 	if y.Failures > 0 {
 		s += "; first failures: " + strings.Join(y.Failed[:min(5, len(y.Failed))], "; ")
 	}
@@ -67,19 +55,16 @@ func (y *Seen) add(o *Seen) {
 	if len(y.Failed) < 1000 {
 		y.Failed = append(y.Failed, o.Failed...)
 	}
-	y.Cut += o.Cut
 	y.Again += o.Again
 	y.Reset += o.Reset
 	y.Moves += o.Moves
-	y.Died += o.Died
-	y.Switched += o.Switched
 	y.Slowest = max(y.Slowest, o.Slowest)
 	for w, n := range o.Workers {
 		y.Workers[w] += n
 	}
 }
 
-// Users is a load generator: a set of clients that send requests continuously.
+// Users are the clients of the demo, which retry like browsers. Tests use internal/testutil/loadgen.
 type Users struct {
 	cfg   UsersConfig
 	begin time.Time

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -63,7 +64,7 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 		workers[name], _ = startInDomain(c, name)
 	}
 	traffic, _ := c.Addresses()
-	users := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 50, Path: "/shop/"})
+	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 50, Visit: loadgen.Get("/shop/")})
 	// meanwhile is the worker on which the deployment fails, or a command that another operator runs during it.
 	roll := func(flags, meanwhile string, wantCode int, wantOrder, wantText string) {
 		t.Helper()
@@ -98,9 +99,7 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	roll("--workers app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
 	wantOutput(c, "release app4", 0)
 	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "another command has taken over")
-	if seen := users.End(); seen.Failures > 0 {
-		t.Error(seen)
-	}
+	users.Stop()
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
 		t.Errorf("still out of service: %+v", holds)
 	}
@@ -204,7 +203,7 @@ func TestRolloutCompletesOrIsRolledBack(t *testing.T) {
 	c := e2ekit.StartCluster(t)
 	startInDomain(c, "blue1")
 	traffic, _ := c.Addresses()
-	users := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/", Session: true, Stay: 500 * time.Millisecond})
+	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, Visit: loadgen.Get("/shop/"), Sessions: true, MaxSessionAge: 500 * time.Millisecond})
 	wantOutput(c, "rollout start /shop --to green --steps 5,50", 2, "must be ascending percentages that end with 100")
 	wantOutput(c, "rollout start /shoq --to green", 2, "/shop")
 	wantOutput(c, "rollout start /shop --to green --steps 50,100 --interval 1s --min-requests 30 --no-wait", 0, "running at 0% to green")
@@ -215,12 +214,12 @@ func TestRolloutCompletesOrIsRolledBack(t *testing.T) {
 	wantOutput(c, "why /shop/", 0, "blue1")
 	wantOutput(c, "rollout promote /shop", 1, "rolled back")
 	wantOutput(c, "rollout finish /shop", 0, "green1")
-	if seen := users.End(); seen.Failures > 0 || seen.Switched > 0 || seen.Workers["green1"] < 60 {
-		t.Errorf("%s; %d sessions changed their version", seen, seen.Switched)
+	if seen := users.Stop(); len(seen.Moved()) > 0 || len(seen.ServedBy("green1")) < 60 {
+		t.Errorf("%s; %d sessions changed their version", seen, len(seen.Moved()))
 	}
 
 	broken.Store(true)
-	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/"})
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, MayFail: true, Visit: loadgen.Get("/shop/")})
 	wantOutput(c, "rollout start /shop --to green --steps 50,100 --min-requests 30 --reuse-workers", 1, "Rolled back by quorate")
 	wantOutput(c, "events", 0, "rolled back")
 	problems := c.Status(0).Problems

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A worker is drained under load without losing a session. `quorate drain` waits for the worker's
@@ -22,8 +22,8 @@ func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 	}
-	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Session: true, Path: "/shop/"})
-	e2ekit.WaitRequests(t, u, 100)
+	u := loadgen.Start(t, loadgen.Config{Targets: targets, Clients: 20, Rate: 100, Sessions: true, Visit: loadgen.Get("/shop/")})
+	u.WaitRequests(100)
 	type result struct {
 		code        int
 		out, errors string
@@ -36,7 +36,7 @@ func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 	}()
 	e2ekit.WaitFor(t, e2ekit.Timeout, "w1 to drain everywhere", func() error { return c.CheckWorkerStatus("w1", "draining") })
 	served := w1.Served.Load()
-	e2ekit.WaitRequests(t, u, u.SoFar()+200)
+	u.WaitRequests(200)
 	if w1.Served.Load() == served {
 		t.Error("the sessions of w1 do not reach it any more")
 	}
@@ -52,9 +52,9 @@ func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 		t.Fatalf("drained while its users go on: %+v", got)
 	default:
 	}
-	seen := u.End()
-	if len(seen.Failed) > 0 || seen.Switched > 0 {
-		t.Errorf("%s; %d sessions moved, want none", seen, seen.Switched)
+	seen := u.Stop()
+	if len(seen.Moved()) > 0 {
+		t.Errorf("%s; %d sessions moved, want none", seen, len(seen.Moved()))
 	}
 	// The last request is slow and goes through a replica other than the one that received the
 	// command.

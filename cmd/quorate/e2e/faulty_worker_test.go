@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 type workerFault string
@@ -53,42 +54,35 @@ func testFaultyWorker(t *testing.T, p workerProtocol, kind workerFault, slow, wi
 	startOrigin(pair[1], "w4", helloHandler, "/shop")
 
 	const rate = 150
-	var sick []sample // samples of the replica with the faulty worker, from all windows
+	var sick loadgen.Records // requests to the replica with the faulty worker, from all windows
 	measure := func(i int) func() time.Duration {
-		users := &pacer{}
-		t.Cleanup(users.close)
-		first := true
+		users := steadyLoad(t, pair[i].Replicas[0].Traffic, rate)
+		users.MayFail = i == 0
 		return func() time.Duration {
-			got := users.runWindow(paceConfig{Target: pair[i].Replicas[0].Traffic, Path: "/shop/", Rate: rate, For: window})
+			got := loadgen.Run(t, users, window)
 			if i == 0 {
 				sick = append(sick, got...)
-			} else {
-				checkNoFailures(t, "four good workers", got)
 			}
-			well := func(s *sample) bool {
-				return s.err == nil && s.worker != "" && (i == 1 || s.worker != "w4") && (!first || s.at > window/4) // skip the initial connection setup
-			}
-			first = false
-			return p99(latencies(got, well))
+			well := func(s loadgen.Record) bool { return s.IsServed() && s.Worker != "" && (i == 1 || s.Worker != "w4") }
+			return p99(got.Where(well).Durations())
 		}
 	}
 	r.concurrent = true
 	r.compare(t, fmt.Sprintf("one %s worker of four (%s), requests sent to the others, %d/s", kind, slow, rate), measure(0), measure(1))
 
 	there, failed := 0, 0
-	for i := range sick {
-		s := &sick[i]
+	for _, s := range sick {
 		switch {
-		case s.err == nil && s.worker != "w4":
+		case s.Err == nil && s.Worker != "w4":
 			continue
-		case s.err != nil && kind == faultSlow:
-			t.Errorf("a slow worker is no failure: %v", s.err)
-		case s.err != nil:
+		case s.Err != nil && kind == faultSlow:
+			t.Errorf("a slow worker is no failure: %v", s.Err)
+		case s.Err != nil:
 			failed++
 		}
 		there++
-		if s.took < slow {
-			t.Errorf("answered by %q after %s: %v", s.worker, s.took, s.err)
+		if s.Took < slow {
+			t.Errorf("answered by %q after %s: %v", s.Worker, s.Took, s.Err)
 		}
 	}
 	// Only a slow worker must keep getting a share of the requests. An unresponsive worker gets no
@@ -107,11 +101,9 @@ func testBlackHole(t *testing.T, p workerProtocol, connect, lasts time.Duration)
 		startOrigin(c, name, helloHandler, "/shop")
 	}
 	const rate = 100
-	users := &pacer{}
-	defer users.close()
 	addr := c.Replicas[0].Traffic
-	before := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: time.Second})
-	checkNoFailures(t, "before", before)
+	users := steadyLoad(t, addr, rate)
+	before := loadgen.Run(t, users, time.Second)
 	w4 := startOrigin(c, "w4", helloHandler, "/shop")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "w4 to receive requests", func() error { // with h2, only after its first check
 		if name := fetch(t, addr, "/shop/").Header.Get("X-Worker"); name != "w4" {
@@ -120,8 +112,7 @@ func testBlackHole(t *testing.T, p workerProtocol, connect, lasts time.Duration)
 		return nil
 	})
 	w4.becomeBlackHole(t)
-	got := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: lasts})
-	checkNoFailures(t, "with a black hole", got)
+	got := loadgen.Run(t, users, lasts)
 
 	// Requests that were routed to the black hole show two attempts in the access log.
 	lines := readAccessLog(c, 0, len(before)+len(got))
@@ -140,8 +131,8 @@ func testBlackHole(t *testing.T, p workerProtocol, connect, lasts time.Duration)
 		}
 		slowest = max(slowest, time.Duration(l.Duration*float64(time.Second)))
 	}
-	well := func(s *sample) bool { return s.took < connect*9/10 }
-	a, b := p99(latencies(got, well)), p99(latencies(before, nil))
+	well := func(s loadgen.Record) bool { return s.Took < connect*9/10 }
+	a, b := p99(got.Where(well).Durations()), p99(before.Durations())
 	t.Logf("figure: a black hole beside three workers, dials end after %s: %d of %d requests were sent to it, the slowest answered after %s, the last of them came %s after the first; p99 of the others %s, before %s",
 		connect, sent, len(got), slowest.Round(time.Millisecond), last.Sub(first).Round(time.Millisecond), a.Round(10*time.Microsecond), b.Round(10*time.Microsecond))
 	if sent == 0 {

@@ -3,16 +3,12 @@
 package e2e
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"math"
 	"net"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,53 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
-
-// keepRequesting sends a request every 10 ms on one connection, which it never reopens. The returned
-// function stops it, and returns the number of responses and the error that ended the connection.
-func keepRequesting(t *testing.T, address string) (stop func() (int, error)) {
-	t.Helper()
-	conn, err := net.Dial("tcp", net.JoinHostPort(address, "8080"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader := bufio.NewReader(conn)
-	request := func() error {
-		conn.SetDeadline(time.Now().Add(e2ekit.Timeout))
-		if _, err := io.WriteString(conn, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {
-			return err
-		}
-		response, err := http.ReadResponse(reader, nil)
-		if err != nil {
-			return err
-		}
-		if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode == http.StatusOK {
-			return err
-		}
-		return fmt.Errorf("status %d", response.StatusCode)
-	}
-	var responses int
-	var client sync.WaitGroup
-	done := make(chan struct{})
-	client.Go(func() {
-		defer conn.Close()
-		for err = request(); err == nil; err = request() {
-			responses++
-			select {
-			case <-done:
-				return
-			case <-time.After(10 * time.Millisecond):
-			}
-		}
-	})
-	stop = sync.OnceValues(func() (int, error) {
-		close(done)
-		client.Wait()
-		return responses, err
-	})
-	t.Cleanup(func() { stop() })
-	return stop
-}
 
 // The switch port of a standby passes no frames for 0.2 to 10 s, 50 times, while its carrier stays
 // up. The holder keeps the addresses and its busy connections. Afterward, a crash of the holder
@@ -85,9 +36,12 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 			c := startSharedAddressCluster(t, byQuorate)
 			holder := c.settle()
 			acquisitions := c.acquisitions()
-			var stops [2]func() (int, error)
+			var loads [2]*loadgen.Load
 			for family, address := range sharedAddresses {
-				stops[family] = keepRequesting(t, address)
+				loads[family] = loadgen.Start(t, loadgen.Config{
+					Targets: []string{net.JoinHostPort(address, "8080")}, Clients: 1, Rate: 100, Visit: loadgen.Get("/shop/plain"),
+				})
+				loads[family].WaitRequests(2)
 			}
 			for i := cluster; i < gaps; i += clusters {
 				// The steps are logarithmic, because most of the agent's timers are short.
@@ -102,12 +56,12 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 					t.Fatalf("%d acquisitions after a gap of %s at %s; the holders are %v", n, gap, standby, c.holders())
 				}
 			}
-			for family, stop := range stops {
-				responses, err := stop()
-				if err != nil {
-					t.Errorf("%s: the connection failed: %v", addressFamilies[family], err)
+			for family, load := range loads {
+				requests := load.Stop()
+				if n := len(requests.Where(func(r loadgen.Record) bool { return !r.Reused })); n != 1 {
+					t.Errorf("%s: the client needed %d connections, want 1", addressFamilies[family], n)
 				}
-				t.Logf("figure: %s: %d responses on one connection during %d gaps", addressFamilies[family], responses, gaps/clusters)
+				t.Logf("figure: %s: %d responses on one connection during %d gaps", addressFamilies[family], len(requests), gaps/clusters)
 			}
 			for family, clients := range c.observe(func() {
 				time.Sleep(100 * time.Millisecond)

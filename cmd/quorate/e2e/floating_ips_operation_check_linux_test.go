@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // awaitOnlyHolder waits until host i, and no other, has both addresses and serves them.
@@ -191,23 +192,23 @@ func TestCheckFloatingIPMovesBetweenForwardingHosts(t *testing.T) {
 	}
 	holder := c.settle()
 	next := (holder + 1) % 3
-	stats := c.observe(func() {
-		for range 10 {
-			for _, address := range sharedAddresses {
-				// This is the entry that a host has after it has forwarded a packet to the holder.
-				mac := strings.Fields(c.ip("-n %s -brief link show eth0", c.Replicas[holder].Name))[2]
-				c.ip("-n %s neigh replace %s dev eth0 lladdr %s nud stale", c.Replicas[next].Name, address, mac)
-				c.mustRunCLI(holder, "floating-ips", "move", address, c.Replicas[next].Name)
-				if entry := c.ip("-n %s neigh show %s", c.Replicas[next].Name, address); strings.Contains(entry, mac) {
-					t.Errorf("the new holder still has a neighbor entry for the previous one: %s", entry)
-				}
+	var loads [2]*loadgen.Load
+	for family, address := range sharedAddresses {
+		loads[family] = loadgen.Start(t, connectingLoad(new(net.Dialer), net.JoinHostPort(address, "8080")))
+	}
+	for range 10 {
+		for _, address := range sharedAddresses {
+			// This is the entry that a host has after it has forwarded a packet to the holder.
+			mac := strings.Fields(c.ip("-n %s -brief link show eth0", c.Replicas[holder].Name))[2]
+			c.ip("-n %s neigh replace %s dev eth0 lladdr %s nud stale", c.Replicas[next].Name, address, mac)
+			c.mustRunCLI(holder, "floating-ips", "move", address, c.Replicas[next].Name)
+			if entry := c.ip("-n %s neigh show %s", c.Replicas[next].Name, address); strings.Contains(entry, mac) {
+				t.Errorf("the new holder still has a neighbor entry for the previous one: %s", entry)
 			}
-			holder, next = next, holder
 		}
-	})
-	for family, clients := range stats {
-		if clients.Failed > 0 {
-			t.Errorf("%s: %d of %d requests failed, for example: %s", addressFamilies[family], clients.Failed, clients.Requests, clients.FirstError)
-		}
+		holder, next = next, holder
+	}
+	for family, load := range loads {
+		t.Logf("figure: %s: %s", addressFamilies[family], load.Stop())
 	}
 }

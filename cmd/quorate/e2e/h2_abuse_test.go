@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // testHTTP2Abuse compares the latency of fixed-rate clients at a replica with misbehaving clients
@@ -30,7 +31,8 @@ func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyCompar
 	big := bytes.Repeat([]byte("0123456789abcdef"), largeResponseSize/16)
 	var sending atomic.Int64
 	var pair [2]*e2ekit.Cluster
-	var users [2]*h2Clients
+	const rate = 250
+	var users [2]loadgen.Config
 	for i := range pair {
 		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: set})
 		pair[i].StartAll()
@@ -41,14 +43,10 @@ func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyCompar
 			w.Header().Set("Content-Length", strconv.Itoa(len(big)))
 			w.Write(big)
 		}), "/big").smallBuffers.Store(true)
-		users[i] = &h2Clients{addr: pair[i].Replicas[0].Traffic}
-		defer users[i].close()
+		users[i] = steadyHTTP2Load(t, pair[i].Replicas[0].Traffic, rate)
 	}
-	const rate = 250
 	measure := func(i int) time.Duration {
-		got := users[i].runWindow(rate, window)
-		checkNoFailures(t, users[i].addr, got)
-		return p99(latencies(got, nil))
+		return p99(loadgen.Run(t, users[i], window).Durations())
 	}
 	measure(0) // warm up the connections
 	measure(1)
@@ -66,7 +64,7 @@ func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyCompar
 	// Generating the floods also costs CPU time, so they run during both measurements. During the
 	// baseline measurement they go to a dummy server instead of a replica.
 	r.compare(t, fmt.Sprintf("%d kinds of floods beside %d requests/s", len(floodKinds), rate),
-		func() time.Duration { return flooded(0, users[0].addr) },
+		func() time.Duration { return flooded(0, pair[0].Replicas[0].Traffic) },
 		func() time.Duration { return flooded(1, elsewhere) })
 	after := pair[0].Memory(0)["RssAnon"]
 	t.Logf("figure: %d connections flooded, %d frames; the replica needed %s of a processor, the other %s; RssAnon %.1f MiB, before %.1f MiB",
@@ -78,7 +76,7 @@ func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyCompar
 
 	s := &h2SlowReaders{t: t}
 	defer s.close()
-	s.connect(readers, users[0].addr)
+	s.connect(readers, pair[0].Replicas[0].Traffic)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "all answers to be under way", func() error {
 		if n := sending.Load(); int(n) < readers {
 			return fmt.Errorf("%d", n)
@@ -100,49 +98,6 @@ func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyCompar
 	}
 	if n := sending.Load(); int(n) < readers {
 		t.Errorf("%d of %d slow readers have lost their answers", readers-int(n), readers)
-	}
-}
-
-// h2Clients are HTTP/2 clients with one connection each, which send requests at a fixed rate.
-type h2Clients struct {
-	addr string
-	mu   sync.Mutex
-	free []*h2test.Conn
-}
-
-func (u *h2Clients) runWindow(rate float64, lasts time.Duration) []sample {
-	return runAtRate(rate, lasts, func(s *sample) { s.err = u.sendRequest() })
-}
-
-func (u *h2Clients) sendRequest() (err error) {
-	u.mu.Lock()
-	var c *h2test.Conn
-	if n := len(u.free); n > 0 {
-		c, u.free = u.free[n-1], u.free[:n-1]
-	}
-	u.mu.Unlock()
-	if c == nil {
-		if c, err = dialH2(u.addr, nil); err != nil {
-			return err
-		}
-	}
-	a, err := getH2(c, "/shop/")
-	if err == nil && (a.Status != 200 || a.Body != "fast\n") {
-		err = fmt.Errorf("%d %q", a.Status, a.Body)
-	}
-	if err != nil {
-		c.Close()
-		return err
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.free = append(u.free, c)
-	return nil
-}
-
-func (u *h2Clients) close() {
-	for _, c := range u.free {
-		c.Close()
 	}
 }
 

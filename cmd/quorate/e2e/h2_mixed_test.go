@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Multiplexes all kinds of requests over HTTP/2 while a worker and two of three replicas are killed
@@ -42,12 +43,9 @@ func testHTTP2MixedLoad(t *testing.T, p workerProtocol, r latencyComparison, win
 	startOrigin(m.c, "w1", m.workerHandler(0), "/mix")
 	startOrigin(m.c, "w2", m.workerHandler(50*time.Millisecond), "/mix")
 	m.dying = startOrigin(m.c, "w3", m.workerHandler(0), "/mix")
-	steady := &h2Clients{addr: m.c.Replicas[0].Traffic}
-	defer steady.close()
+	steady := steadyHTTP2Load(t, m.c.Replicas[0].Traffic, 100)
 	measure := func() time.Duration {
-		got := steady.runWindow(100, window)
-		checkNoFailures(t, "the replica that lives", got)
-		return p99(latencies(got, nil))
+		return p99(loadgen.Run(t, steady, window).Durations())
 	}
 	measure() // warm up the connections
 

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Each test in this file stages an incident, and then explains it with only the support bundle.
@@ -203,9 +204,9 @@ func TestCheckBundleExplainsBadCanary(t *testing.T) {
 	_, broken := startInDomain(c, "green1")
 	broken.Store(true)
 	traffic, _ := c.Addresses()
-	users := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/"})
+	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, MayFail: true, Visit: loadgen.Get("/shop/")})
 	wantOutput(c, "rollout status /shop --wait", 1, "Rolled back by quorate")
-	users.End()
+	users.Stop()
 
 	collectBundle(t, c).wantReplay("report", `/shop: [1-9]\d* of \d+ requests failed`, `rollout: started to green`,
 		`rolled back at 50%; new version: [1-9]\d* of \d+ requests failed; old version: 0 of`)

@@ -16,11 +16,12 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // This file holds the helpers for tests with misbehaving clients and workers: origin, a worker with
-// a custom handler; pacer, an open-loop load generator; and latencyComparison, which compares the
+// a custom handler; steadyLoad, an open-loop load; and latencyComparison, which compares the
 // latency with and without a fault.
 
 // workerProtocol is a value of shared.applications[].protocol.
@@ -208,84 +209,20 @@ func registerWorker(c *e2ekit.Cluster, name string, port int, contexts ...string
 	}
 }
 
-// paceConfig describes one measurement window. Each request starts on schedule, regardless of
-// earlier requests, on an idle keep-alive connection or a new one.
-type paceConfig struct {
-	Target, Path string
-	Rate         float64 // requests per second
-	For          time.Duration
+// steadyLoad describes requests that start on schedule, on an idle connection or a new one. Each run
+// reuses the connections of earlier runs.
+func steadyLoad(t testing.TB, target string, rate float64) loadgen.Config {
+	pool := new(loadgen.Pool)
+	t.Cleanup(pool.Close)
+	return loadgen.Config{Targets: []string{target}, Rate: rate, Pool: pool, Visit: loadgen.Get("/shop/")}
 }
 
-// sample is the result of one request.
-type sample struct {
-	at     time.Duration // when the request started, relative to the start of the window
-	took   time.Duration
-	worker string
-	err    error
-}
-
-// pacer sends requests at a fixed rate and pools its connections, so that each call of runWindow
-// reuses those of earlier calls.
-type pacer struct {
-	mu   sync.Mutex
-	free []*localcluster.User
-}
-
-func (p *pacer) takeConn(target string) *localcluster.User {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, v := range slices.Backward(p.free) {
-		if v.Target() == target {
-			p.free = slices.Delete(p.free, i, i+1)
-			return v
-		}
-	}
-	return localcluster.NewUser(target)
-}
-
-func (p *pacer) releaseConn(v *localcluster.User) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.free = append(p.free, v)
-}
-
-func (p *pacer) close() {
-	for _, v := range p.free {
-		v.HangUp()
-	}
-}
-
-// runWindow sends the requests of one window and waits for the last response.
-func (p *pacer) runWindow(c paceConfig) []sample {
-	return runAtRate(c.Rate, c.For, func(s *sample) {
-		v := p.takeConn(c.Target)
-		got, err := v.Ask(c.Path)
-		s.err = err
-		for w := range got.Workers {
-			s.worker = w
-		}
-		p.releaseConn(v)
-	})
-}
-
-// runAtRate calls visit() at the given rate per second without waiting for earlier calls, then
-// waits for all calls to return. The callback must set the sample's worker and err fields.
-func runAtRate(rate float64, lasts time.Duration, visit func(*sample)) []sample {
-	n := int(rate * lasts.Seconds())
-	samples := make([]sample, n)
-	var group sync.WaitGroup
-	begin := time.Now()
-	for i := range n {
-		time.Sleep(time.Until(begin.Add(time.Duration(float64(i) / rate * float64(time.Second)))))
-		group.Go(func() {
-			s := &samples[i]
-			began := time.Now()
-			visit(s)
-			s.at, s.took = began.Sub(begin), time.Since(began)
-		})
-	}
-	group.Wait()
-	return samples
+// steadyHTTP2Load is like steadyLoad with HTTP/2, for a worker that responds with "fast".
+func steadyHTTP2Load(t testing.TB, target string, rate float64) loadgen.Config {
+	cfg := steadyLoad(t, target, rate)
+	cfg.HTTP2 = true
+	cfg.Visit = loadgen.Browse(loadgen.Request{Path: "/shop/", Check: loadgen.WantBody("fast\n")})
+	return cfg
 }
 
 // p99 sorts d and returns its 99th percentile, or 0 if d is empty.
@@ -297,17 +234,6 @@ func quantile(d []time.Duration, q float64) time.Duration {
 	}
 	slices.Sort(d)
 	return d[min(len(d)-1, int(q*float64(len(d))))]
-}
-
-// latencies returns the durations of the samples for which ok returns true. A nil ok selects all.
-func latencies(samples []sample, ok func(*sample) bool) []time.Duration {
-	var list []time.Duration
-	for i := range samples {
-		if ok == nil || ok(&samples[i]) {
-			list = append(list, samples[i].took)
-		}
-	}
-	return list
 }
 
 // latencyComparison compares the latency with and without a fault. It alternates between the two
@@ -344,19 +270,5 @@ func (r latencyComparison) compare(t testing.TB, what string, with, without func
 			t.Errorf("%s: p99 %s with, %s without: want at most %.1f times\nwith %v\nwithout %v", what, x, y, r.limit, a, b)
 		}
 		return
-	}
-}
-
-// checkNoFailures fails the test if any of the requests failed.
-func checkNoFailures(t testing.TB, what string, samples []sample) {
-	t.Helper()
-	var bad []string
-	for i := range samples {
-		if s := &samples[i]; s.err != nil {
-			bad = append(bad, fmt.Sprintf("at %s after %s: %v", s.at.Round(time.Millisecond), s.took.Round(time.Millisecond), s.err))
-		}
-	}
-	if len(bad) > 0 {
-		t.Errorf("%s: %d of %d failed: %v", what, len(bad), len(samples), bad[:min(5, len(bad))])
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -238,12 +240,17 @@ func (u *mixedClient) sendHTTP2(method string, length, answer int) error {
 	r.Header.Set("X-Id", u.id)
 	r.Header.Set("X-Digest", digest(body))
 	r.Header.Set("X-Size", fmt.Sprint(answer))
-	r.GetBody = nil // prevent the transport from retrying
-	resp, err := u.h2.Do(r)
+	r.GetBody = nil           // prevent the transport from retrying
+	var attempts atomic.Int64 // it would still retry a request without a body
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { attempts.Add(1) }}
+	resp, err := u.h2.Do(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
+	if attempts.Load() > 1 {
+		return fmt.Errorf("%s: net/http has repeated the request", u.id)
+	}
 	got, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return err

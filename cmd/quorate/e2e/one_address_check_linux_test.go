@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // The HAProxy and quorate configurations of the guide "One address for clients" work as printed:
@@ -44,13 +45,10 @@ func TestCheckHAProxyInFront(t *testing.T) {
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a response through HAProxy", func() error { return requestOnce(dialer, frontEnd) })
 
 	expectNoFailure := func(phase string, during func()) {
-		stop := startConnecting(t, dialer, frontEnd)
+		load := loadgen.Start(t, connectingLoad(dialer, frontEnd))
+		load.WaitRequests(1)
 		during()
-		stats := stop()
-		t.Logf("figure: %s: %+v", phase, stats)
-		if stats.Failed > 0 || stats.Requests == 0 {
-			t.Errorf("%s: %d of %d requests failed", phase, stats.Failed, stats.Requests)
-		}
+		t.Logf("figure: %s: %s", phase, load.Stop())
 	}
 	expectNoFailure("rolling restart", func() {
 		for i := range m.Replicas {

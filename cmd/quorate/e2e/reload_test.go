@@ -11,19 +11,17 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
@@ -220,49 +218,21 @@ func TestCertificateRenewalLosesNoRequest(t *testing.T) {
 	c.StartAll()
 	c.StartWorker("w1", "/shop")
 
-	var done atomic.Bool
-	var requests, resumed atomic.Int64
-	var users sync.WaitGroup
-	for i := range 2 * clients {
-		transport := &http.Transport{
-			DisableKeepAlives: i%2 == 0, // every other client uses keep-alive
-			TLSClientConfig:   &tls.Config{ServerName: "shop.example", InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(1)},
-		}
-		users.Go(func() {
-			defer transport.CloseIdleConnections()
-			user := &http.Client{Transport: transport, Timeout: e2ekit.Timeout}
-			for !done.Load() {
-				resp, err := user.Get("https://" + secured + "/shop/")
-				if err != nil {
-					t.Errorf("user %d: %v", i, err)
-					return
-				}
-				_, err = io.Copy(io.Discard, resp.Body)
-				resp.Body.Close()
-				if err != nil || resp.StatusCode != 200 {
-					t.Errorf("%s, %v", resp.Status, err)
-					return
-				}
-				requests.Add(1)
-				if i%2 == 0 && resp.TLS.DidResume {
-					resumed.Add(1)
-				}
-			}
+	startClients := func(fresh bool) *loadgen.Load {
+		return loadgen.Start(t, loadgen.Config{
+			Targets: []string{secured}, Clients: clients, Fresh: fresh, Host: secured, Visit: loadgen.Get("/shop/"),
+			TLS: &tls.Config{ServerName: "shop.example", InsecureSkipVerify: true, ClientSessionCache: tls.NewLRUClientSessionCache(1)},
 		})
 	}
+	kept, fresh := startClients(false), startClients(true)
 	for range renewals {
-		seen := requests.Load()
 		renew()
 		reloadWith(c)
-		e2ekit.WaitFor(t, e2ekit.Timeout, "requests after the renewal", func() error {
-			if n := requests.Load() - seen; n < 4*clients && !t.Failed() {
-				return fmt.Errorf("only %d", n)
-			}
-			return nil
-		})
+		kept.WaitRequests(2 * clients)
+		fresh.WaitRequests(2 * clients)
 	}
-	done.Store(true)
-	users.Wait()
+	requests := len(kept.Stop()) + len(fresh.Stop())
+	resumed := len(fresh.Records().Where(func(r loadgen.Record) bool { return r.Resumed }))
 	conn, err := tls.Dial("tcp", secured, &tls.Config{ServerName: "shop.example", InsecureSkipVerify: true})
 	if err != nil {
 		t.Fatal(err)
@@ -274,10 +244,10 @@ func TestCertificateRenewalLosesNoRequest(t *testing.T) {
 	if n := len(c.LogLines(0, "certificate reloaded")); n != renewals {
 		t.Errorf("%d certificates reloaded, want %d", n, renewals)
 	}
-	if resumed.Load() == 0 {
+	if resumed == 0 {
 		t.Error("no session was resumed")
 	}
-	t.Logf("%d requests, %d sessions resumed, %d certificates", requests.Load(), resumed.Load(), renewals)
+	t.Logf("%d requests, %d sessions resumed, %d certificates", requests, resumed, renewals)
 	c.StopReplica(0)
 }
 

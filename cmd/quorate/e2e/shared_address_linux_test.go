@@ -3,9 +3,7 @@
 package e2e
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -19,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // The programs that can keep an address on one of the replicas.
@@ -177,27 +176,13 @@ func (m *machines) restart(i int) {
 	m.AwaitHealthy(0, 1, 2)
 }
 
-// requestOnce sends a request on a new connection. The timeout allows for retransmitted SYNs.
+// connectingTimeout allows for retransmitted SYNs.
+const connectingTimeout = 5 * time.Second
+
+// requestOnce sends a request on a new connection.
 func requestOnce(dialer *net.Dialer, address string) error {
-	d := *dialer
-	d.Deadline = time.Now().Add(5 * time.Second)
-	conn, err := d.Dial("tcp", address)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	conn.SetDeadline(d.Deadline)
-	if _, err := io.WriteString(conn, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"); err != nil {
-		return err
-	}
-	response, err := http.ReadResponse(bufio.NewReaderSize(conn, 512), nil)
-	if err != nil {
-		return err
-	}
-	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode == http.StatusOK {
-		return err
-	}
-	return fmt.Errorf("status %d", response.StatusCode)
+	client := loadgen.NewClient(loadgen.Config{Dialer: dialer, Fresh: true, Timeout: connectingTimeout})
+	return client.SendTo(address, loadgen.Request{Path: "/shop/plain"}).Err
 }
 
 // clientStats is what the clients of one address observed.
@@ -208,56 +193,45 @@ type clientStats struct {
 	Slowest          time.Duration // the longest successful request
 }
 
-// startConnecting opens a connection to address every 10 ms, without waiting for earlier requests.
-// The returned function stops it and waits for the requests in flight.
-func startConnecting(t testing.TB, dialer *net.Dialer, address string) (stop func() clientStats) {
-	var (
-		mu       sync.Mutex
-		stats    clientStats
-		requests sync.WaitGroup
-	)
-	successes, done := []time.Time{time.Now()}, make(chan struct{})
-	request := func() {
-		start := time.Now()
-		err := requestOnce(dialer, address)
-		mu.Lock()
-		defer mu.Unlock()
-		stats.Requests++
-		if err == nil {
-			successes, stats.Slowest = append(successes, time.Now()), max(stats.Slowest, time.Since(start))
-		} else if stats.Failed++; stats.Failed == 1 {
-			stats.FirstError = start.Format("15:04:05.000 ") + err.Error()
-		}
+// connectingLoad opens a connection to address every 10 ms, without waiting for earlier requests.
+func connectingLoad(dialer *net.Dialer, address string) loadgen.Config {
+	return loadgen.Config{
+		Targets: []string{address}, Rate: 100, Dialer: dialer, Fresh: true, Timeout: connectingTimeout, Visit: loadgen.Get("/shop/plain"),
 	}
-	requests.Go(func() {
-		for ticks := time.Tick(10 * time.Millisecond); ; {
-			select {
-			case <-ticks:
-				requests.Go(request)
-			case <-done:
-				return
-			}
-		}
-	})
-	stop = sync.OnceValue(func() clientStats {
+}
+
+// startConnecting measures the outages of an address. The returned function stops it and waits for
+// the requests in flight.
+func startConnecting(t testing.TB, address string) (stop func() clientStats) {
+	cfg := connectingLoad(new(net.Dialer), address)
+	cfg.MayFail = true
+	began, load := time.Now(), loadgen.Start(t, cfg)
+	return func() clientStats {
 		end := time.Now()
-		close(done)
-		requests.Wait()
-		successes = append(slices.DeleteFunc(successes, end.Before), end)
+		requests := load.Stop()
+		served, failed := requests.Served(), requests.Failed()
+		stats := clientStats{Requests: len(requests), Failed: len(failed), Slowest: served.Slowest()}
+		if len(failed) > 0 {
+			stats.FirstError = failed[0].String()
+		}
+		successes := []time.Time{began, end}
+		for _, r := range served {
+			successes = append(successes, r.Sent.Add(r.Took))
+		}
+		successes = slices.DeleteFunc(successes, end.Before)
+		slices.SortFunc(successes, time.Time.Compare)
 		for i := range successes[1:] {
 			stats.Outage = max(stats.Outage, successes[i+1].Sub(successes[i]))
 		}
 		return stats
-	})
-	t.Cleanup(func() { stop() })
-	return stop
+	}
 }
 
 // observe runs f while clients connect to both addresses.
 func (c *sharedAddressCluster) observe(f func()) (stats [2]clientStats) {
 	var stops [2]func() clientStats
 	for family, address := range sharedAddresses {
-		stops[family] = startConnecting(c.T, new(net.Dialer), net.JoinHostPort(address, "8080"))
+		stops[family] = startConnecting(c.T, net.JoinHostPort(address, "8080"))
 	}
 	f()
 	var stopped sync.WaitGroup

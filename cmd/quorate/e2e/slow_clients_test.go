@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -66,15 +67,13 @@ func testSlowClients(t *testing.T, p workerProtocol, each int, r latencyComparis
 		return nil
 	})
 
-	users := &pacer{}
-	defer users.close()
 	const rate = 250
+	users := map[*e2ekit.Cluster]loadgen.Config{}
 	measure := func(c *e2ekit.Cluster) time.Duration {
-		got := users.runWindow(paceConfig{Target: c.Replicas[0].Traffic, Path: "/shop/", Rate: rate, For: window})
-		checkNoFailures(t, c.Replicas[0].Traffic, got)
-		return p99(latencies(got, nil))
+		return p99(loadgen.Run(t, users[c], window).Durations())
 	}
 	for _, c := range pair {
+		users[c] = steadyLoad(t, c.Replicas[0].Traffic, rate)
 		measure(c) // warm up the connections
 	}
 	r.compare(t, fmt.Sprintf("%d slow headers, %d slow bodies, %d slow readers beside %d requests/s", each, each, each, rate),

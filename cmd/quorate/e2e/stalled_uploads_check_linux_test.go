@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A thousand distant clients upload over HTTP/2 to a worker that reads long enough for the windows to
@@ -84,10 +85,8 @@ func TestCheckStalledUploadsStayWithinTheWindowBudget(t *testing.T) {
 		t.Errorf("the windows use %d MiB of the budget, want nearly all of its %d MiB", used>>20, budget>>20)
 	}
 
-	others := &h2Clients{addr: addr}
-	defer others.close()
-	samples := others.runWindow(200, 2*time.Second)
-	checkNoFailures(t, "other requests", samples)
+	others := steadyHTTP2Load(t, addr, 200)
+	samples := loadgen.Run(t, others, 2*time.Second)
 	const size = 8 << 20
 	began := time.Now()
 	response := clients.start("/shop/", size).WaitResponse(1)
@@ -99,7 +98,7 @@ func TestCheckStalledUploadsStayWithinTheWindowBudget(t *testing.T) {
 	after := c.Memory(0)["RssAnon"] << 10
 	t.Logf("figure: %d stalled uploads use %d MiB of the budget; RssAnon grew from %d to %d MiB, and may grow by %d MiB",
 		uploads, used>>20, before>>20, after>>20, maxMemory>>20)
-	t.Logf("figure: %d other requests: p99 %s; another upload: %.1f MB/s", len(samples), p99(latencies(samples, nil)), size/took.Seconds()/1e6)
+	t.Logf("figure: %d other requests: p99 %s; another upload: %.1f MB/s", len(samples), p99(samples.Durations()), size/took.Seconds()/1e6)
 	if after-before > maxMemory {
 		t.Errorf("the uploads take %d MiB, want at most %d MiB", (after-before)>>20, maxMemory>>20)
 	}

@@ -35,7 +35,7 @@ func testUpgradeRoundTrip(t *testing.T, commit string) {
 	var reasons []string
 	for stage, binary := range []func(*exec.Cmd){nil, released, nil} {
 		for i, r := range c.Replicas {
-			e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+			clients.WaitRequests(400)
 			awaitNewSnapshot(t, r)
 			restartWith(c, i, binary)
 			reason := fmt.Sprintf("stage-%d-%s", stage, r.Name)
@@ -45,7 +45,7 @@ func testUpgradeRoundTrip(t *testing.T, commit string) {
 	}
 	finalized := map[string]string{schema5Release: "from log schema 5 to 8", schema6Release: "from log schema 6 to 8", schema7Release: "from log schema 7 to 8"}
 	awaitCLI(t, c, "upgrade finalize", 0, finalized[commit])
-	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+	clients.WaitRequests(400)
 	contexts := stopRegistering()
 	checkUpgraded(t, c, clients, commit)
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A worker dies under load. No GET request fails, except those whose response had already started.
@@ -26,17 +27,18 @@ func TestWorkerKillFailsNoGET(t *testing.T) {
 	for _, r := range c.Replicas {
 		targets = append(targets, r.Traffic)
 	}
-	paths := func(user, n int) string {
-		return "/shop/" + []string{"?do=slow&for=40ms", "?do=stream&for=100ms", "a?b=c", "d"}[(user+n)%4]
-	}
+	visit := loadgen.Get("/shop/?do=slow&for=40ms", "/shop/?do=stream&for=100ms", "/shop/a?b=c", "/shop/d")
 	// Half of the clients have sessions. Those of the dead worker fail over.
-	withSessions := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 150, Paths: paths, Session: true, Cut: true})
-	without := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 150, Paths: paths, Cut: true})
-	e2ekit.WaitRequests(t, withSessions, 200)
+	withSessions := loadgen.Start(t, loadgen.Config{Targets: targets, Clients: 20, Rate: 150, Visit: visit, Sessions: true})
+	without := loadgen.Start(t, loadgen.Config{Targets: targets, Clients: 20, Rate: 150, Visit: visit})
+	withSessions.WaitRequests(200)
+	for _, load := range []*loadgen.Load{withSessions, without} {
+		load.Tolerate("truncated", func(r loadgen.Record) bool { return r.Stage == loadgen.Truncated })
+	}
 	busy := w2.Connections()
 	w2.Kill()
-	e2ekit.WaitRequests(t, withSessions, withSessions.SoFar()+300)
-	e2ekit.WaitRequests(t, without, without.SoFar()+200)
+	withSessions.WaitRequests(300)
+	without.WaitRequests(200)
 	for i, r := range c.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to tell that w2 is gone", func() error {
 			if w := c.WorkerAt(i, "w2"); w.Status != "unreachable" {
@@ -50,19 +52,13 @@ func TestWorkerKillFailsNoGET(t *testing.T) {
 			}
 		}
 	}
-	for _, got := range []*localcluster.Seen{withSessions.End(), without.End()} {
-		t.Logf("figure: worker killed with %d connections: %s; %d sessions moved", busy, got, got.Switched)
-		if len(got.Failed) > 0 {
-			t.Errorf("%d requests failed", len(got.Failed))
+	for _, got := range []loadgen.Records{withSessions.Stop(), without.Stop()} {
+		t.Logf("figure: worker killed with %d connections: %s", busy, got)
+		if len(got.ServedBy("w1")) == 0 || len(got.ServedBy("w2")) == 0 || len(got.ServedBy("w3")) == 0 {
+			t.Errorf("a worker served no request: %s", got)
 		}
-		if got.Again > 0 {
-			t.Errorf("%d connections of users were closed between two requests", got.Again)
-		}
-		if got.Workers["w1"] == 0 || got.Workers["w2"] == 0 || got.Workers["w3"] == 0 {
-			t.Errorf("answers by worker: %v: one had none", got.Workers)
-		}
-		if got.Cut > got.Requests/20 {
-			t.Errorf("%d of %d answers were cut", got.Cut, got.Requests)
+		if len(got.Excused()) > len(got)/20 {
+			t.Errorf("%d of %d answers were cut", len(got.Excused()), len(got))
 		}
 	}
 	if n := w1.Served.Load() + w3.Served.Load(); n == 0 {

@@ -6,24 +6,23 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
-// StartClients starts clients that send requests until Users.End is called or the test ends.
-func StartClients(t testing.TB, c localcluster.UsersConfig) *localcluster.Users {
-	u := localcluster.StartUsers(c)
-	t.Cleanup(func() { u.End() })
-	return u
+// browserHost is the host of a browser's requests, unless they name another.
+const browserHost = "shop.example"
+
+// StartBrowsers starts clients with sessions, which together send rate requests per second. Each
+// uses the requests and the targets in turn.
+func StartBrowsers(t testing.TB, targets []string, clients int, rate float64, requests []loadgen.Request) *loadgen.Load {
+	return loadgen.Start(t, loadgen.Config{
+		Targets: targets, Clients: clients, Rate: rate, Host: browserHost, Sessions: true, Visit: loadgen.Browse(requests...),
+	})
 }
 
-// WaitRequests waits until the clients have sent n requests in total.
-func WaitRequests(t testing.TB, u *localcluster.Users, n int) {
-	t.Helper()
-	WaitFor(t, Timeout, "requests", func() error {
-		if got := u.SoFar(); got < n {
-			return fmt.Errorf("%d of %d", got, n)
-		}
-		return nil
-	})
+// NewBrowser returns a client with a session, for single requests.
+func NewBrowser() *loadgen.Client {
+	return loadgen.NewClient(loadgen.Config{Host: browserHost, Sessions: true})
 }
 
 // Get sends a GET request on a new connection and returns the response's status and X-Worker

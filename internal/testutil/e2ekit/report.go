@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Report is the summary table that a slow test logs when it ends.
@@ -17,19 +19,8 @@ func (r *Report) Add(what, format string, args ...any) {
 	r.rows = append(r.rows, [2]string{what, fmt.Sprintf(format, args...)})
 }
 
-// AddStats adds a row for the clients' results and fails the test if any request failed. If the
-// killed argument is true, because the test killed a process, it tolerates truncated responses and
-// POSTs without a response, which cannot be retried.
-func (r *Report) AddStats(what string, a CrowdStats, killed bool) {
-	r.T.Helper()
-	r.Add(what, "%s", a)
-	for _, f := range a.failures[:min(len(a.failures), 10)] {
-		r.T.Errorf("%s: %s", what, f)
-	}
-	if !killed && a.truncated+a.lostPosts > 0 {
-		r.T.Errorf("%s: %d answers cut off, %d POSTs lost, and nothing was killed", what, a.truncated, a.lostPosts)
-	}
-}
+// AddRequests adds a row that summarizes the requests of a load.
+func (r *Report) AddRequests(what string, requests loadgen.Records) { r.Add(what, "%s", requests) }
 
 // Print logs the table.
 func (r *Report) Print() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A Release is a version of the application. Its page /shop/release responds with Number and the number of
@@ -105,7 +106,7 @@ func (s Server) CheckRolls(t *testing.T) {
 }
 
 func (k *scenario) roll(r Release, wantUpdated []string, flags ...string) {
-	k.release("roll", r, func(*visitors) (got result) {
+	k.release("roll", r, func(*loadgen.Load) (got result) {
 		// The default of --observe is a minute only with the default of --settle.
 		args := slices.Concat([]string{"workers", "roll", "--context", "/shop", "--idle", idle, "--settle", "2s", "--observe", "1m", "--deadline", "5m"}, flags, []string{"--"})
 		var updated []string
@@ -134,7 +135,7 @@ func (s Server) CheckRollouts(t *testing.T) {
 }
 
 func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
-	k.release("rollout", r, func(v *visitors) result {
+	k.release("rollout", r, func(v *loadgen.Load) result {
 		ended := make(chan result, 1)
 		go func() {
 			ended <- k.try("rollout", "start", "/shop", "--to", domain, "--reason", fmt.Sprint("shop ", r.Number), "--interval", "3s", "--deadline", "5m")
@@ -145,7 +146,7 @@ func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
 			}
 			return nil
 		})
-		v.awaitSessions(100) // at 5%, some would reach a losing version that had returned to service
+		awaitSessions(v, 100) // at 5%, some would reach a losing version that had returned to service
 		for _, name := range workers {
 			k.deploy(name, r)
 		}
@@ -158,24 +159,26 @@ func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
 }
 
 // release runs a deployment while visitors arrive, and checks its result and what they have experienced.
-func (k *scenario) release(method string, r Release, deploy func(*visitors) result) {
+func (k *scenario) release(method string, r Release, deploy func(*loadgen.Load) result) {
 	what := fmt.Sprintf("%s of release %d", method, r.Number)
 	traffic, _ := k.c.Addresses()
 	during := startVisitors(k.t, traffic)
-	during.awaitSessions(40)
+	awaitSessions(during, 40)
+	if r.Hangs {
+		during.Tolerate("first request unanswered", isUnansweredFirstRequest) // these visitors have no session yet
+	}
 	got := deploy(during)
 	after := startVisitors(k.t, traffic)
-	seen := during.stop()
-	after.awaitSessions(40)
-	seenAfter := after.stop()
+	seen := during.Stop()
+	awaitSessions(after, 40)
+	seenAfter := after.Stop()
 	k.t.Logf("figure: %s (hangs: %t): exit code %d; %s; afterwards: %s", what, r.Hangs, got.code, seen, seenAfter)
 
 	if r.Hangs {
 		// A hung request counts as failed once its visitor has given up.
-		if got.code != 1 || !strings.Contains(got.output, "among comparable requests, the error rate is") || seen.unanswered == 0 {
+		if got.code != 1 || !strings.Contains(got.output, "among comparable requests, the error rate is") || len(seen.Excused()) == 0 {
 			k.t.Errorf("%s: want exit code 1 because of hung requests, got %d", what, got.code)
 		}
-		seen.unanswered = 0 // these visitors had no session yet
 		k.checkServedBy(what, seen, k.live)
 	} else {
 		if got.code != 0 {
@@ -190,13 +193,11 @@ func (k *scenario) release(method string, r Release, deploy func(*visitors) resu
 	}
 }
 
-// checkServedBy checks that no visitor had a fault, and that exactly these releases have served them.
-func (k *scenario) checkServedBy(what string, seen tally, releases ...Release) {
-	isUnused := func(r Release) bool { return seen.sessions[r.Number] == 0 }
-	if len(seen.sessions) != len(releases) || slices.ContainsFunc(releases, isUnused) {
-		k.t.Errorf("%s: the sessions by release are %v, want %+v", what, seen.sessions, releases)
-	}
-	if seen.unanswered+seen.failed+seen.lost > 0 {
-		k.t.Errorf("%s: %s; first fault: %v", what, seen, seen.firstFault)
+// checkServedBy checks that exactly these releases have served the visitors.
+func (k *scenario) checkServedBy(what string, seen loadgen.Records, releases ...Release) {
+	sessions := sessionsByRelease(seen)
+	isUnused := func(r Release) bool { return sessions[r.Number] == 0 }
+	if len(sessions) != len(releases) || slices.ContainsFunc(releases, isUnused) {
+		k.t.Errorf("%s: the sessions by release are %v, want %+v", what, sessions, releases)
 	}
 }

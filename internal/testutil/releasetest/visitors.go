@@ -2,146 +2,87 @@ package releasetest
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // The visitors send 100 POST requests per second.
 const (
-	arrivalInterval    = 50 * time.Millisecond
+	arrivalsPerSecond  = 20
 	requestsPerSession = 5
 	requestInterval    = 300 * time.Millisecond
 	patience           = 20 * time.Second
 )
 
-// A tally is what the visitors have experienced.
-type tally struct {
-	requests   int
-	unanswered int         // first requests of a visitor that have timed out
-	failed     int         // all other requests that have failed
-	lost       int         // sessions that have started again, or changed their release
-	sessions   map[int]int // complete sessions by release
-	firstFault error       // of those in failed and lost
-}
-
-func (y tally) String() string {
-	return fmt.Sprintf("%d requests, %d first requests unanswered, %d others failed, %d sessions lost, sessions by release %v",
-		y.requests, y.unanswered, y.failed, y.lost, y.sessions)
-}
-
-// visitors arrive at a steady rate, however many are still waiting. They never retry a request.
-type visitors struct {
-	t         *testing.T
-	replicas  []string
-	transport http.Transport
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
-	ended     atomic.Int64 // sessions
-
-	mu   sync.Mutex
-	seen tally
-}
-
-func startVisitors(t *testing.T, replicas []string) *visitors {
-	ctx, cancel := context.WithCancel(t.Context())
-	v := &visitors{t: t, replicas: replicas, cancel: cancel, seen: tally{sessions: map[int]int{}}}
-	v.transport.DisableKeepAlives = true // a POST fails if it coincides with the timeout of an idle connection
-	v.running.Go(func() {
-		arrivals := 0
-		for range syncutil.Every(ctx, arrivalInterval) {
-			arrivals++
-			firstReplica := arrivals
-			v.running.Go(func() { v.visit(firstReplica) })
-		}
-	})
-	t.Cleanup(func() { v.stop() })
-	return v
-}
-
-// stop ends the arrivals, and waits for the remaining visitors.
-func (v *visitors) stop() tally {
-	v.cancel()
-	v.running.Wait()
-	return v.seen
-}
-
-// awaitSessions waits until n more sessions have ended.
-func (v *visitors) awaitSessions(n int64) {
-	want := v.ended.Load() + n
-	e2ekit.WaitFor(v.t, e2ekit.Timeout, "more sessions", func() error {
-		if missing := want - v.ended.Load(); missing > 0 {
-			return fmt.Errorf("%d are missing", missing)
-		}
-		return nil
+// startVisitors starts sessions at a steady rate, however many are still waiting.
+func startVisitors(t *testing.T, replicas []string) *loadgen.Load {
+	return loadgen.Start(t, loadgen.Config{
+		Targets: replicas, Rate: arrivalsPerSecond, Sessions: true, Fresh: true, Timeout: patience, Visit: runSession,
 	})
 }
 
-// visit runs a session through the replicas in turn, until its first fault.
-func (v *visitors) visit(firstReplica int) {
-	defer v.ended.Add(1)
-	jar, _ := cookiejar.New(nil) // fails only with options
-	client := &http.Client{Transport: &v.transport, Jar: jar, Timeout: patience}
+// runSession uses the replicas in turn, until its first failure. A request also fails if its session
+// has started again or changed its release.
+func runSession(c *loadgen.Client) {
 	pace := time.NewTicker(requestInterval)
 	defer pace.Stop()
-	firstRelease := 0
-	for n := 1; n <= requestsPerSession; n++ {
-		got, err := post(client, v.replicas[(firstReplica+n)%len(v.replicas)])
-		firstRelease = cmp.Or(firstRelease, got.release)
-		if !v.record(got, page{firstRelease, n}, err) {
+	var want page
+	check := func(r loadgen.Record) error {
+		got := pageOf(r)
+		want.release = cmp.Or(want.release, got.release)
+		if got != want {
+			return fmt.Errorf("got %q, want %+v", r.Body, want)
+		}
+		return nil
+	}
+	for want.visits = 1; want.visits <= requestsPerSession; want.visits++ {
+		body := laterArticle
+		if want.visits == 1 {
+			body = firstArticle
+		}
+		r := c.Send(loadgen.Request{Method: http.MethodPost, Host: c.Target(), Path: "/shop/release", Body: body, Check: check})
+		if !r.IsServed() {
 			return
 		}
+		c.NextTarget()
 		<-pace.C
 	}
+}
+
+// The body distinguishes the first request of a visitor from the others.
+const (
+	firstArticle = "one article"
+	laterArticle = "another article"
+)
+
+func isUnansweredFirstRequest(r loadgen.Record) bool {
+	return r.Request.Body == firstArticle && r.IsTimeout()
 }
 
 // A page is the content of /shop/release.
 type page struct{ release, visits int }
 
-func post(client *http.Client, replica string) (p page, err error) {
-	response, err := client.Post("http://"+replica+"/shop/release", "text/plain", strings.NewReader("one article"))
-	if err != nil {
-		return p, err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return p, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return p, fmt.Errorf("status %d: %s", response.StatusCode, body)
-	}
-	_, err = fmt.Sscan(string(body), &p.release, &p.visits)
-	return p, err
+func pageOf(r loadgen.Record) (p page) {
+	fmt.Sscan(r.Body, &p.release, &p.visits) // any other content leaves visits at 0
+	return p
 }
 
-// record counts a request, and reports whether its session can go on.
-func (v *visitors) record(got, want page, err error) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.seen.requests++
-	switch {
-	case want.visits == 1 && errors.Is(err, context.DeadlineExceeded):
-		v.seen.unanswered++
-	case err != nil:
-		v.seen.failed++
-		v.seen.firstFault = cmp.Or(v.seen.firstFault, err)
-	case got != want:
-		v.seen.lost++
-		v.seen.firstFault = cmp.Or(v.seen.firstFault, fmt.Errorf("got %+v, want %+v", got, want))
-	case got.visits == requestsPerSession:
-		v.seen.sessions[got.release]++
+func endsSession(r loadgen.Record) bool {
+	return !r.IsServed() || pageOf(r).visits == requestsPerSession
+}
+
+// awaitSessions waits until n more sessions have ended.
+func awaitSessions(visitors *loadgen.Load, n int) { visitors.WaitMore(n, "sessions", endsSession) }
+
+// sessionsByRelease counts the complete sessions.
+func sessionsByRelease(seen loadgen.Records) map[int]int {
+	counts := map[int]int{}
+	for _, r := range seen.Served().Where(endsSession) {
+		counts[pageOf(r).release]++
 	}
-	return err == nil && got == want
+	return counts
 }

@@ -17,7 +17,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -25,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A server is an application that listens on QUORATE_AGENT_PORT and has the page /shop/visit.
@@ -213,43 +213,46 @@ func newSessions(c *e2ekit.Cluster, n int) map[string]int {
 func testRollingRestarts(t *testing.T, s server, rounds int) {
 	c := startCluster(t, 3, withCookie)
 	workers := []*worker{s.worker(c, "patient", "--idle", "1s").up(), s.worker(c, "hasty").up()}
-	var requests, failures, sessions, moved atomic.Int64
+	var sessions, moved atomic.Int64
 	var starting atomic.Bool
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()
-	var clients sync.WaitGroup
-	ctx, stop := context.WithCancel(t.Context())
-	defer clients.Wait()
-	defer stop()
-	for range 6 {
-		clients.Go(func() {
-			for ; ctx.Err() == nil; sessions.Add(1) {
-				if starting.Load() {
-					<-pace.C
-				}
-				client, owner := newClient(), ""
-				for i := range 9 {
-					name, visits, err := visit(client, c.Replicas[i%3])
-					if requests.Add(1); err != nil {
-						if failures.Add(1) <= 3 {
-							t.Error(err)
-						}
-						break
-					}
-					if owner = cmp.Or(owner, name); name != owner || visits != i+1 {
-						if moved.Add(1); owner == "patient" {
-							t.Errorf("request %d of a session on %s was number %d on %s", i+1, owner, visits, name)
-						}
-						break
-					}
-				}
+	runSession := func(client *loadgen.Client) {
+		defer sessions.Add(1)
+		if starting.Load() {
+			<-pace.C
+		}
+		client.EndSession()
+		owner := ""
+		for i := range 9 {
+			var name string
+			var visits int
+			parse := func(r loadgen.Record) error {
+				_, err := fmt.Sscan(r.Body, &name, &visits)
+				return err
 			}
-		})
+			client.NextTarget()
+			r := client.Send(loadgen.Request{Method: http.MethodPost, Host: client.Target(), Path: "/shop/visit", Body: "item=1", Check: parse})
+			if !r.IsServed() {
+				return
+			}
+			owner = cmp.Or(owner, name)
+			if name != owner || visits != i+1 {
+				moved.Add(1)
+				if owner == "patient" {
+					t.Errorf("request %d of a session on %s was number %d on %s", i+1, owner, visits, name)
+				}
+				return
+			}
+		}
 	}
+	traffic, _ := c.Addresses()
+	load := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 6, Sessions: true, Fresh: true, Visit: runSession})
+	defer load.Stop() // before the ticker stops
 	for range rounds {
 		for _, w := range workers {
 			before := sessions.Load()
-			await(t, "more sessions", func() bool { return sessions.Load() >= before+12 })
+			load.WaitUntil("more sessions", func(loadgen.Records) bool { return sessions.Load() >= before+12 })
 			if status := w.stop(); status != 143 || !strings.Contains(w.Said(1000), "msg=unregistered") {
 				t.Errorf("%s exited with %d", w.name, status)
 			}
@@ -259,8 +262,9 @@ func testRollingRestarts(t *testing.T, s server, rounds int) {
 			w.awaitRegistration()
 		}
 	}
+	requests := load.Stop()
 	if moved.Load() == 0 {
 		t.Error("the worker without --idle lost no session, so the restarts interrupted none")
 	}
-	t.Logf("figure: %d rolling restarts, %d requests, %d failed; %d sessions, %d moved", rounds, requests.Load(), failures.Load(), sessions.Load(), moved.Load())
+	t.Logf("figure: %d rolling restarts, %d requests, %d failed; %d sessions, %d moved", rounds, len(requests), len(requests.Failed()), sessions.Load(), moved.Load())
 }

@@ -3,11 +3,8 @@
 package agent
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,12 +16,15 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 const (
 	perWorker         = 30
 	capacity          = 2 * perWorker * 5 // requests per second: two workers, and 200 ms for each request
 	newSessionTimeout = 3 * time.Second
+
+	sessionUsers, otherUsers = 12, 4
 )
 
 // withVirtualThreads returns the server on a JDK that has them.
@@ -40,33 +40,19 @@ func withVirtualThreads(t *testing.T, s server) server {
 	return s
 }
 
-// A tally collects the outcomes of one kind of request.
+// A tally summarizes one kind of request.
 type tally struct {
-	mu                     sync.Mutex
 	served, rejected       []time.Duration
 	failed, withRetryAfter int
 }
 
-func (y *tally) send(ctx context.Context, client *http.Client, url string) {
-	began := time.Now()
-	req, _ := http.NewRequestWithContext(ctx, "GET", url, nil)
-	resp, err := client.Do(req)
-	if err == nil {
-		io.Copy(io.Discard, resp.Body)
-		resp.Body.Close()
-	}
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	switch {
-	case ctx.Err() != nil:
-	case err == nil && resp.StatusCode == 200:
-		y.served = append(y.served, time.Since(began))
-	case err == nil && resp.StatusCode == 503:
-		if y.rejected = append(y.rejected, time.Since(began)); resp.Header.Get("Retry-After") != "" {
-			y.withRetryAfter++
-		}
-	default:
-		y.failed++
+func tallyOf(requests loadgen.Records) tally {
+	rejected := requests.WithStatus(http.StatusServiceUnavailable)
+	return tally{
+		served:         requests.Served().Durations(),
+		rejected:       rejected.Durations(),
+		failed:         len(requests.Failed()) - len(rejected),
+		withRetryAfter: len(rejected.Where(func(r loadgen.Record) bool { return r.Header.Get("Retry-After") != "" })),
 	}
 }
 
@@ -82,9 +68,9 @@ func (y *tally) String() string {
 		len(y.served), percentile(y.served, 99), len(y.rejected), percentile(y.rejected, 100), y.withRetryAfter, y.failed)
 }
 
-// A load has twelve users with a session, four users of the other application, and optionally new visitors
+// A trial has users with a session, users of the other application, and optionally new visitors
 // at three times the capacity.
-type load struct {
+type trial struct {
 	workers           []*worker
 	users, visitorsAt []string // the addresses of the proxies
 
@@ -93,45 +79,39 @@ type load struct {
 }
 
 // run applies the load until during returns, and abandons the requests that are still running.
-func (l *load) run(t *testing.T, during func()) *load {
-	ctx, stop := context.WithCancel(t.Context())
-	transport := &http.Transport{MaxIdleConnsPerHost: 4000}
-	var clients, logins sync.WaitGroup
-	defer transport.CloseIdleConnections()
-	defer clients.Wait()
-	defer stop()
-	started := make(chan struct{})
-	for i := range 16 {
-		jar, _ := cookiejar.New(nil)
-		client, y, url := &http.Client{Transport: transport, Jar: jar}, &l.sessions, "http://"+l.users[i%len(l.users)]+"/shop/work"
-		if i >= 12 {
-			y, url = &l.other, strings.Replace(url, "/work", "/other/work", 1)
-		}
-		logins.Go(func() { new(tally).send(ctx, client, url) })
-		clients.Go(func() {
-			for <-started; ctx.Err() == nil; {
-				y.send(ctx, client, url)
+func (l *trial) run(t *testing.T, during func()) *trial {
+	isOverload := l.visitorsAt != nil
+	var logins sync.WaitGroup
+	logins.Add(sessionUsers + otherUsers)
+	startUsers := func(n int, path string) *loadgen.Load {
+		return loadgen.Start(t, loadgen.Config{Targets: l.users, Clients: n, Sessions: true, MayFail: isOverload, Visit: func(c *loadgen.Client) {
+			request := loadgen.Request{Host: c.Target(), Path: path}
+			if c.Visits == 0 {
+				c.SendTo(c.Target(), request) // the login is not measured
+				logins.Done()
+				logins.Wait()
 			}
-		})
+			c.Send(request)
+		}})
 	}
+	sessions, other := startUsers(sessionUsers, "/shop/work"), startUsers(otherUsers, "/shop/other/work")
 	logins.Wait()
-	close(started)
-	clients.Go(func() {
-		client, began := &http.Client{Transport: transport}, time.Now()
-		for i := 0; l.visitorsAt != nil && ctx.Err() == nil; i++ {
-			<-time.After(time.Until(began.Add(time.Duration(i) * time.Second / (3 * capacity))))
-			clients.Go(func() { l.visitors.send(ctx, client, "http://"+l.visitorsAt[i%len(l.visitorsAt)]+"/shop/work") })
-		}
-	})
+	if isOverload {
+		visitors := loadgen.Start(t, loadgen.Config{Targets: l.visitorsAt, Rate: 3 * capacity, MayFail: true, Visit: func(c *loadgen.Client) {
+			c.Send(loadgen.Request{Host: c.Target(), Path: "/shop/work"})
+		}})
+		defer func() { l.visitors = tallyOf(visitors.Abandon()) }()
+	}
 	l.readFigures(t)
 	began := time.Now()
 	during()
 	peak, completed := l.readFigures(t)
 	l.peak, l.rate = peak, int(float64(completed)/time.Since(began).Seconds())
+	l.sessions, l.other = tallyOf(sessions.Abandon()), tallyOf(other.Abandon())
 	return l
 }
 
-func (l *load) readFigures(t *testing.T) (peak, completed int) {
+func (l *trial) readFigures(t *testing.T) (peak, completed int) {
 	for _, w := range l.workers {
 		var p, n int
 		if _, err := fmt.Sscanf(w.page("figures"), "%d %d VirtualThread", &p, &n); err != nil {
@@ -142,13 +122,13 @@ func (l *load) readFigures(t *testing.T) (peak, completed int) {
 	return peak, completed
 }
 
-func (l *load) report(t *testing.T, name string) {
+func (l *trial) report(t *testing.T, name string) {
 	t.Logf("figure: %s: %d requests/s of %d, peak %d on a worker\nsessions: %s\nvisitors: %s\nother application: %s",
 		name, l.rate, capacity, l.peak, &l.sessions, &l.visitors, &l.other)
 }
 
 // check reports the figures, and fails if the load hurt the sessions or exceeded the given peak.
-func (l *load) check(t *testing.T, name string, peak int) {
+func (l *trial) check(t *testing.T, name string, peak int) {
 	l.report(t, name)
 	if s, v := &l.sessions, &l.visitors; len(s.served) == 0 || len(s.rejected)+s.failed > 0 || l.peak > peak || v.withRetryAfter != len(v.rejected) {
 		t.Errorf("%s: a session request failed, Retry-After was missing, or the peak exceeded %d", name, peak)
@@ -165,8 +145,8 @@ func TestCheckLatencyUnderOverload(t *testing.T) {
 		workers, servers = append(workers, w), servers+fmt.Sprintf(" server %s %s cookie %s maxconn %d\n", name, w.address, name, perWorker)
 	}
 	all, _ := c.Addresses()
-	run := func(users, visitorsAt []string, during func()) *load {
-		return (&load{workers: workers, users: users, visitorsAt: visitorsAt}).run(t, during)
+	run := func(users, visitorsAt []string, during func()) *trial {
+		return (&trial{workers: workers, users: users, visitorsAt: visitorsAt}).run(t, during)
 	}
 	wait := func(seconds time.Duration) func() { return func() { <-time.After(seconds * time.Second) } }
 	run(all, all, wait(5)) // for the JIT compiler
@@ -192,7 +172,7 @@ func TestCheckLatencyUnderOverload(t *testing.T) {
 	}
 
 	run(all, all, wait(3))
-	moved := &load{workers: workers, users: all[:1], visitorsAt: all[:1]}
+	moved := &trial{workers: workers, users: all[:1], visitorsAt: all[:1]}
 	var took time.Duration
 	if share := c.Metric(0, "quorate_application_slots_in_use"); share > perWorker {
 		t.Errorf("the replica already uses %v slots", share)

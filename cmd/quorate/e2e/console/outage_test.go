@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // During a partial outage, the first screen of the overview names the failing applications and the
@@ -30,12 +31,12 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	lost := c.StartWorker("app-4", "/shop", "/news")
 	var failing atomic.Bool
 	traffic, _ := c.Addresses()
-	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 60, Move: true, Retry: true, Paths: func(user, n int) string {
-		path := []string{"/shop/", "/shop/", "/search/", "/api/", "/news/"}[(user+n)%5]
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 60, Failover: true, MayFail: true, Visit: func(user *loadgen.Client) {
+		path := []string{"/shop/", "/shop/", "/search/", "/api/", "/news/"}[(user.ID+user.Visits)%5]
 		if path == "/api/" && failing.Load() {
 			path += "?do=status&code=500"
 		}
-		return path
+		user.Send(loadgen.Request{Path: path})
 	}})
 	b.waitText("Clients are being served", "All applications are healthy", "Peak:")
 	b.audit("healthy")

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/console"
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // consolePages returns the name and path of every console page for a cluster set up by
@@ -91,12 +91,13 @@ func populateCluster(c *e2ekit.Cluster) (before uint64) {
 	c.StartWorker("app-3", "/shop", "/news").Load.Store(40)
 	lost := c.StartWorker("app-4", "/news")
 	traffic, _ := c.Addresses()
-	e2ekit.WaitRequests(c.T, e2ekit.StartClients(c.T, localcluster.UsersConfig{Targets: traffic, Rate: 100, Session: true, Move: true, Retry: true, Paths: func(user, n int) string {
-		if n%40 == 39 {
-			return "/shop/?do=status&code=500"
+	loadgen.Start(c.T, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, Sessions: true, Failover: true, MayFail: true, Visit: func(user *loadgen.Client) {
+		path := []string{"/shop/", "/shop/", "/api/"}[(user.ID+user.Visits)%3]
+		if user.Visits%40 == 39 {
+			path = "/shop/?do=status&code=500"
 		}
-		return []string{"/shop/", "/shop/", "/api/"}[(user+n)%3]
-	}}), 300)
+		user.Send(loadgen.Request{Path: path})
+	}}).WaitRequests(300)
 	rules := filepath.Join(c.Dir, "rules.yaml")
 	c.WriteFile(rules, "shared: {rules: [{path_prefix: /shop/admin, allow_clients: [10.0.0.0/8]}, {path_prefix: /shop, compress: true, response_headers: {set: {X-Frame-Options: DENY}}}]}")
 	c.Must(expectOutput(c, 0, "compress", "config", "apply", rules))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -16,7 +17,7 @@ func TestCheckConsoleRollout(t *testing.T) {
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("app-1", "/shop")
 	traffic, mcmp := c.Addresses()
-	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 50, Path: "/shop/"})
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 50, MayFail: true, Visit: loadgen.Get("/shop/")})
 	b := startBrowser(t)
 	b.open(c.Replicas[c.FollowerIndex()].Admin, "/rollouts")
 	b.click("Start a rollout…")

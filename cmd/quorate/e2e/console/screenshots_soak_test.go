@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // TestSoakConsolePicture generates the README's screenshots of the Overview page during a partial
@@ -30,8 +31,7 @@ func TestSoakConsolePicture(t *testing.T) {
 	lost := c.StartWorker("app-4", "/shop", "/news")
 	traffic, _ := c.Addresses()
 	paths := []string{"/shop/", "/api/", "/shop/", "/search/", "/shop/", "/api/", "/shop/", "/news/"}
-	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 80, Move: true, Retry: true,
-		Paths: func(user, n int) string { return paths[(user+n)%len(paths)] }})
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 80, Failover: true, MayFail: true, Visit: loadgen.Get(paths...)})
 	time.Sleep(2 * time.Minute)
 	lost.Kill()
 	time.Sleep(time.Minute)

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Follows docs/sites.md: three teams in the default balancer adopt declared sites, one at a time.
@@ -108,17 +109,17 @@ func (k *adoption) visit(x *team, host string) (end func()) {
 	for i := range visits {
 		visits[i].Host, visits[i].Path = host, x.context+strings.TrimPrefix(visits[i].Path, "/shop")
 	}
-	users := e2ekit.StartCrowd(k.T, k.traffic, 6, 50, visits)
-	users.WaitRequests(k.T, 50)
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 6, 50, visits)
+	users.WaitRequests(50)
 	return func() {
-		users.WaitRequests(k.T, 100)
+		users.WaitRequests(100)
 		total := users.Stop()
-		k.AddStats(host, total, false)
-		if total.Moved > 0 {
-			k.T.Errorf("%s: %d sessions were lost", host, total.Moved)
+		k.AddRequests(host, total)
+		if len(total.Lost()) > 0 {
+			k.T.Errorf("%s: %d sessions were lost", host, len(total.Lost()))
 		}
 		for route := range k.stops {
-			if n := users.ResponsesFrom(route); (n > 0) != slices.Contains(x.workers(), route) {
+			if n := len(users.Records().ServedBy(route)); (n > 0) != slices.Contains(x.workers(), route) {
 				k.T.Errorf("%s: %s served %d requests", host, route, n)
 			}
 		}
@@ -176,10 +177,10 @@ func (k *adoption) checkApplications(when string) {
 }
 
 func (k *adoption) wantStatus(host, path string, want int) {
-	client := e2ekit.NewSessionClient()
+	client := e2ekit.NewBrowser()
 	defer client.Close()
-	got, _, err := client.Do(k.traffic[0], e2ekit.Visit{Method: http.MethodGet, Host: host, Path: path})
+	got := client.SendTo(k.traffic[0], loadgen.Request{Method: http.MethodGet, Host: host, Path: path})
 	if got.Status != want {
-		k.T.Errorf("%s%s: status %d, %v; want %d", host, path, got.Status, err, want)
+		k.T.Errorf("%s%s: status %d, %v; want %d", host, path, got.Status, got.Err, want)
 	}
 }

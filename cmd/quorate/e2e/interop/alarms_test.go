@@ -3,7 +3,6 @@
 package interop
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -13,14 +12,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/fstest"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 const (
@@ -111,13 +109,14 @@ func checkAlarms(t *testing.T, server fragileServer) {
 		{{"all workers stopped", "/shop", patient, func() { c.Must(server.stop()) }, start}},
 	} {
 		var apps []string
-		clients := map[string]*visitors{}
+		clients := map[string]*loadgen.Load{}
 		for _, h := range step {
 			apps = append(apps, h.app)
-			clients[h.app] = startVisitors(c, h.app+"/fragile", 200*time.Millisecond, h.patience)
+			clients[h.app] = loadgen.Start(t, visitorLoad(c, h.app+"/fragile", 200*time.Millisecond, h.patience))
 		}
 		for _, v := range clients {
-			v.await("200", 100) // earlier successes delay an alarm
+			v.WaitRequests(100) // earlier successes delay an alarm
+			v.ExpectFailures()
 		}
 		awaitAlarms(c, apps, false, time.Now(), e2ekit.Timeout)
 
@@ -135,8 +134,8 @@ func checkAlarms(t *testing.T, server fragileServer) {
 			t.Errorf("status exits with %d after the repair:\n%s", code, out)
 		}
 		for _, h := range step {
-			clients[h.app].await("200", 5)
-			report.Add(h.name, "named after %s, until %s after the repair; clients got %v", raised[h.app], ended[h.app], clients[h.app].stop())
+			clients[h.app].WaitMore(5, "successes", loadgen.Record.IsServed)
+			report.Add(h.name, "named after %s, until %s after the repair; clients got %v", raised[h.app], ended[h.app], countResults(clients[h.app].Abandon()))
 		}
 	}
 }
@@ -147,7 +146,7 @@ var badVerdict = regexp.MustCompile(`(?s)<div id="verdict" class="bad">.*?</div>
 func readAlarms(c *e2ekit.Cluster) map[string]string {
 	c.T.Helper()
 	get := func(replica int, path string) string {
-		response, err := visitorClient.Get("http://" + c.Replicas[replica].Admin + path)
+		response, err := adminClient.Get("http://" + c.Replicas[replica].Admin + path)
 		c.Must(err)
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
@@ -194,82 +193,28 @@ func awaitAlarms(c *e2ekit.Cluster, apps []string, wanted bool, since time.Time,
 	return took
 }
 
-var visitorClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patient}
+var adminClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patient}
 
-// visit requests a page, and returns the status of a whole response, "gave up" or "broken".
-func visit(ctx context.Context, address, path string, patience time.Duration) string {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
-	if err != nil {
-		return err.Error()
-	}
-	response, err := visitorClient.Do(request)
-	if err == nil {
-		defer response.Body.Close()
-		_, err = io.Copy(io.Discard, response.Body)
-	}
-	switch {
-	case err == nil:
-		return fmt.Sprint(response.StatusCode)
-	case ctx.Err() != nil:
-		return "gave up"
-	}
-	return "broken"
+// visitorLoad requests one page through each replica in turn, without waiting for earlier requests.
+func visitorLoad(c *e2ekit.Cluster, path string, interval, patience time.Duration) loadgen.Config {
+	traffic, _ := c.Addresses()
+	return loadgen.Config{Targets: traffic, Rate: 1 / interval.Seconds(), Fresh: true, Timeout: patience, Visit: func(v *loadgen.Client) {
+		v.Send(loadgen.Request{Host: v.Target(), Path: path})
+	}}
 }
 
-// visitors request one page through each replica in turn, without waiting for each other.
-type visitors struct {
-	t      testing.TB
-	cancel context.CancelFunc
-	group  sync.WaitGroup
-
-	mu      sync.Mutex
-	results map[string]int // by the result of visit
-}
-
-func startVisitors(c *e2ekit.Cluster, path string, interval, patience time.Duration) *visitors {
-	ctx, cancel := context.WithCancel(c.T.Context())
-	v := &visitors{t: c.T, cancel: cancel, results: map[string]int{}}
-	c.T.Cleanup(v.group.Wait)
-	v.group.Go(func() {
-		n := 0
-		for range syncutil.Every(ctx, interval) {
-			n++
-			address := c.Replicas[n%len(c.Replicas)].Traffic
-			v.group.Go(func() {
-				result := visit(ctx, address, path, patience)
-				v.mu.Lock()
-				defer v.mu.Unlock()
-				if ctx.Err() == nil {
-					v.results[result]++
-				}
-			})
+// countResults counts the requests by the status of a whole response, "gave up" or "broken".
+func countResults(requests loadgen.Records) map[string]int {
+	counts := map[string]int{}
+	for _, r := range requests {
+		switch {
+		case r.Stage == loadgen.Complete:
+			counts[fmt.Sprint(r.Status)]++
+		case r.IsTimeout():
+			counts["gave up"]++
+		default:
+			counts["broken"]++
 		}
-	})
-	return v
-}
-
-func (v *visitors) counts() map[string]int {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return maps.Clone(v.results)
-}
-
-// await waits until n more requests have had the result.
-func (v *visitors) await(result string, n int) {
-	v.t.Helper()
-	want := v.counts()[result] + n
-	e2ekit.WaitFor(v.t, patient, fmt.Sprintf("%d times the result %s", want, result), func() error {
-		if got := v.counts(); got[result] < want {
-			return fmt.Errorf("got %v", got)
-		}
-		return nil
-	})
-}
-
-func (v *visitors) stop() map[string]int {
-	v.cancel()
-	v.group.Wait()
-	return v.counts()
+	}
+	return counts
 }

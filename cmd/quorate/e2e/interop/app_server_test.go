@@ -5,15 +5,18 @@ package interop
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // serverJVMOptions favor a quick start over peak performance.
@@ -136,26 +139,43 @@ type serverScenario struct {
 	faults        serverFaults
 }
 
-// startCrowd starts clients and waits until w owns some of their sessions.
-func (k *serverScenario) startCrowd(w appServer) *e2ekit.Crowd {
+// startBrowsers starts clients and waits until w owns some of their sessions.
+func (k *serverScenario) startBrowsers(w appServer) *loadgen.Load {
 	k.T.Helper()
-	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitUsed(k.T, w.route(), true)
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitSession(w.route())
 	return users
 }
 
-// allowErrorPagesIf calls Crowd.AllowErrorPages if the server has a fault that requires it.
-func allowErrorPagesIf(users *e2ekit.Crowd, faulty bool) (end func()) {
+// tolerateRefusedSessions permits a worker to respond to its own sessions with 503 from now on,
+// instead of the worker of an earlier call.
+func tolerateRefusedSessions(users *loadgen.Load, route string) {
+	users.Tolerate("refused by the session's worker", func(r loadgen.Record) bool {
+		return r.Status == http.StatusServiceUnavailable && strings.HasPrefix(r.Body, "<html>") && strings.HasSuffix(r.Session, "."+route)
+	})
+}
+
+// tolerateErrorPagesIf permits a faulty server's error response to any request that is sent before
+// end is called. It does not permit quorate's own errors, whose body starts with the status code.
+func tolerateErrorPagesIf(users *loadgen.Load, faulty bool) (end func()) {
 	if !faulty {
 		return func() {}
 	}
-	return users.AllowErrorPages()
+	const name = "error page of an enabled application"
+	isErrorPage := func(r loadgen.Record) bool {
+		return r.Status >= http.StatusBadRequest && !strings.HasPrefix(r.Body, fmt.Sprint(r.Status))
+	}
+	users.Tolerate(name, isErrorPage)
+	return func() {
+		ended := time.Now()
+		users.Tolerate(name, func(r loadgen.Record) bool { return isErrorPage(r) && r.Sent.Before(ended) })
+	}
 }
 
 // checkRedeploy undeploys the application and deploys it again.
 func (k *serverScenario) checkRedeploy(name string, w appServer) {
-	users := k.startCrowd(w)
-	undeployed := allowErrorPagesIf(users, k.faults.omitsStop)
+	users := k.startBrowsers(w)
+	undeployed := tolerateErrorPagesIf(users, k.faults.omitsStop)
 	w.undeploy()
 	for i, r := range k.c.Replicas {
 		e2ekit.WaitFor(k.T, e2ekit.Timeout, r.Name+" to remove /shop from "+w.route(), func() error {
@@ -166,45 +186,47 @@ func (k *serverScenario) checkRedeploy(name string, w appServer) {
 		})
 	}
 	undeployed()
-	users.WaitRequests(k.T, 30) // let in-flight requests finish
-	before := users.ResponsesFrom(w.route())
-	users.WaitRequests(k.T, 100)
-	if n := users.ResponsesFrom(w.route()) - before; n != 0 {
+	users.WaitRequests(30) // let in-flight requests finish
+	before := len(users.Records().ServedBy(w.route()))
+	users.WaitRequests(100)
+	if n := len(users.Records().ServedBy(w.route())) - before; n != 0 {
 		k.T.Errorf("%s served %d requests for /shop after the undeploy", w.route(), n)
 	}
-	deployed := allowErrorPagesIf(users, k.faults.enablesEarly)
+	deployed := tolerateErrorPagesIf(users, k.faults.enablesEarly)
 	w.deploy()
-	users.WaitUsed(k.T, w.route(), true)
+	users.WaitSession(w.route())
 	deployed()
-	users.WaitRequests(k.T, 50)
-	k.AddStats(name+": undeploy and redeploy", users.Stop(), false)
+	users.WaitRequests(50)
+	k.AddRequests(name+": undeploy and redeploy", users.Stop())
 }
 
 // checkKill kills w and waits until the server that restart returns has taken over some sessions.
 // Only requests that are in flight around the kill may be lost.
 func (k *serverScenario) checkKill(name, how string, w appServer, restart func() appServer) {
-	users := k.startCrowd(w)
-	users.AllowResets()
+	users := k.startBrowsers(w)
+	users.ExpectWorkerKill()
+	// quorate resets the connection if a worker dies after a part of its response has been forwarded.
+	users.Tolerate("reset", func(r loadgen.Record) bool { return errors.Is(r.Err, syscall.ECONNRESET) })
 	w.kill()
-	users.WaitRequests(k.T, 50)
-	k.AddStats(name+": kill -9", users.Stop(), true)
-	users = e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitUsed(k.T, restart().route(), true)
-	k.AddStats(name+": "+how, users.Stop(), false)
+	users.WaitRequests(50)
+	k.AddRequests(name+": kill -9", users.Stop())
+	users = e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitSession(restart().route())
+	k.AddRequests(name+": "+how, users.Stop())
 }
 
 // checkGracefulStop stops w with SIGTERM.
 func (k *serverScenario) checkGracefulStop(name string, w appServer) {
-	users := k.startCrowd(w)
+	users := k.startBrowsers(w)
 	if k.faults.refusesSessions {
-		users.Allow503(w.route())
+		tolerateRefusedSessions(users, w.route())
 	}
-	allowErrorPagesIf(users, k.faults.disablesLate || k.faults.omitsStop)
+	tolerateErrorPagesIf(users, k.faults.disablesLate || k.faults.omitsStop)
 	if err := w.stop(); err != nil {
 		k.T.Errorf("%s: %v after SIGTERM", w.route(), err)
 	}
-	users.WaitRequests(k.T, 100)
-	k.AddStats(name+": graceful stop (SIGTERM)", users.Stop(), false)
+	users.WaitRequests(100)
+	k.AddRequests(name+": graceful stop (SIGTERM)", users.Stop())
 	for i, r := range k.c.Replicas {
 		if a := k.c.WorkerAt(i, w.route()); a != nil && a.Status != "removed" {
 			k.T.Errorf("%s: %s has stopped, but is %s: %s", r.Name, w.route(), a.Status, a.Why)

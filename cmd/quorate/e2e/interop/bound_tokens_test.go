@@ -43,7 +43,7 @@ func TestCheckBoundTokens(t *testing.T) {
 			for _, w := range k.workers {
 				for _, users := range k.crowds {
 					if k.faults.refusesSessions {
-						users.Allow503(w.route)
+						tolerateRefusedSessions(users, w.route)
 					}
 				}
 				c.Must(w.stop())
@@ -91,9 +91,9 @@ func (k *settingsScenario) sendWithOtherTokens() {
 				k.T.Errorf("REMOVE-APP %s: %v", target, got)
 			}
 		}
-		k.crowds[0].WaitUsed(k.T, w.route, false)
+		k.crowds[0].WaitUsed(w.route)
 	}
-	k.crowds[0].WaitRequests(k.T, 100)
+	k.crowds[0].WaitRequests(100)
 	if counted := countMessages(k.c, 0, `result="mem"`) - before; counted < 4 {
 		k.T.Errorf("the metric has %d of the 4 refusals", counted)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Two workers restart in turn with a changed node setting and a changed balancer setting. The run with
@@ -91,7 +92,7 @@ type settingsScenario struct {
 	faults  serverFaults
 	workers []restartableWorker
 	phase   string
-	crowds  []*e2ekit.Crowd // one for each of restartedContexts
+	crowds  []*loadgen.Load // one for each of restartedContexts
 }
 
 func startSettingsScenario(t *testing.T, kind serverKind) *settingsScenario {
@@ -106,9 +107,9 @@ func startSettingsScenario(t *testing.T, kind serverKind) *settingsScenario {
 }
 
 // longSessionVisits counts few requests towards the end of a session, so sessions outlast a shutdown.
-func longSessionVisits(path string) []e2ekit.Visit {
-	return []e2ekit.Visit{
-		{Method: http.MethodGet, Path: path + "/session", Session: true},
+func longSessionVisits(path string) []loadgen.Request {
+	return []loadgen.Request{
+		{Method: http.MethodGet, Path: path + "/session", Counted: true},
 		{Method: http.MethodGet, Path: path + "/"},
 		{Method: http.MethodGet, Path: path + "/", NoCookie: true},
 		{Method: http.MethodGet, Path: path + "/slow?ms=60"},
@@ -120,9 +121,9 @@ func longSessionVisits(path string) []e2ekit.Visit {
 
 // beginPhase starts new clients before it ends the previous phase.
 func (k *settingsScenario) beginPhase(name string) {
-	var crowds []*e2ekit.Crowd
+	var crowds []*loadgen.Load
 	for _, path := range restartedContexts {
-		crowds = append(crowds, e2ekit.StartCrowd(k.T, []string{k.c.Replicas[0].Traffic}, 14, 100, longSessionVisits(path)))
+		crowds = append(crowds, e2ekit.StartBrowsers(k.T, []string{k.c.Replicas[0].Traffic}, 14, 100, longSessionVisits(path)))
 	}
 	k.endPhase()
 	k.phase, k.crowds = name, crowds
@@ -130,7 +131,7 @@ func (k *settingsScenario) beginPhase(name string) {
 
 func (k *settingsScenario) endPhase() {
 	for i, users := range k.crowds {
-		k.AddStats(k.phase+", "+restartedContexts[i], users.Stop(), false)
+		k.AddRequests(k.phase+", "+restartedContexts[i], users.Stop())
 	}
 }
 
@@ -158,7 +159,7 @@ func (k *settingsScenario) restartWorkers() {
 		k.beginPhase("start of " + w.route)
 		w.start("-Dping=7", "-DmaxAttempts=3")
 		for _, users := range k.crowds {
-			users.WaitUsed(k.T, w.route, false)
+			users.WaitUsed(w.route)
 		}
 	}
 }
@@ -166,17 +167,17 @@ func (k *settingsScenario) restartWorkers() {
 func (k *settingsScenario) shutDown(w restartableWorker) {
 	k.beginPhase("shutdown of " + w.route)
 	for _, users := range k.crowds {
-		users.WaitUsed(k.T, w.route, true)
-		users.WaitRequests(k.T, 100) // every client has a session
+		users.WaitSession(w.route)
+		users.WaitRequests(100) // every client has a session
 		if k.faults.refusesSessions {
-			users.Allow503(w.route)
+			tolerateRefusedSessions(users, w.route)
 		}
 	}
 	before := countMessages(k.c, 0, `command="STOP-APP"`)
 	if err := w.stop(); err != nil {
 		k.T.Errorf("%s: %v after stop", w.route, err)
 	}
-	k.crowds[0].WaitRequests(k.T, 50)
+	k.crowds[0].WaitRequests(50)
 	k.Add(k.phase, "%d STOP-APP received", countMessages(k.c, 0, `command="STOP-APP"`)-before)
 }
 
@@ -195,7 +196,7 @@ func (k *settingsScenario) awaitStored() {
 	for _, w := range k.workers {
 		waitUsable(k.c, w.route, restartedContexts...)
 	}
-	k.crowds[0].WaitRequests(k.T, 300)
+	k.crowds[0].WaitRequests(300)
 }
 
 func (k *settingsScenario) checkStored(replica int) error {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // A stock Tomcat registers only localhost, and a stock WildFly also default-host. Clients reach both
@@ -25,15 +26,15 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 	waitUsable(c, "wildfly", "/shop")
 
 	underLoad := func(what string, targets []string, step func()) {
-		crowds := map[string]*e2ekit.Crowd{}
+		crowds := map[string]*loadgen.Load{}
 		for _, host := range []string{"shop.example", "127.0.0.1", "localhost"} {
-			crowds[host] = e2ekit.StartCrowd(t, targets, 4, 40, []e2ekit.Visit{{Method: "GET", Path: "/shop/", Host: host, NoCookie: true}})
+			crowds[host] = e2ekit.StartBrowsers(t, targets, 4, 40, []loadgen.Request{{Method: "GET", Path: "/shop/", Host: host, NoCookie: true}})
 		}
 		step()
 		for host, crowd := range crowds {
-			crowd.WaitUsed(t, "tomcat", false)
-			crowd.WaitUsed(t, "wildfly", false)
-			report.AddStats(what+", Host: "+host, crowd.Stop(), false)
+			crowd.WaitUsed("tomcat")
+			crowd.WaitUsed("wildfly")
+			report.AddRequests(what+", Host: "+host, crowd.Stop())
 		}
 	}
 	underLoad("Tomcat restarts", traffic, func() {
@@ -44,9 +45,9 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 	underLoad("WildFly restarts", traffic, func() {
 		c.Must(fly.stop())
 		// No worker has this alias now.
-		crowd := e2ekit.StartCrowd(t, traffic, 3, 40, []e2ekit.Visit{{Method: "GET", Path: "/shop/", Host: "default-host", NoCookie: true}})
-		crowd.WaitUsed(t, "tomcat", false)
-		report.AddStats("WildFly is stopped, Host: default-host", crowd.Stop(), false)
+		crowd := e2ekit.StartBrowsers(t, traffic, 3, 40, []loadgen.Request{{Method: "GET", Path: "/shop/", Host: "default-host", NoCookie: true}})
+		crowd.WaitUsed("tomcat")
+		report.AddRequests("WildFly is stopped, Host: default-host", crowd.Stop())
 		startWildFly(t, home, "wildfly", "http", mcmp, fly.ports)
 		waitUsable(c, "wildfly", "/shop")
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Follows docs/deploying.md with real Tomcats.
@@ -86,7 +87,7 @@ type deployScenario struct {
 	e2ekit.Report
 	c             *e2ekit.Cluster
 	traffic, mcmp []string
-	visits        []e2ekit.Visit
+	visits        []loadgen.Request
 	start         func(route string)
 	stop          func(route string) error
 }
@@ -116,13 +117,14 @@ func (k *deployScenario) run(want int, args ...string) string {
 
 // underLoad runs f while clients use sessions and send POST requests. None of them may notice.
 func (k *deployScenario) underLoad(what string, f func()) {
-	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, k.visits)
-	users.WaitRequests(k.T, 50)
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, k.visits)
+	users.WaitRequests(50)
 	f()
-	users.WaitRequests(k.T, 50)
+	users.WaitRequests(50)
 	total := users.Stop()
-	if k.AddStats(what, total, false); total.Moved > 0 {
-		k.T.Errorf("%s: %d sessions were lost", what, total.Moved)
+	k.AddRequests(what, total)
+	if len(total.Lost()) > 0 {
+		k.T.Errorf("%s: %d sessions were lost", what, len(total.Lost()))
 	}
 }
 
@@ -197,18 +199,18 @@ func (k *deployScenario) drainLastTwo(routes ...string) {
 
 // blueGreen starts a new version, switches to it and rolls back. Sessions that began at any time must go on.
 func (k *deployScenario) blueGreen(green string, target ...string) {
-	visits := map[*e2ekit.SessionClient]int{}
+	visits := map[*loadgen.Client]int{}
 	check := func(version string) {
 		for range 10 {
-			u := e2ekit.NewSessionClient()
+			u := e2ekit.NewBrowser()
 			k.T.Cleanup(u.Close)
 			visits[u] = 0
 		}
 		for u := range visits {
 			visits[u]++
-			a, _, err := u.Do(k.traffic[visits[u]%3], shopVisits[0])
-			if _, n := a.Session(); err != nil || n != visits[u] || (n == 1 && !strings.HasPrefix(a.Worker, version)) {
-				k.T.Errorf("visit %d while new sessions belong to %s: %+v, %v", visits[u], version, a, err)
+			a := u.SendTo(k.traffic[visits[u]%3], shopVisits[0])
+			if _, n := a.Count(); a.Err != nil || n != visits[u] || (n == 1 && !strings.HasPrefix(a.Worker, version)) {
+				k.T.Errorf("visit %d while new sessions belong to %s: %+v, %v", visits[u], version, a, a.Err)
 			}
 		}
 	}
@@ -248,8 +250,8 @@ func (k *deployScenario) share(beside string) {
 
 // badCanary runs a rollout with the default plan to a version that fails 10% of its requests.
 func (k *deployScenario) badCanary(start func()) {
-	users := e2ekit.StartClients(k.T, localcluster.UsersConfig{Targets: k.traffic, Users: 50, Rate: 100, Path: "/shop/session", Session: true, Stay: 2 * time.Second})
-	defer users.End()
+	users := loadgen.Start(k.T, loadgen.Config{Targets: k.traffic, Clients: 50, Rate: 100, MayFail: true, Visit: loadgen.Get("/shop/session"), Sessions: true, MaxSessionAge: 2 * time.Second})
+	defer users.Stop()
 	k.run(0, "rollout", "start", "/shop", "--to", "green", "--no-wait")
 	start()
 	var r admin.Rollout

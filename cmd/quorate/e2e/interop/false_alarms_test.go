@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Each kind of harmless traffic has an application of its own, so that other requests do not dilute it.
@@ -46,7 +47,8 @@ func TestCheckAlarmsIgnoreHealthyApplications(t *testing.T) {
 	}
 	retired := c.StartWorker("old", "/retired")
 	for _, address := range addresses {
-		if got := visit(t.Context(), address, "/retired/plain", patient); got != "200" {
+		got := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(address, loadgen.Request{Host: address, Path: "/retired/plain"})
+		if !got.IsServed() {
 			t.Fatalf("before the retirement: %s", got)
 		}
 	}
@@ -62,9 +64,11 @@ func TestCheckAlarmsIgnoreHealthyApplications(t *testing.T) {
 		}
 	}
 
-	var clients []*visitors
+	var clients []*loadgen.Load
 	for _, x := range traffic {
-		clients = append(clients, startVisitors(c, x.path, x.interval, x.patience))
+		cfg := visitorLoad(c, x.path, x.interval, x.patience)
+		cfg.MayFail = x.want != "200"
+		clients = append(clients, loadgen.Start(t, cfg))
 	}
 	report := e2ekit.Report{T: t}
 	defer report.Print()
@@ -84,7 +88,7 @@ func TestCheckAlarmsIgnoreHealthyApplications(t *testing.T) {
 	}
 	report.Add("status, console and metrics", "read %d times", polls)
 	for i, x := range traffic {
-		got := clients[i].stop()
+		got := countResults(clients[i].Abandon())
 		report.Add(x.name, "%v", got)
 		if got[x.want] < 2 {
 			t.Errorf("%s: got %v, want %q at least twice", x.name, got, x.want)

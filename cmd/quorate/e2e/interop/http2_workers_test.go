@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.applications[0].protocol=h2"}
@@ -80,17 +81,9 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 	concurrently(100, func() { mustPost("together") })
 
 	for name, via := range map[string]*http.Transport{"http://" + c.Replicas[0].Traffic: overHTTP1, "https://" + secure: overHTTP2} {
-		var others sync.WaitGroup
-		var served, cancelled atomic.Int64
-		var done atomic.Bool
-		failed.Store(0)
-		for range 20 {
-			others.Go(func() {
-				for ; !done.Load(); served.Add(1) {
-					mustPost("slow?ms=100")
-				}
-			})
-		}
+		var cancelled atomic.Int64
+		others := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Clients: 20, Visit: loadgen.Browse(
+			loadgen.Request{Method: http.MethodPost, Path: "/shop/slow?ms=100", Body: "order", Check: loadgen.WantBody("slow\n")})})
 		began := time.Now()
 		concurrently(10, func() {
 			for range 100 {
@@ -101,10 +94,8 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 				cancel()
 			}
 		})
-		done.Store(true)
-		others.Wait()
-		t.Logf("figure: %s: %d requests cancelled in %s; %d of %d other requests failed", name, cancelled.Load(),
-			time.Since(began).Round(100*time.Millisecond), failed.Load(), served.Load())
+		t.Logf("figure: %s: %d requests cancelled in %s; the others: %s", name, cancelled.Load(),
+			time.Since(began).Round(100*time.Millisecond), others.Stop())
 		if cancelled.Load() != 1000 {
 			t.Error("want 1,000 cancelled requests")
 		}

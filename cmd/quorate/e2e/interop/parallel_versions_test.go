@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // versionsScenario observes the only worker of /shop through three replicas.
@@ -22,7 +23,7 @@ type versionsScenario struct {
 
 // A versionSession is a session of a running version.
 type versionSession struct {
-	client *e2ekit.SessionClient
+	client *loadgen.Client
 	visits int
 }
 
@@ -58,7 +59,7 @@ func (k *versionsScenario) repeatFor(intervals, witness int, f func(replica int)
 }
 
 func (k *versionsScenario) startSession() {
-	client := e2ekit.NewSessionClient()
+	client := e2ekit.NewBrowser()
 	k.T.Cleanup(client.Close)
 	k.sessions = append(k.sessions, &versionSession{client: client})
 	k.visitSessions(0)
@@ -67,9 +68,9 @@ func (k *versionsScenario) startSession() {
 func (k *versionsScenario) visitSessions(replica int) {
 	for _, s := range k.sessions {
 		s.visits++
-		response, _, err := s.client.Do(k.traffic[replica], e2ekit.Visit{Method: http.MethodGet, Path: "/shop/session"})
-		if _, visits := response.Session(); err != nil || visits != s.visits {
-			k.T.Fatalf("visit %d of a session: status %d, %v: %s", s.visits, response.Status, err, response.Body)
+		response := s.client.SendTo(k.traffic[replica], loadgen.Request{Method: http.MethodGet, Path: "/shop/session"})
+		if _, visits := response.Count(); response.Err != nil || visits != s.visits {
+			k.T.Fatalf("visit %d of a session: status %d, %v: %s", s.visits, response.Status, response.Err, response.Body)
 		}
 	}
 }
@@ -179,13 +180,13 @@ func TestCheckShutdownDuringAConfirmation(t *testing.T) {
 	waitUsable(k.c, "stays", "/shop")
 	waitUsable(k.c, w.route, "/shop")
 	w.Do("start-version /shop##2")
-	users := e2ekit.StartCrowd(t, k.traffic, 12, 100, shopVisits)
-	users.WaitUsed(t, w.route, true)
+	users := e2ekit.StartBrowsers(t, k.traffic, 12, 100, shopVisits)
+	users.WaitSession(w.route)
 	w.Do("undeploy /shop")
 	k.repeatFor(2, 0, func(int) {}) // one STATUS of each worker
 	must(t, w.Stop())
-	users.WaitRequests(t, 100)
-	k.AddStats("undeploy the old version, and shut down", users.Stop(), false)
+	users.WaitRequests(100)
+	k.AddRequests("undeploy the old version, and shut down", users.Stop())
 }
 
 func TestCheckWildFlyStopsStayInEffect(t *testing.T) {

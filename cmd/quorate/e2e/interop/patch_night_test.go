@@ -3,20 +3,14 @@
 package interop
 
 import (
-	"context"
-	"fmt"
-	"io"
+	"errors"
 	"maps"
 	"net/http"
-	"net/http/cookiejar"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // badWorker has the version of /billing that is rolled back.
@@ -38,7 +32,7 @@ func checkPatchNight(t *testing.T, onFailure string, contexts map[string]string)
 	classes, running := buildTomcat(t), map[string]*tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()
-	k.visits = []e2ekit.Visit{{Method: http.MethodPost, Path: "/billing/echo", Body: "one invoice", NoCookie: true}}
+	k.visits = []loadgen.Request{{Method: http.MethodPost, Path: "/billing/echo", Body: "one invoice", NoCookie: true}}
 	k.start = func(route string) {
 		running[route] = startTomcatWith(t, classes, route, contexts[route], k.mcmp, "-Ddomain="+strings.TrimRight(route, "0123456789"))
 	}
@@ -70,43 +64,17 @@ func checkPatchNight(t *testing.T, onFailure string, contexts map[string]string)
 	k.playbookFor("/billing", badWorker, "blue1", "blue2")
 }
 
-// startNewVisitors sends browsers to the home page and then to /billing, until stop is called or one has a problem.
+// startNewVisitors sends browsers to the home page and then to /billing, until stop is called.
 func (k *deployScenario) startNewVisitors() (stop func()) {
-	ctx, cancel := context.WithCancel(k.T.Context())
-	var done sync.WaitGroup
-	visitors := 0
-	done.Go(func() {
-		transport := new(http.Transport)
-		defer transport.CloseIdleConnections()
-		for range syncutil.Every(ctx, 50*time.Millisecond) {
-			jar, _ := cookiejar.New(nil)
-			browser := &http.Client{Transport: transport, Jar: jar, Timeout: e2ekit.Timeout}
-			visitors++
-			if err := visitBilling(browser, k.traffic[visitors%len(k.traffic)]); err != nil {
-				k.T.Errorf("visitor %d: %v", visitors, err)
-				return
-			}
+	avoidsBadWorker := func(r loadgen.Record) error {
+		if r.Worker == badWorker {
+			return errors.New("the bad version has responded")
 		}
-	})
-	return func() {
-		cancel()
-		done.Wait()
-		k.Add("new visitors with the home page's cookie", "%d", visitors)
+		return nil
 	}
-}
-
-func visitBilling(browser *http.Client, replica string) error {
-	for _, application := range []string{"", "/billing"} {
-		response, err := browser.Get("http://" + replica + application + "/session")
-		if err != nil {
-			return err
-		}
-		io.Copy(io.Discard, response.Body)
-		response.Body.Close()
-		worker := response.Header.Get("X-Worker")
-		if response.StatusCode != http.StatusOK || (application == "/billing" && worker == badWorker) {
-			return fmt.Errorf("%s/session: %s from %q", application, response.Status, worker)
-		}
-	}
-	return nil
+	load := loadgen.Start(k.T, loadgen.Config{Targets: k.traffic, Rate: 20, Sessions: true, Visit: func(c *loadgen.Client) {
+		c.Send(loadgen.Request{Host: c.Target(), Path: "/session"})
+		c.Send(loadgen.Request{Host: c.Target(), Path: "/billing/session", Check: avoidsBadWorker})
+	}})
+	return func() { k.Add("new visitors with the home page's cookie", "%d", len(load.Stop().Started())) }
 }

@@ -7,19 +7,17 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Keycloak, Gitea and Tomcat run at /, set up as docs/sites.md says. Whatever happens to one of them, the
@@ -63,7 +61,7 @@ func TestCheckProductsSideBySide(t *testing.T) {
 		clients := k.startClients(shop, 4)
 		k.run("rollout", "start", "shop.example/", "--to", "green", "--steps", "50,100", "--interval", "2s", "--min-requests", "20")
 		k.run("rollout", "finish", "shop.example/")
-		k.wantOnlyOK(shop, clients.stop())
+		clients.Stop()
 	})
 }
 
@@ -92,9 +90,7 @@ func (k *productScenario) checkLogins() {
 func (k *productScenario) checkErrorsStayWith(shop *product, tomcats *shopTomcats) {
 	k.besides(shop, "fails", func() {
 		tomcats.running["blue1"].Do("break /")
-		clients := k.startClients(shop, 4)
-		clients.waitFor(k.t, http.StatusInternalServerError, 3)
-		clients.stop()
+		k.provokeErrors(k.loadOf(shop, 4), http.StatusInternalServerError, 3)
 		tomcats.running["blue1"].Do("repair /")
 	})
 	b := startProductBrowser(k.t, k.secure[0])
@@ -108,36 +104,24 @@ func (k *productScenario) checkErrorsStayWith(shop *product, tomcats *shopTomcat
 
 // besides disturbs p and waits until it has recovered, while the other products have clients.
 func (k *productScenario) besides(p *product, what string, disturb func()) {
-	bystanders := map[*product]*productClients{}
+	var bystanders []*loadgen.Load
 	for _, other := range k.products {
 		if other != p {
-			bystanders[other] = k.startClients(other, 3)
-			bystanders[other].waitFor(k.t, http.StatusOK, 3)
+			bystanders = append(bystanders, k.startClients(other, 3))
 		}
 	}
 	disturb()
 	k.waitStatus(p, http.StatusOK)
 	served := 0
-	for other, clients := range bystanders {
-		statuses := clients.stop()
-		k.wantOnlyOK(other, statuses)
-		served += statuses[http.StatusOK]
+	for _, clients := range bystanders {
+		served += len(clients.Stop().Served())
 	}
 	k.report.Add(p.host+" "+what, "the other sites served %d requests", served)
 }
 
-func (k *productScenario) wantOnlyOK(p *product, statuses map[int]int) {
-	k.t.Helper()
-	if !slices.Equal(slices.Collect(maps.Keys(statuses)), []int{http.StatusOK}) {
-		k.t.Errorf("the responses of %s by status code: %v", p.host, statuses)
-	}
-}
-
 // overload adds more clients than the limit and the queues admit.
 func (k *productScenario) overload(p *product) {
-	clients := k.startClients(p, 400)
-	clients.waitFor(k.t, http.StatusServiceUnavailable, 500)
-	clients.stop()
+	k.provokeErrors(k.loadOf(p, 400), http.StatusServiceUnavailable, 500)
 }
 
 func (k *productScenario) roll(tomcats *shopTomcats) {
@@ -197,51 +181,25 @@ func (k *productScenario) waitStatus(p *product, want int) {
 	}
 }
 
-// productClients request the page of one product, spread over the replicas.
-type productClients struct {
-	stopping atomic.Bool
-	running  sync.WaitGroup
-
-	mu       sync.Mutex
-	statuses map[int]int // number of responses by status code; guarded by mu
-}
-
-func (k *productScenario) startClients(p *product, n int) *productClients {
-	c := &productClients{statuses: map[int]int{}}
-	k.t.Cleanup(func() { c.stop() })
-	for i := range n {
-		c.running.Go(func() {
-			client := k.newClient(i % len(k.secure))
-			defer client.CloseIdleConnections()
-			pace := time.NewTicker(100 * time.Millisecond)
-			defer pace.Stop()
-			for ; !c.stopping.Load(); <-pace.C {
-				status := p.get(client)
-				c.mu.Lock()
-				c.statuses[status]++
-				c.mu.Unlock()
-			}
-		})
+// loadOf describes n clients that request the page of one product, spread over the replicas.
+func (k *productScenario) loadOf(p *product, n int) loadgen.Config {
+	return loadgen.Config{
+		Targets: k.secure, Clients: n, Rate: float64(10 * n), Host: p.host, Timeout: e2ekit.Timeout, Visit: loadgen.Get(p.page),
+		TLS: &tls.Config{RootCAs: k.certificate.Pool(), ServerName: p.host},
 	}
-	return c
 }
 
-// waitFor waits until n responses have had the status code.
-func (c *productClients) waitFor(t *testing.T, status, n int) {
-	t.Helper()
-	e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprintf("%d responses with status %d", n, status), func() error {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.statuses[status] < n {
-			return fmt.Errorf("responses by status code: %v", c.statuses)
-		}
-		return nil
-	})
+// startClients starts n clients of a product, whose requests must all succeed.
+func (k *productScenario) startClients(p *product, n int) *loadgen.Load {
+	clients := loadgen.Start(k.t, k.loadOf(p, n))
+	clients.WaitRequests(2 * n)
+	return clients
 }
 
-// stop returns the number of responses by status code.
-func (c *productClients) stop() map[int]int {
-	c.stopping.Store(true)
-	c.running.Wait()
-	return c.statuses
+// provokeErrors runs a load until n responses have had the status code.
+func (k *productScenario) provokeErrors(cfg loadgen.Config, status, n int) {
+	cfg.MayFail = true
+	clients := loadgen.Start(k.t, cfg)
+	clients.WaitMore(n, fmt.Sprint("responses with status ", status), func(r loadgen.Record) bool { return r.Status == status })
+	clients.Stop()
 }

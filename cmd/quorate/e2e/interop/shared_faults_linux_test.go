@@ -5,9 +5,7 @@ package interop
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
-	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 )
 
@@ -76,10 +75,10 @@ func (s *shop) wantSessionsToSurvive(fault func()) (quorate, haproxy shoppers) {
 
 func (s *shop) compareWithHAProxy(fault func()) {
 	quorate, haproxy := s.wantSessionsToSurvive(fault)
-	failed, theirs := quorate.replies().failed(), float64(len(haproxy.replies().failed()))
+	failed, theirs := quorate.replies().Failed(), float64(len(haproxy.replies().Failed()))
 	// Allow two standard deviations of the difference between two such counts, so none if HAProxy fails none.
 	if limit := int(theirs + 2*math.Sqrt(2*theirs)); len(failed) > limit {
-		s.t.Errorf("quorate failed %d requests, want at most %d; for example: %v", len(failed), limit, failed[0].err)
+		s.t.Errorf("quorate failed %d requests, want at most %d; for example: %v", len(failed), limit, failed[0].Err)
 	}
 }
 
@@ -122,7 +121,7 @@ func (s *shop) failTomcats(lasts time.Duration, command, remedy string) {
 }
 
 func (s *shop) wantOutOfOrder(w *namedTomcat) {
-	if _, _, err := getSession(newShopClient(time.Second), w.address+":8080", ""); err == nil {
+	if getSession(w.address+":8080", "", time.Second).IsServed() {
 		s.t.Errorf("%s serves requests despite the fault", w.route)
 	}
 }
@@ -150,7 +149,7 @@ func (s *shop) cutLink(lasts time.Duration) {
 	s.network.Isolate(minoritySite)
 	defer s.network.Heal()
 	ended := time.After(lasts)
-	if _, _, err := getSession(newShopClient(time.Second), s.quorate[minorityReplica], ""); err == nil {
+	if getSession(s.quorate[minorityReplica], "", time.Second).IsServed() {
 		s.t.Error("the replica reaches a worker despite the fault")
 	}
 	<-ended
@@ -167,12 +166,12 @@ func (s *shop) testKilledWorker() {
 	})
 	s.logFigures(quorate, haproxy)
 	for _, u := range quorate {
-		after := u.replies.between(killed, time.Now())
-		if len(after) == 0 || len(after.failed()) > 0 {
+		after := u.replies.Between(killed, time.Now())
+		if len(after) == 0 || len(after.Failed()) > 0 {
 			s.t.Fatalf("after the kill, at %s: %s", u.address, after)
 		}
 		if u.isOn(victim) {
-			s.t.Logf("figure: the failover at %s took %s", u.address, after[0].took.Round(100*time.Microsecond))
+			s.t.Logf("figure: the failover at %s took %s", u.address, after[0].Took.Round(100*time.Microsecond))
 		} else {
 			s.wantSessionKept(u, killed)
 		}
@@ -200,19 +199,19 @@ func (s *shop) testFailingWorker() {
 	s.logFigures(quorate, haproxy)
 	for _, u := range quorate {
 		servedFrom := latestDetection
-		switch moved := u.replies.moved(); {
+		switch moved := u.replies.Moved(); {
 		case !u.isOn(victim):
 			s.wantSessionKept(u, began)
 		case len(moved) == 0:
 			s.t.Errorf("%s never moved the session %s", u.address, u.session)
 		default:
-			servedFrom = moved[0].sent.Sub(began).Round(time.Millisecond)
+			servedFrom = moved[0].Sent.Sub(began).Round(time.Millisecond)
 			s.t.Logf("figure: %s moved the session after %s", u.address, servedFrom)
 			if servedFrom < earliestMove || servedFrom > latestMove {
 				s.t.Errorf("want a move after %s to %s", earliestMove, latestMove)
 			}
 		}
-		if failed := u.replies.between(began.Add(servedFrom), time.Now()).failed(); len(failed) > 0 {
+		if failed := u.replies.Between(began.Add(servedFrom), time.Now()).Failed(); len(failed) > 0 {
 			s.t.Errorf("%s failed requests with the session %q later than %s after the fault: %s", u.address, u.session, servedFrom, failed)
 		}
 	}
@@ -241,7 +240,7 @@ func (s *shop) testNewAddress() {
 		s.awaitNewAddress(w)
 		w.host.RemoveAddress(old)
 	})
-	if failed := quorate.replies().failed(); len(failed) > 0 {
+	if failed := quorate.replies().Failed(); len(failed) > 0 {
 		s.t.Errorf("requests failed: %s", failed)
 	}
 	s.Must(s.CheckWorkerStatus(s.tomcats[0].route, "up"))
@@ -282,14 +281,11 @@ func (s *shop) awaitNewAddress(w *namedTomcat) {
 // usedAddresses returns the addresses at which w receives a request through a replica, and has
 // received that replica's last health check.
 func (s *shop) usedAddresses(replica string, w *namedTomcat) (request, check string) {
-	response, err := newShopClient(e2ekit.Timeout).Get("http://" + replica + "/shop/addresses;jsessionid=none." + w.route)
-	s.Must(err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	s.Must(err)
-	if worker := response.Header.Get("X-Worker"); response.StatusCode != http.StatusOK || worker != w.route {
-		s.t.Fatalf("%s: status %d from %q, want 200 from %s", replica, response.StatusCode, worker, w.route)
+	client := loadgen.NewClient(loadgen.Config{Host: replica, Fresh: true})
+	r := client.SendTo(replica, loadgen.Request{Path: "/shop/addresses;jsessionid=none." + w.route})
+	if !r.IsServed() || r.Worker != w.route {
+		s.t.Fatalf("want status 200 from %s: %s", w.route, r)
 	}
-	request, check, _ = strings.Cut(string(body), " ")
+	request, check, _ = strings.Cut(r.Body, " ")
 	return request, check
 }

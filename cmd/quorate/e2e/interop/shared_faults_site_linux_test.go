@@ -4,7 +4,6 @@ package interop
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
@@ -142,17 +142,19 @@ const (
 type shopper struct {
 	address string
 	session string // empty if each request starts a session
-
-	mu      sync.Mutex
-	replies replies // in the order of their completion
+	replies loadgen.Records
 }
 
 // shoppers are the clients of one product.
 type shoppers []*shopper
 
-func newShopClient(timeout time.Duration) *http.Client {
-	// On a reused connection, net/http would repeat a failed request, and so hide the failure.
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout}
+// getSession sends one request outside the load. The session can be empty.
+func getSession(address, session string, timeout time.Duration) loadgen.Record {
+	client := loadgen.NewClient(loadgen.Config{Sessions: true, Fresh: true, Timeout: timeout})
+	if session != "" {
+		client.SetSession(session)
+	}
+	return client.SendTo(address, sessionRequest)
 }
 
 // newShoppers returns, for each address, a shopper without a session and one with a session on each Tomcat.
@@ -160,22 +162,35 @@ func (s *shop) newShoppers(addresses []string) (list shoppers) {
 	for _, address := range addresses {
 		list = append(list, &shopper{address: address})
 		for _, w := range s.tomcats {
-			_, session, err := getSession(newShopClient(e2ekit.Timeout), w.address+":8080", "")
-			s.Must(err)
-			list = append(list, &shopper{address: address, session: session})
+			first := getSession(w.address+":8080", "", e2ekit.Timeout)
+			s.Must(first.Err)
+			list = append(list, &shopper{address: address, session: first.NewSession})
 		}
 	}
 	return list
 }
 
-func (u *shopper) visit(client *http.Client) {
-	o := reply{sent: time.Now(), isFirst: u.session == ""}
-	var newSession string
-	o.worker, newSession, o.err = getSession(client, u.address, u.session)
-	o.took, o.isMoved = time.Since(o.sent), !o.isFirst && newSession != ""
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.replies = append(u.replies, o)
+// start gives the arrivals of a load to the shoppers in turn.
+func (list shoppers) start(t *testing.T) *loadgen.Load {
+	cfg := loadgen.Config{Rate: float64(len(list)) / visitInterval.Seconds(), Sessions: true, Fresh: true, Timeout: shopperPatience}
+	for _, u := range list {
+		cfg.Targets = append(cfg.Targets, u.address)
+	}
+	cfg.Visit = func(c *loadgen.Client) {
+		if u := list[c.ID%len(list)]; u.session != "" {
+			c.SetSession(u.session)
+		}
+		c.Send(sessionRequest)
+	}
+	return loadgen.Start(t, cfg)
+}
+
+// collect stops their load, and gives each shopper its replies.
+func (list shoppers) collect(load *loadgen.Load) {
+	for _, r := range load.Stop() {
+		u := list[r.Client%len(list)]
+		u.replies = append(u.replies, r)
+	}
 }
 
 // underLoad calls a function while shoppers use both products. Both get their requests at the same
@@ -183,40 +198,31 @@ func (u *shopper) visit(client *http.Client) {
 // must be served before and after the function.
 func (s *shop) underLoad(meanwhile func()) (quorate, haproxy shoppers) {
 	quorate, haproxy = s.newShoppers(s.quorate), s.newShoppers(s.haproxy)
-	client := newShopClient(shopperPatience)
 	wantServed := func(when string) {
 		for _, u := range slices.Concat(quorate, haproxy) {
-			if _, _, err := getSession(client, u.address, u.session); err != nil {
+			if err := getSession(u.address, u.session, shopperPatience).Err; err != nil {
 				s.t.Errorf("%s the fault, at %s: %v", when, u.address, err)
 			}
 		}
 	}
 	wantServed("before")
-	var running sync.WaitGroup
-	defer running.Wait()
-	done := make(chan struct{})
-	defer close(done)
-	running.Go(func() {
-		ticks := time.Tick(visitInterval / time.Duration(len(quorate)))
-		for i := 0; ; i = (i + 1) % len(quorate) {
-			select {
-			case <-done:
-				return
-			case <-ticks:
-				running.Go(func() { quorate[i].visit(client) })
-				running.Go(func() { haproxy[i].visit(client) })
-			}
-		}
-	})
-	time.Sleep(3 * checkInterval) // HAProxy tolerates its full number of failed checks only after as many successes
+	ours, theirs := quorate.start(s.t), haproxy.start(s.t)
+	// HAProxy tolerates its full number of failed checks only after as many successes.
+	warm := time.Now().Add(3 * checkInterval)
+	for _, load := range []*loadgen.Load{ours, theirs} {
+		load.WaitUntil("three health checks", func(loadgen.Records) bool { return time.Now().After(warm) })
+		load.ExpectFailures()
+	}
 	meanwhile()
 	wantServed("after")
+	haproxy.collect(theirs)
+	quorate.collect(ours)
 	return quorate, haproxy
 }
 
 func (u *shopper) isOn(w *namedTomcat) bool { return strings.HasSuffix(u.session, "."+w.route) }
 
-func (list shoppers) replies() (all replies) {
+func (list shoppers) replies() (all loadgen.Records) {
 	for _, u := range list {
 		all = append(all, u.replies...)
 	}
@@ -225,7 +231,7 @@ func (list shoppers) replies() (all replies) {
 
 func (list shoppers) lostSessions() (n int) {
 	for _, u := range list {
-		if len(u.replies.moved()) > 0 {
+		if len(u.replies.Moved()) > 0 {
 			n++
 		}
 	}
@@ -235,14 +241,14 @@ func (list shoppers) lostSessions() (n int) {
 // logFigures logs what the shoppers of both products have seen.
 func (s *shop) logFigures(quorate, haproxy shoppers) {
 	s.t.Logf("figure: %s: of %d requests each, quorate failed %d and lost %d sessions, HAProxy failed %d and lost %d", s.t.Name(),
-		len(quorate.replies()), len(quorate.replies().failed()), quorate.lostSessions(), len(haproxy.replies().failed()), haproxy.lostSessions())
+		len(quorate.replies()), len(quorate.replies().Failed()), quorate.lostSessions(), len(haproxy.replies().Failed()), haproxy.lostSessions())
 }
 
 // wantSessionKept fails the test if a shopper has lost its session.
 func (s *shop) wantSessionKept(u *shopper, began time.Time) {
 	s.t.Helper()
-	if moved := u.replies.moved(); len(moved) > 0 {
+	if moved := u.replies.Moved(); len(moved) > 0 {
 		s.t.Errorf("%s moved the session %s to %s in %d requests, first in one that was sent %.1f s after the fault began and took %.1f s",
-			u.address, u.session, moved[0].worker, len(moved), moved[0].sent.Sub(began).Seconds(), moved[0].took.Seconds())
+			u.address, u.session, moved[0].Worker, len(moved), moved[0].Sent.Sub(began).Seconds(), moved[0].Took.Seconds())
 	}
 }

@@ -3,95 +3,60 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
-// A pinnedSession is a session with the first application of a worker, through one replica.
-type pinnedSession struct {
-	replica     *localcluster.Replica
-	route, path string
-	id          string
-	visits      int
-	slowest     time.Duration
-}
-
-// visit sends one request. It returns an error unless the worker has counted it in the same session.
-func (s *pinnedSession) visit(client *http.Client) error {
-	request, err := http.NewRequest(http.MethodGet, "http://"+s.replica.Traffic+s.path+"/session", nil)
-	if err != nil {
-		return err
+// sessionRequest starts or continues a session with /shop.
+var sessionRequest = loadgen.Request{Path: "/shop/session", Check: func(r loadgen.Record) error {
+	if r.Session == "" && r.NewSession == "" {
+		return errors.New("the response starts no session")
 	}
-	request.Host = "localhost"
-	request.Header.Set("Cookie", "JSESSIONID="+s.id)
-	sent := time.Now()
-	response, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err
-	}
-	s.slowest = max(s.slowest, time.Since(sent))
-	s.visits++
-	got := e2ekit.Response{Status: response.StatusCode, Worker: response.Header.Get("X-Worker"), Body: string(body)}
-	id, visits := got.Session()
-	if got.Status != http.StatusOK || got.Worker != s.route || visits != s.visits {
-		return fmt.Errorf("visit %d: status %d from %q: %s", s.visits, got.Status, got.Worker, got.Body)
-	}
-	s.id = strings.TrimSuffix(id, "."+s.route) + "." + s.route // WildFly reports the ID without the route
 	return nil
-}
+}}
 
 // startSessions keeps a session with each worker through each replica of the worker's site. A request
 // that fails or leaves its session fails the test. The returned function ends the sessions.
 func (c *siteCluster) startSessions(workers ...*siteWorker) (stop func()) {
 	c.t.Helper()
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: len(workers)}, Timeout: e2ekit.Timeout}
-	var sessions []*pinnedSession
+	var sessions []*loadgen.Load
 	for _, w := range workers {
 		for _, r := range c.ReplicasIn(w.host.Site) {
-			s := &pinnedSession{replica: r, route: w.route, path: w.contexts[0], id: "none." + w.route}
-			c.Must(s.visit(client))
-			sessions = append(sessions, s)
+			load := loadgen.Start(c.t, loadgen.Config{
+				Targets: []string{r.Traffic}, Clients: 1, Rate: 10, Sessions: true, Timeout: e2ekit.Timeout, Visit: pinnedVisit(w.route, w.contexts[0]),
+			})
+			load.WaitRequests(2)
+			sessions = append(sessions, load)
 		}
-	}
-	var running sync.WaitGroup
-	done := make(chan struct{})
-	for _, s := range sessions {
-		running.Go(func() {
-			for ticks := time.Tick(100 * time.Millisecond); ; {
-				select {
-				case <-done:
-					return
-				case <-ticks:
-				}
-				if err := s.visit(client); err != nil {
-					c.t.Errorf("%s: the session with %s through %s: %v", time.Now().Format(time.TimeOnly), s.route, s.replica.Name, err)
-					return
-				}
-			}
-		})
 	}
 	stop = sync.OnceFunc(func() {
-		close(done)
-		running.Wait()
-		client.CloseIdleConnections()
-		requests, slowest := 0, time.Duration(0)
-		for _, s := range sessions {
-			requests, slowest = requests+s.visits, max(slowest, s.slowest)
+		var all loadgen.Records
+		for _, load := range sessions {
+			all = append(all, load.Stop()...)
 		}
-		c.t.Logf("figure: %d requests in %d sessions; the slowest took %s", requests, len(sessions), slowest.Round(time.Millisecond))
+		c.t.Logf("figure: %d requests in %d sessions; the slowest took %s", len(all), len(sessions), all.Slowest().Round(time.Millisecond))
 	})
 	c.t.Cleanup(stop)
 	return stop
+}
+
+// pinnedVisit returns a visit that fails unless the worker counts it in the client's first session.
+func pinnedVisit(route, contextPath string) func(*loadgen.Client) {
+	request := loadgen.Request{Path: contextPath + "/session", Counted: true, Check: func(r loadgen.Record) error {
+		if r.Worker != route || r.Lost {
+			return fmt.Errorf("the session with %s has ended: %s", route, r.Body)
+		}
+		return nil
+	}}
+	return func(c *loadgen.Client) {
+		if c.Visits == 0 {
+			c.SetSession("none." + route)
+		}
+		c.Send(request)
+	}
 }

@@ -4,19 +4,17 @@ package interop
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 )
 
@@ -130,42 +128,34 @@ func (s *swap) awaitResponses(want func(site string) string) {
 // startVisitor requests both sites from all replicas. Its stop function returns the number of responses
 // from the wrong site, and the time between the first and the last.
 func (s *swap) startVisitor() (stop func() (int, time.Duration)) {
-	ctx, cancel := context.WithCancel(s.t.Context())
-	var visitor sync.WaitGroup
-	var wrong []time.Time
-	visitor.Go(func() {
-		for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
-			for _, r := range s.Replicas {
-				for i, site := range swapSites {
-					if visitSwapSite(r.Traffic, site) == swapSites[1-i] {
-						wrong = append(wrong, time.Now())
-					}
-				}
+	traffic, _ := s.Addresses()
+	load := loadgen.Start(s.t, loadgen.Config{Targets: traffic, Clients: 1, Rate: 5, Fresh: true, MayFail: true, Visit: func(c *loadgen.Client) {
+		for range traffic {
+			for _, site := range swapSites {
+				c.Send(swapRequest(site))
 			}
+			c.NextTarget()
 		}
-	})
+	}})
 	return func() (int, time.Duration) {
-		cancel()
-		visitor.Wait()
+		wrong := load.Stop().Where(func(r loadgen.Record) bool { return r.Worker != "" && swapRequest(r.Worker).Host != r.Request.Host })
 		if len(wrong) == 0 {
 			return 0, 0
 		}
-		return len(wrong), wrong[len(wrong)-1].Sub(wrong[0])
+		first, last := wrong[0], wrong[len(wrong)-1]
+		return len(wrong), last.Sent.Add(last.Took).Sub(first.Sent.Add(first.Took))
 	}
+}
+
+func swapRequest(site string) loadgen.Request {
+	return loadgen.Request{Host: site + ".example", Path: "/app/"}
 }
 
 // visitSwapSite returns the worker that has responded, or else the status or the error.
 func visitSwapSite(replica, site string) string {
-	req, err := http.NewRequest(http.MethodGet, "http://"+replica+"/app/", nil)
-	if err != nil {
-		return err.Error()
+	r := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(replica, swapRequest(site))
+	if r.Stage != loadgen.Complete {
+		return r.Err.Error()
 	}
-	req.Host = site + ".example"
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: e2ekit.Timeout}
-	resp, err := client.Do(req)
-	if err != nil {
-		return err.Error()
-	}
-	defer resp.Body.Close()
-	return cmp.Or(resp.Header.Get("X-Worker"), fmt.Sprint(resp.StatusCode))
+	return cmp.Or(r.Worker, fmt.Sprint(r.Status))
 }

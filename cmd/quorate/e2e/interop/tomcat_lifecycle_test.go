@@ -65,36 +65,37 @@ func (k *leaveScenario) start(route, protocol, port string) *tomcat {
 // leaveGracefully reloads and undeploys the application, then restarts the worker. It returns the
 // new process.
 func (k *leaveScenario) leaveGracefully(name, protocol string, w *tomcat) *tomcat {
-	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitUsed(k.T, w.route, true)
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitSession(w.route)
 	w.Do("reload /shop")
-	users.WaitUsed(k.T, w.route, true)
+	users.WaitSession(w.route)
 	w.Do("undeploy /shop")
-	users.WaitRequests(k.T, 50)
+	users.WaitRequests(50)
 	w.Do("deploy /shop")
-	users.WaitUsed(k.T, w.route, true)
+	users.WaitSession(w.route)
 	if err := w.Stop(); err != nil {
 		k.T.Errorf("%s: %v after stop", name, err)
 	}
-	users.WaitRequests(k.T, 50)
+	users.WaitRequests(50)
 	w = k.start(w.route, protocol, w.port)
-	users.WaitUsed(k.T, w.route, true)
-	k.AddStats(name+": reload, undeploy, stop", users.Stop(), false)
+	users.WaitSession(w.route)
+	k.AddRequests(name+": reload, undeploy, stop", users.Stop())
 	return w
 }
 
 // leaveByKill kills the worker twice. It restarts the worker on another port the first time, and
 // with another route the second time.
 func (k *leaveScenario) leaveByKill(name, protocol string, w *tomcat) {
-	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitUsed(k.T, w.route, true)
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
+	users.WaitSession(w.route)
+	users.ExpectWorkerKill()
 	w.Kill()
-	users.WaitRequests(k.T, 50)
+	users.WaitRequests(50)
 	w = k.start(w.route, protocol, k.freePort())
-	users.WaitUsed(k.T, w.route, true)
+	users.WaitSession(w.route)
 	w.Kill()
-	users.WaitRequests(k.T, 50)
+	users.WaitRequests(50)
 	w = k.start(w.route+"-renamed", protocol, w.port)
-	users.WaitUsed(k.T, w.route, true)
-	k.AddStats(name+": kill -9, at another port, kill -9, with another route", users.Stop(), true)
+	users.WaitSession(w.route)
+	k.AddRequests(name+": kill -9, at another port, kill -9, with another route", users.Stop())
 }

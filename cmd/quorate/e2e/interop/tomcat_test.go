@@ -19,15 +19,16 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // shopVisits is the request mix of the shop's clients: requests with a session, requests without
 // one that any worker can serve, slow requests that ensure some are always in flight, and POSTs.
-var shopVisits = []e2ekit.Visit{
-	{Method: http.MethodGet, Path: "/shop/session", Session: true},
+var shopVisits = []loadgen.Request{
+	{Method: http.MethodGet, Path: "/shop/session", Counted: true},
 	{Method: http.MethodGet, Path: "/shop/", NoCookie: true},
 	{Method: http.MethodGet, Path: "/shop/slow?ms=60", NoCookie: true},
-	{Method: http.MethodGet, Path: "/shop/session", Session: true},
+	{Method: http.MethodGet, Path: "/shop/session", Counted: true},
 	{Method: http.MethodPost, Path: "/shop/echo", Body: "one article", NoCookie: true},
 }
 
@@ -76,9 +77,9 @@ func (k *tomcatScenario) start(route string) {
 	k.workers[route] = startTomcat(k.T, k.classes, route, k.mcmp)
 }
 
-func (k *tomcatScenario) startCrowd(more ...e2ekit.Visit) *e2ekit.Crowd {
+func (k *tomcatScenario) startBrowsers(more ...loadgen.Request) *loadgen.Load {
 	k.T.Helper()
-	return e2ekit.StartCrowd(k.T, k.traffic, 12, 120, append(more, shopVisits...))
+	return e2ekit.StartBrowsers(k.T, k.traffic, 12, 120, append(more, shopVisits...))
 }
 
 // checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
@@ -154,43 +155,46 @@ func (k *tomcatScenario) registerWorkers() {
 }
 
 func (k *tomcatScenario) redeploy(route string) {
-	users := k.startCrowd()
-	users.WaitUsed(k.T, route, true)
+	users := k.startBrowsers()
+	users.WaitSession(route)
 	k.workers[route].Do("undeploy /shop")
 	for i, r := range k.c.Replicas {
 		if w := k.c.WorkerAt(i, route); hasContext(w, "/shop", "") || !hasContext(w, "/api", "enabled") {
 			k.T.Errorf("%s: after the undeploy %s has %+v", r.Name, route, w.Contexts)
 		}
 	}
-	users.WaitRequests(k.T, 30) // let in-flight requests finish
-	before := users.ResponsesFrom(route)
-	users.WaitRequests(k.T, 120)
-	if n := users.ResponsesFrom(route) - before; n != 0 {
+	users.WaitRequests(30) // let in-flight requests finish
+	before := len(users.Records().ServedBy(route))
+	users.WaitRequests(120)
+	if n := len(users.Records().ServedBy(route)) - before; n != 0 {
 		k.T.Errorf("%s answered %d requests for /shop after the undeploy", route, n)
 	}
 	k.workers[route].Do("deploy /shop")
-	users.WaitUsed(k.T, route, true)
-	k.AddStats("undeploy and redeploy of /shop on "+route, users.Stop(), false)
+	users.WaitSession(route)
+	k.AddRequests("undeploy and redeploy of /shop on "+route, users.Stop())
 }
 
 func (k *tomcatScenario) restartWorker(route string) {
-	users := k.startCrowd()
-	users.WaitUsed(k.T, route, true)
+	users := k.startBrowsers()
+	users.WaitSession(route)
 	if err := k.workers[route].Stop(); err != nil {
 		k.T.Errorf("%s: %v after stop", route, err)
 	}
-	users.WaitRequests(k.T, 120)
-	k.AddStats("graceful stop of "+route, users.Stop(), false)
+	users.WaitRequests(120)
+	k.AddRequests("graceful stop of "+route, users.Stop())
 	k.start(route)
 	waitUsable(k.c, route, "/shop", "/api")
 }
 
 func (k *tomcatScenario) killWorker(route string) {
-	users := k.startCrowd(e2ekit.Visit{Method: http.MethodGet, Path: "/shop/drip?ms=400", NoCookie: true, StreamedLines: 10})
-	users.WaitUsed(k.T, route, true)
-	users.WaitRequests(k.T, 60)
+	stream := loadgen.Request{Path: "/shop/drip?ms=400", NoCookie: true, Check: loadgen.WantBody(strings.Repeat("drip\n", 10))}
+	users := k.startBrowsers(stream)
+	users.WaitSession(route)
+	users.WaitRequests(60)
+	users.ExpectWorkerKill()
+	users.Tolerate("truncated stream", func(r loadgen.Record) bool { return r.Stage == loadgen.Truncated && r.Request.Path == stream.Path })
 	k.workers[route].Kill()
-	users.WaitRequests(k.T, 240)
+	users.WaitRequests(240)
 	for i, r := range k.c.Replicas {
 		for healthy := range k.workers {
 			if w := k.c.WorkerAt(i, healthy); healthy != route && w.Status != "up" {
@@ -200,16 +204,16 @@ func (k *tomcatScenario) killWorker(route string) {
 	}
 	k.start(route)
 	waitUsable(k.c, route, "/shop", "/api")
-	users.WaitUsed(k.T, route, true)
-	k.AddStats("kill -9 of "+route+", later started again", users.Stop(), true)
+	users.WaitSession(route)
+	k.AddRequests("kill -9 of "+route+", later started again", users.Stop())
 }
 
 func (k *tomcatScenario) killLeader() {
 	leader := k.c.LeaderIndex()
 	name := k.c.Replicas[leader].Name
-	users := k.startCrowd()
-	users.WaitRequests(k.T, 120)
-	users.ExpectFailure(k.c.Replicas[leader].Traffic)
+	users := k.startBrowsers()
+	users.WaitRequests(120)
+	users.ExpectReplicaKill(k.c.Replicas[leader].Traffic)
 	killed := time.Now()
 	k.c.KillReplica(leader)
 	next := leader
@@ -220,12 +224,12 @@ func (k *tomcatScenario) killLeader() {
 		return nil
 	})
 	elected := time.Since(killed)
-	users.WaitRequests(k.T, 240)
+	users.WaitRequests(240)
 	total := users.Stop()
-	if total.Moved > 0 {
-		k.T.Errorf("%d sessions moved when a replica was killed", total.Moved)
+	if len(total.Lost()) > 0 {
+		k.T.Errorf("%d sessions moved when a replica was killed", len(total.Lost()))
 	}
-	k.AddStats("kill -9 of the leader "+name, total, true)
+	k.AddRequests("kill -9 of the leader "+name, total)
 	k.Add("  the next leader", "%s after %s", k.c.Replicas[next].Name, textfmt.Seconds(elected))
 	k.c.StartReplica(leader)
 	k.c.AwaitHealthy(0, 1, 2)
@@ -270,15 +274,15 @@ func hasContext(w *admin.Worker, path, status string) bool {
 // must reach the same worker, which counts them.
 func checkStickySession(t *testing.T, targets []string, path string, n int) string {
 	t.Helper()
-	u := e2ekit.NewSessionClient()
+	u := e2ekit.NewBrowser()
 	defer u.Close()
 	first, worker := "", ""
 	for i := 1; i <= n; i++ {
-		a, _, err := u.Do(targets[i%len(targets)], e2ekit.Visit{Method: http.MethodGet, Path: path})
-		if err != nil {
-			t.Fatalf("visit %d: %v", i, err)
+		a := u.SendTo(targets[i%len(targets)], loadgen.Request{Method: http.MethodGet, Path: path})
+		if a.Err != nil {
+			t.Fatalf("visit %d: %v", i, a.Err)
 		}
-		id, visits := a.Session()
+		id, visits := a.Count()
 		if first == "" {
 			first, worker = id, a.Worker
 		}

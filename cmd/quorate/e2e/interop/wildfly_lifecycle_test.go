@@ -30,11 +30,11 @@ func (k *wildflyScenario) run(listener string, w *wildfly) {
 	name := "WildFly, " + listener
 	k.checkRedeploy(name, w)
 
-	users := k.startCrowd(w)
-	users.Allow503(w.name)
+	users := k.startBrowsers(w)
+	tolerateRefusedSessions(users, w.name)
 	w.reload()
-	users.WaitUsed(k.T, w.name, true)
-	k.AddStats(name+": reload", users.Stop(), false)
+	users.WaitSession(w.name)
+	k.AddRequests(name+": reload", users.Stop())
 
 	k.checkKill(name, "return at another port", w, func() appServer {
 		w = k.start(w.name, listener, nil)

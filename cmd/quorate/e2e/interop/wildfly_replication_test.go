@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Follows "With replicated sessions" in docs/deploying.md. An ordinary roll would wait for 30 minutes
@@ -38,33 +39,33 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 	k.startAll("blue1", "blue2")
 	waitHealthChecks(c, "blue1", "blue2") // a roll starts with a worker that has not passed its check
 
-	idle := make([]*e2ekit.SessionClient, 20)
+	idle := make([]*loadgen.Client, 20)
 	for i := range idle {
-		idle[i] = e2ekit.NewSessionClient()
+		idle[i] = e2ekit.NewBrowser()
 		defer idle[i].Close()
 	}
 	// Each visit uses another replica, because an idle connection does not outlast the roll.
 	visit := func(number int) {
 		for _, u := range idle {
-			response, _, err := u.Do(k.traffic[number], shopVisits[0])
-			if _, count := response.Session(); err != nil || count != number {
-				t.Errorf("visit %d of an idle user: %+v, %v", number, response, err)
+			response := u.SendTo(k.traffic[number], shopVisits[0])
+			if _, count := response.Count(); response.Err != nil || count != number {
+				t.Errorf("visit %d of an idle user: %+v, %v", number, response, response.Err)
 			}
 		}
 	}
 	visit(1)
 	// These users always have a request in flight.
-	slow := e2ekit.Visit{Method: http.MethodGet, Path: "/shop/slow?ms=2000"}
-	busy := e2ekit.StartCrowd(t, k.traffic, 8, 100, []e2ekit.Visit{slow, shopVisits[0], slow})
+	slow := loadgen.Request{Method: http.MethodGet, Path: "/shop/slow?ms=2000"}
+	busy := e2ekit.StartBrowsers(t, k.traffic, 8, 100, []loadgen.Request{slow, shopVisits[0], slow})
 	began := time.Now()
 	k.deploy("short sessions", "blue1 blue2", true, func(command []string) {
 		t.Log(k.run(0, append(strings.Fields("workers roll --context /shop --idle 0s --deadline 10m --"), command...)...))
 	})
 	k.Add("the roll", "%s", textfmt.Seconds(time.Since(began)))
 	total := busy.Stop()
-	k.AddStats("busy sessions", total, false)
-	if total.Moved > 0 {
-		t.Errorf("%d busy sessions were lost", total.Moved)
+	k.AddRequests("busy sessions", total)
+	if len(total.Lost()) > 0 {
+		t.Errorf("%d busy sessions were lost", len(total.Lost()))
 	}
 	visit(2)
 }

@@ -32,10 +32,10 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 	c.addMocks(sitenet.DC2, 2)
 	c.mustRunCLI("replicas", "transfer", "lb2")
 	c.mustRunCLI("status", "--wait", "60s")
-	clients := startZoneClients(t,
+	clients := startDemands(t,
 		demand{sitenet.DC1, []string{c.startFrontEnd(sitenet.DC1)}, 10, 10},
 		demand{sitenet.DC2, []string{c.startFrontEnd(sitenet.DC2)}, 10, 10})
-	clients.runFor(t, 10*time.Second, 500)
+	clients.runFor(10*time.Second, 500)
 
 	operator := c.newOperator(minorityReplica)
 	commands := readMaintenanceCommands(t)
@@ -48,7 +48,7 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 			}
 			c.stopZone(sitenet.DC1)
 			stopped = time.Now()
-			clients.runFor(t, 10*time.Second, 1000)
+			clients.runFor(10*time.Second, 1000)
 			c.wantQuorum(minorityReplica)
 		case strings.HasPrefix(command, "sudo systemctl start quorate "):
 			started = time.Now()
@@ -67,12 +67,12 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 		}
 	}
 	finished := time.Now()
-	clients.runFor(t, 15*time.Second, 1000)
+	clients.runFor(15*time.Second, 1000)
 	all := clients.stop()
-	all.wantUnharmed(t, "the whole maintenance")
-	all.from(sitenet.DC1).between(stopped, started).wantUnharmed(t, "the clients of dc1 while it was stopped")
+	wantUnharmed(t, all, "the whole maintenance")
+	wantUnharmed(t, all.Where(sentFrom(sitenet.DC1)).Between(stopped, started), "the clients of dc1 while it was stopped")
 	for _, w := range workers {
-		if all.between(finished, time.Now()).shareOf(w.name) == 0 {
+		if all.Between(finished, time.Now()).ShareOf(w.name) == 0 {
 			t.Errorf("%s got no requests after the maintenance", w.name)
 		}
 	}

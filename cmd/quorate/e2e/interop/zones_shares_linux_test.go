@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 )
 
@@ -30,11 +30,11 @@ type phase struct {
 }
 
 // observePhase lets the clients run for a number of windows, each with a minimum duration and size.
-func observePhase(t *testing.T, clients *zoneClients, name string, workers []string, windows int, least time.Duration, requests int) phase {
+func observePhase(t *testing.T, clients zoneLoads, name string, workers []string, windows int, least time.Duration, requests int) phase {
 	t.Helper()
 	p := phase{name, workers, []time.Time{time.Now()}}
 	for range windows {
-		clients.runFor(t, least, requests)
+		clients.runFor(least, requests)
 		p.bounds = append(p.bounds, time.Now())
 	}
 	return p
@@ -43,20 +43,20 @@ func observePhase(t *testing.T, clients *zoneClients, name string, workers []str
 // judge checks that no worker is overloaded, in any window or in the whole phase, and that its share in
 // each window equals that in the whole phase. It returns the highest multiple of the fair share in the
 // phase and in a window, and the largest difference between the two.
-func (p phase) judge(t *testing.T, all replies) (inPhase, inWindow, swing float64) {
+func (p phase) judge(t *testing.T, all loadgen.Records) (inPhase, inWindow, swing float64) {
 	t.Helper()
 	fair := 1 / float64(len(p.workers))
 	limit := maxOverload * fair
-	whole := all.between(p.bounds[0], p.bounds[len(p.bounds)-1])
+	whole := all.Between(p.bounds[0], p.bounds[len(p.bounds)-1])
 	for _, worker := range p.workers {
-		mean := whole.shareOf(worker)
+		mean := whole.ShareOf(worker)
 		inPhase = max(inPhase, mean/fair)
 		if mean > limit+samplingError(limit, len(whole)) {
 			t.Errorf("%s: %s got %.2f times its fair share of %d sessions", p.name, worker, mean/fair, len(whole))
 		}
 		for i := 1; i < len(p.bounds); i++ {
-			window := all.between(p.bounds[i-1], p.bounds[i])
-			share := window.shareOf(worker)
+			window := all.Between(p.bounds[i-1], p.bounds[i])
+			share := window.ShareOf(worker)
 			inWindow, swing = max(inWindow, share/fair), max(swing, math.Abs(share-mean)/fair)
 			if share > limit+samplingError(limit, len(window)) {
 				t.Errorf("%s, window %d: %s got %.2f times its fair share of %d sessions", p.name, i, worker, share/fair, len(window))
@@ -70,7 +70,7 @@ func (p phase) judge(t *testing.T, all replies) (inPhase, inWindow, swing float6
 }
 
 // judgePhases judges each phase, and logs the extremes.
-func judgePhases(t *testing.T, all replies, phases ...phase) {
+func judgePhases(t *testing.T, all loadgen.Records, phases ...phase) {
 	t.Helper()
 	var inPhase, inWindow, swing float64
 	for _, p := range phases {
@@ -91,13 +91,13 @@ func TestCheckZonesSmallZoneSpills(t *testing.T) {
 	}
 	c := startZoneCluster(t, twoPlusOne)
 	workers := namesOfMocks(append(c.addMocks(sitenet.DC1, 1), c.addMocks(sitenet.DC2, 9)...))
-	clients := startZoneClients(t, demand{sitenet.DC1, c.trafficAddressesIn(sitenet.DC1), 200, 1})
+	clients := startDemands(t, demand{sitenet.DC1, c.trafficAddressesIn(sitenet.DC1), 200, 1})
 	p := observePhase(t, clients, "all demand in dc1", workers, 12, 5*time.Second, 1000)
 	all := clients.stop()
-	all.wantUnharmed(t, p.name)
+	wantUnharmed(t, all, p.name)
 	judgePhases(t, all, p)
 	// Without locality, the limit would hold too.
-	if got, want := all.shareOf("dc1-1"), maxOverload/10; got < want-samplingError(want, len(all)) {
+	if got, want := all.ShareOf("dc1-1"), maxOverload/10; got < want-samplingError(want, len(all)) {
 		t.Errorf("the local worker got %.1f%% of the sessions, want %.0f%%", 100*got, 100*want)
 	}
 	c.wantZoneMetric(all, twoZones)
@@ -112,7 +112,7 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 	c := startZoneCluster(t, threeZones)
 	workers := slices.Concat(c.addMocks(sitenet.DC1, 4), c.addMocks(sitenet.DC2, 4), c.addMocks(sitenet.DC3, 3))
 	names := namesOfMocks(workers)
-	clients := startZoneClients(t, c.equalDemand(threeZones, 100)...)
+	clients := startDemands(t, c.equalDemand(threeZones, 100)...)
 	observe := func(name string, running []string) phase {
 		return observePhase(t, clients, name, running, 3, 2*time.Second, 600)
 	}
@@ -125,13 +125,13 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 		phases = append(phases, observe("after the restart of "+w.name, names))
 	}
 	all := clients.stop()
-	all.wantUnharmed(t, "a rolling restart")
+	wantUnharmed(t, all, "a rolling restart")
 	judgePhases(t, all, phases...)
 	// Only dc3 must spill, and only a tenth of its sessions while it has two workers. That is a thirtieth
 	// of all sessions. Without locality, two thirds would cross.
 	for _, p := range phases {
-		list := all.between(p.bounds[0], p.bounds[len(p.bounds)-1])
-		if crossed := len(list.where(reply.crosses)); crossed > len(list)/10 {
+		list := all.Between(p.bounds[0], p.bounds[len(p.bounds)-1])
+		if crossed := len(list.Where(crossesZones)); crossed > len(list)/10 {
 			t.Errorf("%s: %d of %d sessions crossed zones", p.name, crossed, len(list))
 		}
 	}
@@ -166,20 +166,20 @@ func TestCheckZonesCanaryInOneZone(t *testing.T) {
 			return nil
 		})
 	}
-	clients := startZoneClients(t, c.equalDemand(threeZones, 100)...)
-	clients.runFor(t, 30*time.Second, 9000)
+	clients := startDemands(t, c.equalDemand(threeZones, 100)...)
+	clients.runFor(30*time.Second, 9000)
 	all := clients.stop()
-	all.wantUnharmed(t, "a canary")
+	wantUnharmed(t, all, "a canary")
 	for _, s := range threeZones {
-		t.Logf("figure: the canary got %.2f%% of the sessions of %s", 100*all.from(s).shareOf(canary.name), s.Name)
+		t.Logf("figure: the canary got %.2f%% of the sessions of %s", 100*all.Where(sentFrom(s)).ShareOf(canary.name), s.Name)
 	}
-	percent := 100 * all.shareOf(canary.name)
+	percent := 100 * all.ShareOf(canary.name)
 	t.Logf("figure: the canary got %.2f%% of all sessions", percent)
 	if math.Abs(percent-5) > 1 {
 		t.Error("want 5% ± 1")
 	}
-	old := all.where(func(o reply) bool { return o.worker != canary.name })
-	if crossed := len(old.where(reply.crosses)); crossed*100 >= len(old) {
+	old := all.Where(func(o loadgen.Record) bool { return o.Worker != canary.name })
+	if crossed := len(old.Where(crossesZones)); crossed*100 >= len(old) {
 		t.Errorf("%d of the old version's %d sessions crossed zones, want under 1%%", crossed, len(old))
 	}
 }
@@ -207,13 +207,14 @@ func TestCheckZonesLossOfAllWorkers(t *testing.T) {
 		for _, s := range threeZones {
 			demands = append(demands, demand{s, c.trafficAddressesIn(s), 20, 3})
 		}
-		clients := startZoneClients(t, demands...)
-		clients.runFor(t, 5*time.Second, 500)
+		clients := startDemands(t, demands...)
+		clients.runFor(5*time.Second, 500)
+		clients.expectFailures() // in flight at the loss
 		for _, w := range lost {
 			loss.end(w)
 		}
 		began := time.Now()
-		clients.runFor(t, 15*time.Second, 2000)
+		clients.runFor(15*time.Second, 2000)
 		ended := time.Now()
 		for _, w := range lost {
 			w.start()
@@ -221,25 +222,25 @@ func TestCheckZonesLossOfAllWorkers(t *testing.T) {
 		c.AwaitWorkersUp(namesOfMocks(lost)...)
 		// The replicas recompute their shares only about once per second, and may have done so when the
 		// zone had only its first worker.
-		clients.runFor(t, 3*time.Second, 300)
+		clients.runFor(3*time.Second, 300)
 		returned := time.Now()
-		clients.runFor(t, 5*time.Second, 500)
+		clients.runFor(5*time.Second, 500)
 		all := clients.stop()
 
-		during := all.from(sitenet.DC1).between(began, ended)
+		during := all.Where(sentFrom(sitenet.DC1)).Between(began, ended)
 		t.Logf("figure: dc1 after %s: %s", loss.name, during)
-		if len(during.failed()) > 0 {
+		if len(during.Failed()) > 0 {
 			t.Errorf("after %s, requests of dc1 failed", loss.name)
 		}
 		for _, s := range threeZones[1:] {
-			all.from(s).wantUnharmed(t, s.Name+" during "+loss.name)
-			served := during.where(func(o reply) bool { return strings.HasPrefix(o.worker, s.Name+"-") })
+			wantUnharmed(t, all.Where(sentFrom(s)), s.Name+" during "+loss.name)
+			served := during.Where(servedIn(s))
 			if len(served) < len(during)/3 || len(served) == 0 {
 				t.Errorf("after %s, %s served %d of the %d requests of dc1, want about half", loss.name, s.Name, len(served), len(during))
 			}
 		}
-		after := all.from(sitenet.DC1).between(returned, time.Now()).started()
-		if crossed := len(after.where(reply.crosses)); crossed*100 >= len(after) {
+		after := all.Where(sentFrom(sitenet.DC1)).Between(returned, time.Now()).Started()
+		if crossed := len(after.Where(crossesZones)); crossed*100 >= len(after) {
 			t.Errorf("after %s and the workers' return, %d of %d new sessions of dc1 crossed zones", loss.name, crossed, len(after))
 		}
 	}

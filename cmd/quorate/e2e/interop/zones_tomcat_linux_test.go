@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 )
 
@@ -40,24 +41,24 @@ func TestCheckZonesEqualDemandStaysLocal(t *testing.T) {
 		return
 	}
 	c, _ := startTomcatZones(t)
-	clients := startZoneClients(t,
+	clients := startDemands(t,
 		demand{sitenet.DC1, c.trafficAddressesIn(sitenet.DC1), 10, 5},
 		demand{sitenet.DC2, c.trafficAddressesIn(sitenet.DC2), 10, 5})
-	clients.runFor(t, time.Minute, 5000)
+	clients.runFor(time.Minute, 5000)
 	all := clients.stop()
-	all.wantUnharmed(t, "equal demand")
-	if crossed := len(all.where(reply.crosses)); crossed*100 >= len(all) {
+	wantUnharmed(t, all, "equal demand")
+	if crossed := len(all.Where(crossesZones)); crossed*100 >= len(all) {
 		t.Errorf("%d of %d requests crossed zones, want under 1%%", crossed, len(all))
 	}
 	c.wantZoneMetric(all, twoZones)
 }
 
 // wantZoneMetric checks that the replicas have counted the same requests between the zones as the clients.
-func (c *siteCluster) wantZoneMetric(all replies, zones []sitenet.Site) {
+func (c *siteCluster) wantZoneMetric(all loadgen.Records, zones []sitenet.Site) {
 	c.t.Helper()
 	for _, from := range zones {
 		for _, to := range zones {
-			want := len(all.from(from).where(func(o reply) bool { return strings.HasPrefix(o.worker, to.Name+"-") }))
+			want := len(all.Where(sentFrom(from)).Where(servedIn(to)))
 			labels := []string{`from="` + from.Name + `"`, `to="` + to.Name + `"`}
 			e2ekit.WaitFor(c.t, e2ekit.Timeout, fmt.Sprint("the metric to count ", want, " requests with ", labels), func() error {
 				got := 0
@@ -92,8 +93,10 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 	}
 	for _, cut := range cuts {
 		stopSessions := c.startSessions(workers...)
-		quorate, httpd := startZoneClients(t, toQuorate...), startZoneClients(t, toHTTPD...)
-		quorate.runFor(t, 20*time.Second, 500)
+		quorate, httpd := startDemands(t, toQuorate...), startDemands(t, toHTTPD...)
+		quorate.runFor(20*time.Second, 500)
+		quorate.expectFailures()
+		httpd.expectFailures()
 
 		began := time.Now()
 		c.network.Isolate(minoritySite)
@@ -104,13 +107,13 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 		got, limit := quorate.stop(), httpd.stop()
 		t.Logf("figure: a cut of %s, quorate: %s", cut, got)
 		t.Logf("figure: a cut of %s, httpd: %s", cut, limit)
-		if len(got.failed()) > len(limit.failed()) || len(got.moved()) > len(limit.moved()) {
+		if len(got.Failed()) > len(limit.Failed()) || len(got.Moved()) > len(limit.Moved()) {
 			t.Errorf("a cut of %s: quorate failed more requests or moved more sessions than httpd", cut)
 		}
 		for _, s := range twoZones {
-			ours, theirs := got.from(s).between(began, healed), limit.from(s).between(began, healed)
+			ours, theirs := got.Where(sentFrom(s)).Between(began, healed), limit.Where(sentFrom(s)).Between(began, healed)
 			t.Logf("figure: during the cut in %s, quorate: %s", s.Name, ours)
-			if len(ours.started()) == 0 || len(theirs.started()) == 0 {
+			if len(ours.Started()) == 0 || len(theirs.Started()) == 0 {
 				t.Errorf("%s started no session during the cut; httpd: %s", s.Name, theirs)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -31,8 +32,8 @@ func TestCheckResponsesMatchTheDescription(t *testing.T) {
 	c := startCluster(t, true)
 	causeOutage(c)
 	traffic, _ := c.Addresses()
-	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Users: 3, Rate: 10, Path: "/shop/", Session: true})
-	e2ekit.WaitRequests(t, clients, 20)
+	clients := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 3, Rate: 10, MayFail: true, Visit: loadgen.Get("/shop/"), Sessions: true})
+	clients.WaitRequests(20)
 
 	python := newTools(t, c.url(), c.token)
 	generate := func(filter ...string) {

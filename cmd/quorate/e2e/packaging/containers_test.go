@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Builds the image and starts docker-compose.yml as a user would. The builder image is a substitute
@@ -74,19 +75,19 @@ func TestCheckContainersFormCluster(t *testing.T) {
 	rows.Add("a session through the published ports", "%s", checkDemoSession(t, traffic, 12))
 	rows.Add("quorate status and a worker on the host", "%s", p.checkHostAccess())
 
-	visits := []e2ekit.Visit{{Method: http.MethodGet, Path: "/shop/"}, {Method: http.MethodGet, Path: "/api/plain", NoCookie: true}}
-	crowd := e2ekit.StartCrowd(t, traffic, 9, 90, visits)
-	crowd.WaitRequests(t, 60)
+	visits := []loadgen.Request{{Method: http.MethodGet, Path: "/shop/"}, {Method: http.MethodGet, Path: "/api/plain", NoCookie: true}}
+	crowd := e2ekit.StartBrowsers(t, traffic, 9, 90, visits)
+	crowd.WaitRequests(60)
 	out, _ := p.status("lb2")
 	found := regexp.MustCompile(`Leader (lb\d)`).FindStringSubmatch(out)
 	if found == nil {
 		t.Fatalf("no leader in: %s", out)
 	}
 	leader := found[1]
-	crowd.ExpectFailure(p.traffic[leader])
+	crowd.ExpectReplicaKill(p.traffic[leader])
 	p.mustCompose("kill", leader)
-	crowd.WaitRequests(t, 240)
-	rows.AddStats("docker-compose kill "+leader+" (the leader)", crowd.Stop(), true)
+	crowd.WaitRequests(240)
+	rows.AddRequests("docker-compose kill "+leader+" (the leader)", crowd.Stop())
 	other := replicas[(slices.Index(replicas, leader)+1)%3]
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a new leader", func() error {
 		out, err := p.status(other)
@@ -392,13 +393,13 @@ func exitCode(err error) int {
 // checkDemoSession sends n requests of one session to a demo worker, rotating through the replicas.
 func checkDemoSession(t *testing.T, targets []string, n int) string {
 	t.Helper()
-	u := e2ekit.NewSessionClient()
+	u := e2ekit.NewBrowser()
 	defer u.Close()
 	first := ""
 	for i := 1; i <= n; i++ {
-		a, _, err := u.Do(targets[i%len(targets)], e2ekit.Visit{Method: http.MethodGet, Path: "/shop/"})
-		if err != nil {
-			t.Fatalf("visit %d: %v", i, err)
+		a := u.SendTo(targets[i%len(targets)], loadgen.Request{Method: http.MethodGet, Path: "/shop/"})
+		if a.Err != nil {
+			t.Fatalf("visit %d: %v", i, a.Err)
 		}
 		if first == "" {
 			first = a.Worker

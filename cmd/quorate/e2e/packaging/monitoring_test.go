@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 var monitoringDir = e2ekit.Root + "/deploy/monitoring/"
@@ -52,13 +53,14 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	w1 := c.StartWorker("w1", "/shop", "/news")
 	c.StartWorker("w2", "/shop")
 	traffic, _ := c.Addresses()
-	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Users: 4, Rate: 40, Paths: func(_, n int) string {
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 4, Rate: 40, MayFail: true, Visit: func(user *loadgen.Client) {
+		path := [...]string{"/shop/", "/news/", "/news/", "/nobody/"}[user.Visits%4]
 		// The errors are in /news, which has one worker. Round-robin could send all errors of /shop to
 		// the same worker, which would rightly be an outlier. They are too rare to make /news failing.
-		if n%80 == 2 {
-			return "/news/?do=status&code=500"
+		if user.Visits%80 == 2 {
+			path = "/news/?do=status&code=500"
 		}
-		return [...]string{"/shop/", "/news/", "/news/", "/nobody/"}[n%4]
+		user.Send(loadgen.Request{Path: path})
 	}})
 	p := startPrometheus(t, c)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.checkAlerts("inactive", failureAlerts...) })
