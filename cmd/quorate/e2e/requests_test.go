@@ -78,8 +78,10 @@ func TestRequestsAreFoundOnAnyReplica(t *testing.T) {
 	awaitCLI(t, c, "requests --replica lb2 --status 400", 0, " 400 ")
 	for _, command := range []string{"requests", "requests -o json", "requests --top", "why " + id, "why -o json " + id, "why " + hostile} {
 		code, out, errs := c.RunCLI(0, strings.Fields(command)...)
-		if text := out + errs; code != 0 || strings.Contains(text, "PLANTED") || strings.Contains(text, strings.Repeat("x", 256)) || strings.ContainsAny(text, "\x1b") ||
-			(!strings.Contains(command, "json") && strings.ContainsAny(text, "\u009b\u202e")) {
+		text := out + errs
+		showsTooMuch := strings.Contains(text, "PLANTED") || strings.Contains(text, strings.Repeat("x", 256))
+		hasControls := strings.Contains(text, "\x1b") || (!strings.Contains(command, "json") && strings.ContainsAny(text, "\u009b\u202e"))
+		if code != 0 || showsTooMuch || hasControls {
 			t.Errorf("%s: exit code %d:\n%s", command, code, text)
 		}
 	}

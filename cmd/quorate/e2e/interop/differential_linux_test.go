@@ -417,13 +417,15 @@ func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []strin
 	h, q := httpd.facts["status"], quorate.facts["status"]
 	denied := httpd.worker == "" && (h == "none" || h[0] == '4' || h == "500")
 	served := quorate.worker != "" || q[0] == '2'
+	rejected := q == "none" || q[0] == '4'
+	redirectedFirst := q[0] == '3' && (h != "404" || strings.Contains(r.URL, "%2F"))
 	fromFiles := httpd.worker == "" && quorate.worker == ""
 	switch {
 	case denied && served && (h != "404" || exact):
 		return &fault{r, "denied before, served now", fmt.Sprintf("httpd %s, quorate %s %s", h, q, quorate.worker)}
 	case !exact:
 		return nil
-	case denied && !served && (q == "none" || q[0] == '4' || (q[0] == '3' && (h != "404" || strings.Contains(r.URL, "%2F")))):
+	case denied && !served && (rejected || redirectedFirst):
 		return nil // quorate evaluates redirects and rejections in another order
 	case fromFiles && r.Method != http.MethodGet && q[0] == '4':
 		return nil // files are served only for GET and HEAD
