@@ -84,7 +84,7 @@ func (k *adoption) startWildFly(route, balancer string) (stop func() error) {
 	last := k.wildflies[route]
 	if last == nil {
 		last = &wildfly{home: unpackWildFly(k.T)}
-		buildWar(k.T, last.home, "shop", k.T.TempDir(), "testdata/wildfly/Shop.java")
+		buildWar(k.T, last.home, "shop", k.T.TempDir(), shopSource)
 	}
 	k.wildflies[route] = startWildFly(k.T, last.home, route, "ajp", k.mcmp, last.ports, "-DstatusInterval=1", "-Dbalancer="+balancer)
 	return k.wildflies[route].stop

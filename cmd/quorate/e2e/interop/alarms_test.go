@@ -57,7 +57,7 @@ func TestCheckAlarmsWithTomcat(t *testing.T) {
 func TestCheckAlarmsWithWildFly(t *testing.T) {
 	t.Parallel() // mostly idle
 	home, good, bad := unpackWildFly(t), t.TempDir(), t.TempDir()
-	buildWar(t, home, "shop", good, "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", good, shopSource)
 	writeWar(t, filepath.Join(home, "standalone/deployments/api.war"), good)
 	const descriptor = "<web-app><listener><listener-class>Missing</listener-class></listener></web-app>"
 	if err := os.CopyFS(bad, fstest.MapFS{"WEB-INF/web.xml": {Data: []byte(descriptor)}}); err != nil {

@@ -69,7 +69,7 @@ func installTomcatWithOneAddress(t *testing.T, route string, mcmp []string) star
 func installRestartableWildFly(t *testing.T, route string, mcmp []string) startServer {
 	home := unpackWildFly(t)
 	for _, path := range restartedContexts {
-		buildWar(t, home, path[1:], t.TempDir(), "testdata/wildfly/Shop.java")
+		buildWar(t, home, path[1:], t.TempDir(), shopSource)
 	}
 	var ports wildflyPorts
 	return func(properties ...string) func() error {

@@ -54,7 +54,7 @@ func TestCheckClientCertificateReachesApplications(t *testing.T) {
 	}
 	home := unpackWildFly(t)
 	k.deploySuite(home)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	w := startWildFly(t, home, "wf", "http", []string{k.c.Replicas[0].MCMP}, nil)
 	k.check("wf", "/suite", w.ports["http"], true)
 }

@@ -15,7 +15,7 @@ import (
 // under any name, also while each worker and each replica restarts in turn.
 func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 	classes, home := buildTomcat(t), unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()
 	report := e2ekit.Report{T: t}

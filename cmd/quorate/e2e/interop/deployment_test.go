@@ -56,7 +56,7 @@ func TestSoakDeployWildFly(t *testing.T) {
 	k.start = func(route string) {
 		if homes[route] == "" {
 			homes[route], running[route] = unpackWildFly(t), &wildfly{}
-			buildWar(t, homes[route], "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+			buildWar(t, homes[route], "shop", t.TempDir(), shopSource)
 		}
 		running[route] = startWildFly(t, homes[route], route, "ajp", k.mcmp, running[route].ports)
 	}

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
@@ -23,13 +22,13 @@ var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.app
 
 func TestCheckH2WorkerTomcat(t *testing.T) {
 	const anchor = "tomcat.setConnector(connector);"
-	classes := javatest.Build(t, "testdata/tomcat", anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
+	classes := buildTomcat(t, anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
 	checkHTTP2Worker(t, func(mcmp []string) { startTomcat(t, classes, "w1", mcmp) })
 }
 
 func TestCheckH2WorkerWildFly(t *testing.T) {
 	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	for _, listener := range []string{"http", "https"} {
 		t.Run(listener, func(t *testing.T) {
 			// By default, WildFly has 16 threads for each core.

@@ -148,7 +148,7 @@ func freePort(t *testing.T) string {
 func buildOlderShop(t *testing.T) string {
 	t.Helper()
 	war, source := t.TempDir(), filepath.Join(t.TempDir(), "Shop.java")
-	text := regexp.MustCompile(`.*WebServlet.*`).ReplaceAllString(readText(t, "testdata/wildfly/Shop.java"), "")
+	text := regexp.MustCompile(`.*WebServlet.*`).ReplaceAllString(readText(t, shopSource), "")
 	must(t, os.WriteFile(source, []byte(strings.ReplaceAll(text, "jakarta.", "javax.")), 0o644))
 	compileJava(t, olderPath(t, "apache-tomcat-6.0.53", "lib")+"/*", filepath.Join(war, "WEB-INF", "classes"), "--release=7", source)
 	must(t, os.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), []byte(readText(t, "testdata/older/web.xml")), 0o644))

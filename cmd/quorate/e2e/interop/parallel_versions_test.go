@@ -194,7 +194,7 @@ func TestCheckWildFlyStopsStayInEffect(t *testing.T) {
 	k := newVersionsScenario(t)
 	defer k.Print()
 	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	w := startWildFly(t, home, "wf", "ajp", k.mcmp, nil, "-DstatusInterval=2")
 	waitUsable(k.c, "wf", "/shop")
 	const proxy, shop = "/subsystem=modcluster/proxy=default", "(virtualhost=default-host,context=/shop)"

@@ -112,7 +112,7 @@ func (c *productCluster) underAgent(host, page, commandLine, dir string, env []s
 
 // newKeycloak adds to the guide only what keeps Keycloak on the loopback address, with a database in a file.
 func (c *productCluster) newKeycloak() *product {
-	home, port := unpackProduct(c.t, "keycloak"), c.freePort()
+	home, port := unpackProduct(c.t, "testdata/keycloak"), c.freePort()
 	c.WriteFile(filepath.Join(home, "conf/keycloak.conf"), c.fromGuide("proxy-headers", "8080", port)+"http-host=127.0.0.1\ncache=local\ndb=dev-file\n")
 	env := append(os.Environ(), "JAVA_OPTS="+serverJVMOptions, "KC_BOOTSTRAP_ADMIN_USERNAME="+productUser, "KC_BOOTSTRAP_ADMIN_PASSWORD="+productPassword)
 	return c.underAgent("sso.example", "/realms/master/.well-known/openid-configuration", c.fromGuide("kc.sh", "8080", port), home, env)

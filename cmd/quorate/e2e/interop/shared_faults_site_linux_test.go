@@ -60,9 +60,9 @@ func runWithShop(t *testing.T, name, classes string, test func(*shop)) {
 
 func startShop(t *testing.T) *shop {
 	n := sitenet.New(t, 0, majoritySite, minoritySite, tomcatSite)
-	cluster := n.NewCluster([]sitenet.Site{majoritySite, majoritySite, minoritySite}, // as docs/deploying.md recommends
+	cluster := newCluster(t, n, []sitenet.Site{majoritySite, majoritySite, minoritySite}, // as docs/deploying.md recommends
 		"shared.applications[0].context=/shop", "shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health")
-	s := &shop{siteCluster: &siteCluster{cluster, t, n}, nameServer: n.StartNameServer()}
+	s := &shop{siteCluster: cluster, nameServer: n.StartNameServer()}
 	if strings.Contains(t.Name(), "/storage-") { // interception slows down every write, also to sockets
 		s.interceptStorage()
 	}

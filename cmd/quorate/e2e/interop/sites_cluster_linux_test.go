@@ -42,11 +42,16 @@ type siteCluster struct {
 	network *sitenet.Network
 }
 
+// newCluster prepares a replica in each site of the layout, with additional settings.
+func newCluster(t *testing.T, n *sitenet.Network, layout []sitenet.Site, set ...string) *siteCluster {
+	return &siteCluster{n.NewCluster(layout, set...), t, n}
+}
+
 // startSiteCluster starts two replicas in majoritySite and one in minoritySite, without zones.
 func startSiteCluster(t *testing.T) *siteCluster {
 	t.Helper()
 	n := sitenet.New(t, sitenet.RoundTrip, majoritySite, minoritySite)
-	c := &siteCluster{n.NewCluster([]sitenet.Site{majoritySite, majoritySite, minoritySite}), t, n}
+	c := newCluster(t, n, []sitenet.Site{majoritySite, majoritySite, minoritySite})
 	c.StartAll()
 	return c
 }

@@ -40,14 +40,14 @@ func TestCheckSitesRouteConflict(t *testing.T) {
 	defer stopSessions()
 	c.network.Heal()
 	c.observeHeal(time.Now(),
-		condition{"only the winners are stored", func() error { return c.checkStored(winners) }},
-		condition{"every replica serves the winners", func() error { return checkServed(c.Replicas, winners...) }},
-		condition{"no replica serves the losers", func() error { return c.checkUnknown(losers) }},
-		condition{"the conflicts are reported", func() error { return c.checkConflictsReported(losers) }})
+		condition{name: "only the winners are stored", check: func() error { return c.checkStored(winners) }},
+		condition{name: "every replica serves the winners", check: func() error { return checkServed(c.Replicas, winners...) }},
+		condition{name: "no replica serves the losers", check: func() error { return checkUnknown(c, losers) }},
+		condition{name: "the conflicts are reported", check: func() error { return checkConflictsReported(c, losers) }})
 }
 
 // checkUnknown returns an error unless all replicas respond with 404 for each worker's first application.
-func (c *siteCluster) checkUnknown(workers []*siteWorker) error {
+func checkUnknown(c *siteCluster, workers []*siteWorker) error {
 	for _, r := range c.Replicas {
 		for _, w := range workers {
 			status, route, err := e2ekit.Get(r.Traffic, w.contexts[0]+"/", "")
@@ -60,7 +60,7 @@ func (c *siteCluster) checkUnknown(workers []*siteWorker) error {
 }
 
 // checkConflictsReported returns an error unless the replica that served the losers reports them.
-func (c *siteCluster) checkConflictsReported(losers []*siteWorker) error {
+func checkConflictsReported(c *siteCluster, losers []*siteWorker) error {
 	for _, w := range losers {
 		if err := c.checkReported(minorityReplica, problem.WorkerRefused, w.route, w.host.Address, "already exists"); err != nil {
 			return err

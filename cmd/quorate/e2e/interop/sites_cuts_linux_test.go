@@ -29,7 +29,7 @@ func TestCheckSitesCuts(t *testing.T) {
 	cuts := selectCuts(t, "10s,45s,7m")
 	if !sitenet.IsInNamespaces() {
 		home := unpackWildFly(t)
-		buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+		buildWar(t, home, "shop", t.TempDir(), shopSource)
 		sitenet.RunInNamespaces(t, tomcatVariable+"="+buildTomcat(t), wildflyVariable+"="+home)
 		return
 	}
@@ -48,7 +48,7 @@ func TestCheckSitesCuts(t *testing.T) {
 	}
 	for i, cut := range cuts {
 		stopSessions := c.startSessions(workers...)
-		healed := c.redeployDuringCut(cut, workers, i+1)
+		healed := redeployDuringCut(c, cut, workers, i+1)
 		c.observeHeal(healed, c.recoveryConditions(workers)...)
 		stopSessions()
 		if t.Failed() {
@@ -77,7 +77,7 @@ func releasePath(release int) string { return fmt.Sprint("/release", release) }
 // deployments are complete. Each worker reloads /api at the start, so that messages time out on open
 // connections. In the last quarter, it replaces the previous release, so that its contexts change. A
 // worker that waits for a silent replica finishes later.
-func (c *siteCluster) redeployDuringCut(cut time.Duration, workers []*siteWorker, release int) (healed time.Time) {
+func redeployDuringCut(c *siteCluster, cut time.Duration, workers []*siteWorker, release int) (healed time.Time) {
 	c.t.Helper()
 	c.t.Logf("%s: a cut of %s, with %s as the leader", time.Now().Format(time.TimeOnly), cut, c.Replicas[c.LeaderIndex()].Name)
 	c.network.Isolate(minoritySite)

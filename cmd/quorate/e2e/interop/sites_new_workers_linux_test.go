@@ -25,10 +25,10 @@ func TestCheckSitesNewWorkers(t *testing.T) {
 	c.cutSites()
 	own := c.ReplicasIn(minoritySite)
 	workers := []*siteWorker{
-		c.awaitProvisional(c.addTomcat(minoritySite, "one-app", own, "/single"), 3*javaStatusInterval),
-		c.awaitProvisional(c.addTomcat(minoritySite, "five-apps", own, "/a", "/b", "/c", "/d", "/e"), 3*javaStatusInterval),
-		c.awaitProvisional(c.addTomcat(minoritySite, "lists-all", c.Replicas, "/f", "/g", "/h"), 2*silentReplicaDelay+3*javaStatusInterval),
-		c.awaitProvisional(c.addAgent(minoritySite, "agent", c.Replicas, "/i", "/j", "/k"), 3*agentStatusInterval),
+		awaitProvisional(c, c.addTomcat(minoritySite, "one-app", own, "/single"), 3*javaStatusInterval),
+		awaitProvisional(c, c.addTomcat(minoritySite, "five-apps", own, "/a", "/b", "/c", "/d", "/e"), 3*javaStatusInterval),
+		awaitProvisional(c, c.addTomcat(minoritySite, "lists-all", c.Replicas, "/f", "/g", "/h"), 2*silentReplicaDelay+3*javaStatusInterval),
+		awaitProvisional(c, c.addAgent(minoritySite, "agent", c.Replicas, "/i", "/j", "/k"), 3*agentStatusInterval),
 	}
 	stopSessions := c.startSessions(workers...)
 	defer stopSessions()
@@ -38,7 +38,7 @@ func TestCheckSitesNewWorkers(t *testing.T) {
 
 // awaitProvisional checks that the minority serves all applications of w, which has just started,
 // within the limit, and that it shows w as provisional. It returns w.
-func (c *siteCluster) awaitProvisional(w *siteWorker, limit time.Duration) *siteWorker {
+func awaitProvisional(c *siteCluster, w *siteWorker, limit time.Duration) *siteWorker {
 	c.t.Helper()
 	started := time.Now()
 	e2ekit.WaitFor(c.t, limit+e2ekit.Timeout, w.route+" to be served", func() error { return checkServed(c.ReplicasIn(minoritySite), w) })

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
 // tomcatVersionEdits lists the text replacements that adapt testdata/tomcat to each Tomcat version.
@@ -29,7 +28,7 @@ func TestCheckWorkersLeave(t *testing.T) {
 	if !known {
 		t.Fatalf("TOMCAT: no version %s", version)
 	}
-	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: javatest.Build(t, "testdata/tomcat", changes...)}
+	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: buildTomcat(t, changes...)}
 	defer k.Print()
 	k.traffic, k.mcmp = k.c.Addresses()
 	k.start("stays", "HTTP/1.1", k.freePort())

@@ -302,8 +302,10 @@ type tomcat struct {
 // statusPeriod is the interval between a Tomcat's STATUS messages.
 const statusPeriod = time.Second
 
-// buildTomcat builds testdata/tomcat and returns its class path.
-func buildTomcat(t *testing.T) string { return javatest.Build(t, "testdata/tomcat") }
+// buildTomcat builds testdata/tomcat and returns its class path. The changes are pairs of old and new text.
+func buildTomcat(t *testing.T, changes ...string) string {
+	return javatest.Build(t, filepath.Join(sourceDir, "tomcat"), changes...)
+}
 
 // startTomcat starts a Tomcat that registers over MCMP. The mcmp argument is either a list of proxy
 // addresses or a single KEY@GROUP:PORT for multicast discovery. The options are passed to the JVM.

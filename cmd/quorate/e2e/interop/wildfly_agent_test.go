@@ -17,7 +17,7 @@ import (
 func TestCheckAgentJoinsWildFly(t *testing.T) {
 	t.Parallel()
 	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	c.StartAll()
 	traffic, mcmp := c.Addresses()

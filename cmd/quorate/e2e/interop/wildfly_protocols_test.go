@@ -75,7 +75,7 @@ func TestCheckWildFlyProtocols(t *testing.T) {
 	configureStandalone(t, home, "standalone-full.xml", httpPort,
 		append(edits, insertAfter(`<profile>`, `<subsystem xmlns="urn:jboss:domain:modcluster:6.0">`+proxies+`</subsystem>`))...)
 	addApplicationUser(t, home, user, password)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	library, bean, client := filepath.Join(home, "bin", "client", "jboss-client.jar"), t.TempDir(), t.TempDir()
 	compileJava(t, library, bean, "testdata/remote/Counter.java", "testdata/remote/CounterBean.java")
 	compileJava(t, library, client, "testdata/remote/Counter.java", "testdata/remote/RemoteClient.java")

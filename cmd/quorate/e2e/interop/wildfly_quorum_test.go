@@ -19,7 +19,7 @@ func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 	report := e2ekit.Report{T: t}
 	defer report.Print()
 	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, home, "shop", t.TempDir(), shopSource)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()
 	awaitServed := func(addresses ...string) {

@@ -97,7 +97,7 @@ func (k *deployScenario) installClusteredWildFly(address string, members []strin
 	home, war := unpackWildFly(k.T), k.T.TempDir()
 	k.c.Must(os.Mkdir(filepath.Join(war, "WEB-INF"), 0o755))
 	k.c.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), `<web-app xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0"><distributable/></web-app>`)
-	buildWar(k.T, home, "shop", war, "testdata/wildfly/Shop.java")
+	buildWar(k.T, home, "shop", war, shopSource)
 
 	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
 	text, err := os.ReadFile(file)

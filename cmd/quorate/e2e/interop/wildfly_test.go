@@ -45,7 +45,7 @@ func testWildFly(t *testing.T, listener string) {
 	m := newMatrix(t, t.TempDir(), "upstream.tls.verify=none") // WildFly generates a self-signed certificate
 	defer m.printResults("WildFly 39")
 	m.deploySuite(k.home)
-	buildWar(t, k.home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	buildWar(t, k.home, "shop", t.TempDir(), shopSource)
 
 	k.c = e2ekit.NewCluster(t, localcluster.Config{Set: []string{"upstream.tls.verify=none"}})
 	k.c.StartAll()
@@ -84,18 +84,25 @@ func (m *matrix) runWildFly(connector, route string) {
 // unpackWildFly unpacks a fresh WildFly and returns its home directory.
 func unpackWildFly(t *testing.T) string {
 	t.Helper()
-	return unpackProduct(t, "wildfly")
+	return unpackProduct(t, filepath.Join(sourceDir, "wildfly"))
 }
 
-// unpackProduct runs the Maven project testdata/NAME, and returns the directory that it has unpacked.
-func unpackProduct(t *testing.T, name string) string {
+// sourceDir holds the Maven projects of the servers.
+var sourceDir = filepath.Join(e2ekit.Root, "cmd/quorate/e2e/interop/testdata")
+
+// shopSource is the servlet of the shop application for WildFly.
+var shopSource = filepath.Join(sourceDir, "wildfly", "Shop.java")
+
+// unpackProduct runs a Maven project whose directory is named after a product, and returns the
+// directory that it has unpacked.
+func unpackProduct(t *testing.T, project string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(project)); err != nil {
 		t.Fatal(err)
 	}
 	javatest.Maven(t, dir)
-	homes, err := filepath.Glob(filepath.Join(dir, "target", name+"-*"))
+	homes, err := filepath.Glob(filepath.Join(dir, "target", filepath.Base(project)+"-*"))
 	if err != nil || len(homes) != 1 {
 		t.Fatalf("unpacked: %v, %v", homes, err)
 	}

@@ -26,13 +26,13 @@ var (
 func startZoneCluster(t *testing.T, layout []sitenet.Site, set ...string) *siteCluster {
 	t.Helper()
 	n := sitenet.New(t, sitenet.RoundTrip, slices.Compact(slices.Clone(layout))...)
-	c := &siteCluster{n.NewCluster(layout, append(set, n.ZonesSetting())...), t, n}
+	c := newCluster(t, n, layout, append(set, n.ZonesSetting())...)
 	c.StartAll()
 	return c
 }
 
 // trafficAddressesIn returns the addresses at which the clients of a zone arrive.
-func (c *siteCluster) trafficAddressesIn(s sitenet.Site) (addresses []string) {
+func trafficAddressesIn(c *siteCluster, s sitenet.Site) (addresses []string) {
 	for _, r := range c.ReplicasIn(s) {
 		addresses = append(addresses, r.Traffic)
 	}
@@ -40,7 +40,7 @@ func (c *siteCluster) trafficAddressesIn(s sitenet.Site) (addresses []string) {
 }
 
 // mustRunCLI runs a quorate command against the first replica, and expects it to succeed.
-func (c *siteCluster) mustRunCLI(args ...string) {
+func mustRunCLI(c *siteCluster, args ...string) {
 	c.t.Helper()
 	if code, stdout, stderr := c.RunCLI(0, args...); code != 0 {
 		c.t.Fatalf("quorate %q: exit code %d:\n%s%s", args, code, stdout, stderr)
@@ -56,7 +56,7 @@ type mockWorker struct {
 }
 
 // addMocks starts workers with names such as dc1-1, and waits until all replicas use them.
-func (c *siteCluster) addMocks(s sitenet.Site, count int) (workers []*mockWorker) {
+func addMocks(c *siteCluster, s sitenet.Site, count int) (workers []*mockWorker) {
 	c.t.Helper()
 	for i := range count {
 		w := &mockWorker{cluster: c, host: c.network.AddHost(s), name: fmt.Sprint(s.Name, "-", i+1)}

@@ -28,16 +28,16 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 	}
 	c := startZoneCluster(t, twoPlusOne, "shared.applications[0].context=/shop",
 		"shared.applications[0].session_timeout=5s", "shared.applications[0].slow_start=5s")
-	workers := c.addMocks(sitenet.DC1, 2)
-	c.addMocks(sitenet.DC2, 2)
-	c.mustRunCLI("replicas", "transfer", "lb2")
-	c.mustRunCLI("status", "--wait", "60s")
+	workers := addMocks(c, sitenet.DC1, 2)
+	addMocks(c, sitenet.DC2, 2)
+	mustRunCLI(c, "replicas", "transfer", "lb2")
+	mustRunCLI(c, "status", "--wait", "60s")
 	clients := startDemands(t,
-		demand{sitenet.DC1, []string{c.startFrontEnd(sitenet.DC1)}, 10, 10},
-		demand{sitenet.DC2, []string{c.startFrontEnd(sitenet.DC2)}, 10, 10})
+		demand{sitenet.DC1, []string{startFrontEnd(c, sitenet.DC1)}, 10, 10},
+		demand{sitenet.DC2, []string{startFrontEnd(c, sitenet.DC2)}, 10, 10})
 	clients.runFor(10*time.Second, 500)
 
-	operator := c.newOperator(minorityReplica)
+	operator := newOperator(c, minorityReplica)
 	commands := readMaintenanceCommands(t)
 	var stopped, started time.Time
 	for i, command := range commands {
@@ -46,10 +46,10 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 			for _, w := range workers {
 				w.stop()
 			}
-			c.stopZone(sitenet.DC1)
+			stopZone(c, sitenet.DC1)
 			stopped = time.Now()
 			clients.runFor(10*time.Second, 1000)
-			c.wantQuorum(minorityReplica)
+			wantQuorum(c, minorityReplica)
 		case strings.HasPrefix(command, "sudo systemctl start quorate "):
 			started = time.Now()
 			c.StartReplica(0)
@@ -102,10 +102,10 @@ func TestCheckZonesQuorumAdvice(t *testing.T) {
 				return
 			}
 			c := startZoneCluster(t, x.layout)
-			c.addMocks(dc1, 1)
-			c.addMocks(dc2, 1)
+			addMocks(c, dc1, 1)
+			addMocks(c, dc2, 1)
 			survivor := len(c.Replicas) - 1
-			operator := c.newOperator(survivor)
+			operator := newOperator(c, survivor)
 			operator.run("quorate replicas transfer lb1")
 			operator.run(fmt.Sprintf(`echo "shared: {voters: %d}" > before.yaml && quorate config apply before.yaml`, x.before))
 			operator.run("quorate status --wait 60s")
@@ -125,7 +125,7 @@ func TestCheckZonesQuorumAdvice(t *testing.T) {
 					c.KillReplica(i) // a graceful shutdown would give the leader more time
 				}
 			}
-			c.wantQuorum(survivor)
+			wantQuorum(c, survivor)
 			if voters := c.Status(survivor).Cluster.Voters; voters != x.after {
 				t.Errorf("%d voters, want %d", voters, x.after)
 			}
@@ -164,7 +164,7 @@ type operator struct {
 	dir, address string
 }
 
-func (c *siteCluster) newOperator(replica int) operator {
+func newOperator(c *siteCluster, replica int) operator {
 	o := operator{c.t, c.t.TempDir(), c.Replicas[replica].Admin}
 	c.Must(os.Symlink(e2ekit.Binary, filepath.Join(o.dir, "quorate")))
 	return o
@@ -187,7 +187,7 @@ func (o operator) run(command string) string {
 
 // startFrontEnd starts an HAProxy that prefers the replicas of a zone, and returns its address. It does
 // not retry, so every refused connection reaches the client.
-func (c *siteCluster) startFrontEnd(s sitenet.Site) string {
+func startFrontEnd(c *siteCluster, s sitenet.Site) string {
 	lines := " retries 0\n option httpchk GET /health/ready\n default-server check port 7302 inter 1s fall 1 rise 1\n"
 	for i, r := range c.Replicas {
 		lines += " server " + r.Name + " " + r.Traffic
@@ -200,7 +200,7 @@ func (c *siteCluster) startFrontEnd(s sitenet.Site) string {
 }
 
 // stopZone shuts down the replicas of a zone gracefully.
-func (c *siteCluster) stopZone(s sitenet.Site) {
+func stopZone(c *siteCluster, s sitenet.Site) {
 	c.t.Helper()
 	for i, h := range c.Hosts {
 		if h.Site == s {
@@ -210,7 +210,7 @@ func (c *siteCluster) stopZone(s sitenet.Site) {
 }
 
 // wantQuorum checks that the cluster commits a change that is sent to the given replica.
-func (c *siteCluster) wantQuorum(replica int) {
+func wantQuorum(c *siteCluster, replica int) {
 	c.t.Helper()
 	e2ekit.WaitFor(c.t, e2ekit.Timeout, "a change to be committed", func() error {
 		if code, _, stderr := c.RunCLI(replica, "workers", "weight", "dc2-1", "90%"); code != 0 {

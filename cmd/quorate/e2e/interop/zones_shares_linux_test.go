@@ -90,8 +90,8 @@ func TestCheckZonesSmallZoneSpills(t *testing.T) {
 		return
 	}
 	c := startZoneCluster(t, twoPlusOne)
-	workers := namesOfMocks(append(c.addMocks(sitenet.DC1, 1), c.addMocks(sitenet.DC2, 9)...))
-	clients := startDemands(t, demand{sitenet.DC1, c.trafficAddressesIn(sitenet.DC1), 200, 1})
+	workers := namesOfMocks(append(addMocks(c, sitenet.DC1, 1), addMocks(c, sitenet.DC2, 9)...))
+	clients := startDemands(t, demand{sitenet.DC1, trafficAddressesIn(c, sitenet.DC1), 200, 1})
 	p := observePhase(t, clients, "all demand in dc1", workers, 12, 5*time.Second, 1000)
 	all := clients.stop()
 	wantUnharmed(t, all, p.name)
@@ -100,7 +100,7 @@ func TestCheckZonesSmallZoneSpills(t *testing.T) {
 	if got, want := all.ShareOf("dc1-1"), maxOverload/10; got < want-samplingError(want, len(all)) {
 		t.Errorf("the local worker got %.1f%% of the sessions, want %.0f%%", 100*got, 100*want)
 	}
-	c.wantZoneMetric(all, twoZones)
+	wantZoneMetric(c, all, twoZones)
 }
 
 func TestCheckZonesRollingRestart(t *testing.T) {
@@ -110,9 +110,9 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 		return
 	}
 	c := startZoneCluster(t, threeZones)
-	workers := slices.Concat(c.addMocks(sitenet.DC1, 4), c.addMocks(sitenet.DC2, 4), c.addMocks(sitenet.DC3, 3))
+	workers := slices.Concat(addMocks(c, sitenet.DC1, 4), addMocks(c, sitenet.DC2, 4), addMocks(c, sitenet.DC3, 3))
 	names := namesOfMocks(workers)
-	clients := startDemands(t, c.equalDemand(threeZones, 100)...)
+	clients := startDemands(t, equalDemand(c, threeZones, 100)...)
 	observe := func(name string, running []string) phase {
 		return observePhase(t, clients, name, running, 3, 2*time.Second, 600)
 	}
@@ -138,9 +138,9 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 }
 
 // equalDemand returns the same rate of sessions with one request for each zone.
-func (c *siteCluster) equalDemand(zones []sitenet.Site, rate int) (list []demand) {
+func equalDemand(c *siteCluster, zones []sitenet.Site, rate int) (list []demand) {
 	for _, s := range zones {
-		list = append(list, demand{s, c.trafficAddressesIn(s), rate, 1})
+		list = append(list, demand{s, trafficAddressesIn(c, s), rate, 1})
 	}
 	return list
 }
@@ -153,9 +153,9 @@ func TestCheckZonesCanaryInOneZone(t *testing.T) {
 	}
 	c := startZoneCluster(t, threeZones)
 	for _, s := range threeZones {
-		c.addMocks(s, 2)
+		addMocks(c, s, 2)
 	}
-	c.mustRunCLI("rollout", "start", "/shop", "--to", "green", "--steps", "5,100", "--interval", "1h", "--no-wait")
+	mustRunCLI(c, "rollout", "start", "/shop", "--to", "green", "--steps", "5,100", "--interval", "1h", "--no-wait")
 	canary := &mockWorker{cluster: c, host: c.network.AddHost(sitenet.DC3), name: "dc3-canary", domain: "green"}
 	canary.start()
 	for _, r := range c.Replicas {
@@ -166,7 +166,7 @@ func TestCheckZonesCanaryInOneZone(t *testing.T) {
 			return nil
 		})
 	}
-	clients := startDemands(t, c.equalDemand(threeZones, 100)...)
+	clients := startDemands(t, equalDemand(c, threeZones, 100)...)
 	clients.runFor(30*time.Second, 9000)
 	all := clients.stop()
 	wantUnharmed(t, all, "a canary")
@@ -193,9 +193,9 @@ func TestCheckZonesLossOfAllWorkers(t *testing.T) {
 		return
 	}
 	c := startZoneCluster(t, threeZones)
-	lost := c.addMocks(sitenet.DC1, 3)
-	c.addMocks(sitenet.DC2, 3)
-	c.addMocks(sitenet.DC3, 3)
+	lost := addMocks(c, sitenet.DC1, 3)
+	addMocks(c, sitenet.DC2, 3)
+	addMocks(c, sitenet.DC3, 3)
 	for _, loss := range []struct {
 		name string
 		end  func(*mockWorker)
@@ -205,7 +205,7 @@ func TestCheckZonesLossOfAllWorkers(t *testing.T) {
 	} {
 		var demands []demand
 		for _, s := range threeZones {
-			demands = append(demands, demand{s, c.trafficAddressesIn(s), 20, 3})
+			demands = append(demands, demand{s, trafficAddressesIn(c, s), 20, 3})
 		}
 		clients := startDemands(t, demands...)
 		clients.runFor(5*time.Second, 500)

@@ -42,19 +42,19 @@ func TestCheckZonesEqualDemandStaysLocal(t *testing.T) {
 	}
 	c, _ := startTomcatZones(t)
 	clients := startDemands(t,
-		demand{sitenet.DC1, c.trafficAddressesIn(sitenet.DC1), 10, 5},
-		demand{sitenet.DC2, c.trafficAddressesIn(sitenet.DC2), 10, 5})
+		demand{sitenet.DC1, trafficAddressesIn(c, sitenet.DC1), 10, 5},
+		demand{sitenet.DC2, trafficAddressesIn(c, sitenet.DC2), 10, 5})
 	clients.runFor(time.Minute, 5000)
 	all := clients.stop()
 	wantUnharmed(t, all, "equal demand")
 	if crossed := len(all.Where(crossesZones)); crossed*100 >= len(all) {
 		t.Errorf("%d of %d requests crossed zones, want under 1%%", crossed, len(all))
 	}
-	c.wantZoneMetric(all, twoZones)
+	wantZoneMetric(c, all, twoZones)
 }
 
 // wantZoneMetric checks that the replicas have counted the same requests between the zones as the clients.
-func (c *siteCluster) wantZoneMetric(all loadgen.Records, zones []sitenet.Site) {
+func wantZoneMetric(c *siteCluster, all loadgen.Records, zones []sitenet.Site) {
 	c.t.Helper()
 	for _, from := range zones {
 		for _, to := range zones {
@@ -88,8 +88,8 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 	c, workers := startTomcatZones(t)
 	var toQuorate, toHTTPD []demand
 	for _, s := range twoZones {
-		toQuorate = append(toQuorate, demand{s, c.trafficAddressesIn(s), 2, 20})
-		toHTTPD = append(toHTTPD, demand{s, []string{c.startIndependentHTTPD(s, workers)}, 2, 20})
+		toQuorate = append(toQuorate, demand{s, trafficAddressesIn(c, s), 2, 20})
+		toHTTPD = append(toHTTPD, demand{s, []string{startIndependentHTTPD(c, s, workers)}, 2, 20})
 	}
 	for _, cut := range cuts {
 		stopSessions := c.startSessions(workers...)
@@ -122,7 +122,7 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 
 // startIndependentHTTPD starts a balancer for the workers of one site, and returns its address. Debian
 // has no mod_proxy_cluster, so it is mod_proxy_balancer with a fixed list.
-func (c *siteCluster) startIndependentHTTPD(s sitenet.Site, workers []*siteWorker) (address string) {
+func startIndependentHTTPD(c *siteCluster, s sitenet.Site, workers []*siteWorker) (address string) {
 	c.t.Helper()
 	h, root := c.network.AddHost(s), c.t.TempDir()
 	address = h.Address + ":8080"
