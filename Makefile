@@ -111,18 +111,13 @@ every-fault: build ## Run jepsen-lite until it has injected each type of fault, 
 self-test:      ## Check that jepsen-lite finds each of its planted bugs
 	go run ./jepsen-lite self-test
 
-# The slow suites are the TestCheck tests. End-to-end tests are selected by package, and those of the
-# proxy by name. Each suite is one command, so that a failure does not hide the tests after it.
+# The slow suites are the TestCheck tests. Most have a directory, and those that share a package's helpers
+# are selected by name. Each suite is one command, so that a failure does not hide the tests after it.
 E2E             = ./cmd/quorate/e2e
 PROXY           = ./proxy ./proxy/corpus
 PROXY_PROTOCOLS = ^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)
-GRPC            = ^TestCheck(GRPC|H2Worker)
-BYSTANDERS      = ^TestCheckBystanders
+GRPC            = ^TestCheckGRPC
 LATENCY         = ^TestCheckLatency
-OLDER_SERVERS   = ^TestCheckOlderServers
-SITES           = ^TestCheckSites
-ZONES           = ^TestCheckZones
-SHARED_FAULTS   = ^TestCheckSharedFaults
 SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
 CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v
 
@@ -149,7 +144,7 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
 	.ci/install check
-	$(CHECK) -timeout 90m -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(ZONES)|$(SHARED_FAULTS)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+	$(CHECK) -timeout 90m -run '^TestCheck' -skip '$(PROXY_PROTOCOLS)|$(LATENCY)' $(E2E)/interop $(PROXY)
 
 # check-interop and check-packaging include these tests.
 check-alerts:   ## Evaluate the shipped alerts on a table of traffic patterns, in virtual time
@@ -158,15 +153,15 @@ check-alerts:   ## Evaluate the shipped alerts on a table of traffic patterns, i
 
 check-sites:    ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
 	.ci/install sites
-	QUORATE_CUTS=$(CUTS) $(CHECK) -run '$(SITES)' $(E2E)/interop ./internal/testutil/sitenet
+	QUORATE_CUTS=$(CUTS) $(CHECK) $(E2E)/sites ./internal/testutil/sitenet
 
 check-zones:    ## Test locality and site maintenance, and compare partitions with httpd; CUTS (10s,7m) selects their durations (needs root)
 	.ci/install zones
-	QUORATE_CUTS=$(CUTS) $(CHECK) -parallel 2 -run '$(ZONES)' $(E2E)/interop
+	QUORATE_CUTS=$(CUTS) $(CHECK) -parallel 2 $(E2E)/zones
 
 check-shared-faults: ## Compare failures of DNS, databases and storage with HAProxy; FAULTS='dns|link-5s' selects some (needs root)
 	.ci/install zones
-	$(CHECK) -run '$(SHARED_FAULTS)$(if $(FAULTS),/($(FAULTS)))' $(E2E)/interop
+	$(CHECK) $(if $(FAULTS),-run '/($(FAULTS))') $(E2E)/sharedfaults
 
 check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
 	.ci/install check
@@ -174,7 +169,7 @@ check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
 
 check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba; not part of make check)
 	.ci/install older-servers
-	$(CHECK) -parallel 2 -run '$(OLDER_SERVERS)' $(E2E)/interop
+	$(CHECK) -parallel 2 $(E2E)/olderservers
 
 check-console:  ## Test the web console in Chromium
 	.ci/install check
@@ -190,11 +185,11 @@ check-protocols: ## Test with h2spec, HTTP/2 clients, access log parsers and a m
 
 check-grpc:     ## Test gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to Tomcat and WildFly (needs root)
 	.ci/install grpc
-	$(CHECK) -run '$(GRPC)' $(E2E) $(E2E)/interop
+	$(CHECK) -run '$(GRPC)|^TestCheckH2Worker' $(E2E) $(E2E)/h2workers
 
 check-bystanders: ## Test that unusual requests and responses harm no other user, with Tomcat, WildFly and grpc-java
 	.ci/install java
-	$(CHECK) -run '$(BYSTANDERS)' $(E2E)/interop
+	$(CHECK) $(E2E)/bystanders
 
 check-packaging: ## Test containers, Debian and RPM packages, systemd units, alerts and the dashboard
 	.ci/install check

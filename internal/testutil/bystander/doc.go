@@ -29,5 +29,5 @@
 //	flush                     send the headers and what has been written
 //	abort                     fail, as with an uncaught exception
 //
-// Package mockworker implements it in Go, and cmd/quorate/e2e/interop/testdata/bystander in Java.
+// Package mockworker implements it in Go, and cmd/quorate/e2e/bystanders/testdata/bystander in Java.
 package bystander

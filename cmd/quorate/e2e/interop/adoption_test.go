@@ -14,13 +14,14 @@ import (
 
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Follows docs/sites.md: three teams in the default balancer adopt declared sites, one at a time.
 func TestCheckAdoptionOfDeclaredSites(t *testing.T) {
-	k := &adoption{deployScenario: newDeployScenario(t), classes: buildTomcat(t), stops: map[string]func() error{}, wildflies: map[string]*wildfly{}}
+	k := &adoption{deployScenario: newDeployScenario(t), classes: appserver.BuildTomcat(t), stops: map[string]func() error{}, wildflies: map[string]*appserver.WildFly{}}
 	defer k.Print()
 	shop := &team{name: "shop", hosts: []string{"shop.example"}, path: "/", context: "/app", selector: "shop.example/app", start: k.startTomcat}
 	k.teams = []*team{
@@ -31,7 +32,7 @@ func TestCheckAdoptionOfDeclaredSites(t *testing.T) {
 	for _, x := range k.teams {
 		for _, route := range x.workers() {
 			k.stops[route] = x.start(route, "mycluster")
-			waitUsable(k.c, route, x.context)
+			appserver.WaitUsable(k.c, route, x.context)
 		}
 	}
 	k.wantStatus("portal.example", "/", http.StatusOK) // WildFly's welcome page
@@ -73,26 +74,26 @@ type adoption struct {
 	classes   string
 	teams     []*team
 	stops     map[string]func() error // by route
-	wildflies map[string]*wildfly
+	wildflies map[string]*appserver.WildFly
 }
 
 func (k *adoption) startTomcat(route, balancer string) (stop func() error) {
-	return startTomcatWith(k.T, k.classes, route, "/app", k.mcmp, "-Daliases=shop.example", "-Dbalancer="+balancer).Stop
+	return appserver.StartTomcatWith(k.T, k.classes, route, "/app", k.mcmp, "-Daliases=shop.example", "-Dbalancer="+balancer).Stop
 }
 
 func (k *adoption) startWildFly(route, balancer string) (stop func() error) {
 	last := k.wildflies[route]
 	if last == nil {
-		last = &wildfly{home: unpackWildFly(k.T)}
-		buildWar(k.T, last.home, "shop", k.T.TempDir(), shopSource)
+		last = &appserver.WildFly{Home: appserver.UnpackWildFly(k.T)}
+		appserver.BuildWar(k.T, last.Home, "shop", k.T.TempDir(), appserver.ShopSource)
 	}
-	k.wildflies[route] = startWildFly(k.T, last.home, route, "ajp", k.mcmp, last.ports, "-DstatusInterval=1", "-Dbalancer="+balancer)
-	return k.wildflies[route].stop
+	k.wildflies[route] = appserver.StartWildFly(k.T, last.Home, route, "ajp", k.mcmp, last.Ports, "-DstatusInterval=1", "-Dbalancer="+balancer)
+	return k.wildflies[route].Stop
 }
 
 func (k *adoption) startAgent(route, balancer string) (stop func() error) {
-	server := startTomcatWith(k.T, k.classes, route, "/app", nil)
-	cmd := exec.Command(e2ekit.Binary, "agent", "--mcmp", strings.Join(k.mcmp, ","), "--name", route, "--port", server.port,
+	server := appserver.StartTomcatWith(k.T, k.classes, route, "/app", nil)
+	cmd := exec.Command(e2ekit.Binary, "agent", "--mcmp", strings.Join(k.mcmp, ","), "--name", route, "--port", server.Port,
 		"--context", "/app", "--alias", "blog.example", "--balancer", balancer)
 	agent, err := localcluster.Start(cmd, filepath.Join(k.T.TempDir(), "log"))
 	k.c.Must(err)
@@ -105,7 +106,7 @@ func (k *adoption) startAgent(route, balancer string) (stop func() error) {
 
 // visit starts clients of a team's application. None of them may fail, lose a session or reach another team.
 func (k *adoption) visit(x *team, host string) (end func()) {
-	visits := slices.Clone(shopVisits)
+	visits := slices.Clone(appserver.ShopRequests)
 	for i := range visits {
 		visits[i].Host, visits[i].Path = host, x.context+strings.TrimPrefix(visits[i].Path, "/shop")
 	}

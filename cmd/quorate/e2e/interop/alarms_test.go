@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -34,14 +35,14 @@ const (
 
 func TestCheckAlarmsWithTomcat(t *testing.T) {
 	t.Parallel() // mostly idle
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	for name, protocol := range map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var w *tomcat
+			var w *appserver.Tomcat
 			checkAlarms(t, fragileServer{
 				start: func(mcmp []string, option string) {
-					w = startTomcat(t, classes, "w1", mcmp, option, "-Dprotocol="+protocol)
+					w = appserver.StartTomcat(t, classes, "w1", mcmp, option, "-Dprotocol="+protocol)
 				},
 				stop:         func() error { return w.Stop() },
 				failRedeploy: func() { w.Do("fail-reload /shop") },
@@ -56,22 +57,24 @@ func TestCheckAlarmsWithTomcat(t *testing.T) {
 
 func TestCheckAlarmsWithWildFly(t *testing.T) {
 	t.Parallel() // mostly idle
-	home, good, bad := unpackWildFly(t), t.TempDir(), t.TempDir()
-	buildWar(t, home, "shop", good, shopSource)
-	writeWar(t, filepath.Join(home, "standalone/deployments/api.war"), good)
+	home, good, bad := appserver.UnpackWildFly(t), t.TempDir(), t.TempDir()
+	appserver.BuildWar(t, home, "shop", good, appserver.ShopSource)
+	appserver.WriteWar(t, filepath.Join(home, "standalone/deployments/api.war"), good)
 	const descriptor = "<web-app><listener><listener-class>Missing</listener-class></listener></web-app>"
 	if err := os.CopyFS(bad, fstest.MapFS{"WEB-INF/web.xml": {Data: []byte(descriptor)}}); err != nil {
 		t.Fatal(err)
 	}
-	var w *wildfly
+	var w *appserver.WildFly
 	checkAlarms(t, fragileServer{
-		start:        func(mcmp []string, option string) { w = startWildFly(t, home, "w1", "ajp", mcmp, nil, option) },
-		stop:         func() error { return w.stop() },
-		failRedeploy: func() { writeWar(t, w.shop, bad) },
+		start: func(mcmp []string, option string) {
+			w = appserver.StartWildFly(t, home, "w1", "ajp", mcmp, nil, option)
+		},
+		stop:         func() error { return w.Stop() },
+		failRedeploy: func() { appserver.WriteWar(t, w.Shop, bad) },
 		redeploy: func() {
-			w.waitMarker(".failed") // the scanner ignores an archive that is older than this marker
-			writeWar(t, w.shop, good)
-			w.writeMarker(".dodeploy")
+			w.WaitMarker(".failed") // the scanner ignores an archive that is older than this marker
+			appserver.WriteWar(t, w.Shop, good)
+			w.WriteMarker(".dodeploy")
 		},
 	})
 }
@@ -92,7 +95,7 @@ func checkAlarms(t *testing.T, server fragileServer) {
 	_, mcmp := c.Addresses()
 	start := func() { server.start(mcmp, "-Dfaults="+faults) }
 	start()
-	waitUsable(c, "w1", "/shop", "/api")
+	appserver.WaitUsable(c, "w1", "/shop", "/api")
 
 	type harm struct {
 		name, app     string
@@ -128,7 +131,7 @@ func checkAlarms(t *testing.T, server fragileServer) {
 		for _, h := range step {
 			h.repair()
 		}
-		waitUsable(c, "w1", "/shop", "/api")
+		appserver.WaitUsable(c, "w1", "/shop", "/api")
 		ended := awaitAlarms(c, apps, false, time.Now(), maxAlarmAftermath)
 		if code, out, _ := c.RunCLI(0, "status"); code != 0 {
 			t.Errorf("status exits with %d after the repair:\n%s", code, out)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -20,7 +21,7 @@ func TestCheckBoundTokens(t *testing.T) {
 	const finalTokens = "old-secret\nshop-secret balancer=shop\nblog-secret balancer=blog\n"
 	for _, kind := range []serverKind{
 		{name: "Tomcat", install: installRestartableTomcat},
-		{name: "WildFly", install: installRestartableWildFly, faults: serverFaults{refusesSessions: true}},
+		{name: "WildFly", install: installRestartableWildFly, faults: appserver.Faults{RefusesSessions: true}},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "tokens")
@@ -35,20 +36,20 @@ func TestCheckBoundTokens(t *testing.T) {
 			for _, route := range []string{"w1", "w2"} {
 				start := kind.install(t, route, mcmp)
 				k.workers = append(k.workers, restartableWorker{route: route, start: start, stop: start("-DproxyURL=/old-secret")})
-				waitUsable(c, route, restartedContexts...)
+				appserver.WaitUsable(c, route, restartedContexts...)
 			}
 
 			k.beginPhase("adoption")
 			k.reloadTokens(file, finalTokens+"shop-secret\n")
 			for _, w := range k.workers {
 				for _, users := range k.crowds {
-					if k.faults.refusesSessions {
-						tolerateRefusedSessions(users, w.route)
+					if k.faults.RefusesSessions {
+						appserver.TolerateRefusedSessions(users, w.route)
 					}
 				}
 				c.Must(w.stop())
 				w.start("-DproxyURL=/shop-secret", "-Dbalancer=shop")
-				waitUsable(c, w.route, restartedContexts...)
+				appserver.WaitUsable(c, w.route, restartedContexts...)
 			}
 			k.reloadTokens(file, finalTokens)
 			if _, status, _ := c.RunCLI(0, "status"); strings.Contains(status, "refused") {

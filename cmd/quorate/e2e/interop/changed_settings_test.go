@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -22,7 +23,7 @@ func TestCheckRestartWithChangedSettings(t *testing.T) {
 	for _, kind := range []serverKind{
 		{name: "Tomcat", install: installRestartableTomcat},
 		{name: "Tomcat-one-address", install: installTomcatWithOneAddress},
-		{name: "WildFly", install: installRestartableWildFly, faults: serverFaults{refusesSessions: true}},
+		{name: "WildFly", install: installRestartableWildFly, faults: appserver.Faults{RefusesSessions: true}},
 	} {
 		t.Run(kind.name+"/control", func(t *testing.T) {
 			k := startSettingsScenario(t, kind)
@@ -45,7 +46,7 @@ func TestCheckRestartWithChangedSettings(t *testing.T) {
 type serverKind struct {
 	name    string
 	install func(t *testing.T, route string, mcmp []string) startServer
-	faults  serverFaults
+	faults  appserver.Faults
 }
 
 // startServer starts a worker with the given system properties, always at the same address.
@@ -54,10 +55,10 @@ type startServer func(properties ...string) (stop func() error)
 var restartedContexts = []string{"/shop", "/api"}
 
 func installRestartableTomcat(t *testing.T, route string, mcmp []string) startServer {
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	_, port, _ := net.SplitHostPort(e2ekit.FreeAddress(t))
 	return func(properties ...string) func() error {
-		return startTomcat(t, classes, route, mcmp, append(properties, "-Dport="+port)...).Stop
+		return appserver.StartTomcat(t, classes, route, mcmp, append(properties, "-Dport="+port)...).Stop
 	}
 }
 
@@ -67,15 +68,15 @@ func installTomcatWithOneAddress(t *testing.T, route string, mcmp []string) star
 }
 
 func installRestartableWildFly(t *testing.T, route string, mcmp []string) startServer {
-	home := unpackWildFly(t)
+	home := appserver.UnpackWildFly(t)
 	for _, path := range restartedContexts {
-		buildWar(t, home, path[1:], t.TempDir(), shopSource)
+		appserver.BuildWar(t, home, path[1:], t.TempDir(), appserver.ShopSource)
 	}
-	var ports wildflyPorts
+	var ports appserver.WildFlyPorts
 	return func(properties ...string) func() error {
-		w := startWildFly(t, home, route, "ajp", mcmp, ports, append(properties, "-DstatusInterval=1")...)
-		ports = w.ports
-		return w.stop
+		w := appserver.StartWildFly(t, home, route, "ajp", mcmp, ports, append(properties, "-DstatusInterval=1")...)
+		ports = w.Ports
+		return w.Stop
 	}
 }
 
@@ -89,7 +90,7 @@ type restartableWorker struct {
 type settingsScenario struct {
 	e2ekit.Report
 	c       *e2ekit.Cluster
-	faults  serverFaults
+	faults  appserver.Faults
 	workers []restartableWorker
 	phase   string
 	crowds  []*loadgen.Load // one for each of restartedContexts
@@ -101,7 +102,7 @@ func startSettingsScenario(t *testing.T, kind serverKind) *settingsScenario {
 	for _, route := range []string{"w1", "w2"} {
 		start := kind.install(t, route, mcmp)
 		k.workers = append(k.workers, restartableWorker{route: route, start: start, stop: start()})
-		waitUsable(k.c, route, restartedContexts...)
+		appserver.WaitUsable(k.c, route, restartedContexts...)
 	}
 	return k
 }
@@ -169,8 +170,8 @@ func (k *settingsScenario) shutDown(w restartableWorker) {
 	for _, users := range k.crowds {
 		users.WaitSession(w.route)
 		users.WaitRequests(100) // every client has a session
-		if k.faults.refusesSessions {
-			tolerateRefusedSessions(users, w.route)
+		if k.faults.RefusesSessions {
+			appserver.TolerateRefusedSessions(users, w.route)
 		}
 	}
 	before := countMessages(k.c, 0, `command="STOP-APP"`)
@@ -194,7 +195,7 @@ func (k *settingsScenario) awaitStored() {
 		e2ekit.WaitFor(k.T, e2ekit.Timeout, r.Name+" to store the new settings", func() error { return k.checkStored(i) })
 	}
 	for _, w := range k.workers {
-		waitUsable(k.c, w.route, restartedContexts...)
+		appserver.WaitUsable(k.c, w.route, restartedContexts...)
 	}
 	k.crowds[0].WaitRequests(300)
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
@@ -52,11 +53,11 @@ func TestCheckClientCertificateReachesApplications(t *testing.T) {
 			}
 		}
 	}
-	home := unpackWildFly(t)
+	home := appserver.UnpackWildFly(t)
 	k.deploySuite(home)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
-	w := startWildFly(t, home, "wf", "http", []string{k.c.Replicas[0].MCMP}, nil)
-	k.check("wf", "/suite", w.ports["http"], true)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
+	w := appserver.StartWildFly(t, home, "wf", "http", []string{k.c.Replicas[0].MCMP}, nil)
+	k.check("wf", "/suite", w.Ports["http"], true)
 }
 
 type certificateScenario struct {
@@ -68,7 +69,7 @@ type certificateScenario struct {
 // check sends requests for an application through quorate. If the worker reads headers, it also
 // sends the forged headers directly to the worker's port, to prove that they would be effective.
 func (k *certificateScenario) check(route, path, port string, readsHeaders bool) {
-	waitUsable(k.c, route, path)
+	appserver.WaitUsable(k.c, route, path)
 	const refused = "handshake failed"
 	pem := string(testcert.New("admin").CertPEM())
 	oneLine := strings.Join(strings.Fields(pem), " ")

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
@@ -118,15 +118,8 @@ func (m *matrix) compile(version string) string {
 		}
 	}
 	classes := filepath.Join(dir, "classes")
-	compileJava(m.t, jars, classes, sources...)
+	appserver.CompileJava(m.t, jars, classes, sources...)
 	return classes + ":" + jars
-}
-
-func compileJava(t *testing.T, jars, classes string, sources ...string) {
-	t.Helper()
-	if out, err := exec.Command("javac", append([]string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-cp", jars, "-d", classes}, sources...)...).CombinedOutput(); err != nil {
-		t.Fatalf("javac: %v\n%s", err, out)
-	}
 }
 
 // start runs the container until the test ends, and returns the ports of its connectors.

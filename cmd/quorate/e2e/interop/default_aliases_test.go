@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -14,16 +15,16 @@ import (
 // A stock Tomcat registers only localhost, and a stock WildFly also default-host. Clients reach both
 // under any name, also while each worker and each replica restarts in turn.
 func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
-	classes, home := buildTomcat(t), unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
+	classes, home := appserver.BuildTomcat(t), appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()
 	report := e2ekit.Report{T: t}
 	defer report.Print()
-	cat := startTomcat(t, classes, "tomcat", mcmp)
-	fly := startWildFly(t, home, "wildfly", "http", mcmp, nil)
-	waitUsable(c, "tomcat", "/shop")
-	waitUsable(c, "wildfly", "/shop")
+	cat := appserver.StartTomcat(t, classes, "tomcat", mcmp)
+	fly := appserver.StartWildFly(t, home, "wildfly", "http", mcmp, nil)
+	appserver.WaitUsable(c, "tomcat", "/shop")
+	appserver.WaitUsable(c, "wildfly", "/shop")
 
 	underLoad := func(what string, targets []string, step func()) {
 		crowds := map[string]*loadgen.Load{}
@@ -39,17 +40,17 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 	}
 	underLoad("Tomcat restarts", traffic, func() {
 		c.Must(cat.Stop())
-		startTomcat(t, classes, "tomcat", mcmp)
-		waitUsable(c, "tomcat", "/shop")
+		appserver.StartTomcat(t, classes, "tomcat", mcmp)
+		appserver.WaitUsable(c, "tomcat", "/shop")
 	})
 	underLoad("WildFly restarts", traffic, func() {
-		c.Must(fly.stop())
+		c.Must(fly.Stop())
 		// No worker has this alias now.
 		crowd := e2ekit.StartBrowsers(t, traffic, 3, 40, []loadgen.Request{{Method: "GET", Path: "/shop/", Host: "default-host", NoCookie: true}})
 		crowd.WaitUsed("tomcat")
 		report.AddRequests("WildFly is stopped, Host: default-host", crowd.Stop())
-		startWildFly(t, home, "wildfly", "http", mcmp, fly.ports)
-		waitUsable(c, "wildfly", "/shop")
+		appserver.StartWildFly(t, home, "wildfly", "http", mcmp, fly.Ports)
+		appserver.WaitUsable(c, "wildfly", "/shop")
 	})
 	for i, r := range c.Replicas {
 		others := []string{traffic[(i+1)%3], traffic[(i+2)%3]}
@@ -67,15 +68,15 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 // Follows "Changing host names" in docs/sites.md with default settings.
 func TestCheckRollsAddAndRemoveAnAlias(t *testing.T) {
 	const host = "shop.example"
-	classes, running := buildTomcat(t), map[string]*tomcat{}
+	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()
-	k.visits = slices.Clone(shopVisits)
+	k.visits = slices.Clone(appserver.ShopRequests)
 	for i := range k.visits {
 		k.visits[i].Host = host
 	}
 	var options []string
-	k.start = func(route string) { running[route] = startTomcat(t, classes, route, k.mcmp, options...) }
+	k.start = func(route string) { running[route] = appserver.StartTomcat(t, classes, route, k.mcmp, options...) }
 	k.stop = func(route string) error { return running[route].Stop() }
 	k.startAll("blue1", "blue2", "blue3")
 	for _, options = range [][]string{{"-Daliases=" + host}, nil} {

@@ -18,17 +18,18 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // Follows docs/deploying.md with real Tomcats.
 func TestCheckDeployTomcat(t *testing.T) {
-	classes, running := buildTomcat(t), map[string]*tomcat{}
+	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()
 	start := func(route string, options ...string) {
-		running[route] = startTomcat(t, classes, route, k.mcmp, append(options, "-Ddomain="+strings.TrimRight(route, "0123456789"))...)
+		running[route] = appserver.StartTomcat(t, classes, route, k.mcmp, append(options, "-Ddomain="+strings.TrimRight(route, "0123456789"))...)
 	}
 	k.start, k.stop = func(route string) { start(route) }, func(route string) error { return running[route].Stop() }
 	k.startAll("blue1", "blue2", "blue3")
@@ -49,16 +50,16 @@ func TestCheckDeployTomcat(t *testing.T) {
 }
 
 func TestSoakDeployWildFly(t *testing.T) {
-	homes, running := map[string]string{}, map[string]*wildfly{}
+	homes, running := map[string]string{}, map[string]*appserver.WildFly{}
 	k := newDeployScenario(t)
 	defer k.Print()
-	k.stop = func(route string) error { return running[route].stop() }
+	k.stop = func(route string) error { return running[route].Stop() }
 	k.start = func(route string) {
 		if homes[route] == "" {
-			homes[route], running[route] = unpackWildFly(t), &wildfly{}
-			buildWar(t, homes[route], "shop", t.TempDir(), shopSource)
+			homes[route], running[route] = appserver.UnpackWildFly(t), &appserver.WildFly{}
+			appserver.BuildWar(t, homes[route], "shop", t.TempDir(), appserver.ShopSource)
 		}
-		running[route] = startWildFly(t, homes[route], route, "ajp", k.mcmp, running[route].ports)
+		running[route] = appserver.StartWildFly(t, homes[route], route, "ajp", k.mcmp, running[route].Ports)
 	}
 	k.startAll("blue1", "blue2", "blue3")
 	k.roll()
@@ -71,8 +72,8 @@ func TestSoakDeployWildFly(t *testing.T) {
 func TestCheckDrainingValve(t *testing.T) {
 	t.Parallel()
 	k := newDeployScenario(t)
-	startTomcat(t, buildTomcat(t), "w1", k.mcmp, "-Dprotocol=AJP/1.3", "-DdrainingValve=true")
-	waitUsable(k.c, "w1", "/shop")
+	appserver.StartTomcat(t, appserver.BuildTomcat(t), "w1", k.mcmp, "-Dprotocol=AJP/1.3", "-DdrainingValve=true")
+	appserver.WaitUsable(k.c, "w1", "/shop")
 	k.c.StartWorker("w2", "/shop")
 	for _, want := range []int{http.StatusOK, http.StatusTemporaryRedirect} {
 		if status, _, err := e2ekit.Get(k.traffic[0], "/shop/session", "EXPIRED.w1"); status != want {
@@ -93,7 +94,7 @@ type deployScenario struct {
 }
 
 func newDeployScenario(t *testing.T) *deployScenario {
-	k := &deployScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), visits: shopVisits}
+	k := &deployScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), visits: appserver.ShopRequests}
 	k.traffic, k.mcmp = k.c.Addresses()
 	return k
 }
@@ -101,7 +102,7 @@ func newDeployScenario(t *testing.T) *deployScenario {
 func (k *deployScenario) startAll(routes ...string) {
 	for _, route := range routes {
 		k.start(route)
-		waitUsable(k.c, route, "/shop")
+		appserver.WaitUsable(k.c, route, "/shop")
 	}
 }
 
@@ -208,7 +209,7 @@ func (k *deployScenario) blueGreen(green string, target ...string) {
 		}
 		for u := range visits {
 			visits[u]++
-			a := u.SendTo(k.traffic[visits[u]%3], shopVisits[0])
+			a := u.SendTo(k.traffic[visits[u]%3], appserver.ShopRequests[0])
 			if _, n := a.Count(); a.Err != nil || n != visits[u] || (n == 1 && !strings.HasPrefix(a.Worker, version)) {
 				k.T.Errorf("visit %d while new sessions belong to %s: %+v, %v", visits[u], version, a, a.Err)
 			}

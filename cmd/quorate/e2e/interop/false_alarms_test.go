@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -43,7 +44,7 @@ func TestCheckAlarmsIgnoreHealthyApplications(t *testing.T) {
 	addresses, mcmp := c.Addresses()
 	for _, name := range []string{"w1", "w2", "w3"} {
 		e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: name, Contexts: apps, Balancers: mcmp, Intercept: serveEndlessPage}).Register()
-		waitUsable(c, name, apps...)
+		appserver.WaitUsable(c, name, apps...)
 	}
 	retired := c.StartWorker("old", "/retired")
 	for _, address := range addresses {

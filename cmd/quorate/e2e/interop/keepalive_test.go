@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -20,8 +21,8 @@ import (
 func testShortKeepAlive(t *testing.T, lasts time.Duration) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
 	c.StartAll()
-	startTomcat(t, buildTomcat(t), "w1", []string{c.Replicas[0].MCMP}, "-DkeepAliveTimeout=1000")
-	waitUsable(c, "w1", "/shop")
+	appserver.StartTomcat(t, appserver.BuildTomcat(t), "w1", []string{c.Replicas[0].MCMP}, "-DkeepAliveTimeout=1000")
+	appserver.WaitUsable(c, "w1", "/shop")
 
 	const users = 12
 	queue := make(chan string)

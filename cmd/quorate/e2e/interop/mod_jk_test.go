@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -19,7 +20,7 @@ import (
 // generates from workers.properties and httpd.conf, and sessions stay sticky.
 func TestCheckFromModJK(t *testing.T) {
 	t.Parallel()
-	classes, dir, users := buildTomcat(t), t.TempDir(), e2ekit.FreeAddress(t)
+	classes, dir, users := appserver.BuildTomcat(t), t.TempDir(), e2ekit.FreeAddress(t)
 	_, port, err := net.SplitHostPort(users)
 	if err != nil {
 		t.Fatal(err)
@@ -27,8 +28,8 @@ func TestCheckFromModJK(t *testing.T) {
 	properties := "worker.list=lb\nworker.lb.type=lb\nworker.lb.balance_workers=node1,node2\n"
 	for _, route := range []string{"node1", "node2"} {
 		// The Tomcats are unaware of quorate: nothing listens on their MCMP address.
-		w := startTomcat(t, classes, route, []string{e2ekit.FreeAddress(t)}, "-Dprotocol=AJP/1.3")
-		properties += fmt.Sprintf("worker.%s.type=ajp13\nworker.%[1]s.host=127.0.0.1\nworker.%[1]s.port=%s\n", route, w.port)
+		w := appserver.StartTomcat(t, classes, route, []string{e2ekit.FreeAddress(t)}, "-Dprotocol=AJP/1.3")
+		properties += fmt.Sprintf("worker.%s.type=ajp13\nworker.%[1]s.host=127.0.0.1\nworker.%[1]s.port=%s\n", route, w.Port)
 	}
 	conf := "ServerRoot /etc/httpd\nListen 127.0.0.1:" + port + "\nLoadModule jk_module modules/mod_jk.so\nJkWorkersFile conf/workers.properties\nJkMount /shop|/* lb\n"
 	for name, text := range map[string]string{"httpd.conf": conf, "workers.properties": properties} {
@@ -68,7 +69,7 @@ func TestCheckFromModJK(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for range 10 {
-		said := checkStickySession(t, []string{users}, "/shop/session", 5)
+		said := appserver.CheckStickySession(t, []string{users}, "/shop/session", 5)
 		for _, route := range []string{"node1", "node2"} {
 			seen[route] = seen[route] || strings.Contains(said, route)
 		}

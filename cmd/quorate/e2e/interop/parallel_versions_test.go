@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -138,7 +139,7 @@ func (k *versionsScenario) checkReboot(replica int) {
 func (k *versionsScenario) checkUndeployed(route string) {
 	k.checkStays("undeployment", http.StatusNotFound)
 	for i, r := range k.c.Replicas {
-		if hasContext(k.c.WorkerAt(i, route), "/shop", "") {
+		if appserver.HasContext(k.c.WorkerAt(i, route), "/shop", "") {
 			k.T.Errorf("%s still has /shop", r.Name)
 		}
 	}
@@ -149,10 +150,10 @@ func TestCheckParallelDeployment(t *testing.T) {
 	t.Parallel() // safe in parallel: counts status intervals
 	k := newVersionsScenario(t)
 	defer k.Print()
-	w := startTomcatWith(t, buildTomcat(t), "versions", "/api", k.mcmp)
-	waitUsable(k.c, w.route, "/api")
+	w := appserver.StartTomcatWith(t, appserver.BuildTomcat(t), "versions", "/api", k.mcmp)
+	appserver.WaitUsable(k.c, w.Route, "/api")
 	w.Do("start-version /shop##1")
-	waitUsable(k.c, w.route, "/shop")
+	appserver.WaitUsable(k.c, w.Route, "/shop")
 	k.startSession()
 	step := func(command string, rebooted int) {
 		k.checkServed(command, rebooted, func() { w.Do(command) })
@@ -167,24 +168,24 @@ func TestCheckParallelDeployment(t *testing.T) {
 	step("undeploy /shop##3", 1) // only the undeployment that leaves one version causes a REMOVE-APP
 	k.sessions = nil
 	w.Do("undeploy /shop##2")
-	k.checkUndeployed(w.route)
+	k.checkUndeployed(w.Route)
 }
 
 func TestCheckShutdownDuringAConfirmation(t *testing.T) {
 	t.Parallel() // safe in parallel: measures no timings
 	k := newVersionsScenario(t)
 	defer k.Print()
-	classes := buildTomcat(t)
-	startTomcat(t, classes, "stays", k.mcmp)
-	w := startTomcat(t, classes, "versions", k.mcmp)
-	waitUsable(k.c, "stays", "/shop")
-	waitUsable(k.c, w.route, "/shop")
+	classes := appserver.BuildTomcat(t)
+	appserver.StartTomcat(t, classes, "stays", k.mcmp)
+	w := appserver.StartTomcat(t, classes, "versions", k.mcmp)
+	appserver.WaitUsable(k.c, "stays", "/shop")
+	appserver.WaitUsable(k.c, w.Route, "/shop")
 	w.Do("start-version /shop##2")
-	users := e2ekit.StartBrowsers(t, k.traffic, 12, 100, shopVisits)
-	users.WaitSession(w.route)
+	users := e2ekit.StartBrowsers(t, k.traffic, 12, 100, appserver.ShopRequests)
+	users.WaitSession(w.Route)
 	w.Do("undeploy /shop")
 	k.repeatFor(2, 0, func(int) {}) // one STATUS of each worker
-	must(t, w.Stop())
+	appserver.Must(t, w.Stop())
 	users.WaitRequests(100)
 	k.AddRequests("undeploy the old version, and shut down", users.Stop())
 }
@@ -193,16 +194,16 @@ func TestCheckWildFlyStopsStayInEffect(t *testing.T) {
 	t.Parallel() // safe in parallel: counts status intervals
 	k := newVersionsScenario(t)
 	defer k.Print()
-	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
-	w := startWildFly(t, home, "wf", "ajp", k.mcmp, nil, "-DstatusInterval=2")
-	waitUsable(k.c, "wf", "/shop")
+	home := appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
+	w := appserver.StartWildFly(t, home, "wf", "ajp", k.mcmp, nil, "-DstatusInterval=2")
+	appserver.WaitUsable(k.c, "wf", "/shop")
 	const proxy, shop = "/subsystem=modcluster/proxy=default", "(virtualhost=default-host,context=/shop)"
-	w.runCLI(proxy + ":stop-context" + shop)
+	w.RunCLI(proxy + ":stop-context" + shop)
 	k.checkStays(":stop-context", http.StatusServiceUnavailable)
 	k.Add(":stop-context", "stays in effect, without a registration")
-	w.runCLI(proxy + ":enable-context" + shop)
-	waitUsable(k.c, "wf", "/shop")
-	w.undeploy()
+	w.RunCLI(proxy + ":enable-context" + shop)
+	appserver.WaitUsable(k.c, "wf", "/shop")
+	w.Undeploy()
 	k.checkUndeployed("wf")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
@@ -29,18 +30,18 @@ func TestCheckPatchNightAfterRollback(t *testing.T) {
 
 // checkPatchNight takes the contexts of each worker, whose domain is its name without the digit.
 func checkPatchNight(t *testing.T, onFailure string, contexts map[string]string) {
-	classes, running := buildTomcat(t), map[string]*tomcat{}
+	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()
 	k.visits = []loadgen.Request{{Method: http.MethodPost, Path: "/billing/echo", Body: "one invoice", NoCookie: true}}
 	k.start = func(route string) {
-		running[route] = startTomcatWith(t, classes, route, contexts[route], k.mcmp, "-Ddomain="+strings.TrimRight(route, "0123456789"))
+		running[route] = appserver.StartTomcatWith(t, classes, route, contexts[route], k.mcmp, "-Ddomain="+strings.TrimRight(route, "0123456789"))
 	}
 	k.stop = func(route string) error { return running[route].Stop() }
 	routes := slices.Sorted(maps.Keys(contexts))
 	for _, route := range routes {
 		k.start(route)
-		waitUsable(k.c, route, strings.Split(contexts[route], ",")...)
+		appserver.WaitUsable(k.c, route, strings.Split(contexts[route], ",")...)
 	}
 	k.run(0, "rollout", "start", "/billing", "--to", "green", "--manual", "--no-wait", "--on-failure", onFailure)
 	k.run(0, "rollout", "promote", "/billing")

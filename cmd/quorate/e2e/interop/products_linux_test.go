@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -25,7 +26,7 @@ import (
 func TestCheckProductsSideBySide(t *testing.T) {
 	k := &productScenario{productCluster: startProductCluster(t), report: e2ekit.Report{T: t}}
 	defer k.report.Print()
-	tomcats := &shopTomcats{c: k.productCluster, classes: buildTomcat(t), running: map[string]*tomcat{}}
+	tomcats := &shopTomcats{c: k.productCluster, classes: appserver.BuildTomcat(t), running: map[string]*appserver.Tomcat{}}
 	shop := tomcats.product()
 	k.products = []*product{k.newKeycloak(), k.newGitea(), shop}
 	for _, p := range k.products {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
@@ -92,19 +93,19 @@ type product struct {
 
 // underAgent returns a product that runs under a command line of the guide.
 func (c *productCluster) underAgent(host, page, commandLine, dir string, env []string) *product {
-	var agent *serverProcess
+	var agent *appserver.Process
 	args := strings.Fields(strings.Replace(commandLine, "lb1,lb2,lb3", strings.Join(c.mcmp, ","), 1))
 	p := &product{host: host, page: page}
 	p.stop = func() {
-		if !agent.hasExited() {
-			c.Must(agent.cmd.Process.Signal(syscall.SIGTERM))
-			<-agent.ended
+		if !agent.HasExited() {
+			c.Must(agent.Cmd.Process.Signal(syscall.SIGTERM))
+			<-agent.Ended
 		}
 	}
 	p.start = func() {
 		cmd := exec.Command(e2ekit.Binary, args[1:]...)
 		cmd.Dir, cmd.Env = dir, env
-		agent = startServerProcess(c.t, host, cmd)
+		agent = appserver.StartProcess(c.t, host, cmd)
 		c.t.Cleanup(p.stop)
 	}
 	return p
@@ -112,9 +113,9 @@ func (c *productCluster) underAgent(host, page, commandLine, dir string, env []s
 
 // newKeycloak adds to the guide only what keeps Keycloak on the loopback address, with a database in a file.
 func (c *productCluster) newKeycloak() *product {
-	home, port := unpackProduct(c.t, "testdata/keycloak"), c.freePort()
+	home, port := appserver.UnpackProduct(c.t, "testdata/keycloak"), c.freePort()
 	c.WriteFile(filepath.Join(home, "conf/keycloak.conf"), c.fromGuide("proxy-headers", "8080", port)+"http-host=127.0.0.1\ncache=local\ndb=dev-file\n")
-	env := append(os.Environ(), "JAVA_OPTS="+serverJVMOptions, "KC_BOOTSTRAP_ADMIN_USERNAME="+productUser, "KC_BOOTSTRAP_ADMIN_PASSWORD="+productPassword)
+	env := append(os.Environ(), "JAVA_OPTS="+appserver.JVMOptions, "KC_BOOTSTRAP_ADMIN_USERNAME="+productUser, "KC_BOOTSTRAP_ADMIN_PASSWORD="+productPassword)
 	return c.underAgent("sso.example", "/realms/master/.well-known/openid-configuration", c.fromGuide("kc.sh", "8080", port), home, env)
 }
 
@@ -156,11 +157,11 @@ func (c *productCluster) newGitea() *product {
 type shopTomcats struct {
 	c       *productCluster
 	classes string
-	running map[string]*tomcat
+	running map[string]*appserver.Tomcat
 }
 
 func (s *shopTomcats) start(route string) {
-	s.running[route] = startTomcatWith(s.c.t, s.classes, route, "/", s.c.mcmp, "-Dbalancer=shop", "-Ddomain="+strings.TrimRight(route, "0123456789"))
+	s.running[route] = appserver.StartTomcatWith(s.c.t, s.classes, route, "/", s.c.mcmp, "-Dbalancer=shop", "-Ddomain="+strings.TrimRight(route, "0123456789"))
 }
 
 func (s *shopTomcats) product() *product {

@@ -5,15 +5,16 @@ package interop
 import (
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/releasetest"
 )
 
 func TestCheckTomcatReleasesContainAHangingOne(t *testing.T) {
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	s := releasetest.Server{HealthPath: "/shop/health", Start: func(c *e2ekit.Cluster, name, domain string, r releasetest.Release) func() {
 		_, mcmp := c.Addresses()
-		w := startTomcatWith(c.T.(*testing.T), classes, name, "/shop", mcmp, append(r.JavaOptions(), "-Ddomain="+domain)...)
+		w := appserver.StartTomcatWith(c.T.(*testing.T), classes, name, "/shop", mcmp, append(r.JavaOptions(), "-Ddomain="+domain)...)
 		return func() { c.Must(w.Stop()) }
 	}}
 	t.Run("rolls", s.CheckRolls)

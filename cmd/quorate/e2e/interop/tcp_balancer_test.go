@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -18,7 +19,7 @@ import (
 // other replica can make up for a message that it ignores.
 func TestCheckWorkersBehindTCPBalancer(t *testing.T) {
 	t.Parallel()
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	for _, messages := range []int{1, 5} {
 		t.Run(fmt.Sprint("cut-after-", messages), func(t *testing.T) { testBehindTCPBalancer(t, classes, messages) })
 	}
@@ -36,8 +37,8 @@ func testBehindTCPBalancer(t *testing.T, classes string, messagesPerConnection i
 	configs := 0
 	for i, r := range k.c.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to stop only /shop", func() error {
-			stored := k.c.WorkerAt(i, w.route)
-			if !hasContext(stored, "/shop", "stopped") || !hasContext(stored, "/api", "enabled") {
+			stored := k.c.WorkerAt(i, w.Route)
+			if !appserver.HasContext(stored, "/shop", "stopped") || !appserver.HasContext(stored, "/api", "enabled") {
 				return fmt.Errorf("contexts: %+v", stored.Contexts)
 			}
 			return nil

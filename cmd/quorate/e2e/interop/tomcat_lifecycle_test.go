@@ -8,10 +8,11 @@ import (
 	"os"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// tomcatVersionEdits lists the text replacements that adapt testdata/tomcat to each Tomcat version.
+// tomcatVersionEdits lists the text replacements that adapt the worker to each Tomcat version.
 var tomcatVersionEdits = map[string][]string{
 	"9":    {"10.1.60", "9.0.120", "jakarta.servlet", "javax.servlet"},
 	"10.1": nil,
@@ -28,12 +29,12 @@ func TestCheckWorkersLeave(t *testing.T) {
 	if !known {
 		t.Fatalf("TOMCAT: no version %s", version)
 	}
-	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: buildTomcat(t, changes...)}
+	k := &leaveScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), classes: appserver.BuildTomcat(t, changes...)}
 	defer k.Print()
 	k.traffic, k.mcmp = k.c.Addresses()
 	k.start("stays", "HTTP/1.1", k.freePort())
 	http, ajp := k.start("http", "HTTP/1.1", k.freePort()), k.start("ajp", "AJP/1.3", k.freePort())
-	for protocol, w := range map[string]*tomcat{"HTTP/1.1": http, "AJP/1.3": ajp} {
+	for protocol, w := range map[string]*appserver.Tomcat{"HTTP/1.1": http, "AJP/1.3": ajp} {
 		name := "Tomcat " + version + ", " + protocol
 		w = k.leaveGracefully(name, protocol, w)
 		k.leaveByKill(name, protocol, w)
@@ -54,47 +55,47 @@ func (k *leaveScenario) freePort() string {
 	return port
 }
 
-func (k *leaveScenario) start(route, protocol, port string) *tomcat {
+func (k *leaveScenario) start(route, protocol, port string) *appserver.Tomcat {
 	k.T.Helper()
-	w := startTomcat(k.T, k.classes, route, k.mcmp, "-Dprotocol="+protocol, "-Dport="+port)
-	waitUsable(k.c, route, "/shop")
+	w := appserver.StartTomcat(k.T, k.classes, route, k.mcmp, "-Dprotocol="+protocol, "-Dport="+port)
+	appserver.WaitUsable(k.c, route, "/shop")
 	return w
 }
 
 // leaveGracefully reloads and undeploys the application, then restarts the worker. It returns the
 // new process.
-func (k *leaveScenario) leaveGracefully(name, protocol string, w *tomcat) *tomcat {
-	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitSession(w.route)
+func (k *leaveScenario) leaveGracefully(name, protocol string, w *appserver.Tomcat) *appserver.Tomcat {
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, appserver.ShopRequests)
+	users.WaitSession(w.Route)
 	w.Do("reload /shop")
-	users.WaitSession(w.route)
+	users.WaitSession(w.Route)
 	w.Do("undeploy /shop")
 	users.WaitRequests(50)
 	w.Do("deploy /shop")
-	users.WaitSession(w.route)
+	users.WaitSession(w.Route)
 	if err := w.Stop(); err != nil {
 		k.T.Errorf("%s: %v after stop", name, err)
 	}
 	users.WaitRequests(50)
-	w = k.start(w.route, protocol, w.port)
-	users.WaitSession(w.route)
+	w = k.start(w.Route, protocol, w.Port)
+	users.WaitSession(w.Route)
 	k.AddRequests(name+": reload, undeploy, stop", users.Stop())
 	return w
 }
 
 // leaveByKill kills the worker twice. It restarts the worker on another port the first time, and
 // with another route the second time.
-func (k *leaveScenario) leaveByKill(name, protocol string, w *tomcat) {
-	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, shopVisits)
-	users.WaitSession(w.route)
+func (k *leaveScenario) leaveByKill(name, protocol string, w *appserver.Tomcat) {
+	users := e2ekit.StartBrowsers(k.T, k.traffic, 12, 100, appserver.ShopRequests)
+	users.WaitSession(w.Route)
 	users.ExpectWorkerKill()
 	w.Kill()
 	users.WaitRequests(50)
-	w = k.start(w.route, protocol, k.freePort())
-	users.WaitSession(w.route)
+	w = k.start(w.Route, protocol, k.freePort())
+	users.WaitSession(w.Route)
 	w.Kill()
 	users.WaitRequests(50)
-	w = k.start(w.route+"-renamed", protocol, w.port)
-	users.WaitSession(w.route)
+	w = k.start(w.Route+"-renamed", protocol, w.Port)
+	users.WaitSession(w.Route)
 	k.AddRequests(name+": kill -9, at another port, kill -9, with another route", users.Stop())
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
@@ -22,7 +23,7 @@ import (
 // the limits are raised, all its applications are served.
 func TestCheckTomcatOverLimits(t *testing.T) {
 	t.Parallel()
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"shared.limits.aliases_per_worker=100", "shared.limits.contexts_per_worker=4"}})
 	c.StartAll()
 	var aliases []string
@@ -31,7 +32,7 @@ func TestCheckTomcatOverLimits(t *testing.T) {
 	}
 	paths := []string{"/shop", "/bob's", "/" + strings.Repeat("long", 50), "/with blank", "/fifth"}
 	w := javatest.Start(t, classes, []string{"-Daliases=" + strings.Join(aliases, ",")}, "quorate.Worker",
-		"w1", strconv.Itoa(int(statusPeriod.Milliseconds())), c.Replicas[0].MCMP, strings.Join(paths, ","))
+		"w1", strconv.Itoa(int(appserver.StatusPeriod.Milliseconds())), c.Replicas[0].MCMP, strings.Join(paths, ","))
 	t.Cleanup(w.Kill)
 	w.Expect("listening")
 
@@ -53,7 +54,7 @@ func TestCheckTomcatOverLimits(t *testing.T) {
 	}
 	calm("at first")
 	c.StopReplica(0)
-	time.Sleep(3 * statusPeriod) // let the worker notice the outage
+	time.Sleep(3 * appserver.StatusPeriod) // let the worker notice the outage
 	c.StartReplica(0)
 	c.AwaitHealthy(0)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the worker to register again", func() error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -18,14 +19,14 @@ import (
 // Three Tomcats receive 200 new sessions per second for /shop through three replicas, and /shop starts
 // returning 500 on one of them. /api has a health check, which one Tomcat serves over AJP.
 func TestCheckTomcatOutlier(t *testing.T) {
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()
-	startTomcat(t, classes, "w1", mcmp)
-	faulty := startTomcat(t, classes, "w2", mcmp, "-Dprotocol=AJP/1.3")
-	startTomcat(t, classes, "w3", mcmp)
+	appserver.StartTomcat(t, classes, "w1", mcmp)
+	faulty := appserver.StartTomcat(t, classes, "w2", mcmp, "-Dprotocol=AJP/1.3")
+	appserver.StartTomcat(t, classes, "w3", mcmp)
 	for _, route := range []string{"w1", "w2", "w3"} {
-		waitUsable(c, route, "/shop", "/api")
+		appserver.WaitUsable(c, route, "/shop", "/api")
 	}
 	c.WriteFile(c.Dir+"/shared.yaml", `shared: {applications: [{context: /shop, outlier_detection: true},
   {context: /api, health_check: {path: /api/ready, interval: 1s, timeout: 10s}}]}`)

@@ -6,39 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
-
-// shopVisits is the request mix of the shop's clients: requests with a session, requests without
-// one that any worker can serve, slow requests that ensure some are always in flight, and POSTs.
-var shopVisits = []loadgen.Request{
-	{Method: http.MethodGet, Path: "/shop/session", Counted: true},
-	{Method: http.MethodGet, Path: "/shop/", NoCookie: true},
-	{Method: http.MethodGet, Path: "/shop/slow?ms=60", NoCookie: true},
-	{Method: http.MethodGet, Path: "/shop/session", Counted: true},
-	{Method: http.MethodPost, Path: "/shop/echo", Body: "one article", NoCookie: true},
-}
 
 // Three Tomcats with the published mod_cluster client register with every replica. Workers and
 // replicas are then stopped and killed, which clients must not notice.
 func TestCheckTomcat(t *testing.T) {
-	k := &tomcatScenario{Report: e2ekit.Report{T: t}, workers: map[string]*tomcat{}}
+	k := &tomcatScenario{Report: e2ekit.Report{T: t}, workers: map[string]*appserver.Tomcat{}}
 	defer k.Print()
 	began := time.Now()
-	k.classes = buildTomcat(t)
+	k.classes = appserver.BuildTomcat(t)
 	k.Add("worker built by Maven", "%s", textfmt.Seconds(time.Since(began)))
 	const group, interval = "239.255.77.10", time.Second
 	key := filepath.Join(t.TempDir(), "key")
@@ -50,12 +36,12 @@ func TestCheckTomcat(t *testing.T) {
 
 	k.checkDiscovery(group+":23364", "s3cret", interval)
 	k.registerWorkers()
-	k.Add("a session through the 3 replicas in turn", "%s", checkStickySession(t, k.traffic, "/shop/session", 12))
+	k.Add("a session through the 3 replicas in turn", "%s", appserver.CheckStickySession(t, k.traffic, "/shop/session", 12))
 	k.redeploy("w1")
 	k.restartWorker("w2")
 	k.killWorker("w3")
 	k.killLeader()
-	k.Add("a session through the 3 replicas in turn", "%s", checkStickySession(t, k.traffic, "/shop/session", 12))
+	k.Add("a session through the 3 replicas in turn", "%s", appserver.CheckStickySession(t, k.traffic, "/shop/session", 12))
 	for route, w := range k.workers {
 		if err := w.Stop(); err != nil {
 			t.Errorf("%s: %v after stop", route, err)
@@ -69,26 +55,26 @@ type tomcatScenario struct {
 	c             *e2ekit.Cluster
 	classes       string
 	traffic, mcmp []string
-	workers       map[string]*tomcat
+	workers       map[string]*appserver.Tomcat
 }
 
 func (k *tomcatScenario) start(route string) {
 	k.T.Helper()
-	k.workers[route] = startTomcat(k.T, k.classes, route, k.mcmp)
+	k.workers[route] = appserver.StartTomcat(k.T, k.classes, route, k.mcmp)
 }
 
 func (k *tomcatScenario) startBrowsers(more ...loadgen.Request) *loadgen.Load {
 	k.T.Helper()
-	return e2ekit.StartBrowsers(k.T, k.traffic, 12, 120, append(more, shopVisits...))
+	return e2ekit.StartBrowsers(k.T, k.traffic, 12, 120, append(more, appserver.ShopRequests...))
 }
 
 // checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
 // key. No other worker is running yet, so a STATUS message at a replica proves that the second
 // Tomcat has discovered that replica.
 func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duration) {
-	stranger := startTomcat(k.T, k.classes, "stranger", []string{"other@" + group})
+	stranger := appserver.StartTomcat(k.T, k.classes, "stranger", []string{"other@" + group})
 	deaf, told := time.Now(), k.minAdvertisements()
-	w := startTomcat(k.T, k.classes, "w0", []string{key + "@" + group})
+	w := appserver.StartTomcat(k.T, k.classes, "w0", []string{key + "@" + group})
 	began := time.Now()
 	for i, r := range k.c.Replicas {
 		e2ekit.WaitFor(k.T, e2ekit.Timeout, "w0 to find "+r.Name, func() error {
@@ -98,20 +84,20 @@ func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duratio
 			return nil
 		})
 	}
-	waitUsable(k.c, "w0", "/shop", "/api")
+	appserver.WaitUsable(k.c, "w0", "/shop", "/api")
 	took := time.Since(began)
 	const exchange = 500 * time.Millisecond // allowance for the MCMP messages and a busy host
-	if limit := e2ekit.Scale(interval + statusPeriod + exchange); took > limit {
+	if limit := e2ekit.Scale(interval + appserver.StatusPeriod + exchange); took > limit {
 		k.T.Errorf("w0 is registered after %s, want at most %s: an interval, a status period and %s", took, limit, exchange)
 	}
-	k.Add("a session of the Tomcat found by advertising", "%s", checkStickySession(k.T, k.traffic, "/shop/session", 12))
+	k.Add("a session of the Tomcat found by advertising", "%s", appserver.CheckStickySession(k.T, k.traffic, "/shop/session", 12))
 
 	k.checkNeverRegisters("stranger", told+5)
 	k.T.Logf("figure: a Tomcat by advertising alone: all 3 replicas found, and route to it, %s after it listens (interval %s, status period %s); one with another key: not within %s",
-		took.Round(time.Millisecond), interval, statusPeriod, time.Since(deaf).Round(time.Millisecond))
-	for _, w := range []*tomcat{w, stranger} {
+		took.Round(time.Millisecond), interval, appserver.StatusPeriod, time.Since(deaf).Round(time.Millisecond))
+	for _, w := range []*appserver.Tomcat{w, stranger} {
 		if err := w.Stop(); err != nil {
-			k.T.Errorf("%s: %v after stop", w.route, err)
+			k.T.Errorf("%s: %v after stop", w.Route, err)
 		}
 	}
 }
@@ -148,7 +134,7 @@ func (k *tomcatScenario) registerWorkers() {
 	for _, route := range []string{"w1", "w2", "w3"} {
 		k.start(route)
 		began := time.Now()
-		waitUsable(k.c, route, "/shop", "/api")
+		appserver.WaitUsable(k.c, route, "/shop", "/api")
 		slowest = max(slowest, time.Since(began))
 	}
 	k.Add("registration: all 3 replicas route to a Tomcat", "%s after it listens, at most (3 Tomcats)", textfmt.Seconds(slowest))
@@ -159,7 +145,7 @@ func (k *tomcatScenario) redeploy(route string) {
 	users.WaitSession(route)
 	k.workers[route].Do("undeploy /shop")
 	for i, r := range k.c.Replicas {
-		if w := k.c.WorkerAt(i, route); hasContext(w, "/shop", "") || !hasContext(w, "/api", "enabled") {
+		if w := k.c.WorkerAt(i, route); appserver.HasContext(w, "/shop", "") || !appserver.HasContext(w, "/api", "enabled") {
 			k.T.Errorf("%s: after the undeploy %s has %+v", r.Name, route, w.Contexts)
 		}
 	}
@@ -183,7 +169,7 @@ func (k *tomcatScenario) restartWorker(route string) {
 	users.WaitRequests(120)
 	k.AddRequests("graceful stop of "+route, users.Stop())
 	k.start(route)
-	waitUsable(k.c, route, "/shop", "/api")
+	appserver.WaitUsable(k.c, route, "/shop", "/api")
 }
 
 func (k *tomcatScenario) killWorker(route string) {
@@ -203,7 +189,7 @@ func (k *tomcatScenario) killWorker(route string) {
 		}
 	}
 	k.start(route)
-	waitUsable(k.c, route, "/shop", "/api")
+	appserver.WaitUsable(k.c, route, "/shop", "/api")
 	users.WaitSession(route)
 	k.AddRequests("kill -9 of "+route+", later started again", users.Stop())
 }
@@ -234,92 +220,7 @@ func (k *tomcatScenario) killLeader() {
 	k.c.StartReplica(leader)
 	k.c.AwaitHealthy(0, 1, 2)
 	for route := range k.workers {
-		waitUsable(k.c, route, "/shop", "/api")
+		appserver.WaitUsable(k.c, route, "/shop", "/api")
 	}
 	k.Add("  "+name+" started again", "healthy, routes to all workers")
-}
-
-// waitUsable waits until every replica can send new sessions for the given contexts to the worker
-// with the given route.
-func waitUsable(c *e2ekit.Cluster, route string, contexts ...string) {
-	c.T.Helper()
-	for i, r := range c.Replicas {
-		e2ekit.WaitFor(c.T, e2ekit.Timeout, r.Name+" to use "+route, func() error {
-			w := c.WorkerAt(i, route)
-			switch {
-			case w == nil:
-				return errors.New("not registered")
-			case w.Status != "up":
-				return fmt.Errorf("%s: %s", w.Status, w.Why)
-			}
-			for _, path := range contexts {
-				if !hasContext(w, path, "enabled") {
-					return fmt.Errorf("%s is not enabled: %+v", path, w.Contexts)
-				}
-			}
-			return nil
-		})
-	}
-}
-
-// hasContext reports whether w has the context path with the given status. An empty status matches
-// any.
-func hasContext(w *admin.Worker, path, status string) bool {
-	return slices.ContainsFunc(w.Contexts, func(x admin.Context) bool {
-		return x.Path == path && (status == "" || strings.EqualFold(x.Effective, status))
-	})
-}
-
-// checkStickySession sends n requests of one session, rotating through the replicas. All requests
-// must reach the same worker, which counts them.
-func checkStickySession(t *testing.T, targets []string, path string, n int) string {
-	t.Helper()
-	u := e2ekit.NewBrowser()
-	defer u.Close()
-	first, worker := "", ""
-	for i := 1; i <= n; i++ {
-		a := u.SendTo(targets[i%len(targets)], loadgen.Request{Method: http.MethodGet, Path: path})
-		if a.Err != nil {
-			t.Fatalf("visit %d: %v", i, a.Err)
-		}
-		id, visits := a.Count()
-		if first == "" {
-			first, worker = id, a.Worker
-		}
-		if id == "" || id != first || visits != i || a.Worker != worker {
-			t.Fatalf("visit %d of session %s at %s: %d, worker %s: %s", i, first, worker, a.Status, a.Worker, a.Body)
-		}
-	}
-	return fmt.Sprintf("%d visits, all at %s, which counted 1 to %d", n, worker, n)
-}
-
-// tomcat is a Tomcat worker process; see Worker.java.
-type tomcat struct {
-	*javatest.Program
-	route, port string
-}
-
-// statusPeriod is the interval between a Tomcat's STATUS messages.
-const statusPeriod = time.Second
-
-// buildTomcat builds testdata/tomcat and returns its class path. The changes are pairs of old and new text.
-func buildTomcat(t *testing.T, changes ...string) string {
-	return javatest.Build(t, filepath.Join(sourceDir, "tomcat"), changes...)
-}
-
-// startTomcat starts a Tomcat that registers over MCMP. The mcmp argument is either a list of proxy
-// addresses or a single KEY@GROUP:PORT for multicast discovery. The options are passed to the JVM.
-func startTomcat(t *testing.T, classes, route string, mcmp []string, options ...string) *tomcat {
-	t.Helper()
-	return startTomcatWith(t, classes, route, "/shop,/api", mcmp, options...)
-}
-
-// startTomcatWith is like startTomcat, but deploys the given comma-separated contexts.
-func startTomcatWith(t *testing.T, classes, route, contexts string, mcmp []string, options ...string) *tomcat {
-	t.Helper()
-	w := &tomcat{Program: javatest.Start(t, classes, options, "quorate.Worker",
-		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), contexts), route: route}
-	t.Cleanup(w.Kill) // a graceful stop would contact replicas that may have exited
-	w.port = w.Expect("listening")[0]
-	return w
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -43,7 +44,7 @@ exporters: {jaeger_storage_exporter: {trace_storage: main}}
 	}
 	cmd := exec.Command(filepath.Join(cache, "quorate", "jaeger-1.75.0"), "--config", file) // built by .ci/install check
 	cmd.Env = append(os.Environ(), "OTEL_TRACES_SAMPLER=always_off")
-	startServerProcess(t, "jaeger", cmd)
+	appserver.StartProcess(t, "jaeger", cmd)
 	return j
 }
 
@@ -133,14 +134,14 @@ func TestCheckTracingWithJaeger(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"tracing.endpoint=http://" + j.otlp, "tracing.trust=all", "tracing.compression=gzip", "upstream.health.interval=1h"}})
 	c.StartAll()
 	traffic, mcmp := c.Addresses()
-	classes, url := buildTomcat(t), "http://"+traffic[0]+"/shop/"
-	var last *tomcat
+	classes, url := appserver.BuildTomcat(t), "http://"+traffic[0]+"/shop/"
+	var last *appserver.Tomcat
 	for route, protocol := range map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"} {
-		last = startTomcat(t, classes, route, mcmp, "-Xmx256m", "-Dprotocol="+protocol, "-javaagent:"+filepath.Join(dir, "opentelemetry-javaagent-2.34.0.jar"),
+		last = appserver.StartTomcat(t, classes, route, mcmp, "-Xmx256m", "-Dprotocol="+protocol, "-javaagent:"+filepath.Join(dir, "opentelemetry-javaagent-2.34.0.jar"),
 			"-Dotel.service.name=tomcat", "-Dotel.exporter.otlp.endpoint=http://"+j.otlp, "-Dotel.metrics.exporter=none", "-Dotel.logs.exporter=none", "-Dotel.bsp.schedule.delay=100")
-		waitUsable(c, route, "/shop")
+		appserver.WaitUsable(c, route, "/shop")
 		j.awaitTree(getTraced(t, url, route), "quorate server (quorate client (tomcat server))")
 	}
 	last.Kill()
-	j.awaitTree(getTraced(t, url, last.route), "quorate server (quorate client (tomcat server), quorate client failed)")
+	j.awaitTree(getTraced(t, url, last.Route), "quorate server (quorate client (tomcat server), quorate client failed)")
 }

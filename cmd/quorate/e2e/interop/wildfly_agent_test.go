@@ -10,19 +10,20 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // An agent that joins WildFly's balancer leaves its sticky-session settings unchanged.
 func TestCheckAgentJoinsWildFly(t *testing.T) {
 	t.Parallel()
-	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
+	home := appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	c.StartAll()
 	traffic, mcmp := c.Addresses()
-	startWildFly(t, home, "wf", "ajp", mcmp, nil)
-	waitUsable(c, "wf", "/shop")
+	appserver.StartWildFly(t, home, "wf", "ajp", mcmp, nil)
+	appserver.WaitUsable(c, "wf", "/shop")
 	balancers := func() string {
 		text, _, _ := strings.Cut(e2ekit.MustSendMCMP(t, mcmp[0], "DUMP", "/", "").Body, "\nnode:")
 		return text
@@ -34,9 +35,9 @@ func TestCheckAgentJoinsWildFly(t *testing.T) {
 		filepath.Join(t.TempDir(), "log"))
 	c.Must(err)
 	defer agent.Kill()
-	waitUsable(c, "boot", "/boot")
+	appserver.WaitUsable(c, "boot", "/boot")
 	if after := balancers(); after != before || !strings.Contains(before, "Sticky: 1") {
 		t.Errorf("the balancers were %q, and are %q", before, after)
 	}
-	t.Logf("figure: %s; %s", before, checkStickySession(t, traffic, "/shop/session", 12))
+	t.Logf("figure: %s; %s", before, appserver.CheckStickySession(t, traffic, "/shop/session", 12))
 }

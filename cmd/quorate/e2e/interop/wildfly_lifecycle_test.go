@@ -2,6 +2,10 @@
 
 package interop
 
+import (
+	"github.com/quorate/quorate/internal/testutil/appserver"
+)
+
 // wildflyScenario takes a WildFly out of service in every possible way and brings it back, while
 // clients with and without sessions send 100 requests per second. A Tomcat is available to serve
 // all of them.
@@ -12,37 +16,37 @@ package interop
 // separately. They affect the sessions that have not failed over between the two messages. That time
 // depends on the order of the undeployments, and is shorter if fewer replicas respond.
 type wildflyScenario struct {
-	serverScenario
+	appserver.Scenario
 	home string
 }
 
 // start starts WildFly with the given listener. Pass the ports of an earlier instance to reuse
 // them, or nil to allocate new ports.
-func (k *wildflyScenario) start(route, listener string, ports wildflyPorts) *wildfly {
+func (k *wildflyScenario) start(route, listener string, ports appserver.WildFlyPorts) *appserver.WildFly {
 	k.T.Helper()
-	w := startWildFly(k.T, k.home, route, listener, k.mcmp, ports)
-	waitUsable(k.c, route, "/shop")
+	w := appserver.StartWildFly(k.T, k.home, route, listener, k.MCMP, ports)
+	appserver.WaitUsable(k.Cluster, route, "/shop")
 	return w
 }
 
 // run undeploys the application, reloads the server, kills it twice and finally stops it.
-func (k *wildflyScenario) run(listener string, w *wildfly) {
+func (k *wildflyScenario) run(listener string, w *appserver.WildFly) {
 	name := "WildFly, " + listener
-	k.checkRedeploy(name, w)
+	k.CheckRedeploy(name, w)
 
-	users := k.startBrowsers(w)
-	tolerateRefusedSessions(users, w.name)
-	w.reload()
-	users.WaitSession(w.name)
+	users := k.StartBrowsers(w)
+	appserver.TolerateRefusedSessions(users, w.Name)
+	w.Reload()
+	users.WaitSession(w.Name)
 	k.AddRequests(name+": reload", users.Stop())
 
-	k.checkKill(name, "return at another port", w, func() appServer {
-		w = k.start(w.name, listener, nil)
+	k.CheckKill(name, "return at another port", w, func() appserver.Server {
+		w = k.start(w.Name, listener, nil)
 		return w
 	})
-	k.checkKill(name, "return with another route", w, func() appServer {
-		w = k.start(w.name+"-renamed", listener, w.ports)
+	k.CheckKill(name, "return with another route", w, func() appserver.Server {
+		w = k.start(w.Name+"-renamed", listener, w.Ports)
 		return w
 	})
-	k.checkGracefulStop(name, w)
+	k.CheckGracefulStop(name, w)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
@@ -25,7 +26,7 @@ type refusal struct{ setting, value string }
 func TestCheckWildFlyProtocols(t *testing.T) {
 	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	const user, password = "client", "change-me-1"
-	httpPort := freePort(t)
+	httpPort := appserver.FreePort(t)
 	global := []string{"traffic.path.encoded_slash=keep", "upstream.upgrade.protocols=websocket,jboss-remoting,activemq-remoting"}
 	cases := []struct {
 		name, connector string
@@ -52,8 +53,8 @@ func TestCheckWildFlyProtocols(t *testing.T) {
 	}
 
 	// One WildFly registers with the replica of every case, and has a connection factory for each.
-	edits := [][2]string{addAJPListener,
-		insertAfter(`entries="java:/jms/queue/DLQ"/>`, `<jms-queue name="orders" entries="java:jboss/exported/jms/orders"/>`)}
+	edits := [][2]string{appserver.AddAJPListener,
+		appserver.InsertAfter(`entries="java:/jms/queue/DLQ"/>`, `<jms-queue name="orders" entries="java:jboss/exported/jms/orders"/>`)}
 	var replicas []*e2ekit.Cluster
 	proxies := ""
 	for _, tc := range cases {
@@ -61,30 +62,30 @@ func TestCheckWildFlyProtocols(t *testing.T) {
 		c.StartAll()
 		replicas = append(replicas, c)
 		traffic, mcmp := c.Addresses()
-		proxy, proxyBinding := outboundBindings(tc.name+"-mcmp", mcmp)
-		front, frontBinding := outboundBindings(tc.name+"-traffic", traffic)
+		proxy, proxyBinding := appserver.OutboundBindings(tc.name+"-mcmp", mcmp)
+		front, frontBinding := appserver.OutboundBindings(tc.name+"-traffic", traffic)
 		proxies += fmt.Sprintf(`<proxy name=%q advertise="false" listener=%q proxies=%q status-interval="1"><simple-load-provider factor="100"/></proxy>`,
-			tc.name, undertowListeners[tc.connector], proxy)
+			tc.name, appserver.UndertowListeners[tc.connector], proxy)
 		edits = append(edits, proxyBinding, frontBinding,
-			insertAfter(`socket-binding="http" endpoint="http-acceptor"/>`,
+			appserver.InsertAfter(`socket-binding="http" endpoint="http-acceptor"/>`,
 				fmt.Sprintf(`<http-connector name=%q socket-binding=%q endpoint="http-acceptor"/>`, tc.name, front)),
-			insertAfter(`entries="java:/ConnectionFactory" connectors="in-vm"/>`,
+			appserver.InsertAfter(`entries="java:/ConnectionFactory" connectors="in-vm"/>`,
 				fmt.Sprintf(`<connection-factory name=%q connectors=%[1]q entries="java:jboss/exported/jms/%[1]s" use-topology-for-load-balancing="false"/>`, tc.name)))
 	}
-	home := unpackWildFly(t)
-	configureStandalone(t, home, "standalone-full.xml", httpPort,
-		append(edits, insertAfter(`<profile>`, `<subsystem xmlns="urn:jboss:domain:modcluster:6.0">`+proxies+`</subsystem>`))...)
+	home := appserver.UnpackWildFly(t)
+	appserver.ConfigureStandalone(t, home, "standalone-full.xml", httpPort,
+		append(edits, appserver.InsertAfter(`<profile>`, `<subsystem xmlns="urn:jboss:domain:modcluster:6.0">`+proxies+`</subsystem>`))...)
 	addApplicationUser(t, home, user, password)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	library, bean, client := filepath.Join(home, "bin", "client", "jboss-client.jar"), t.TempDir(), t.TempDir()
-	compileJava(t, library, bean, "testdata/remote/Counter.java", "testdata/remote/CounterBean.java")
-	compileJava(t, library, client, "testdata/remote/Counter.java", "testdata/remote/RemoteClient.java")
-	writeWar(t, filepath.Join(home, "standalone", "deployments", "remote.jar"), bean)
-	launchWildFly(t, home, "wf", nil, "-c", "standalone-full.xml")
+	appserver.CompileJava(t, library, bean, "testdata/remote/Counter.java", "testdata/remote/CounterBean.java")
+	appserver.CompileJava(t, library, client, "testdata/remote/Counter.java", "testdata/remote/RemoteClient.java")
+	appserver.WriteWar(t, filepath.Join(home, "standalone", "deployments", "remote.jar"), bean)
+	appserver.LaunchWildFly(t, home, "wf", nil, "-c", "standalone-full.xml")
 
 	for i, tc := range cases {
 		c := replicas[i]
-		waitUsable(c, "wf", "/", "/wildfly-services")
+		appserver.WaitUsable(c, "wf", "/", "/wildfly-services")
 		t.Run(tc.name, func(t *testing.T) {
 			overHTTP, overRemoting := "http://"+c.Replicas[0].Traffic+"/wildfly-services", "remote+http://"+c.Replicas[0].Traffic
 			operations := [][2]string{
@@ -134,6 +135,6 @@ func addApplicationUser(t *testing.T, home, user, password string) {
 	digest := md5.Sum([]byte(user + ":ApplicationRealm:" + password))
 	for name, value := range map[string]string{"application-users.properties": fmt.Sprintf("%x", digest), "application-roles.properties": "guest"} {
 		file := filepath.Join(home, "standalone", "configuration", name)
-		must(t, os.WriteFile(file, []byte(readText(t, file)+"\n"+user+"="+value+"\n"), 0o600))
+		appserver.Must(t, os.WriteFile(file, []byte(appserver.ReadText(t, file)+"\n"+user+"="+value+"\n"), 0o600))
 	}
 }

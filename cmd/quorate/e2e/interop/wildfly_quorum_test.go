@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -18,8 +19,8 @@ func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	report := e2ekit.Report{T: t}
 	defer report.Print()
-	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
+	home := appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()
 	awaitServed := func(addresses ...string) {
@@ -33,7 +34,7 @@ func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 			})
 		}
 	}
-	w := startWildFly(t, home, "wf", "ajp", mcmp, nil)
+	w := appserver.StartWildFly(t, home, "wf", "ajp", mcmp, nil)
 	awaitServed(traffic...)
 
 	survivor := c.LeaderIndex()
@@ -41,11 +42,11 @@ func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 	for _, i := range others {
 		c.KillReplica(i)
 	}
-	if err := w.stop(); err != nil {
+	if err := w.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	launched := time.Now()
-	startWildFly(t, home, "wf", "ajp", mcmp, w.ports)
+	appserver.StartWildFly(t, home, "wf", "ajp", mcmp, w.Ports)
 	deployed := time.Now()
 	awaitServed(traffic[survivor])
 	report.Add("without a quorum", "served %s after its launch, %s after its deployment",

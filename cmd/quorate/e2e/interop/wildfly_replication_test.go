@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -24,17 +25,17 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
 		"shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health"}})
 	c.StartAll()
-	k := &deployScenario{Report: e2ekit.Report{T: t}, c: c, visits: shopVisits}
+	k := &deployScenario{Report: e2ekit.Report{T: t}, c: c, visits: appserver.ShopRequests}
 	defer k.Print()
 	k.traffic, k.mcmp = c.Addresses()
 	members := []string{e2ekit.FreeAddress(t), e2ekit.FreeAddress(t)}
-	running := map[string]*wildfly{
-		"blue1": {home: k.installClusteredWildFly(members[0], members)},
-		"blue2": {home: k.installClusteredWildFly(members[1], members)},
+	running := map[string]*appserver.WildFly{
+		"blue1": {Home: k.installClusteredWildFly(members[0], members)},
+		"blue2": {Home: k.installClusteredWildFly(members[1], members)},
 	}
-	k.stop = func(route string) error { return running[route].stop() }
+	k.stop = func(route string) error { return running[route].Stop() }
 	k.start = func(route string) {
-		running[route] = startWildFly(t, running[route].home, route, "ajp", k.mcmp, running[route].ports)
+		running[route] = appserver.StartWildFly(t, running[route].Home, route, "ajp", k.mcmp, running[route].Ports)
 	}
 	k.startAll("blue1", "blue2")
 	waitHealthChecks(c, "blue1", "blue2") // a roll starts with a worker that has not passed its check
@@ -47,7 +48,7 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 	// Each visit uses another replica, because an idle connection does not outlast the roll.
 	visit := func(number int) {
 		for _, u := range idle {
-			response := u.SendTo(k.traffic[number], shopVisits[0])
+			response := u.SendTo(k.traffic[number], appserver.ShopRequests[0])
 			if _, count := response.Count(); response.Err != nil || count != number {
 				t.Errorf("visit %d of an idle user: %+v, %v", number, response, response.Err)
 			}
@@ -56,7 +57,7 @@ func TestCheckRollWithReplicatedSessions(t *testing.T) {
 	visit(1)
 	// These users always have a request in flight.
 	slow := loadgen.Request{Method: http.MethodGet, Path: "/shop/slow?ms=2000"}
-	busy := e2ekit.StartBrowsers(t, k.traffic, 8, 100, []loadgen.Request{slow, shopVisits[0], slow})
+	busy := e2ekit.StartBrowsers(t, k.traffic, 8, 100, []loadgen.Request{slow, appserver.ShopRequests[0], slow})
 	began := time.Now()
 	k.deploy("short sessions", "blue1 blue2", true, func(command []string) {
 		t.Log(k.run(0, append(strings.Fields("workers roll --context /shop --idle 0s --deadline 10m --"), command...)...))
@@ -94,18 +95,18 @@ func waitHealthChecks(c *e2ekit.Cluster, routes ...string) {
 // installClusteredWildFly returns the home of a server with a distributable /shop. JGroups listens at
 // the given address, and finds the members over TCP, without multicast.
 func (k *deployScenario) installClusteredWildFly(address string, members []string) string {
-	home, war := unpackWildFly(k.T), k.T.TempDir()
+	home, war := appserver.UnpackWildFly(k.T), k.T.TempDir()
 	k.c.Must(os.Mkdir(filepath.Join(war, "WEB-INF"), 0o755))
 	k.c.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), `<web-app xmlns="https://jakarta.ee/xml/ns/jakartaee" version="6.0"><distributable/></web-app>`)
-	buildWar(k.T, home, "shop", war, shopSource)
+	appserver.BuildWar(k.T, home, "shop", war, appserver.ShopSource)
 
 	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
 	text, err := os.ReadFile(file)
 	k.c.Must(err)
 	host, port, err := net.SplitHostPort(address)
 	k.c.Must(err)
-	names, bindings := outboundBindings("member", members)
-	k.c.WriteFile(file, replaceOnce(k.T, string(text), [][2]string{
+	names, bindings := appserver.OutboundBindings("member", members)
+	k.c.WriteFile(file, appserver.ReplaceOnce(k.T, string(text), [][2]string{
 		{`stack="udp"`, `stack="tcp"`},
 		{`<socket-protocol type="MPING" socket-binding="jgroups-mping"/>`, fmt.Sprintf(`<socket-discovery-protocol type="TCPPING" socket-bindings=%q/>`, names)},
 		{`${jboss.bind.address.private:127.0.0.1}`, host},

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package zones
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // A demand describes the sessions that start in one zone. They start at a fixed rate, however slow the
@@ -28,7 +29,7 @@ type demand struct {
 const zoneQuery = "?zone="
 
 func (d demand) runSession(c *loadgen.Client) {
-	request := sessionRequest
+	request := sitetest.SessionRequest
 	request.Path += zoneQuery + d.zone.Name
 	c.Send(request)
 	for i := 1; i < d.length && c.Pause(time.Second); i++ {

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package sites
 
 import (
 	"errors"
@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // Six replicas join zone by zone. The zones then fail in turn, first by a partition and then by a
@@ -73,7 +74,7 @@ func TestCheckSitesQuorumSurvivesEachZone(t *testing.T) {
 func awaitZoneSummary(t *testing.T, replicas []*localcluster.Replica, want string) {
 	t.Helper()
 	for _, r := range replicas {
-		e2ekit.WaitFor(t, maxRecovery, r.Name+" to report: "+want, func() error {
+		e2ekit.WaitFor(t, sitetest.MaxRecovery, r.Name+" to report: "+want, func() error {
 			s, err := r.Status(t.Context())
 			if err == nil && (s.Zones == nil || s.Zones.Summary != want) {
 				err = fmt.Errorf("the zones are %+v", s.Zones)
@@ -86,7 +87,7 @@ func awaitZoneSummary(t *testing.T, replicas []*localcluster.Replica, want strin
 // moveLeaderTo makes the voter of a site the leader, so that the loss of the site needs an election.
 func moveLeaderTo(t *testing.T, c *sitenet.Cluster, site sitenet.Site) {
 	t.Helper()
-	e2ekit.WaitFor(t, maxRecovery, "a leader in "+site.Name, func() error {
+	e2ekit.WaitFor(t, sitetest.MaxRecovery, "a leader in "+site.Name, func() error {
 		for _, r := range c.Status(0).Replicas {
 			if r.Voter && r.Zone == site.Name {
 				if code, _, stderr := c.RunCLI(0, "replicas", "transfer", r.Name); code != 0 {
@@ -103,7 +104,7 @@ func moveLeaderTo(t *testing.T, c *sitenet.Cluster, site sitenet.Site) {
 func awaitCommit(t *testing.T, r *localcluster.Replica, value int) {
 	t.Helper()
 	change := admin.SettingsRequest{Configuration: fmt.Appendf(nil, "shared: {limits: {workers: %d}}", value)}
-	e2ekit.WaitFor(t, maxRecovery, "a change through "+r.Name, func() error {
+	e2ekit.WaitFor(t, sitetest.MaxRecovery, "a change through "+r.Name, func() error {
 		_, _, err := admin.ChangeSettings.Call(t.Context(), r, change)
 		return err
 	})

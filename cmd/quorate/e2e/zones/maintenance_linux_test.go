@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package zones
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // The test runs the commands of the guide. Instead of systemctl, it stops and starts the workers and
@@ -37,7 +38,7 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 		demand{sitenet.DC2, []string{startFrontEnd(c, sitenet.DC2)}, 10, 10})
 	clients.runFor(10*time.Second, 500)
 
-	operator := newOperator(c, minorityReplica)
+	operator := newOperator(c, sitetest.MinorityReplica)
 	commands := readMaintenanceCommands(t)
 	var stopped, started time.Time
 	for i, command := range commands {
@@ -49,7 +50,7 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 			stopZone(c, sitenet.DC1)
 			stopped = time.Now()
 			clients.runFor(10*time.Second, 1000)
-			wantQuorum(c, minorityReplica)
+			wantQuorum(c, sitetest.MinorityReplica)
 		case strings.HasPrefix(command, "sudo systemctl start quorate "):
 			started = time.Now()
 			c.StartReplica(0)
@@ -76,7 +77,7 @@ func TestCheckZonesMaintenanceGuide(t *testing.T) {
 			t.Errorf("%s got no requests after the maintenance", w.name)
 		}
 	}
-	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", c.checkHealthy)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", c.CheckHealthy)
 	if voters := c.Status(0).Cluster.Voters; voters != 3 {
 		t.Errorf("%d voters after the maintenance, want 3", voters)
 	}
@@ -164,8 +165,8 @@ type operator struct {
 	dir, address string
 }
 
-func newOperator(c *siteCluster, replica int) operator {
-	o := operator{c.t, c.t.TempDir(), c.Replicas[replica].Admin}
+func newOperator(c *sitetest.Cluster, replica int) operator {
+	o := operator{c.T, c.T.TempDir(), c.Replicas[replica].Admin}
 	c.Must(os.Symlink(e2ekit.Binary, filepath.Join(o.dir, "quorate")))
 	return o
 }
@@ -187,7 +188,7 @@ func (o operator) run(command string) string {
 
 // startFrontEnd starts an HAProxy that prefers the replicas of a zone, and returns its address. It does
 // not retry, so every refused connection reaches the client.
-func startFrontEnd(c *siteCluster, s sitenet.Site) string {
+func startFrontEnd(c *sitetest.Cluster, s sitenet.Site) string {
 	lines := " retries 0\n option httpchk GET /health/ready\n default-server check port 7302 inter 1s fall 1 rise 1\n"
 	for i, r := range c.Replicas {
 		lines += " server " + r.Name + " " + r.Traffic
@@ -200,8 +201,8 @@ func startFrontEnd(c *siteCluster, s sitenet.Site) string {
 }
 
 // stopZone shuts down the replicas of a zone gracefully.
-func stopZone(c *siteCluster, s sitenet.Site) {
-	c.t.Helper()
+func stopZone(c *sitetest.Cluster, s sitenet.Site) {
+	c.T.Helper()
 	for i, h := range c.Hosts {
 		if h.Site == s {
 			c.StopReplica(i)
@@ -210,9 +211,9 @@ func stopZone(c *siteCluster, s sitenet.Site) {
 }
 
 // wantQuorum checks that the cluster commits a change that is sent to the given replica.
-func wantQuorum(c *siteCluster, replica int) {
-	c.t.Helper()
-	e2ekit.WaitFor(c.t, e2ekit.Timeout, "a change to be committed", func() error {
+func wantQuorum(c *sitetest.Cluster, replica int) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "a change to be committed", func() error {
 		if code, _, stderr := c.RunCLI(replica, "workers", "weight", "dc2-1", "90%"); code != 0 {
 			return fmt.Errorf("exit code %d: %s", code, stderr)
 		}

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package zones
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // maxOverload is the multiple of its fair share that locality can give to a worker.
@@ -119,7 +120,7 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 	phases := []phase{observe("before the restarts", names)}
 	for _, w := range workers {
 		w.stop()
-		phases = append(phases, observe("without "+w.name, subtract(names, []string{w.name})))
+		phases = append(phases, observe("without "+w.name, sitetest.Subtract(names, []string{w.name})))
 		w.start()
 		c.AwaitWorkersUp(w.name)
 		phases = append(phases, observe("after the restart of "+w.name, names))
@@ -138,7 +139,7 @@ func TestCheckZonesRollingRestart(t *testing.T) {
 }
 
 // equalDemand returns the same rate of sessions with one request for each zone.
-func equalDemand(c *siteCluster, zones []sitenet.Site, rate int) (list []demand) {
+func equalDemand(c *sitetest.Cluster, zones []sitenet.Site, rate int) (list []demand) {
 	for _, s := range zones {
 		list = append(list, demand{s, trafficAddressesIn(c, s), rate, 1})
 	}
@@ -156,7 +157,7 @@ func TestCheckZonesCanaryInOneZone(t *testing.T) {
 		addMocks(c, s, 2)
 	}
 	mustRunCLI(c, "rollout", "start", "/shop", "--to", "green", "--steps", "5,100", "--interval", "1h", "--no-wait")
-	canary := &mockWorker{cluster: c, host: c.network.AddHost(sitenet.DC3), name: "dc3-canary", domain: "green"}
+	canary := &mockWorker{cluster: c, host: c.Network.AddHost(sitenet.DC3), name: "dc3-canary", domain: "green"}
 	canary.start()
 	for _, r := range c.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to use the canary", func() error {

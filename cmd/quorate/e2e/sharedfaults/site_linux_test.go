@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package sharedfaults
 
 import (
 	"fmt"
@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 )
 
@@ -27,7 +28,7 @@ var tomcatSite = sitenet.DC3
 // A shop is three Tomcats that are known by name, behind three replicas and three HAProxies. Each
 // HAProxy shares its host, and therefore its link, with a replica. All timers have their defaults.
 type shop struct {
-	*siteCluster
+	*sitetest.Cluster
 	tomcats          []*namedTomcat
 	quorate, haproxy []string // the addresses for clients
 	nameServer       *nameserver.Server
@@ -51,7 +52,7 @@ func runWithShop(t *testing.T, name, classes string, test func(*shop)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		if !sitenet.IsInNamespaces() {
-			sitenet.RunInNamespaces(t, tomcatVariable+"="+classes)
+			sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+classes)
 			return
 		}
 		test(startShop(t))
@@ -59,10 +60,10 @@ func runWithShop(t *testing.T, name, classes string, test func(*shop)) {
 }
 
 func startShop(t *testing.T) *shop {
-	n := sitenet.New(t, 0, majoritySite, minoritySite, tomcatSite)
-	cluster := newCluster(t, n, []sitenet.Site{majoritySite, majoritySite, minoritySite}, // as docs/deploying.md recommends
+	n := sitenet.New(t, 0, sitetest.MajoritySite, sitetest.MinoritySite, tomcatSite)
+	cluster := sitetest.NewCluster(t, n, []sitenet.Site{sitetest.MajoritySite, sitetest.MajoritySite, sitetest.MinoritySite}, // as docs/deploying.md recommends
 		"shared.applications[0].context=/shop", "shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health")
-	s := &shop{siteCluster: cluster, nameServer: n.StartNameServer()}
+	s := &shop{Cluster: cluster, nameServer: n.StartNameServer()}
 	if strings.Contains(t.Name(), "/storage-") { // interception slows down every write, also to sockets
 		s.interceptStorage()
 	}
@@ -83,7 +84,7 @@ func startShop(t *testing.T) *shop {
 	for _, h := range s.Hosts {
 		s.haproxy = append(s.haproxy, s.startHAProxyOn(h))
 	}
-	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", s.checkHealthy)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", s.CheckHealthy)
 	return s
 }
 
@@ -105,14 +106,14 @@ func (s *shop) interceptStorage() {
 }
 
 func (s *shop) startNamedTomcat(route string) *namedTomcat {
-	w := &namedTomcat{route: route, host: s.network.AddHost(tomcatSite)}
+	w := &namedTomcat{route: route, host: s.Network.AddHost(tomcatSite)}
 	w.address = w.host.AddAddress()
 	s.nameServer.Set(w.name(), w.address)
 	w.host.Run(func() {
-		w.Program = javatest.Start(s.t, os.Getenv(tomcatVariable), []string{"-Daddress=" + w.address, "-DhostName=" + w.name(), "-Dport=8080"},
-			"quorate.Worker", route, fmt.Sprint(javaStatusInterval.Milliseconds()), strings.Join(mcmpAddresses(s.Replicas), ","), "/shop")
+		w.Program = javatest.Start(s.T, os.Getenv(sitetest.TomcatVariable), []string{"-Daddress=" + w.address, "-DhostName=" + w.name(), "-Dport=8080"},
+			"quorate.Worker", route, fmt.Sprint(sitetest.JavaStatusInterval.Milliseconds()), strings.Join(sitetest.MCMPAddresses(s.Replicas), ","), "/shop")
 	})
-	s.t.Cleanup(w.Kill)
+	s.T.Cleanup(w.Kill)
 	return w
 }
 
@@ -154,7 +155,7 @@ func getSession(address, session string, timeout time.Duration) loadgen.Record {
 	if session != "" {
 		client.SetSession(session)
 	}
-	return client.SendTo(address, sessionRequest)
+	return client.SendTo(address, sitetest.SessionRequest)
 }
 
 // newShoppers returns, for each address, a shopper without a session and one with a session on each Tomcat.
@@ -180,7 +181,7 @@ func (list shoppers) start(t *testing.T) *loadgen.Load {
 		if u := list[c.ID%len(list)]; u.session != "" {
 			c.SetSession(u.session)
 		}
-		c.Send(sessionRequest)
+		c.Send(sitetest.SessionRequest)
 	}
 	return loadgen.Start(t, cfg)
 }
@@ -201,12 +202,12 @@ func (s *shop) underLoad(meanwhile func()) (quorate, haproxy shoppers) {
 	wantServed := func(when string) {
 		for _, u := range slices.Concat(quorate, haproxy) {
 			if err := getSession(u.address, u.session, shopperPatience).Err; err != nil {
-				s.t.Errorf("%s the fault, at %s: %v", when, u.address, err)
+				s.T.Errorf("%s the fault, at %s: %v", when, u.address, err)
 			}
 		}
 	}
 	wantServed("before")
-	ours, theirs := quorate.start(s.t), haproxy.start(s.t)
+	ours, theirs := quorate.start(s.T), haproxy.start(s.T)
 	// HAProxy tolerates its full number of failed checks only after as many successes.
 	warm := time.Now().Add(3 * checkInterval)
 	for _, load := range []*loadgen.Load{ours, theirs} {
@@ -240,15 +241,15 @@ func (list shoppers) lostSessions() (n int) {
 
 // logFigures logs what the shoppers of both products have seen.
 func (s *shop) logFigures(quorate, haproxy shoppers) {
-	s.t.Logf("figure: %s: of %d requests each, quorate failed %d and lost %d sessions, HAProxy failed %d and lost %d", s.t.Name(),
+	s.T.Logf("figure: %s: of %d requests each, quorate failed %d and lost %d sessions, HAProxy failed %d and lost %d", s.T.Name(),
 		len(quorate.replies()), len(quorate.replies().Failed()), quorate.lostSessions(), len(haproxy.replies().Failed()), haproxy.lostSessions())
 }
 
 // wantSessionKept fails the test if a shopper has lost its session.
 func (s *shop) wantSessionKept(u *shopper, began time.Time) {
-	s.t.Helper()
+	s.T.Helper()
 	if moved := u.replies.Moved(); len(moved) > 0 {
-		s.t.Errorf("%s moved the session %s to %s in %d requests, first in one that was sent %.1f s after the fault began and took %.1f s",
+		s.T.Errorf("%s moved the session %s to %s in %d requests, first in one that was sent %.1f s after the fault began and took %.1f s",
 			u.address, u.session, moved[0].Worker, len(moved), moved[0].Sent.Sub(began).Seconds(), moved[0].Took.Seconds())
 	}
 }

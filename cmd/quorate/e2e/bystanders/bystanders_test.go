@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package bystanders
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/bystander"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
@@ -58,19 +59,19 @@ func checkServletBystanders(t *testing.T, http, ajp [2]string) {
 
 // startBystanderWildFly starts a WildFly with the bystander application, and returns its addresses.
 func startBystanderWildFly(t *testing.T, name string) (http, ajp string) {
-	home, war := unpackWildFly(t), t.TempDir()
+	home, war := appserver.UnpackWildFly(t), t.TempDir()
 	if err := os.CopyFS(war, os.DirFS("testdata/bystander/war")); err != nil {
 		t.Fatal(err)
 	}
 	const sources = "testdata/bystander/src/main/java/"
-	buildWar(t, home, "shop", war, sources+"Script.java", sources+"ScriptServlet.java")
+	appserver.BuildWar(t, home, "shop", war, sources+"Script.java", sources+"ScriptServlet.java")
 
 	file := filepath.Join(home, "standalone", "configuration", "standalone.xml")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	changed := replaceOnce(t, string(text), [][2]string{
+	changed := appserver.ReplaceOnce(t, string(text), [][2]string{
 		{`<http-listener `, `<ajp-listener name="ajp" socket-binding="ajp"/><http-listener `},
 		// Each held request occupies a thread, and the default is only 16 for each core.
 		{`<worker name="default"`, `<worker name="default" task-max-threads="200"`},
@@ -85,6 +86,6 @@ func startBystanderWildFly(t *testing.T, name string) (http, ajp string) {
 		_, port, _ := net.SplitHostPort(addresses[listener])
 		args = append(args, fmt.Sprintf("-Djboss.%s.port=%s", listener, port))
 	}
-	launchWildFly(t, home, name, nil, args...)
+	appserver.LaunchWildFly(t, home, name, nil, args...)
 	return addresses["http"], addresses["ajp"]
 }

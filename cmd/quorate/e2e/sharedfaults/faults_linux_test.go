@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package sharedfaults
 
 import (
 	"context"
@@ -13,9 +13,11 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // The default timing in docs/health-checks.md.
@@ -37,7 +39,7 @@ const (
 func TestCheckSharedFaults(t *testing.T) {
 	classes := ""
 	if !sitenet.IsInNamespaces() {
-		classes = buildTomcat(t)
+		classes = appserver.BuildTomcat(t)
 	}
 	for name, fault := range map[string]func(*shop, time.Duration){
 		"dns":      (*shop).failDNS,
@@ -78,7 +80,7 @@ func (s *shop) compareWithHAProxy(fault func()) {
 	failed, theirs := quorate.replies().Failed(), float64(len(haproxy.replies().Failed()))
 	// Allow two standard deviations of the difference between two such counts, so none if HAProxy fails none.
 	if limit := int(theirs + 2*math.Sqrt(2*theirs)); len(failed) > limit {
-		s.t.Errorf("quorate failed %d requests, want at most %d; for example: %v", len(failed), limit, failed[0].Err)
+		s.T.Errorf("quorate failed %d requests, want at most %d; for example: %v", len(failed), limit, failed[0].Err)
 	}
 }
 
@@ -87,12 +89,12 @@ func (s *shop) failDNS(lasts time.Duration) {
 	defer s.nameServer.Recover()
 	time.Sleep(lasts)
 	if s.nameServer.Failures() == 0 {
-		s.t.Error("no lookup has failed")
+		s.T.Error("no lookup has failed")
 	}
 	if lasts > 2*checkInterval { // every replica has then tried a lookup
 		for i := range s.Replicas {
-			if err := s.checkReported(i, problem.DNSFailing, s.tomcats[0].name()); err != nil {
-				s.t.Error(err)
+			if err := s.CheckReported(i, problem.DNSFailing, s.tomcats[0].name()); err != nil {
+				s.T.Error(err)
 			}
 		}
 	}
@@ -122,7 +124,7 @@ func (s *shop) failTomcats(lasts time.Duration, command, remedy string) {
 
 func (s *shop) wantOutOfOrder(w *namedTomcat) {
 	if getSession(w.address+":8080", "", time.Second).IsServed() {
-		s.t.Errorf("%s serves requests despite the fault", w.route)
+		s.T.Errorf("%s serves requests despite the fault", w.route)
 	}
 }
 
@@ -135,22 +137,22 @@ func (s *shop) stallStorage(lasts time.Duration) {
 	for _, w := range s.tomcats {
 		w.Do("load 90")
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), lasts)
+	ctx, cancel := context.WithTimeout(s.T.Context(), lasts)
 	defer cancel()
 	_, _, err := admin.SetWorkerWeight.Call(ctx, leader, admin.WeightRequest{Route: s.tomcats[0].route, Percent: &percent})
 	<-ended
 	if blocked := s.blockedCalls.Load(); err == nil || blocked == 0 {
-		s.t.Errorf("the storage has not stalled: %d calls blocked, and a change returned %v", blocked, err)
+		s.T.Errorf("the storage has not stalled: %d calls blocked, and a change returned %v", blocked, err)
 	}
 }
 
 // cutLink separates a replica and its HAProxy from the workers and the other replicas, but not from clients.
 func (s *shop) cutLink(lasts time.Duration) {
-	s.network.Isolate(minoritySite)
-	defer s.network.Heal()
+	s.Network.Isolate(sitetest.MinoritySite)
+	defer s.Network.Heal()
 	ended := time.After(lasts)
-	if getSession(s.quorate[minorityReplica], "", time.Second).IsServed() {
-		s.t.Error("the replica reaches a worker despite the fault")
+	if getSession(s.quorate[sitetest.MinorityReplica], "", time.Second).IsServed() {
+		s.T.Error("the replica reaches a worker despite the fault")
 	}
 	<-ended
 }
@@ -168,10 +170,10 @@ func (s *shop) testKilledWorker() {
 	for _, u := range quorate {
 		after := u.replies.Between(killed, time.Now())
 		if len(after) == 0 || len(after.Failed()) > 0 {
-			s.t.Fatalf("after the kill, at %s: %s", u.address, after)
+			s.T.Fatalf("after the kill, at %s: %s", u.address, after)
 		}
 		if u.isOn(victim) {
-			s.t.Logf("figure: the failover at %s took %s", u.address, after[0].Took.Round(100*time.Microsecond))
+			s.T.Logf("figure: the failover at %s took %s", u.address, after[0].Took.Round(100*time.Microsecond))
 		} else {
 			s.wantSessionKept(u, killed)
 		}
@@ -203,16 +205,16 @@ func (s *shop) testFailingWorker() {
 		case !u.isOn(victim):
 			s.wantSessionKept(u, began)
 		case len(moved) == 0:
-			s.t.Errorf("%s never moved the session %s", u.address, u.session)
+			s.T.Errorf("%s never moved the session %s", u.address, u.session)
 		default:
 			servedFrom = moved[0].Sent.Sub(began).Round(time.Millisecond)
-			s.t.Logf("figure: %s moved the session after %s", u.address, servedFrom)
+			s.T.Logf("figure: %s moved the session after %s", u.address, servedFrom)
 			if servedFrom < earliestMove || servedFrom > latestMove {
-				s.t.Errorf("want a move after %s to %s", earliestMove, latestMove)
+				s.T.Errorf("want a move after %s to %s", earliestMove, latestMove)
 			}
 		}
 		if failed := u.replies.Between(began.Add(servedFrom), time.Now()).Failed(); len(failed) > 0 {
-			s.t.Errorf("%s failed requests with the session %q later than %s after the fault: %s", u.address, u.session, servedFrom, failed)
+			s.T.Errorf("%s failed requests with the session %q later than %s after the fault: %s", u.address, u.session, servedFrom, failed)
 		}
 	}
 }
@@ -241,7 +243,7 @@ func (s *shop) testNewAddress() {
 		w.host.RemoveAddress(old)
 	})
 	if failed := quorate.replies().Failed(); len(failed) > 0 {
-		s.t.Errorf("requests failed: %s", failed)
+		s.T.Errorf("requests failed: %s", failed)
 	}
 	s.Must(s.CheckWorkerStatus(s.tomcats[0].route, "up"))
 }
@@ -252,7 +254,7 @@ func (s *shop) awaitNewAddress(w *namedTomcat) {
 	const pollInterval = 200 * time.Millisecond
 	changed := time.Now()
 	requestsFrom, checksFrom := map[string]time.Duration{}, map[string]time.Duration{}
-	e2ekit.WaitFor(s.t, 2*e2ekit.Timeout, "all replicas to use "+w.address, func() error {
+	e2ekit.WaitFor(s.T, 2*e2ekit.Timeout, "all replicas to use "+w.address, func() error {
 		time.Sleep(pollInterval)
 		for _, replica := range s.quorate {
 			_, check := s.usedAddresses(replica, w)
@@ -271,9 +273,9 @@ func (s *shop) awaitNewAddress(w *namedTomcat) {
 		return nil
 	})
 	for _, replica := range s.quorate {
-		s.t.Logf("figure: the requests of %s followed after %s, and its checks after %s", replica, requestsFrom[replica], checksFrom[replica])
+		s.T.Logf("figure: the requests of %s followed after %s, and its checks after %s", replica, requestsFrom[replica], checksFrom[replica])
 		if lag := checksFrom[replica] - requestsFrom[replica]; lag < 0 || lag > checkInterval*3/2 {
-			s.t.Errorf("the requests and the checks of %s did not follow together", replica)
+			s.T.Errorf("the requests and the checks of %s did not follow together", replica)
 		}
 	}
 }
@@ -284,7 +286,7 @@ func (s *shop) usedAddresses(replica string, w *namedTomcat) (request, check str
 	client := loadgen.NewClient(loadgen.Config{Host: replica, Fresh: true})
 	r := client.SendTo(replica, loadgen.Request{Path: "/shop/addresses;jsessionid=none." + w.route})
 	if !r.IsServed() || r.Worker != w.route {
-		s.t.Fatalf("want status 200 from %s: %s", w.route, r)
+		s.T.Fatalf("want status 200 from %s: %s", w.route, r)
 	}
 	request, check, _ = strings.Cut(r.Body, " ")
 	return request, check

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package zones
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -23,16 +24,16 @@ var (
 
 // startZoneCluster starts a cluster whose sites are zones. The replicas of a zone must be adjacent in
 // the layout.
-func startZoneCluster(t *testing.T, layout []sitenet.Site, set ...string) *siteCluster {
+func startZoneCluster(t *testing.T, layout []sitenet.Site, set ...string) *sitetest.Cluster {
 	t.Helper()
 	n := sitenet.New(t, sitenet.RoundTrip, slices.Compact(slices.Clone(layout))...)
-	c := newCluster(t, n, layout, append(set, n.ZonesSetting())...)
+	c := sitetest.NewCluster(t, n, layout, append(set, n.ZonesSetting())...)
 	c.StartAll()
 	return c
 }
 
 // trafficAddressesIn returns the addresses at which the clients of a zone arrive.
-func trafficAddressesIn(c *siteCluster, s sitenet.Site) (addresses []string) {
+func trafficAddressesIn(c *sitetest.Cluster, s sitenet.Site) (addresses []string) {
 	for _, r := range c.ReplicasIn(s) {
 		addresses = append(addresses, r.Traffic)
 	}
@@ -40,26 +41,26 @@ func trafficAddressesIn(c *siteCluster, s sitenet.Site) (addresses []string) {
 }
 
 // mustRunCLI runs a quorate command against the first replica, and expects it to succeed.
-func mustRunCLI(c *siteCluster, args ...string) {
-	c.t.Helper()
+func mustRunCLI(c *sitetest.Cluster, args ...string) {
+	c.T.Helper()
 	if code, stdout, stderr := c.RunCLI(0, args...); code != 0 {
-		c.t.Fatalf("quorate %q: exit code %d:\n%s%s", args, code, stdout, stderr)
+		c.T.Fatalf("quorate %q: exit code %d:\n%s%s", args, code, stdout, stderr)
 	}
 }
 
 // A mockWorker serves /shop on a host of its own, and lists the replicas of its zone.
 type mockWorker struct {
 	*localcluster.Worker
-	cluster      *siteCluster
+	cluster      *sitetest.Cluster
 	host         *sitenet.Host
 	name, domain string
 }
 
 // addMocks starts workers with names such as dc1-1, and waits until all replicas use them.
-func addMocks(c *siteCluster, s sitenet.Site, count int) (workers []*mockWorker) {
-	c.t.Helper()
+func addMocks(c *sitetest.Cluster, s sitenet.Site, count int) (workers []*mockWorker) {
+	c.T.Helper()
 	for i := range count {
-		w := &mockWorker{cluster: c, host: c.network.AddHost(s), name: fmt.Sprint(s.Name, "-", i+1)}
+		w := &mockWorker{cluster: c, host: c.Network.AddHost(s), name: fmt.Sprint(s.Name, "-", i+1)}
 		w.start()
 		workers = append(workers, w)
 	}
@@ -77,10 +78,10 @@ func namesOfMocks(workers []*mockWorker) (names []string) {
 // start starts the worker without any sessions, and does not wait for its registration.
 func (w *mockWorker) start() {
 	w.host.Run(func() {
-		w.Worker = e2ekit.NewWorker(w.cluster.t, localcluster.WorkerConfig{
+		w.Worker = e2ekit.NewWorker(w.cluster.T, localcluster.WorkerConfig{
 			Name:         w.name,
 			Contexts:     []string{"/shop"},
-			Balancers:    mcmpAddresses(w.cluster.ReplicasIn(w.host.Site)),
+			Balancers:    sitetest.MCMPAddresses(w.cluster.ReplicasIn(w.host.Site)),
 			Listen:       w.host.Address + ":8080",
 			Registration: func(cfg *client.Config) { cfg.Node.Domain = w.domain },
 			Dial: func(ctx context.Context, network, address string) (conn net.Conn, err error) {
@@ -98,6 +99,6 @@ func (w *mockWorker) stop() {
 	ctx, cancel := e2ekit.TimeoutContext()
 	defer cancel()
 	if err := w.Leave(ctx); err != nil {
-		w.cluster.t.Logf("%s could not unregister: %v", w.name, err)
+		w.cluster.T.Logf("%s could not unregister: %v", w.name, err)
 	}
 }

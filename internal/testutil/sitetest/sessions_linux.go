@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package sitetest
 
 import (
 	"errors"
@@ -12,23 +12,23 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
-// sessionRequest starts or continues a session with /shop.
-var sessionRequest = loadgen.Request{Path: "/shop/session", Check: func(r loadgen.Record) error {
+// SessionRequest starts or continues a session with /shop.
+var SessionRequest = loadgen.Request{Path: "/shop/session", Check: func(r loadgen.Record) error {
 	if r.Session == "" && r.NewSession == "" {
 		return errors.New("the response starts no session")
 	}
 	return nil
 }}
 
-// startSessions keeps a session with each worker through each replica of the worker's site. A request
+// StartSessions keeps a session with each worker through each replica of the worker's site. A request
 // that fails or leaves its session fails the test. The returned function ends the sessions.
-func (c *siteCluster) startSessions(workers ...*siteWorker) (stop func()) {
-	c.t.Helper()
+func (c *Cluster) StartSessions(workers ...*Worker) (stop func()) {
+	c.T.Helper()
 	var sessions []*loadgen.Load
 	for _, w := range workers {
-		for _, r := range c.ReplicasIn(w.host.Site) {
-			load := loadgen.Start(c.t, loadgen.Config{
-				Targets: []string{r.Traffic}, Clients: 1, Rate: 10, Sessions: true, Timeout: e2ekit.Timeout, Visit: pinnedVisit(w.route, w.contexts[0]),
+		for _, r := range c.ReplicasIn(w.Host.Site) {
+			load := loadgen.Start(c.T, loadgen.Config{
+				Targets: []string{r.Traffic}, Clients: 1, Rate: 10, Sessions: true, Timeout: e2ekit.Timeout, Visit: pinnedVisit(w.Route, w.Contexts[0]),
 			})
 			load.WaitRequests(2)
 			sessions = append(sessions, load)
@@ -39,9 +39,9 @@ func (c *siteCluster) startSessions(workers ...*siteWorker) (stop func()) {
 		for _, load := range sessions {
 			all = append(all, load.Stop()...)
 		}
-		c.t.Logf("figure: %d requests in %d sessions; the slowest took %s", len(all), len(sessions), all.Slowest().Round(time.Millisecond))
+		c.T.Logf("figure: %d requests in %d sessions; the slowest took %s", len(all), len(sessions), all.Slowest().Round(time.Millisecond))
 	})
-	c.t.Cleanup(stop)
+	c.T.Cleanup(stop)
 	return stop
 }
 

@@ -1,11 +1,10 @@
-//go:build check || soak
+//go:build check
 
-package interop
+package olderservers
 
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -23,7 +23,7 @@ type olderServer struct {
 	home string // directory of the distribution
 	jdk  string // directory of the JDK
 
-	faults serverFaults
+	faults appserver.Faults
 
 	// For Tomcat.
 	client   string // directory of the mod_cluster client
@@ -42,20 +42,20 @@ const (
 
 var olderServers = []olderServer{
 	{name: "tomcat6-client1.1.0", home: "apache-tomcat-6.0.53", jdk: "jdk7", client: "mod_cluster-1.1.0", listener: listener11,
-		faults: serverFaults{omitsStop: true}},
+		faults: appserver.Faults{OmitsStop: true}},
 	{name: "tomcat6-client1.1.3", home: "apache-tomcat-6.0.53", jdk: "jdk7", client: "mod_cluster-1.1.3", listener: listener11},
 	{name: "tomcat7-client1.1.3", home: "apache-tomcat-7.0.109", jdk: "jdk7", client: "mod_cluster-1.1.3", listener: listener11,
-		faults: serverFaults{enablesEarly: true}},
+		faults: appserver.Faults{EnablesEarly: true}},
 	{name: "tomcat7-client1.4", home: "apache-tomcat-7.0.109", jdk: "jdk8", client: "mod_cluster-1.4.4", listener: listener14,
-		faults: serverFaults{enablesEarly: true}},
+		faults: appserver.Faults{EnablesEarly: true}},
 	{name: "tomcat8.0-client1.3", home: "apache-tomcat-8.0.52", jdk: "jdk8", client: "mod_cluster-1.3.14", listener: listener13, adapter: "tomcat8.0",
-		faults: serverFaults{enablesEarly: true}},
+		faults: appserver.Faults{EnablesEarly: true}},
 	{name: "tomcat8.5-client1.4", home: "apache-tomcat-8.5.100", jdk: "jdk8", client: "mod_cluster-1.4.4", listener: listener14, adapter: "tomcat8.5",
-		faults: serverFaults{enablesEarly: true}},
+		faults: appserver.Faults{EnablesEarly: true}},
 	{name: "jboss7-client1.2", home: "jboss-as-7.1.1.Final", jdk: "jdk7", configure: configureJBoss7,
-		faults: serverFaults{disablesLate: true}},
+		faults: appserver.Faults{DisablesLate: true}},
 	{name: "wildfly8-client1.3", home: "wildfly-8.2.1.Final", jdk: "jdk8", configure: configureWildFly8,
-		faults: serverFaults{disablesLate: true}},
+		faults: appserver.Faults{DisablesLate: true}},
 	{name: "wildfly10-client1.3", home: "wildfly-10.1.0.Final", jdk: "jdk8", configure: configureWildFly10},
 }
 
@@ -66,33 +66,33 @@ var olderServers = []olderServer{
 // No avoidable request may fail. Only two kinds of failure are unavoidable:
 //   - The server is killed after it may have received a POST, which must not be retried, or
 //     after a part of its response has been forwarded.
-//   - The server itself refuses a request that its last MCMP message asks for; see serverFaults.
+//   - The server itself refuses a request that its last MCMP message asks for; see Faults.
 func TestCheckOlderServers(t *testing.T) {
 	t.Parallel() // safe in parallel: measures no timings
-	shop, current := buildOlderShop(t), buildTomcat(t)
+	shop, current := buildOlderShop(t), appserver.BuildTomcat(t)
 	for _, s := range olderServers {
 		for _, connector := range []string{"http", "ajp"} {
 			t.Run(s.name+"/"+connector, func(t *testing.T) {
 				t.Parallel()
-				k := &serverScenario{Report: e2ekit.Report{T: t}, c: e2ekit.StartCluster(t), faults: s.faults}
+				k := &appserver.Scenario{Report: e2ekit.Report{T: t}, Cluster: e2ekit.StartCluster(t), Faults: s.faults}
 				defer k.Print()
-				k.traffic, k.mcmp = k.c.Addresses()
-				launch := s.install(t, connector, shop, k.mcmp)
-				var w appServer
-				start := func() appServer {
+				k.Traffic, k.MCMP = k.Cluster.Addresses()
+				launch := s.install(t, connector, shop, k.MCMP)
+				var w appserver.Server
+				start := func() appserver.Server {
 					w = launch()
-					waitUsable(k.c, w.route(), "/shop")
+					appserver.WaitUsable(k.Cluster, w.Route(), "/shop")
 					return w
 				}
-				if a := k.c.WorkerAt(0, start().route()); a.Type != connector {
+				if a := k.Cluster.WorkerAt(0, start().Route()); a.Type != connector {
 					t.Errorf("registered as %s, want %s", a.Type, connector)
 				}
-				startTomcat(t, current, "stays", k.mcmp)
-				waitUsable(k.c, "stays", "/shop")
-				k.Add("sticky sessions", "%s", checkSessionAt(t, k.traffic, w.route()))
-				k.checkRedeploy(s.name, w)
-				k.checkKill(s.name, "return", w, start)
-				k.checkGracefulStop(s.name, w)
+				appserver.StartTomcat(t, current, "stays", k.MCMP)
+				appserver.WaitUsable(k.Cluster, "stays", "/shop")
+				k.Add("sticky sessions", "%s", checkSessionAt(t, k.Traffic, w.Route()))
+				k.CheckRedeploy(s.name, w)
+				k.CheckKill(s.name, "return", w, start)
+				k.CheckGracefulStop(s.name, w)
 			})
 		}
 	}
@@ -102,7 +102,7 @@ func TestCheckOlderServers(t *testing.T) {
 func checkSessionAt(t *testing.T, targets []string, route string) (result string) {
 	t.Helper()
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a session at "+route, func() error {
-		if result = checkStickySession(t, targets, "/shop/session", 12); !strings.Contains(result, " at "+route+",") {
+		if result = appserver.CheckStickySession(t, targets, "/shop/session", 12); !strings.Contains(result, " at "+route+",") {
 			return errors.New(result)
 		}
 		return nil
@@ -124,39 +124,19 @@ func olderPath(t *testing.T, elements ...string) string {
 	return path
 }
 
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func readText(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	must(t, err)
-	return string(text)
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	_, port, _ := net.SplitHostPort(e2ekit.FreeAddress(t))
-	return port
-}
-
 // buildOlderShop builds the shop for Java 7 and Servlet 2.5, and returns its unpacked WAR.
 func buildOlderShop(t *testing.T) string {
 	t.Helper()
 	war, source := t.TempDir(), filepath.Join(t.TempDir(), "Shop.java")
-	text := regexp.MustCompile(`.*WebServlet.*`).ReplaceAllString(readText(t, shopSource), "")
-	must(t, os.WriteFile(source, []byte(strings.ReplaceAll(text, "jakarta.", "javax.")), 0o644))
-	compileJava(t, olderPath(t, "apache-tomcat-6.0.53", "lib")+"/*", filepath.Join(war, "WEB-INF", "classes"), "--release=7", source)
-	must(t, os.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), []byte(readText(t, "testdata/older/web.xml")), 0o644))
+	text := regexp.MustCompile(`.*WebServlet.*`).ReplaceAllString(appserver.ReadText(t, appserver.ShopSource), "")
+	appserver.Must(t, os.WriteFile(source, []byte(strings.ReplaceAll(text, "jakarta.", "javax.")), 0o644))
+	appserver.CompileJava(t, olderPath(t, "apache-tomcat-6.0.53", "lib")+"/*", filepath.Join(war, "WEB-INF", "classes"), "--release=7", source)
+	appserver.Must(t, os.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), []byte(appserver.ReadText(t, "testdata/older/web.xml")), 0o644))
 	return war
 }
 
 // install configures a new instance of the server, and returns a function that starts it.
-func (s olderServer) install(t *testing.T, connector, shop string, mcmp []string) (launch func() appServer) {
+func (s olderServer) install(t *testing.T, connector, shop string, mcmp []string) (launch func() appserver.Server) {
 	t.Helper()
 	if s.configure == nil {
 		return s.installTomcat(t, connector, shop, mcmp)
@@ -164,43 +144,20 @@ func (s olderServer) install(t *testing.T, connector, shop string, mcmp []string
 	// The instance shares everything with the distribution except the standalone directory.
 	home, dist := t.TempDir(), olderPath(t, s.home)
 	for _, name := range []string{"bin", "modules", "jboss-modules.jar", "welcome-content"} {
-		must(t, os.Symlink(filepath.Join(dist, name), filepath.Join(home, name)))
+		appserver.Must(t, os.Symlink(filepath.Join(dist, name), filepath.Join(home, name)))
 	}
-	must(t, os.CopyFS(filepath.Join(home, "standalone"), os.DirFS(filepath.Join(dist, "standalone"))))
-	configureStandalone(t, home, "standalone.xml", freePort(t), s.configure(connector, mcmp)...)
-	writeWar(t, filepath.Join(home, "standalone", "deployments", "shop.war"), shop)
-	return func() appServer {
-		return launchWildFly(t, home, "older", []string{"JAVA_HOME=" + olderPath(t, s.jdk), "JAVA="})
+	appserver.Must(t, os.CopyFS(filepath.Join(home, "standalone"), os.DirFS(filepath.Join(dist, "standalone"))))
+	appserver.ConfigureStandalone(t, home, "standalone.xml", appserver.FreePort(t), s.configure(connector, mcmp)...)
+	appserver.WriteWar(t, filepath.Join(home, "standalone", "deployments", "shop.war"), shop)
+	return func() appserver.Server {
+		return appserver.LaunchWildFly(t, home, "older", []string{"JAVA_HOME=" + olderPath(t, s.jdk), "JAVA="})
 	}
 }
-
-// configureStandalone adds the mod_cluster extension to a configuration file of JBoss AS or WildFly,
-// assigns the given HTTP port and free other ports, and applies the edits. The file should not be an
-// HA profile, because those use multicast for JGroups.
-func configureStandalone(t *testing.T, home, name, httpPort string, edits ...[2]string) {
-	t.Helper()
-	file := filepath.Join(home, "standalone", "configuration", name)
-	binding := regexp.MustCompile(`(<socket-binding name="([^"]*)"[^>]* port=)"[^"]*"`)
-	text := binding.ReplaceAllStringFunc(readText(t, file), func(element string) string {
-		parts, port := binding.FindStringSubmatch(element), freePort(t)
-		if parts[2] == "http" {
-			port = httpPort
-		}
-		return fmt.Sprintf("%s%q", parts[1], port)
-	})
-	text = replaceOnce(t, text, append(edits,
-		insertAfter(`<extensions>`, `<extension module="org.jboss.as.modcluster"/>`),
-		[2]string{`scan-interval="5000"`, `scan-interval="500"`})...)
-	must(t, os.WriteFile(file, []byte(text), 0o644))
-}
-
-// insertAfter returns the replacement that inserts text after anchor.
-func insertAfter(anchor, text string) [2]string { return [2]string{anchor, anchor + text} }
 
 // addModCluster returns the replacement that adds a mod_cluster subsystem with the given schema
 // version and attributes. The load metric does not depend on how busy the host is.
 func addModCluster(schema, attributes string) [2]string {
-	return insertAfter(`<profile>`, `<subsystem xmlns="urn:jboss:domain:modcluster:`+schema+`">
+	return appserver.InsertAfter(`<profile>`, `<subsystem xmlns="urn:jboss:domain:modcluster:`+schema+`">
 		<mod-cluster-config advertise="false" stop-context-timeout="3" `+attributes+`>
 			<dynamic-load-provider><load-metric type="busyness"/></dynamic-load-provider>
 		</mod-cluster-config></subsystem>`)
@@ -210,64 +167,58 @@ func addModCluster(schema, attributes string) [2]string {
 func configureJBoss7(connector string, mcmp []string) [][2]string {
 	edits := [][2]string{
 		addModCluster("1.0", fmt.Sprintf(`proxy-list=%q`, strings.Join(mcmp, ","))),
-		insertAfter(`<subsystem xmlns="urn:jboss:domain:web:1.1"`, ` instance-id="${jboss.node.name}"`),
+		appserver.InsertAfter(`<subsystem xmlns="urn:jboss:domain:web:1.1"`, ` instance-id="${jboss.node.name}"`),
 	}
 	if connector == "ajp" {
-		edits = append(edits, insertAfter(`socket-binding="http"/>`, `<connector name="ajp" protocol="AJP/1.3" scheme="http" socket-binding="ajp"/>`))
+		edits = append(edits, appserver.InsertAfter(`socket-binding="http"/>`, `<connector name="ajp" protocol="AJP/1.3" scheme="http" socket-binding="ajp"/>`))
 	}
 	return edits
 }
 
-// addAJPListener is the replacement that adds an AJP listener to WildFly.
-var addAJPListener = insertAfter(`<server name="default-server">`, `<ajp-listener name="ajp" socket-binding="ajp"/>`)
-
-// undertowListeners maps a connector type to the name of WildFly's listener.
-var undertowListeners = map[string]string{"http": "default", "ajp": "ajp"}
-
 func configureWildFly8(connector string, mcmp []string) [][2]string {
-	return [][2]string{addAJPListener,
-		addModCluster("1.2", fmt.Sprintf(`connector=%q proxy-list=%q`, undertowListeners[connector], strings.Join(mcmp, ",")))}
+	return [][2]string{appserver.AddAJPListener,
+		addModCluster("1.2", fmt.Sprintf(`connector=%q proxy-list=%q`, appserver.UndertowListeners[connector], strings.Join(mcmp, ",")))}
 }
 
 func configureWildFly10(connector string, mcmp []string) [][2]string {
-	names, bindings := outboundBindings("lb", mcmp)
-	return [][2]string{addAJPListener, bindings,
-		addModCluster("2.0", fmt.Sprintf(`connector=%q proxies=%q status-interval="1"`, undertowListeners[connector], names))}
+	names, bindings := appserver.OutboundBindings("lb", mcmp)
+	return [][2]string{appserver.AddAJPListener, bindings,
+		addModCluster("2.0", fmt.Sprintf(`connector=%q proxies=%q status-interval="1"`, appserver.UndertowListeners[connector], names))}
 }
 
 // standaloneTomcat is a Tomcat that is configured by a server.xml and deploys WAR files automatically.
 type standaloneTomcat struct {
-	*serverProcess
+	*appserver.Process
 	shop     string // the unpacked WAR to deploy
 	deployed string // the directory into which Tomcat unpacks the WAR file
 }
 
-func (s olderServer) installTomcat(t *testing.T, connector, shop string, mcmp []string) (launch func() appServer) {
+func (s olderServer) installTomcat(t *testing.T, connector, shop string, mcmp []string) (launch func() appserver.Server) {
 	t.Helper()
 	base, home := t.TempDir(), olderPath(t, s.home)
 	for _, dir := range []string{"conf", "lib", "webapps"} {
-		must(t, os.Mkdir(filepath.Join(base, dir), 0o755))
+		appserver.Must(t, os.Mkdir(filepath.Join(base, dir), 0o755))
 	}
-	must(t, os.WriteFile(filepath.Join(base, "conf", "server.xml"), []byte(readText(t, "testdata/older/server.xml")), 0o644))
+	appserver.Must(t, os.WriteFile(filepath.Join(base, "conf", "server.xml"), []byte(appserver.ReadText(t, "testdata/older/server.xml")), 0o644))
 	classPath := fmt.Sprintf("%s/bin/*:%[1]s/lib/*:%s/*", home, olderPath(t, s.client))
 	if s.adapter != "" {
 		dir := t.TempDir()
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata/older", s.adapter))))
-		compileJava(t, classPath, dir, "--release=8", filepath.Join(dir, "Adapter.java"), "testdata/older/RequestValve.java")
+		appserver.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata/older", s.adapter))))
+		appserver.CompileJava(t, classPath, dir, "--release=8", filepath.Join(dir, "Adapter.java"), "testdata/older/RequestValve.java")
 		classPath += ":" + dir
 	}
-	args := append(strings.Fields(serverJVMOptions), "-cp", classPath, "-Dcatalina.base="+base, "-Dcatalina.home="+base,
+	args := append(strings.Fields(appserver.JVMOptions), "-cp", classPath, "-Dcatalina.base="+base, "-Dcatalina.home="+base,
 		"-Djava.io.tmpdir="+t.TempDir(), "-Djboss.node.name=older", "-Dtest.listener="+s.listener, "-Dtest.proxies="+strings.Join(mcmp, ","),
-		"-Dtest.port="+freePort(t), "-Dtest.protocol="+map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"}[connector],
+		"-Dtest.port="+appserver.FreePort(t), "-Dtest.protocol="+map[string]string{"http": "HTTP/1.1", "ajp": "AJP/1.3"}[connector],
 		"-Dtomcat.util.scan.DefaultJarScanner.jarsToSkip=*.jar", "-Dtomcat.util.scan.StandardJarScanFilter.jarsToSkip=*.jar",
 		"org.apache.catalina.startup.Bootstrap", "start")
 	deployed := filepath.Join(base, "webapps", "shop")
-	writeWar(t, deployed+".war", shop)
-	return func() appServer {
-		p := startServerProcess(t, "older", exec.Command(olderPath(t, s.jdk, "bin", "java"), args...))
+	appserver.WriteWar(t, deployed+".war", shop)
+	return func() appserver.Server {
+		p := appserver.StartProcess(t, "older", exec.Command(olderPath(t, s.jdk, "bin", "java"), args...))
 		e2ekit.WaitFor(t, 5*e2ekit.Timeout, "Tomcat to start", func() error {
-			p.mustRun()
-			if !strings.Contains(readText(t, p.logFile), "Server startup in") {
+			p.MustRun()
+			if !strings.Contains(appserver.ReadText(t, p.LogFile), "Server startup in") {
 				return errors.New("still starting")
 			}
 			return nil
@@ -276,17 +227,17 @@ func (s olderServer) installTomcat(t *testing.T, connector, shop string, mcmp []
 	}
 }
 
-// deploy renames the WAR file into place, so that Tomcat never sees an incomplete file.
-func (w *standaloneTomcat) deploy() {
-	w.t.Helper()
-	writeWar(w.t, w.deployed+".new", w.shop)
-	must(w.t, os.Rename(w.deployed+".new", w.deployed+".war"))
+// Deploy renames the WAR file into place, so that Tomcat never sees an incomplete file.
+func (w *standaloneTomcat) Deploy() {
+	w.T.Helper()
+	appserver.WriteWar(w.T, w.deployed+".new", w.shop)
+	appserver.Must(w.T, os.Rename(w.deployed+".new", w.deployed+".war"))
 }
 
-func (w *standaloneTomcat) undeploy() {
-	w.t.Helper()
-	must(w.t, os.Remove(w.deployed+".war"))
-	e2ekit.WaitFor(w.t, e2ekit.Timeout, "Tomcat to undeploy /shop", func() error {
+func (w *standaloneTomcat) Undeploy() {
+	w.T.Helper()
+	appserver.Must(w.T, os.Remove(w.deployed+".war"))
+	e2ekit.WaitFor(w.T, e2ekit.Timeout, "Tomcat to undeploy /shop", func() error {
 		if _, err := os.Stat(w.deployed); err == nil {
 			return errors.New("its directory still exists")
 		}

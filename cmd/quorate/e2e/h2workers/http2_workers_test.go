@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package h2workers
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
@@ -22,18 +23,18 @@ var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.app
 
 func TestCheckH2WorkerTomcat(t *testing.T) {
 	const anchor = "tomcat.setConnector(connector);"
-	classes := buildTomcat(t, anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
-	checkHTTP2Worker(t, func(mcmp []string) { startTomcat(t, classes, "w1", mcmp) })
+	classes := appserver.BuildTomcat(t, anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
+	checkHTTP2Worker(t, func(mcmp []string) { appserver.StartTomcat(t, classes, "w1", mcmp) })
 }
 
 func TestCheckH2WorkerWildFly(t *testing.T) {
-	home := unpackWildFly(t)
-	buildWar(t, home, "shop", t.TempDir(), shopSource)
+	home := appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	for _, listener := range []string{"http", "https"} {
 		t.Run(listener, func(t *testing.T) {
 			// By default, WildFly has 16 threads for each core.
 			t.Setenv("JDK_JAVA_OPTIONS", "-XX:ActiveProcessorCount=16")
-			checkHTTP2Worker(t, func(mcmp []string) { startWildFly(t, home, "w1", listener, mcmp, nil) })
+			checkHTTP2Worker(t, func(mcmp []string) { appserver.StartWildFly(t, home, "w1", listener, mcmp, nil) })
 		})
 	}
 }
@@ -42,7 +43,7 @@ func TestCheckH2WorkerWildFly(t *testing.T) {
 func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 	c, secure, authority := e2ekit.StartStandalone(t, append([]string{"upstream.tls.verify=none"}, shopOverHTTP2...)...)
 	start([]string{c.Replicas[0].MCMP})
-	waitUsable(c, "w1", "/shop")
+	appserver.WaitUsable(c, "w1", "/shop")
 	plain := "http://" + c.Replicas[0].Traffic
 	overHTTP1 := &http.Transport{MaxIdleConnsPerHost: 100}
 	overHTTP2 := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authority.RootCAs, ServerName: authority.ServerName}, ForceAttemptHTTP2: true}
@@ -111,13 +112,13 @@ func concurrently(n int, f func()) {
 
 // With protocol: h2, status and why explain a Tomcat that cannot use HTTP/2. Its other application still works.
 func TestCheckH2WorkerUnsupported(t *testing.T) {
-	classes := buildTomcat(t)
+	classes := appserver.BuildTomcat(t)
 	for protocol, cause := range map[string]string{"HTTP/1.1": "does not accept HTTP/2", "AJP/1.3": "AJP cannot carry HTTP/2"} {
 		t.Run(protocol, func(t *testing.T) {
 			c, _, _ := e2ekit.StartStandalone(t, shopOverHTTP2...)
 			r := c.Replicas[0]
-			startTomcat(t, classes, "w1", []string{r.MCMP}, "-Dprotocol="+protocol)
-			waitUsable(c, "w1", "/api")
+			appserver.StartTomcat(t, classes, "w1", []string{r.MCMP}, "-Dprotocol="+protocol)
+			appserver.WaitUsable(c, "w1", "/api")
 			began := time.Now()
 			for _, command := range [][]string{{"status"}, {"why", "http://localhost/shop/"}} {
 				e2ekit.WaitFor(t, e2ekit.Timeout, command[0]+" to name the cause and the setting", func() error {

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package zones
 
 import (
 	"fmt"
@@ -12,23 +12,25 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 var twoZones = []sitenet.Site{sitenet.DC1, sitenet.DC2}
 
 // startTomcatZones starts a 2+1 layout with two Tomcats in each zone. One lists the replicas of its
 // zone, and the other lists all.
-func startTomcatZones(t *testing.T) (c *siteCluster, workers []*siteWorker) {
+func startTomcatZones(t *testing.T) (c *sitetest.Cluster, workers []*sitetest.Worker) {
 	t.Helper()
 	c = startZoneCluster(t, twoPlusOne)
 	for _, s := range twoZones {
-		workers = append(workers, c.addTomcat(s, s.Name+"-own", c.ReplicasIn(s), "/shop"), c.addTomcat(s, s.Name+"-all", c.Replicas, "/shop"))
+		workers = append(workers, c.AddTomcat(s, s.Name+"-own", c.ReplicasIn(s), "/shop"), c.AddTomcat(s, s.Name+"-all", c.Replicas, "/shop"))
 	}
 	for _, w := range workers {
-		c.AwaitWorkersUp(w.route)
+		c.AwaitWorkersUp(w.Route)
 	}
 	return c, workers
 }
@@ -37,7 +39,7 @@ func startTomcatZones(t *testing.T) (c *siteCluster, workers []*siteWorker) {
 func TestCheckZonesEqualDemandStaysLocal(t *testing.T) {
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
-		sitenet.RunInNamespaces(t, tomcatVariable+"="+buildTomcat(t))
+		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
 		return
 	}
 	c, _ := startTomcatZones(t)
@@ -54,13 +56,13 @@ func TestCheckZonesEqualDemandStaysLocal(t *testing.T) {
 }
 
 // wantZoneMetric checks that the replicas have counted the same requests between the zones as the clients.
-func wantZoneMetric(c *siteCluster, all loadgen.Records, zones []sitenet.Site) {
-	c.t.Helper()
+func wantZoneMetric(c *sitetest.Cluster, all loadgen.Records, zones []sitenet.Site) {
+	c.T.Helper()
 	for _, from := range zones {
 		for _, to := range zones {
 			want := len(all.Where(sentFrom(from)).Where(servedIn(to)))
 			labels := []string{`from="` + from.Name + `"`, `to="` + to.Name + `"`}
-			e2ekit.WaitFor(c.t, e2ekit.Timeout, fmt.Sprint("the metric to count ", want, " requests with ", labels), func() error {
+			e2ekit.WaitFor(c.T, e2ekit.Timeout, fmt.Sprint("the metric to count ", want, " requests with ", labels), func() error {
 				got := 0
 				for i := range c.Replicas {
 					got += int(c.Metric(i, "quorate_zone_requests_total", labels...))
@@ -70,7 +72,7 @@ func wantZoneMetric(c *siteCluster, all loadgen.Records, zones []sitenet.Site) {
 				}
 				return nil
 			})
-			c.t.Logf("figure: the clients and the metric count %d requests from %s to %s", want, from.Name, to.Name)
+			c.T.Logf("figure: the clients and the metric count %d requests from %s to %s", want, from.Name, to.Name)
 		}
 	}
 }
@@ -80,9 +82,9 @@ func wantZoneMetric(c *siteCluster, all loadgen.Records, zones []sitenet.Site) {
 // after each cut, and some last throughout. QUORATE_CUTS selects the durations.
 func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 	t.Parallel()
-	cuts := selectCuts(t, "10s,7m")
+	cuts := sitetest.SelectCuts(t, "10s,7m")
 	if !sitenet.IsInNamespaces() {
-		sitenet.RunInNamespaces(t, tomcatVariable+"="+buildTomcat(t))
+		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
 		return
 	}
 	c, workers := startTomcatZones(t)
@@ -92,16 +94,16 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 		toHTTPD = append(toHTTPD, demand{s, []string{startIndependentHTTPD(c, s, workers)}, 2, 20})
 	}
 	for _, cut := range cuts {
-		stopSessions := c.startSessions(workers...)
+		stopSessions := c.StartSessions(workers...)
 		quorate, httpd := startDemands(t, toQuorate...), startDemands(t, toHTTPD...)
 		quorate.runFor(20*time.Second, 500)
 		quorate.expectFailures()
 		httpd.expectFailures()
 
 		began := time.Now()
-		c.network.Isolate(minoritySite)
-		healed := c.healAfter(cut, began, workers)
-		c.observeHeal(healed, c.recoveryConditions(workers)...)
+		c.Network.Isolate(sitetest.MinoritySite)
+		healed := c.HealAfter(cut, began, workers)
+		c.ObserveHeal(healed, c.RecoveryConditions(workers)...)
 
 		stopSessions()
 		got, limit := quorate.stop(), httpd.stop()
@@ -122,9 +124,9 @@ func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 
 // startIndependentHTTPD starts a balancer for the workers of one site, and returns its address. Debian
 // has no mod_proxy_cluster, so it is mod_proxy_balancer with a fixed list.
-func startIndependentHTTPD(c *siteCluster, s sitenet.Site, workers []*siteWorker) (address string) {
-	c.t.Helper()
-	h, root := c.network.AddHost(s), c.t.TempDir()
+func startIndependentHTTPD(c *sitetest.Cluster, s sitenet.Site, workers []*sitetest.Worker) (address string) {
+	c.T.Helper()
+	h, root := c.Network.AddHost(s), c.T.TempDir()
 	address = h.Address + ":8080"
 	var b strings.Builder
 	for _, m := range strings.Fields("mpm_event authz_core proxy proxy_http proxy_balancer lbmethod_byrequests slotmem_shm") {
@@ -133,8 +135,8 @@ func startIndependentHTTPD(c *siteCluster, s sitenet.Site, workers []*siteWorker
 	b.WriteString("DefaultRuntimeDir .\nPidFile httpd.pid\nErrorLog /dev/stderr\nServerName localhost\nUser www-data\nGroup www-data\n")
 	b.WriteString("Listen " + address + "\nProxyPass /shop balancer://site/shop stickysession=JSESSIONID\n<Proxy balancer://site>\n")
 	for _, w := range workers {
-		if w.host.Site == s {
-			fmt.Fprintf(&b, "BalancerMember http://%s:8080 route=%s\n", w.host.Address, w.route)
+		if w.Host.Site == s {
+			fmt.Fprintf(&b, "BalancerMember http://%s:8080 route=%s\n", w.Host.Address, w.Route)
 		}
 	}
 	b.WriteString("</Proxy>\n")
@@ -142,14 +144,14 @@ func startIndependentHTTPD(c *siteCluster, s sitenet.Site, workers []*siteWorker
 	h.Run(func() {
 		p, err := localcluster.Start(exec.Command("/usr/sbin/apache2", "-D", "FOREGROUND", "-d", root, "-f", "httpd.conf"), filepath.Join(root, "log"))
 		c.Must(err)
-		c.t.Cleanup(func() {
-			if c.t.Failed() {
-				c.t.Logf("httpd in %s:\n%s", s.Name, p.Said(5))
+		c.T.Cleanup(func() {
+			if c.T.Failed() {
+				c.T.Logf("httpd in %s:\n%s", s.Name, p.Said(5))
 			}
 			c.Must(p.Stop(e2ekit.Timeout))
 		})
 	})
-	e2ekit.WaitFor(c.t, e2ekit.Timeout, "httpd in "+s.Name, func() error {
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "httpd in "+s.Name, func() error {
 		status, _, err := e2ekit.Get(address, "/shop/", "")
 		if status != http.StatusOK {
 			return fmt.Errorf("status %d, %v", status, err)

@@ -1,6 +1,6 @@
 //go:build check
 
-package interop
+package sites
 
 import (
 	"cmp"
@@ -12,18 +12,20 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
 // Two Tomcats with different sites crash, and return with each other's addresses. Once a replica has seen
 // them dead, no response may come from the wrong site. Otherwise that must end within a status interval.
 func TestCheckSitesSwapAddresses(t *testing.T) {
-	classes := os.Getenv(tomcatVariable)
+	classes := os.Getenv(sitetest.TomcatVariable)
 	if classes == "" {
-		classes = buildTomcat(t)
+		classes = appserver.BuildTomcat(t)
 	}
 	for name, c := range map[string]struct {
 		steps    []func(*swap) // after the crash
@@ -32,16 +34,16 @@ func TestCheckSitesSwapAddresses(t *testing.T) {
 		"running-replicas":          {steps: []func(*swap){(*swap).awaitDeaths, (*swap).startTomcats}},
 		"replicas-boot-first":       {steps: []func(*swap){(*swap).killReplicas, (*swap).startReplicas, (*swap).awaitDeaths, (*swap).startTomcats}},
 		"dead-before-the-power-cut": {steps: []func(*swap){(*swap).awaitDeaths, (*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}},
-		"workers-boot-first":        {steps: []func(*swap){(*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}, maxWrong: javaStatusInterval + time.Second},
+		"workers-boot-first":        {steps: []func(*swap){(*swap).killReplicas, (*swap).startTomcats, (*swap).startReplicas}, maxWrong: sitetest.JavaStatusInterval + time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if !sitenet.IsInNamespaces() {
-				sitenet.RunInNamespaces(t, tomcatVariable+"="+classes)
+				sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+classes)
 				return
 			}
-			s := &swap{siteCluster: startSiteCluster(t)}
-			s.hosts = []*sitenet.Host{s.network.AddHost(majoritySite), s.network.AddHost(majoritySite)}
+			s := &swap{Cluster: sitetest.StartCluster(t)}
+			s.hosts = []*sitenet.Host{s.Network.AddHost(sitetest.MajoritySite), s.Network.AddHost(sitetest.MajoritySite)}
 			s.startTomcats()
 			s.awaitSites()
 			for _, p := range s.tomcats {
@@ -69,7 +71,7 @@ var swapSites = []string{"shop", "intranet"}
 
 // A swap is a cluster with one Tomcat for each of swapSites.
 type swap struct {
-	*siteCluster
+	*sitetest.Cluster
 	hosts   []*sitenet.Host
 	tomcats []*javatest.Program
 }
@@ -77,13 +79,13 @@ type swap struct {
 // startTomcats returns when the Tomcats have tried to register, a status interval after opening their ports.
 func (s *swap) startTomcats() {
 	s.tomcats = nil
-	interval := fmt.Sprint(javaStatusInterval.Milliseconds())
+	interval := fmt.Sprint(sitetest.JavaStatusInterval.Milliseconds())
 	for i, h := range s.hosts {
 		properties := []string{"-Daddress=" + h.Address, "-Dport=8080", "-Daliases=" + swapSites[i] + ".example", "-DregistrationDelay=" + interval}
 		h.Run(func() {
-			p := javatest.Start(s.t, os.Getenv(tomcatVariable), properties, "quorate.Worker", swapSites[i], interval,
-				strings.Join(mcmpAddresses(s.Replicas), ","), "/app")
-			s.t.Cleanup(p.Kill)
+			p := javatest.Start(s.T, os.Getenv(sitetest.TomcatVariable), properties, "quorate.Worker", swapSites[i], interval,
+				strings.Join(sitetest.MCMPAddresses(s.Replicas), ","), "/app")
+			s.T.Cleanup(p.Kill)
 			s.tomcats = append(s.tomcats, p)
 		})
 	}
@@ -107,13 +109,13 @@ func (s *swap) startReplicas() {
 // awaitDeaths waits until every replica has responded with 503 for long enough to have saved the deaths.
 func (s *swap) awaitDeaths() {
 	s.awaitResponses(func(string) string { return "503" })
-	s.Must(syncutil.Sleep(s.t.Context(), 2*time.Second))
+	s.Must(syncutil.Sleep(s.T.Context(), 2*time.Second))
 }
 
 func (s *swap) awaitSites() { s.awaitResponses(func(site string) string { return site }) }
 
 func (s *swap) awaitResponses(want func(site string) string) {
-	e2ekit.WaitFor(s.t, maxRecovery, "the expected responses", func() error {
+	e2ekit.WaitFor(s.T, sitetest.MaxRecovery, "the expected responses", func() error {
 		for _, r := range s.Replicas {
 			for _, site := range swapSites {
 				if got := visitSwapSite(r.Traffic, site); got != want(site) {
@@ -129,7 +131,7 @@ func (s *swap) awaitResponses(want func(site string) string) {
 // from the wrong site, and the time between the first and the last.
 func (s *swap) startVisitor() (stop func() (int, time.Duration)) {
 	traffic, _ := s.Addresses()
-	load := loadgen.Start(s.t, loadgen.Config{Targets: traffic, Clients: 1, Rate: 5, Fresh: true, MayFail: true, Visit: func(c *loadgen.Client) {
+	load := loadgen.Start(s.T, loadgen.Config{Targets: traffic, Clients: 1, Rate: 5, Fresh: true, MayFail: true, Visit: func(c *loadgen.Client) {
 		for range traffic {
 			for _, site := range swapSites {
 				c.Send(swapRequest(site))

@@ -1,0 +1,13 @@
+//go:build check
+
+// Package bystanders tests with real servers that unusual messages harm no other user.
+// Run it with `make check-bystanders`.
+package bystanders
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

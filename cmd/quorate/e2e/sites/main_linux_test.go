@@ -1,0 +1,13 @@
+//go:build check
+
+// Package sites tests partitions between sites, with real Tomcat and WildFly servers.
+// Run it with `make check-sites`.
+package sites
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

@@ -1,0 +1,5 @@
+//go:build check
+
+// Package sitetest runs replicas and real workers in the sites of package sitenet, and checks how
+// they recover from a partition. The suites for sites, zones and shared faults use it.
+package sitetest
