@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
+// CompileJava compiles sources against jars into the directory classes.
 func CompileJava(t *testing.T, jars, classes string, sources ...string) {
 	t.Helper()
 	if out, err := exec.Command("javac", append([]string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-cp", jars, "-d", classes}, sources...)...).CombinedOutput(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
+// Must ends the test if there is an error.
 func Must(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -22,6 +23,7 @@ func Must(t *testing.T, errs ...error) {
 	}
 }
 
+// ReadText returns the contents of a file.
 func ReadText(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -29,6 +31,7 @@ func ReadText(t *testing.T, file string) string {
 	return string(text)
 }
 
+// FreePort returns an unused port of the loopback address.
 func FreePort(t *testing.T) string {
 	t.Helper()
 	_, port, _ := net.SplitHostPort(e2ekit.FreeAddress(t))

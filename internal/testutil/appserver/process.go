@@ -64,8 +64,10 @@ func StartProcess(t *testing.T, name string, cmd *exec.Cmd) *Process {
 	return p
 }
 
+// Route returns the worker's route.
 func (p *Process) Route() string { return p.Name }
 
+// HasExited reports whether the process has ended.
 func (p *Process) HasExited() bool {
 	select {
 	case <-p.Ended:

@@ -20,10 +20,10 @@ type Faults struct {
 	EnablesEarly    bool // on deployment, it sends ENABLE-APP first, and responds with 404 until that is complete
 	DisablesLate    bool // on shutdown, it responds with errors before it has sent DISABLE-APP and STOP-APP
 	OmitsStop       bool // it stops an application after DISABLE-APP, without sending STOP-APP
-	RefusesSessions bool // on shutdown, it responds to its own sessions with 503; see wildflyScenario
+	RefusesSessions bool // on shutdown, it responds to its own sessions with 503; see wildflyScenario in package interop
 }
 
-// Scenario provides steps that take an Server out of service while clients with and without
+// Scenario provides steps that take a Server out of service while clients with and without
 // sessions send 100 requests per second. Another worker must be available for /shop.
 type Scenario struct {
 	e2ekit.Report

@@ -127,12 +127,14 @@ func (w *WildFly) WaitMarker(suffix string) {
 	})
 }
 
+// Deploy deploys the shop and waits until that is complete.
 func (w *WildFly) Deploy() {
 	w.T.Helper()
 	w.WriteMarker(".dodeploy")
 	w.WaitMarker(".deployed")
 }
 
+// Undeploy undeploys the shop and waits until that is complete.
 func (w *WildFly) Undeploy() {
 	w.T.Helper()
 	if err := os.Remove(w.Shop + ".deployed"); err != nil {
