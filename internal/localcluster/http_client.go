@@ -82,8 +82,7 @@ func (u *User) Ask(path string) (*Seen, error) {
 		u.cookie = ""
 	}
 	for retries := 0; ; {
-		kept := u.Conn != nil
-		if !kept {
+		if u.Conn == nil {
 			if err := u.dial(got); err != nil {
 				return got, err
 			}
@@ -101,9 +100,6 @@ func (u *User) Ask(path string) (*Seen, error) {
 		case begun:
 			u.HangUp()
 			return got, fmt.Errorf("response truncated after %d bytes: %w", len(body), err)
-		case kept && !IsTimeout(err):
-			u.HangUp() // the connection was closed between two requests
-			got.Again++
 		case u.cfg.Move && got.Reset < len(u.cfg.Targets) && !IsTimeout(err):
 			u.HangUp()
 			got.Reset++

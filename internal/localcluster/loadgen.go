@@ -35,7 +35,7 @@ type Seen struct {
 	Failures int            // requests that did not get a status below 400
 	Failed   []string       // descriptions of the first thousand failures
 	Reset    int            // new connections that were reset before a response; only with UsersConfig.Move
-	Again    int            // retries after a broken connection, or a keep-alive close without notice (RFC 9112, section 9.3.1)
+	Again    int            // retries after a broken connection; only with UsersConfig.Retry
 	Moves    int            // switches to another address
 	Workers  map[string]int // number of responses by worker
 	Slowest  time.Duration
