@@ -62,8 +62,9 @@
 //	departure*.go            contexts that have left their workers
 //	app_holds.go, keep.go    holds on all workers; drains that must leave other workers
 //	rollout*.go, scope.go    rollouts, and the application that one concerns
-//	lost_versions*.go        the drains that follow from a domain that has lost a rollout
+//	lost_versions.go         the drains that follow from a domain that has lost a rollout
 //	slow_start.go            the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
+//	legacy_*.go              what only earlier schema versions, and upgrades from them, reach
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

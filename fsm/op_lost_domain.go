@@ -161,29 +161,3 @@ func (s *State) domainsOf(workers []JVMRoute) (domains []string) {
 	}
 	return domains
 }
-
-// holdIfInLostDomain drains or holds a context of n if its application has lost in the domain of n.
-func (t applier) holdIfInLostDomain(n *Node, aliases []string, p Path) {
-	if t.Schema() >= derivedSchema {
-		return
-	}
-	for _, d := range t.lostDomainsAt(p, n.Config.Domain) {
-		if c := d.contextOn(n); d.covers(n.Config.Balancer, aliases) && (c.Hold.Mode == HoldNone || c.Hold.All) {
-			t.holdLoser(n.Route, d.scope, d.defeat)
-		}
-	}
-}
-
-// forgetReleasedDomain is called after a release of the command's context on n, which is the earlier record
-// of the worker. An operator who returns a losing version to service wants its other workers too.
-func (t applier) forgetReleasedDomain(n *Node) {
-	if n == nil || t.Schema() >= derivedSchema {
-		return
-	}
-	for _, d := range t.lostDomainsAt(t.c.Context, n.Config.Domain) {
-		was, is := d.contextOn(n), d.contextOn(t.Node(n.Route))
-		if was != nil && was.Hold.IsByRollout() && !is.Hold.IsByRollout() {
-			t.dropLostDomain(d)
-		}
-	}
-}

@@ -99,20 +99,6 @@ var settingsFields = fieldTable[Settings]{
 	}),
 }
 
-// Raised returns a copy of s in which each limit that still has its schema version 1 default is
-// replaced with the value from the argument. The leader calls Raised with the settings from its
-// local configuration, and proposes the result together with the upgrade to version 2.
-func (s *Settings) Raised(own *Settings) Settings {
-	r := s.clone()
-	if r.MaxAliases == schema1MaxAliases {
-		r.MaxAliases = own.MaxAliases
-	}
-	if r.MaxContexts == schema1MaxContexts {
-		r.MaxContexts = own.MaxContexts
-	}
-	return r
-}
-
 // DefaultSettings returns the defaults of the `shared` section.
 func DefaultSettings() Settings { return settingsFields.defaults() }
 

@@ -12,18 +12,6 @@ func (c *Command) SetForZone() { c.marks.isForZone = true }
 
 func (t applier) isForZone() bool { return t.c.marks.isForZone && t.c.Context == "" }
 
-// convertWorkerHolds lets the release of a zone end the holds of whole workers from earlier schema versions,
-// as it did in those versions. Any of them can have been set for a zone.
-func (t applier) convertWorkerHolds() {
-	for _, old := range t.Intents() {
-		if old.Hold.Mode != HoldNone {
-			i := t.copyIntent(old.Route)
-			i.Hold.owner = ownerZone
-			t.storeIntent(i, t.registeredNode(i.Route))
-		}
-	}
-}
-
 // mergeZoneHold returns the hold that results if the command sets want in place of old.
 func (t applier) mergeZoneHold(old, want Hold) Hold {
 	switch {

@@ -1,5 +1,7 @@
 package fsm
 
+// This file has an effect only up to schema version 7.
+//
 // Before balancersSchema, a rollout can overwrite or delete the records of another balancer, or take them for its
 // own. Apply must keep doing so. The proposer therefore compares its result with the right one.
 
@@ -44,14 +46,4 @@ func (s *State) HoldsAfterRollback(c Command) (commands []Command) {
 		}
 	}
 	return commands
-}
-
-// convertRolls records the balancer of each rolling deployment.
-func (t applier) convertRolls() {
-	for _, old := range t.rolls {
-		r := *old
-		t.fillBalancer(&r)
-		t.dropRoll(old)
-		t.putRoll(&r)
-	}
 }
