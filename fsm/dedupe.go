@@ -82,7 +82,8 @@ func (w *dedupeWindow) push(o outcome) {
 		w.tail = append(make([]CommandID, 0, chunkSize), w.tail...)
 	}
 	w.tail = append(w.tail, o.ID)
-	if w.to++; w.to%chunkSize == 0 {
+	w.to++
+	if w.to%chunkSize == 0 {
 		w.queue.set(int((w.to-1)/chunkSize%slotCount), w.tail)
 		w.tail = nil
 	}

@@ -154,7 +154,8 @@ func (rr *replyReader) readChars(n int) (string, error) {
 		if skip {
 			continue
 		}
-		if n--; c > 0xffff { // Java counts a character above U+FFFF as two code units
+		n--
+		if c > 0xffff { // Java counts a character above U+FFFF as two code units
 			n--
 		}
 		if c == utf8.RuneError && size == 1 {

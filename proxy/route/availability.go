@@ -116,7 +116,8 @@ func (s *survey) findDoubtfulPaths() {
 	s.table.paths.each(func(path string, g *pathGroup) {
 		var l largeGroup
 		g.eachHostGroup(func(p *hostGroup) {
-			if l.size++; !s.servesEveryone(p) {
+			l.size++
+			if !s.servesEveryone(p) {
 				add(p.balancer.Name, path)
 				l.doubtful.hostGroups = append(l.doubtful.hostGroups, *p)
 			}

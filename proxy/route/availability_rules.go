@@ -126,7 +126,8 @@ func (s *survey) findCoveredPath(r *rules.Rule, host, balancer string) string {
 	at, _ := slices.BinarySearch(paths, prefix)
 	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix); at++ {
 		// Without a budget, assume a context: a sample for a path that has none is not reported.
-		if s.budget--; (reaches(r, paths[at]) && hasContext(paths[at])) || s.budget <= 0 {
+		s.budget--
+		if (reaches(r, paths[at]) && hasContext(paths[at])) || s.budget <= 0 {
 			return paths[at]
 		}
 	}

@@ -23,7 +23,8 @@ func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate 
 		if (r+1)*capacity < (requests+1)*k && c.shareLimit(now) >= limit && !c.mayFailFast() {
 			best, requests, capacity = c, r, k
 		}
-		if compared++; compared == maxCompared {
+		compared++
+		if compared == maxCompared {
 			break
 		}
 	}

@@ -47,7 +47,8 @@ func (t *Table) Openings() (list []RuleBypass) {
 			continue
 		}
 		for path := range r.CoveredPaths(contexts) {
-			if tried++; tried > maxBypassPaths {
+			tried++
+			if tried > maxBypassPaths {
 				return list
 			}
 			if host, open := t.findBypass(r, stranger, path, others); open {

@@ -282,7 +282,8 @@ func (t *Table) deepestEnd(path string) int {
 			return end
 		}
 		if path[end] == '/' {
-			if slashes++; slashes == len(t.depths) {
+			slashes++
+			if slashes == len(t.depths) {
 				return end
 			}
 		}

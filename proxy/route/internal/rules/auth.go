@@ -80,7 +80,8 @@ func identityHeadersOf(rules []Rule) (all rewrite.Headers) {
 func (m *Matched) Auth(n int) *Auth {
 	for r := range m.accessRules(keyAuth) {
 		if r.auth != nil {
-			if n--; n < 0 {
+			n--
+			if n < 0 {
 				return r.auth
 			}
 		}
