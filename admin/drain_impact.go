@@ -3,8 +3,6 @@ package admin
 import (
 	"slices"
 	"strings"
-
-	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // unservedWithout returns the applications that a dry run reports as unserved.
@@ -50,7 +48,7 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		for k := range w.Contexts {
 			if c := &w.Contexts[k]; w.ObstaclesOf(c).CanServe() && len(left[c.Path]) > 0 {
 				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool {
-					return (ignoresHosts || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !(own.ObstaclesOf(mine) &^ eligibility.Replicated).IsAvailable())
+					return (ignoresHosts || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !own.ObstaclesOf(mine).Observed().IsAvailable())
 				})
 			}
 		}

@@ -41,7 +41,7 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 			if x == nil || (path != "" && !id.Selects(v.Aliases, c.Path)) || (path == "" && blocks(c.Hold)) {
 				continue
 			}
-			o := obstacles(&v, &c) &^ eligibility.Unreachable // the proxy probes the worker again
+			o := obstacles(&v, &c).AssumingReachable() // the proxy probes the worker again
 			switch h := x.context.Health(); {
 			case blocks(c.Hold):
 				return nil, name + " is drained or held " + describeHold(&c.Hold, time.Now().UnixMilli())

@@ -57,7 +57,7 @@ func (t *Table) StandingIfReachable(r fsm.JVMRoute, now int64) Standing {
 	record := n.Record()
 	obstacles := t.ObstaclesOn(t.state, record)
 	ifReachable := eligibility.Lookup(func(v *fsm.VHost, c *fsm.Context) eligibility.Obstacles {
-		return obstacles(v, c) &^ eligibility.Unreachable
+		return obstacles(v, c).AssumingReachable()
 	})
 	n.mu.Lock()
 	defer n.mu.Unlock()

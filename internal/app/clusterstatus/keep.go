@@ -146,7 +146,7 @@ func (a availability) isNoWorse(d, target route.Deployment) bool {
 			return false
 		}
 	}
-	return (own.some &^ eligibility.Unreachable).CanReplace()
+	return own.some.AssumingReachable().CanReplace()
 }
 
 // peersOf returns for each target the groups of contexts with which it shares requests. A target that no

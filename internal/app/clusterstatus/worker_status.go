@@ -46,7 +46,7 @@ type WorkerLister = func(path fsm.Path, contextOn func(*fsm.Node) *fsm.Context) 
 // its first health check. It omits what the replicated state shows.
 func (w View) FailedByApplication() WorkerLister {
 	return w.listerOf(func(_ fsm.JVMRoute, o across) bool {
-		return (o.all &^ eligibility.Replicated).HasFailed() || o.all.Has(eligibility.Unchecked)
+		return o.all.Observed().HasFailed() || o.all.Has(eligibility.Unchecked)
 	})
 }
 
@@ -54,8 +54,8 @@ func (w View) FailedByApplication() WorkerLister {
 // known to work. A doubt counts as soon as one replica that reaches the worker has it.
 func (w View) UnprovenByApplication() WorkerLister {
 	return w.listerOf(func(r fsm.JVMRoute, o across) bool {
-		doubts := o.all | o.some&^eligibility.Unreachable
-		return !(doubts &^ eligibility.Replicated).Works() || w.Probes[r].Unchecked
+		doubts := o.all | o.some.AssumingReachable()
+		return !doubts.Observed().Works() || w.Probes[r].Unchecked
 	})
 }
 

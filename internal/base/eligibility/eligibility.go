@@ -64,6 +64,12 @@ func (o Obstacles) Works() bool { return o&unproven == 0 }
 // HasFailed reports whether the application is known not to work.
 func (o Obstacles) HasFailed() bool { return o&failed != 0 }
 
+// Observed returns the obstacles in o that a replica has observed, without those of the replicated state.
+func (o Obstacles) Observed() Obstacles { return o &^ Replicated }
+
+// AssumingReachable returns o without Unreachable, for a caller that determines reachability separately.
+func (o Obstacles) AssumingReachable() Obstacles { return o &^ Unreachable }
+
 // definitions holds the API's name and a description of each obstacle, most important first.
 var definitions = []struct {
 	obstacle     Obstacles
