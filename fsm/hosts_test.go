@@ -151,3 +151,8 @@ func TestHostNamesAreThePayloadOfTheirCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestUpgradeRemembersTheSiteOfAnOutageButNotItsMachine(t *testing.T) {
+	s := runOutageScript(t, raisedState(t, 5), "UP w1 localhost,w1.corp,shop.example /; EXPIRE w1")
+	checkHosts(t, mustAccept(t, s, Command{Op: OpSchema, Version: SchemaVersion}), "shop.example")
+}

@@ -62,3 +62,15 @@ func TestLocalCopyReplacesWorkersWithinTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestAdoptedWorkerGetsTheHoldsOfTheStoredState(t *testing.T) {
+	free := deployment(t, SchemaVersion, "blue1")
+	held := mustAccept(t, free, onShop(OpHold, ""), Command{Op: OpHold, Origin: FromOperator, Route: "blue1"})
+	for want, c := range map[HoldMode]struct{ stored, earlier *State }{HoldAll: {held, free}, HoldNone: {free, held}} {
+		local, _ := c.stored.LocalCopy(c.earlier.Nodes())
+		n := local.Node("blue1")
+		if worker, context := n.Hold.Mode, n.Context("", "/shop").Hold.Mode; worker != want || context != want {
+			t.Errorf("the worker has the mode %q and its context %q, want %q", worker, context, want)
+		}
+	}
+}

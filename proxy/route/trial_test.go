@@ -616,3 +616,22 @@ func TestBalancersHaveSeparateVersionCookiesFromSchema8(t *testing.T) {
 		}
 	}
 }
+
+func TestColdWorkerIsNotReplacedWithAFullOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := workersInStates(t, fsm.Application{}, "up up up up")
+		r := fsm.Rollout{Path: "/shop", Balancer: "mycluster", NewWorkers: []fsm.JVMRoute{"w1", "w2", "w3"},
+			Plan: fsm.RolloutPlan{Steps: []int{60, 100}, PreviewCookie: "beta=1"}}
+		w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))
+		w.act(t, fsm.RolloutPromote)
+		w.chill("w1")
+		for full, want := range map[string]string{"w2": "w3", "w3": "w2"} {
+			f := pathRequest("/shop", "beta=1")
+			f.MaxConnections = 1
+			f.IsFull = func(n *Node, _ *Context) bool { return n.Route == full }
+			if got := Decide(w.table, f).Node.Route; got != want {
+				t.Errorf("w1 is cold and %s is full: got %s, want %s", full, got, want)
+			}
+		}
+	})
+}
