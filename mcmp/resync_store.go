@@ -1,7 +1,6 @@
 package mcmp
 
 import (
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -22,15 +21,16 @@ func (s *Server) loadResyncs() {
 	if s.cfg.DataDir == "" || planted.ForgottenDeployment.On() {
 		return
 	}
-	workers, err := resyncfile.Read(s.cfg.DataDir)
+	saved, err := resyncfile.Read(s.cfg.DataDir)
 	if err != nil {
 		s.log.Warn("cannot read the workers to resynchronize, so all workers must send their contexts again", "error", err)
-		workers = resyncfile.AllWorkers(s.cfg.State())
+		saved.Workers = resyncfile.AllWorkers(s.cfg.State())
 	}
-	for _, r := range workers {
+	for _, r := range saved.Workers {
 		s.registrations.setRequested(r, true)
 	}
-	s.savedResyncs = s.unconfirmedWorkers()
+	s.stopDisplaced(saved.Displaced)
+	s.savedResyncs = saved
 }
 
 // unconfirmedWorkers returns the sorted workers whose contexts might differ from the stored ones.
@@ -78,13 +78,13 @@ func (s *Server) startSavingResyncs() (stop func()) {
 
 // saveResyncs writes the list if it has changed since the last successful write.
 func (s *Server) saveResyncs() {
-	workers := s.unconfirmedWorkers()
-	if slices.Equal(workers, s.savedResyncs) {
+	content := resyncfile.Content{Workers: s.unconfirmedWorkers(), Displaced: s.findDisplaced(s.savedResyncs.Displaced)}
+	if content.Equal(s.savedResyncs) {
 		return
 	}
-	err := resyncfile.Write(s.cfg.DataDir, workers)
+	err := resyncfile.Write(s.cfg.DataDir, content)
 	if err == nil {
-		s.savedResyncs = workers
+		s.savedResyncs = content
 	} else if s.refusalLog.shouldLog(resyncfile.Name) {
 		s.log.Warn("cannot save the workers to resynchronize", "error", err)
 	}

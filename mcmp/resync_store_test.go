@@ -105,7 +105,7 @@ func TestShutdownSavesTheWorkersToResynchronize(t *testing.T) {
 		s.registrations.setRequested("w1", true)
 		shutDown() // before the next periodic save
 		synctest.Wait()
-		if saved, err := resyncfile.Read(cfg.DataDir); len(saved) != 1 || saved[0] != "w1" {
+		if saved, err := resyncfile.Read(cfg.DataDir); len(saved.Workers) != 1 || saved.Workers[0] != "w1" {
 			m.t.Errorf("saved %v, %v; want w1", saved, err)
 		}
 	})
@@ -122,7 +122,7 @@ func TestFailedSaveIsLoggedOnceAndRepeated(t *testing.T) {
 	}
 	r.cfg.DataDir = dir
 	r.saveResyncs()
-	if saved, err := resyncfile.Read(dir); len(saved) != 1 || saved[0] != "w1" {
+	if saved, err := resyncfile.Read(dir); len(saved.Workers) != 1 || saved.Workers[0] != "w1" {
 		t.Errorf("saved %v, %v; want w1", saved, err)
 	}
 }

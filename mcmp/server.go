@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/resyncfile"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"golang.org/x/sync/errgroup"
 )
@@ -134,8 +135,8 @@ type Server struct {
 	lastSeen           *lastSeenTracker
 	infoFilter         *infoFilter
 	registrations      *registrations
-	savedResyncs       []fsm.JVMRoute // the list in the data directory; after New, only saveResyncs uses it
-	accepted           atomic.Uint64  // number of connections so far
+	savedResyncs       resyncfile.Content // the list in the data directory; after New, only saveResyncs uses it
+	accepted           atomic.Uint64      // number of connections so far
 	metrics            *metrics
 
 	refusals refusals

@@ -45,6 +45,7 @@ type replica struct {
 	isCut   bool
 	table   *route.Table
 	updater route.Updater
+	stop    func()
 }
 
 // newLog returns a log in which the balancer "declared" has a site, which routes to only some of propertyPaths.
@@ -95,8 +96,38 @@ func (w *world) addReplica(log *sharedLog) *replica {
 		w.t.Fatal(err)
 	}
 	w.replicas = append(w.replicas, r)
-	go r.Run(w.t.Context())
+	w.run(r)
 	return r
+}
+
+func (w *world) run(r *replica) {
+	ctx, stop := context.WithCancel(w.t.Context())
+	r.stop = stop
+	go r.Run(ctx)
+}
+
+// restart replaces the server of r with one that has only the log and the given data directory.
+func (w *world) restart(r *replica, dataDir string) {
+	w.trace = append(w.trace, r.cfg.Name+" restarts")
+	r.stop()
+	synctest.Wait()
+	w.locked(func() { r.table, r.updater = route.Compile(r.table.State(), route.Options{}), route.Updater{} })
+	cfg := r.cfg
+	cfg.DataDir = dataDir
+	var err error
+	r.Server, err = New(cfg)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.run(r)
+	w.t.Cleanup(synctest.Wait) // the last save must precede the removal of the directory
+	for _, x := range w.instances {
+		for _, l := range x.links {
+			if l.to == r {
+				l.conn = nil
+			}
+		}
+	}
 }
 
 func (w *world) locked(do func()) {

@@ -33,6 +33,9 @@ func (o *Overrides) Add(c fsm.Command) {
 	case c.Op != fsm.OpConfig && len(c.Contexts) > 0:
 		e.Context = string(c.Contexts[0])
 	}
+	if c.Reason != "" {
+		e.Detail += ", because " + c.Reason
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	list := slices.DeleteFunc(o.byWorker[c.Route], func(old admin.Event) bool { return supersedes(e, old) })

@@ -61,8 +61,9 @@ func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration))
 // It returns the new cluster ID. The lost replicas may have acknowledged messages that this replica
 // never received, so all workers must send their contexts again.
 func (v *Survivor) Recover() (string, error) {
-	workers := resyncfile.AllWorkers(v.s.replica.State().State)
-	if err := resyncfile.Write(v.s.cfg.Replica.DataDir, workers); err != nil {
+	resyncs, _ := resyncfile.Read(v.s.cfg.Replica.DataDir) // an unreadable file is replaced
+	resyncs.Workers = resyncfile.AllWorkers(v.s.replica.State().State)
+	if err := resyncfile.Write(v.s.cfg.Replica.DataDir, resyncs); err != nil {
 		return "", fmt.Errorf("recover: %w", err)
 	}
 	return v.s.replica.Recover()

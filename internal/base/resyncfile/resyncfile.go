@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/fsutil"
@@ -17,30 +18,45 @@ import (
 // Name is the name of the file in the data directory.
 const Name = "resync.json"
 
-type content struct {
-	Workers []fsm.JVMRoute `json:"workers"`
+// Content is what the file stores.
+type Content struct {
+	Workers   []fsm.JVMRoute `json:"workers"`
+	Displaced []Displaced    `json:"displaced,omitempty"`
 }
 
-// Read returns the workers that the data directory lists. A missing file lists none.
-func Read(dir string) ([]fsm.JVMRoute, error) {
+// Displaced is a stored context whose address now belongs to a worker without that application.
+type Displaced struct {
+	Worker fsm.JVMRoute `json:"worker"`
+	Since  int64        `json:"since"` // fsm.Node.Since, which identifies the stored registration
+	Alias  string       `json:"alias"` // the first of its virtual host
+	Path   fsm.Path     `json:"path"`
+}
+
+// Equal reports whether both have the same lists.
+func (c Content) Equal(other Content) bool {
+	return slices.Equal(c.Workers, other.Workers) && slices.Equal(c.Displaced, other.Displaced)
+}
+
+// Read returns the content of the file in a data directory. A missing file counts as empty.
+func Read(dir string) (Content, error) {
 	path := filepath.Join(dir, Name)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return Content{}, nil
 	}
 	if err != nil {
-		return nil, err
+		return Content{}, err
 	}
-	var c content
+	var c Content
 	if err := json.Unmarshal(data, &c); err != nil {
-		return nil, fmt.Errorf("parse %s: %w", path, err)
+		return Content{}, fmt.Errorf("parse %s: %w", path, err)
 	}
-	return c.Workers, nil
+	return c, nil
 }
 
-// Write replaces the list atomically and durably.
-func Write(dir string, workers []fsm.JVMRoute) error {
-	data, err := json.Marshal(content{Workers: workers})
+// Write replaces the file atomically and durably.
+func Write(dir string, c Content) error {
+	data, err := json.Marshal(c)
 	if err != nil {
 		return err
 	}

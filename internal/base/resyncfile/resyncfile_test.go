@@ -3,7 +3,6 @@ package resyncfile
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,15 +12,15 @@ import (
 func TestReadReturnsTheLastList(t *testing.T) {
 	dir := t.TempDir()
 	got, err := Read(dir)
-	if err != nil || len(got) > 0 {
+	if err != nil || !got.Equal(Content{}) {
 		t.Errorf("without a file: %v, %v", got, err)
 	}
-	for _, want := range [][]fsm.JVMRoute{{"w1", `"w2"`}, nil} {
+	for _, want := range []Content{{Workers: []fsm.JVMRoute{"w1", `"w2"`}}, {Displaced: []Displaced{{"w1", 1, "localhost", "/"}}}, {}} {
 		if err := Write(dir, want); err != nil {
 			t.Fatal(err)
 		}
 		got, err := Read(dir)
-		if err != nil || !slices.Equal(got, want) {
+		if err != nil || !got.Equal(want) {
 			t.Errorf("got %v, %v, want %v", got, err, want)
 		}
 	}
