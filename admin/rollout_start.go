@@ -75,7 +75,7 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 		return nil, err
 	}
 	limitToSite(st, r, deployments)
-	if err := checkNewWorkers(st, r); err != nil {
+	if err := cmp.Or(checkNewWorkers(st, r), checkListedSites(st, r, deployments)); err != nil {
 		return nil, err
 	}
 	if err := q.setOptions(st, r); err != nil {
@@ -177,6 +177,24 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 			return
 		}
 	}
+}
+
+// checkListedSites returns an error if r is for the application without a site name, but would include a site
+// of shared.applications. A stored rollout takes a name such as "shop2" beside "localhost" for that of a machine.
+func checkListedSites(st *fsm.State, r *fsm.Rollout, selected []appid.Deployment) error {
+	if !r.Unnamed {
+		return nil
+	}
+	for _, n := range st.Nodes() {
+		for _, d := range appid.SitesOf(st, n, r.Path) {
+			isSameSite := func(own appid.Deployment) bool { return own.Site == d.Site }
+			if st.DeclaresHost(d.Site) && r.Covers(n.Config.Balancer, d.Aliases) && !slices.ContainsFunc(selected, isSameSite) {
+				return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; give that site's workers their own balancer, or an alias such as %s.example",
+					n.Route, d.Site, d.Site).In("context")
+			}
+		}
+	}
+	return nil
 }
 
 // checkNewWorkers returns an error if r names a worker of another application at its path.

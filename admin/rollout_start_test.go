@@ -231,3 +231,27 @@ func TestEarlierSchemaNeedsConsentToReuseWorkersThatHaveLost(t *testing.T) {
 		wantEqual(t, fmt.Sprint(c), endpoint.CodeOf(err), c.want)
 	}
 }
+
+func TestRolloutWithoutASiteNameMustNotIncludeAListedSite(t *testing.T) {
+	for name, c := range map[string]struct {
+		selector, balancer, aliases string
+		want                        endpoint.Code
+	}{
+		"a listed name":      {"localhost", "wiki", "localhost shop2", endpoint.Refused},
+		"a machine name":     {"localhost", "wiki", "localhost node2", ""},
+		"its own balancer":   {"localhost", "other", "localhost shop2", ""},
+		"a full name":        {"localhost", "wiki", "localhost shop2 shop2.example", ""},
+		"the site's rollout": {"shop2", "wiki", "localhost shop2", ""},
+	} {
+		f := newClusterAt(t, fsm.SchemaVersion)
+		f.editSettings(t, func(s *fsm.Settings) {
+			s.Applications = []fsm.Application{{Context: "/wiki", Hosts: []string{"shop2"}}}
+		})
+		f.addWorker(t, "wiki1", "wiki", "localhost", "/wiki")
+		f.addWorker(t, "wiki2", c.balancer, "localhost", "/wiki")
+		st, _ := fsm.Preview(f.state(), fsm.Command{Op: fsm.OpEnable, Route: "wiki2", Aliases: strings.Fields(c.aliases), Contexts: []fsm.Path{"/wiki"}})
+		q := RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
+		_, err := q.rollout(st)
+		wantEqual(t, name, endpoint.CodeOf(err), c.want)
+	}
+}
