@@ -35,8 +35,8 @@ type IntentRequest struct {
 	Without    []string `json:"without,omitempty"`     // workers that Keep and a dry run must not count as available
 	WorkerOnly bool     `json:"worker_only,omitempty"` // for a release: keeps the drains and holds of the worker's applications
 
-	// ForZone marks the change of a whole worker as part of the [maintenance of its zone](data-centers.md#planned-maintenance-of-a-zone).
-	// Such a release ends only a drain or hold with the same mark. It requires schema version 8.
+	// ForZone marks the change of a worker or its context as part of the [maintenance of its zone](data-centers.md#planned-maintenance-of-a-zone).
+	// Such a release keeps an operator's drain or hold that lacks the mark. It requires schema version 8.
 	ForZone bool `json:"for_zone,omitempty"`
 }
 
@@ -52,17 +52,12 @@ const maxWait = 1_000_000_000
 // maxKeep is the largest value of keep. It exceeds any number of workers.
 const maxKeep = 1_000_000
 
-// zoneHoldsSchema is the first schema version that supports ForZone.
-const zoneHoldsSchema = 8
-
 // validate returns an InvalidRequestError for values that would otherwise be ignored, resulting in
 // a different change than intended.
 func (q *IntentRequest) validate() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
 		return invalidField("context", "alias requires a context")
-	case q.ForZone && q.Context != "":
-		return invalidField("for_zone", "for_zone applies only to a whole worker: omit it or the context")
 	case q.Keep < 0 || q.Keep > maxKeep:
 		return invalidField("keep", "keep is %d: must be 0 to %d", q.Keep, maxKeep)
 	case q.Timeout < 0 || q.Timeout > maxWait:
@@ -93,10 +88,13 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	if q.Keep > 0 && (route == "" || op == fsm.OpRelease) {
 		return Drain{}, invalidField("keep", "keep applies only to the drain or hold of a worker")
 	}
-	if q.ForZone && c.state.Schema() < zoneHoldsSchema {
-		return Drain{}, endpoint.Errorf(endpoint.Refused, "for_zone is new: omit it, or first run `quorate upgrade finalize`").In("for_zone")
+	if q.ForZone && route == "" {
+		return Drain{}, invalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
 	}
 	commands := s.intentCommands(c.state, route, op, q)
+	if q.ForZone && c.state.NotYet(&commands[0]) != "" {
+		return Drain{}, endpoint.Errorf(endpoint.Refused, "for_zone is new: omit it, or first run `quorate upgrade finalize`").In("for_zone")
+	}
 	if err := s.checkKeep(c.state, commands[0], q); err != nil {
 		return Drain{}, err
 	}

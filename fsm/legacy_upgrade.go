@@ -17,15 +17,20 @@ func (s *Settings) Raised(own *Settings) Settings {
 	return r
 }
 
-// convertWorkerHolds lets the release of a zone end the holds of whole workers from earlier schema versions,
-// as it did in those versions. Any of them can have been set for a zone.
+// convertWorkerHolds lets the release of a zone end the operators' holds from earlier schema versions, as it
+// did in those versions. Any of them can have been set for a zone.
 func (t applier) convertWorkerHolds() {
 	for _, old := range t.Intents() {
-		if old.Hold.Mode != HoldNone {
-			i := t.copyIntent(old.Route)
+		i := t.copyIntent(old.Route)
+		if i.Hold.Mode != HoldNone {
 			i.Hold.owner = ownerZone
-			t.storeIntent(i, t.registeredNode(i.Route))
 		}
+		for k := range i.Contexts {
+			if h := &i.Contexts[k].Hold; !h.IsByRollout() {
+				h.owner = ownerZone
+			}
+		}
+		t.storeIntent(i, t.registeredNode(i.Route))
 	}
 }
 

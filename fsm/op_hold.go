@@ -161,12 +161,10 @@ func (t applier) applyRelease() {
 	if !t.isRestoring() {
 		lost = t.lostDomainsOn(n, t.c.Alias, t.c.Context)
 	}
-	before := *i
+	before := t.cloneIntent()
 	switch {
 	case n == nil && t.Intent(t.c.Route) == nil:
 		t.rejectUnknownNode()
-		return
-	case t.isForZone() && i.Hold.owner != ownerZone:
 		return
 	case t.c.Context == "":
 		i.Hold = Hold{}
@@ -188,6 +186,9 @@ func (t applier) applyRelease() {
 		})
 	}
 	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) && lost == nil {
+		return
+	}
+	if t.isForZone() && endsOwnHold(before, i) {
 		return
 	}
 	for _, d := range lost {

@@ -30,9 +30,9 @@ func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command 
 		switch {
 		case r.state.Schema() < commandMarksSchema:
 			c.marks = commandMarks{}
-		case source.Schema() < zoneHoldsSchema && c.Context == "" && c.Op != OpWeight:
+		case source.Schema() < zoneHoldsSchema && c.Op != OpWeight && (c.Context == "" || !c.isByRollout()):
 			// The origin is unknown, as in convertWorkerHolds, unless the worker now has this hold as its own.
-			isSame := func(own Command) bool { return own.Context == "" && sameHold(&c, &own) }
+			isSame := func(own Command) bool { return own.Context == c.Context && own.Alias == c.Alias && sameHold(&c, &own) }
 			c.marks.isForZone = !slices.ContainsFunc(intentCommands(r.original.Intent(c.Route)), isSame)
 		case r.hidesLaterRelease(c):
 			c.marks.hidden = defeat{}

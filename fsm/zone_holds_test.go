@@ -75,3 +75,37 @@ func TestOriginOfAHoldThroughUpgradeAndRestore(t *testing.T) {
 		t.Errorf("schema 7 has converted %+v", got)
 	}
 }
+
+func TestReleaseOfAZonesApplicationKeepsOtherHolds(t *testing.T) {
+	drain, hold, end := onShop(OpDrain, "blue1"), onShop(OpHold, "blue1"), onShop(OpRelease, "blue1")
+	holdOfAlias := hold
+	holdOfAlias.Alias = "localhost"
+	after := func(schema uint16, commands ...Command) *State {
+		return mustAccept(t, deployment(t, schema, "blue1"), commands...)
+	}
+	for name, c := range map[string]struct {
+		state *State
+		want  HoldMode
+	}{
+		"the zone's drain and hold": {after(8, forZone(drain), forZone(hold)), HoldNone},
+		"a wait for one worker":     {after(8, forZone(drain), drain), HoldNone},
+		"an earlier drain":          {after(8, drain, forZone(drain)), HoldDrain},
+		"an earlier hold":           {after(8, hold, forZone(drain)), HoldAll},
+		"a hold with an alias":      {after(8, holdOfAlias, forZone(drain)), HoldAll},
+		"a later hold":              {after(8, forZone(drain), hold), HoldAll},
+		"a held worker":             {after(8, Command{Op: OpHold, Origin: FromOperator, Route: "blue1"}, forZone(drain)), HoldNone},
+		"a losing version":          {release(t, after(8), "green1"), HoldNone},
+		"from schema 7":             {after(7, drain, Command{Op: OpSchema, Version: 8}), HoldNone},
+		"backup of schema 7":        {restoreFrom(t, raisedState(t, 8), after(7, drain)), HoldNone},
+		"a known origin stays":      {restoreFrom(t, after(8, drain), after(7, drain)), HoldDrain},
+	} {
+		for _, s := range []*State{c.state, restoreFrom(t, raisedState(t, 8), c.state)} {
+			if got := mustAccept(t, s, forZone(end)).Node("blue1").Context("", "/shop").Hold; got.Mode != c.want {
+				t.Errorf("%s: %+v remains, want %s", name, got, c.want)
+			}
+			if got := mustAccept(t, s, end).Node("blue1").Context("", "/shop").Hold; got.Mode != HoldNone {
+				t.Errorf("%s: %+v outlasts a release by name", name, got)
+			}
+		}
+	}
+}
