@@ -218,7 +218,7 @@ var goals = map[string][]goal{
 	"slow-workers":   {{cpu, "nginx", 1.3}},
 	"static-many":    {{cpu, "nginx", 1.9}},
 	"h2-static-many": {{cpu, "nginx", 1.2}},
-	"tls-burst":      {{longestWait, "haproxy", 5}},
+	"tls-burst":      {{longestWait, "haproxy", 2.5}},
 	"https-workers":  {{opened, "", 5}},
 	"h2-upload":      {{duration, "nginx", 1.2}},
 	"get1k":          {{cpu, bestPeer, 1.2}},

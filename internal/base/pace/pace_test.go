@@ -2,9 +2,11 @@ package pace
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestSlotsAreGrantedInOrderOfArrival(t *testing.T) {
@@ -60,4 +62,39 @@ func TestOnlyBlockedGoroutinesCountAsWaiting(t *testing.T) {
 			t.Errorf("%d waiting, and then %d; want 1 and 0", blocked, after)
 		}
 	})
+}
+
+func TestReleaseYieldsOncePerTimeSlice(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for name, test := range map[string]struct {
+		cpus, slots int
+		waiting     int64
+		computation time.Duration
+		wantYields  int
+	}{
+		"the only CPU is occupied":  {cpus: 1, slots: 1, computation: timeSlice, wantYields: 8},
+		"short computations":        {cpus: 1, slots: 1, computation: timeSlice / 4, wantYields: 2},
+		"a CPU is reserved":         {cpus: 2, slots: 1, computation: timeSlice},
+		"a slot is free":            {cpus: 2, slots: 2, computation: timeSlice},
+		"another goroutine waits":   {cpus: 2, slots: 1, waiting: 1, computation: timeSlice, wantYields: 8},
+		"two slots share the slice": {cpus: 3, slots: 2, waiting: 1, computation: timeSlice / 4, wantYields: 4},
+	} {
+		runtime.GOMAXPROCS(test.cpus)
+		synctest.Test(t, func(t *testing.T) {
+			l, yields := NewLimiter(test.slots), 0
+			l.waiting.Store(test.waiting)
+			l.yield = func() {
+				yields++
+				time.Sleep(10 * timeSlice) // the other work does not count toward the next slice
+			}
+			for range 8 {
+				l.Acquire(t.Context())
+				time.Sleep(test.computation)
+				l.Release()
+			}
+			if yields != test.wantYields {
+				t.Errorf("%s: %d yields, want %d", name, yields, test.wantYields)
+			}
+		})
+	}
 }
