@@ -33,12 +33,18 @@ const (
 	slowResponseTime = 2 * time.Second
 )
 
+// mayRespondSoon reports whether a request should keep its goroutine while it waits for the response headers.
+func (w *roundTrip) mayRespondSoon() bool {
+	p := w.x.p
+	return time.Since(w.since) < p.clients.slowResponseTime && p.stats.inFlight()-p.stats.upgraded.Load() < manyRequests
+}
+
 // tryParking is called after the worker has been silent for a poll interval, with no data from it
 // buffered. It returns errParking, or nil if an upload is running or the response may come soon, in
 // which case the caller keeps polling.
 func (w *roundTrip) tryParking() error {
 	x := w.x
-	if stats := x.p.stats; x.result.status == 0 && time.Since(w.since) < x.p.clients.slowResponseTime && stats.inFlight()-stats.upgraded.Load() < manyRequests {
+	if x.result.status == 0 && w.mayRespondSoon() {
 		return nil
 	}
 	if m := &x.pump; m.conn != nil {

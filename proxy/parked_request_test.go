@@ -90,13 +90,10 @@ func inParallel(t *testing.T, cases []string, f func(t *testing.T, name string))
 
 var workerProtocols = []string{"http", "ajp"}
 
-// A request is parked before its response and between events. It stays in flight, keeps its headers
-// while other requests reuse its buffer, and is followed by the request pipelined behind it.
 func TestRequestIsNotParkedWhileItsResponseMayComeSoon(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	r := startProxy(t, nil)
-	r.clients.slowResponseTime = time.Hour
+	r := startWithoutParking(t, nil)
 	held := holdRequests(r, "http")
 	dial(t, r.addr).send(longPoll)
 	q := <-held
@@ -110,6 +107,8 @@ func TestRequestIsNotParkedWhileItsResponseMayComeSoon(t *testing.T) {
 	q.Close()
 }
 
+// A request is parked before its response and between events. It stays in flight, keeps its headers
+// while other requests reuse its buffer, and is followed by the request pipelined behind it.
 func TestParkedRequestCompletes(t *testing.T) {
 	inParallel(t, []string{"http 0", "http 20", "http 100000", "ajp 0", "ajp 20", "ajp 100000"}, func(t *testing.T, name string) {
 		protocol, size, _ := strings.Cut(name, " ")

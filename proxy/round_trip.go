@@ -67,7 +67,7 @@ func (w *roundTrip) input() (parking.Source, bool) { return w.c.Conn, w.c.Unackn
 func (w *roundTrip) fail(f attemptError) *attemptError { return w.x.attempt.fail(f) }
 
 // writeAndAwait sends x.out, and reads the start of the response into a buffer from b. It returns 0
-// and no error if the worker is silent for a poll interval.
+// and no error if the worker is still silent when the request must be parked or aborted.
 //
 // The request holds no I/O buffers while it waits. All requests therefore use the same few buffers in
 // turn, which stay in the CPU's cache.
@@ -84,13 +84,17 @@ func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
 			break
 		}
 	}
+	sent := wrote == size
+	if sent && n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
+		n, err = w.awaitSlowResponse(b)
+	}
 	if n > 0 {
 		return n, nil
 	}
 	b.Take()
-	switch sent := wrote == size; {
+	switch {
 	case sent && errors.Is(err, os.ErrDeadlineExceeded):
-		w.since, w.quiet = w.began, true
+		w.quiet = true
 		return 0, nil
 	case wrote == 0: // nothing was sent, for example because the connection was stale (wire.ErrStale)
 		return 0, w.notSent(err)
@@ -99,6 +103,35 @@ func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
 	}
 	return 0, w.closedBeforeResponse(err, !x.body.present)
 }
+
+// awaitSlowResponse continues the wait of writeAndAwait after its first poll interval, still without
+// buffers. It returns os.ErrDeadlineExceeded if the request must be parked or aborted. The transport's
+// next read then finds the reason.
+func (w *roundTrip) awaitSlowResponse(b wire.Buffers) (int, error) {
+	w.since = w.began
+	for now := time.Now(); w.mayRespondSoon(); now = time.Now() {
+		if w.checkClientAndTimeouts(now, w.began, w.timeout) != nil {
+			break
+		}
+		if now.Sub(w.began) >= minTimeToLoss && w.c.Lost(w.u.hostTimeout) {
+			break
+		}
+		w.setDeadline(now, w.began.Add(w.timeout))
+		n, err := w.c.ReadIdle(b)
+		if n > 0 {
+			w.since = time.Time{}
+			return n, nil
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return 0, err
+		}
+	}
+	return 0, os.ErrDeadlineExceeded
+}
+
+// minTimeToLoss is how long TCP takes for the two retransmissions that wire.Conn.Lost requires, with
+// Linux's minimum retransmission timeout of 200 ms.
+const minTimeToLoss = 600 * time.Millisecond
 
 // notSent returns the error for a connection that closed before the worker received any of the
 // request, which is therefore intact.
@@ -280,6 +313,15 @@ func (w *roundTrip) checkBodyProgress(since time.Time) error {
 // checkAbort returns the reason to stop waiting for the worker, or nil to keep waiting. The since
 // argument is the time of the last progress.
 func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) error {
+	err := w.checkClientAndTimeouts(now, since, timeout)
+	if err == nil && w.c != nil && w.c.Lost(w.u.hostTimeout) {
+		return errHostUnreachable
+	}
+	return err
+}
+
+// checkClientAndTimeouts is the part of checkAbort that does not examine the worker's connection.
+func (w *roundTrip) checkClientAndTimeouts(now, since time.Time, timeout time.Duration) error {
 	x := w.x
 	w.noteIfOverdue(since)
 	switch {
@@ -291,8 +333,6 @@ func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) erro
 		return errRequestTimeout
 	case now.Sub(since) >= timeout:
 		return errResponseTimeout
-	case w.c != nil && w.c.Lost(w.u.hostTimeout):
-		return errHostUnreachable
 	}
 	return nil
 }

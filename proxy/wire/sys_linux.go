@@ -80,7 +80,17 @@ func receiveTruncated(fd uintptr, most, flags int) (int, error) {
 
 // hungUp reports whether the peer has sent FIN or RST. Unlike a peek, it also detects a FIN that
 // follows unread data.
-func hungUp(fd uintptr) bool { return pollNow(fd, unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) }
+// Every slow request calls it, so it uses a raw system call; see socketIO.
+func hungUp(fd uintptr) bool {
+	const events = unix.POLLRDHUP | unix.POLLHUP | unix.POLLERR
+	for {
+		poll, noWait := unix.PollFd{Fd: int32(fd), Events: events}, unix.Timespec{}
+		_, _, e := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+		if e != unix.EINTR {
+			return e != 0 || poll.Revents&events != 0
+		}
+	}
+}
 
 // bytesAcked returns tcpi_bytes_acked, or 0 if it is unavailable. A valid result is at least 1, for
 // the SYN.
