@@ -79,11 +79,15 @@ func testSilentConnection(t *testing.T, hostIsLost bool, wantWorker string) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
-		for _, method := range []string{"GET", "POST"} {
-			t.Run(protocol+" "+method, func(t *testing.T) {
+		for _, name := range []string{"GET", "POST", "GET without parking"} {
+			t.Run(protocol+" "+name, func(t *testing.T) {
 				t.Parallel()
+				method, withoutParking := strings.CutSuffix(name, " without parking")
 				request := func() *clientResponse {
 					r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+					if withoutParking {
+						r.clients.slowResponseTime = time.Hour
+					}
 					vanished := make(chan bool, 1)
 					gone := func(c net.Conn, nth int) bool {
 						if nth == 2 {
