@@ -35,7 +35,8 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		c := &own.Contexts[i]
 		// Skip applications that are held on all workers: they are unavailable on purpose.
 		everywhere := c.Hold != nil && c.Hold.AllWorkers
-		if c.Status == "ENABLED" && !everywhere && (path == "" || c.Path == path) && (alias == "" || c.hasAlias(alias)) {
+		isSelected := (path == "" || c.Path == path) && (alias == "" || c.hasAlias(alias))
+		if c.Status == "ENABLED" && !everywhere && isSelected {
 			left[c.Path] = append(left[c.Path], c)
 		}
 	}

@@ -115,7 +115,8 @@ func TestNamesAreReadable(t *testing.T) {
 
 // dropUnprintable removes the characters that encoding/xml rejects. Browsers show them as boxes.
 func dropUnprintable(c rune) rune {
-	if (c < ' ' && c != '\n' && c != '\t' && c != '\r') || c == 0xfffe || c == 0xffff {
+	isControl := c < ' ' && c != '\n' && c != '\t' && c != '\r'
+	if isControl || c == 0xfffe || c == 0xffff {
 		return -1
 	}
 	return c

@@ -190,12 +190,18 @@ func (s *scope) enclosingKeys() (list []scopeKey) {
 
 // covers reports whether s matches every request that o matches.
 func (s *scope) covers(o *scope) bool {
-	return (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.pathOrPrefix(), s.PathPrefix) &&
-		(s.Scheme == "" || s.Scheme == o.Scheme) && s.coversPatterns(o.Rule) &&
+	coversPath := (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.pathOrPrefix(), s.PathPrefix)
+	coversScheme := s.Scheme == "" || s.Scheme == o.Scheme
+	return coversPath && coversScheme && s.coversPatterns(o.Rule) &&
 		coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
 		coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
 		coversAll(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
-		(slices.Equal(s.hosts, o.hosts) || coversAll(s.hosts, o.hosts, coversHost)) // fast path: the rules of one site share a long host list
+		s.coversHosts(o)
+}
+
+// coversHosts first tests for equality, which is faster, because the rules of one site share a long host list.
+func (s *scope) coversHosts(o *scope) bool {
+	return slices.Equal(s.hosts, o.hosts) || coversAll(s.hosts, o.hosts, coversHost)
 }
 
 // mayOverlap reports whether some request might match both rules. It can return false positives.

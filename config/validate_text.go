@@ -205,11 +205,12 @@ func isTarget(s string) bool {
 // isConnector reports whether s is a valid URL for a worker's HTTP connector.
 func isConnector(s string) bool {
 	u, err := url.Parse(s)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || (u.Path != "" && u.Path != "/") || u.RawQuery != "" || u.Fragment != "" {
+	if err != nil || !hasHTTPScheme(u) || u.User != nil {
 		return false
 	}
+	endsAfterPort := (u.Path == "" || u.Path == "/") && u.RawQuery == "" && u.Fragment == ""
 	port, err := strconv.ParseUint(u.Port(), 10, 16)
-	return err == nil && port > 0 && isHost(u.Hostname())
+	return endsAfterPort && err == nil && port > 0 && isHost(u.Hostname())
 }
 
 // isHost reports whether s is a DNS name or an IP address without brackets.
@@ -368,7 +369,11 @@ func isVisibleASCII(s string) bool {
 
 func isURL(s string) bool {
 	u, err := url.Parse(s)
-	return err == nil && isVisibleASCII(s) && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil
+	return err == nil && isVisibleASCII(s) && hasHTTPScheme(u) && u.Host != "" && u.User == nil
+}
+
+func hasHTTPScheme(u *url.URL) bool {
+	return u.Scheme == "http" || u.Scheme == "https"
 }
 
 // isUpgrade reports whether s is a protocol that clients can upgrade to, or "*". HTTP and TLS are

@@ -203,9 +203,11 @@ func TestRolloutsAmongOtherCommands(t *testing.T) {
 			if previous.HashFromNothing() != hash {
 				r.Fatal("the previous state has changed")
 			}
-			if after := s.Rollout("/shop"); before != nil && after != nil && after.ID == before.ID &&
-				(after.Step < before.Step || after.Step > before.Step+1 || (before.State == RolloutRolledBack && after.State != RolloutRolledBack)) {
-				r.Fatalf("%s became %s", before, after)
+			if after := s.Rollout("/shop"); before != nil && after != nil && after.ID == before.ID {
+				isRevived := before.State == RolloutRolledBack && after.State != RolloutRolledBack
+				if after.Step < before.Step || after.Step > before.Step+1 || isRevived {
+					r.Fatalf("%s became %s", before, after)
+				}
 			}
 		}
 	})

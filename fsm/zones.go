@@ -66,7 +66,8 @@ func hasZone(list []Zone, name string) bool {
 // An operator's commands are checked before they are proposed, except for a restore, which loses no worker.
 func (t applier) checkNamedZone(old *Node, name string) string {
 	zones := t.Settings().Zones
-	if name == "" || len(zones) == 0 || hasZone(zones, name) || (old != nil && old.Config.Zone == name) || t.c.Origin == FromOperator {
+	isUnchanged := old != nil && old.Config.Zone == name
+	if name == "" || len(zones) == 0 || hasZone(zones, name) || isUnchanged || t.c.Origin == FromOperator {
 		return ""
 	}
 	return `Zone "` + name + `" is not in shared.zones`

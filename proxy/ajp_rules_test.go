@@ -359,8 +359,9 @@ func TestAJPForwardsClientDetails(t *testing.T) {
 	io.ReadAll(c)
 	q := w.requests()[0]
 	s := c.ConnectionState()
+	hasKeySize := q.KeySize == 128 || q.KeySize == 256
 	if q.Method != "QUERY" || q.Protocol != "HTTP/1.0" || !q.TLS || q.ServerName != "shop.example.com" || q.Attributes[8] != tls.CipherSuiteName(s.CipherSuite) ||
-		(q.KeySize != 128 && q.KeySize != 256) || q.Attribute("AJP_SSL_PROTOCOL") != "TLSv1.3" || q.Attributes[5] != "q" ||
+		!hasKeySize || q.Attribute("AJP_SSL_PROTOCOL") != "TLSv1.3" || q.Attributes[5] != "q" ||
 		q.Attribute("AJP_REMOTE_PORT") != fmt.Sprint(c.LocalAddr().(*net.TCPAddr).Port) || q.ServerPort != c.RemoteAddr().(*net.TCPAddr).Port {
 		t.Errorf("%+v", q)
 	}

@@ -41,7 +41,9 @@ func (b *requestBody) admitSlowUpload() bool {
 	if b.isCall && x.trip.u.servesGRPC.Load() {
 		b.waitDeadline = time.Time{}
 		return true
-	} else if !b.chunked || b.slow || (!b.isCall && (x.tuning.BodyMinRate <= 0 || (timeout > 0 && time.Since(b.waitStart) >= timeout))) {
+	}
+	missedOnlyMinRate := x.tuning.BodyMinRate > 0 && (timeout <= 0 || time.Since(b.waitStart) < timeout)
+	if !b.chunked || b.slow || (!b.isCall && !missedOnlyMinRate) {
 		return false
 	}
 	if x.p.limits.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {

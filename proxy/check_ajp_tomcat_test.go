@@ -144,7 +144,8 @@ func exerciseServlets(t *testing.T, r *rig) {
 		for _, m := range []string{"GET", "HEAD"} {
 			a := r.do(fmt.Sprintf("%s /status?of=%d HTTP/1.1\r\nHost: localhost\r\n\r\n", m, s))
 			bare := m == "HEAD" || s == 204 || s == 205 || s == 304
-			if a.StatusCode != s || a.err != nil || (bare && a.text != "") || (!bare && a.text != "not for all") || a.Header.Get("ETag") != `"1"` {
+			hasWrongBody := (bare && a.text != "") || (!bare && a.text != "not for all")
+			if a.StatusCode != s || a.err != nil || hasWrongBody || a.Header.Get("ETag") != `"1"` {
 				t.Errorf("%s %d: %s %q %v", m, s, a.Status, a.text, a.err)
 			}
 		}

@@ -219,8 +219,11 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 		} {
 			a := do("GET", x.lines)
 			body := decompress(t, a.Header.Get("Content-Encoding"), a.text)
-			if a.StatusCode != x.status || (x.status != 412 && body != x.body) || a.Header.Get("ETag") != x.etag ||
-				(a.Header.Get("Vary") != "") != (x.status == 200 || x.status == 206 || x.status == 304) || (a.Header.Get("Content-Range") != "") != (x.status == 206 || x.status == 416) {
+			hasWrongBody := x.status != 412 && body != x.body
+			wantsVary := x.status == 200 || x.status == 206 || x.status == 304
+			wantsRange := x.status == 206 || x.status == 416
+			if a.StatusCode != x.status || hasWrongBody || a.Header.Get("ETag") != x.etag ||
+				(a.Header.Get("Vary") != "") != wantsVary || (a.Header.Get("Content-Range") != "") != wantsRange {
 				t.Errorf("%d bytes, %q: %s, %d bytes, %v", size, x.lines, a.Status, len(body), a.Header)
 			}
 		}

@@ -110,8 +110,9 @@ const minBlamedDeadline = 50 * time.Millisecond
 // The client cancels such a call by its own clock, which started slightly earlier.
 func (t *http2Transport) missedDeadline() bool {
 	d, x := t.call.deadline, t.x
-	return d >= minBlamedDeadline && !t.streaming && t.call.response.Count <= 1 && time.Since(x.timing.start) >= d-d/10 &&
-		time.Since(t.began) >= d/2 && (!x.facts.PartialBody || x.pump.sentAll()) && !t.isStreamingMethod()
+	isUnary := !t.streaming && t.call.response.Count <= 1
+	isOverdue := d >= minBlamedDeadline && time.Since(x.timing.start) >= d-d/10 && time.Since(t.began) >= d/2
+	return isUnary && isOverdue && (!x.facts.PartialBody || x.pump.sentAll()) && !t.isStreamingMethod()
 }
 
 // startCall is called once the headers of a gRPC response have arrived.

@@ -333,5 +333,7 @@ func (t *http1Transport) validateUpgrade() error {
 
 func (t *http1Transport) finish(complete bool) (reusable bool, keepAlive int) {
 	x, r := t.x, &t.x.resp
-	return x.pump.stop() && complete && !r.Close && x.upstreamBufLen == t.used && (r.Minor > 0 || r.KeepAlive), r.KeepAliveTimeout
+	sentAll := x.pump.stop()
+	isPersistent := !r.Close && (r.Minor > 0 || r.KeepAlive)
+	return sentAll && complete && isPersistent && x.upstreamBufLen == t.used, r.KeepAliveTimeout
 }

@@ -185,7 +185,9 @@ func TestHTTP2Retries(t *testing.T) {
 				return r.Unready(t.Context(), "w1", "/", false)+r.Unready(t.Context(), "w2", "/", false) == ""
 			})
 			a := r.do(fmt.Sprintf("%s / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: %d\r\n\r\n%s", method, len(body), body))
-			if want := slices.Contains(c.retried, method); (want && (a.StatusCode != 200 || arrived.Load() != 1)) || (!want && (a.StatusCode != 502 || arrived.Load() != 0)) {
+			wasRetried := a.StatusCode == 200 && arrived.Load() == 1
+			hasFailed := a.StatusCode == 502 && arrived.Load() == 0
+			if want := slices.Contains(c.retried, method); (want && !wasRetried) || (!want && !hasFailed) {
 				t.Errorf("%s, %s: %s, and %d requests at the other worker", name, method, a.Status, arrived.Load())
 			}
 		}

@@ -184,8 +184,11 @@ func (s *dispatch) resumeQueued() {
 func (s *dispatch) hasAlternative() bool {
 	x, old := s.x, &s.x.attempt.decision
 	d := route.Decide(x.p.table.Load(), &x.facts)
-	return d.Node == nil || !x.isFull(d.Node, d.Context) ||
-		(d.Node != old.Node && (d.Sticky || old.Sticky || old.Node.Suspect() || x.attempt.target.retired.Load()))
+	if d.Node == nil || !x.isFull(d.Node, d.Context) {
+		return true
+	}
+	involvesSession := d.Sticky || old.Sticky
+	return d.Node != old.Node && (involvesSession || old.Node.Suspect() || x.attempt.target.retired.Load())
 }
 
 // endWait records the end of a wait, if there was one.

@@ -88,7 +88,8 @@ func isValidRequestID(s string) bool {
 }
 
 func isAlnum(c byte) bool {
-	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9')
+	isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+	return isLetter || ('0' <= c && c <= '9')
 }
 
 // findHeader returns the first request header with the given name, or nil.

@@ -145,7 +145,9 @@ func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) 
 			return nil, fmt.Errorf("upgrade connector of %s: %w", worker, err)
 		}
 		port, err := strconv.Atoi(u.Port())
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || (u.Path != "" && u.Path != "/") {
+		isHTTP := u.Scheme == "http" || u.Scheme == "https"
+		hasPath := u.Path != "" && u.Path != "/"
+		if err != nil || !isHTTP || u.Hostname() == "" || hasPath {
 			return nil, fmt.Errorf("upgrade connector of %s: %q: must be http://host:port or https://host:port", worker, at)
 		}
 		all[worker] = fsm.NodeConfig{Type: u.Scheme, Host: u.Hostname(), Port: port}

@@ -175,8 +175,11 @@ func (p *workersPage) applyGroupFilters(rows []*workerRow) func(*workerRow) bool
 		same = fleetKeyOf(rows[model].Worker)
 	}
 	return func(r *workerRow) bool {
-		return (balancer == "" || r.Balancer == balancer) && (domain == "" || r.Domain == domain) && (zone == "" || r.Zone == zone) &&
-			(like == "" || (model >= 0 && fleetKeyOf(r.Worker) == same))
+		inBalancer := balancer == "" || r.Balancer == balancer
+		inDomain := domain == "" || r.Domain == domain
+		inZone := zone == "" || r.Zone == zone
+		isAlike := like == "" || (model >= 0 && fleetKeyOf(r.Worker) == same)
+		return inBalancer && inDomain && inZone && isAlike
 	}
 }
 

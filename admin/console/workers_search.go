@@ -88,9 +88,11 @@ func containsLower(s, part string) bool { return strings.Contains(strings.ToLowe
 // matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
 // applications.
 func (s *search) matchesWorker(w *admin.Worker) bool {
-	return s.Path == "" && (containsLower(w.Route, s.text) || containsLower(w.Address(), s.text) || containsLower(w.Domain, s.text) || containsLower(w.Zone, s.text) ||
-		containsLower(w.Balancer, s.text) ||
-		containsLower(w.Status, s.text) || containsLower(w.Source, s.text))
+	if s.Path != "" {
+		return false
+	}
+	attributes := []string{w.Route, w.Address(), w.Domain, w.Zone, w.Balancer, w.Status, w.Source}
+	return slices.ContainsFunc(attributes, func(value string) bool { return containsLower(value, s.text) })
 }
 
 // matchesHost reports whether the search matches an alias of c. The "before" argument is the
@@ -114,9 +116,11 @@ const maxAppsPerRow = 3
 
 // matchesRow reports whether a row matches the search.
 func (s *search) matchesRow(r *workerRow) bool {
-	return s.text == "" || s.matchesWorker(r.Worker) || s.collectApps(r) ||
-		(r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text)) ||
-		slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return containsLower(m.String(), s.text) })
+	if s.text == "" || s.matchesWorker(r.Worker) || s.collectApps(r) {
+		return true
+	}
+	matchesRefusal := r.Refused != nil && containsLower(r.Refused.Source+" "+r.Refused.Why, s.text)
+	return matchesRefusal || slices.ContainsFunc(r.Missing, func(m admin.Missing) bool { return containsLower(m.String(), s.text) })
 }
 
 // collectApps stores the matching applications in r and reports whether any application or host

@@ -134,7 +134,8 @@ func TestIdleLoadDetectsBrokenStreams(t *testing.T) {
 				}
 				j.Address = startFaultyRelay(t, &j, fault)
 				r := runLoad(t, &j)
-				if (fault == "" && (r.Err != "" || r.Requests != j.Idle || r.Before == 0 || r.Disconnect <= 0)) || !strings.Contains(r.Err, fault) {
+				succeeded := r.Err == "" && r.Requests == j.Idle && r.Before != 0 && r.Disconnect > 0
+				if (fault == "" && !succeeded) || !strings.Contains(r.Err, fault) {
 					t.Errorf("%+v", r)
 				}
 			})

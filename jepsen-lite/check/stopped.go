@@ -94,6 +94,6 @@ func (f *analysis) routingSpan(o *history.Operation, worker string) span {
 // application, and the request's replica certainly knew that.
 func (f *analysis) isAvailable(o *history.Operation, now span, worker, app string) bool {
 	s := f.apps[app][worker].during(f.commits, o.Via, now)
-	return s != nil && s.mayServe(o) && (s.takes == "ENABLED" || s.takes == "DISABLED") &&
-		!f.faults.mayAvoid(o.Via, worker, now) && !f.mayHaveOverridden(o, worker, app)
+	servesSessions := s != nil && s.mayServe(o) && (s.takes == "ENABLED" || s.takes == "DISABLED")
+	return servesSessions && !f.faults.mayAvoid(o.Via, worker, now) && !f.mayHaveOverridden(o, worker, app)
 }

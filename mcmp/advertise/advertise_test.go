@@ -92,7 +92,9 @@ func TestFinderFollowsJavaClientRules(t *testing.T) {
 		for i, d := range c.datagrams {
 			address, err := f.Hear([]byte(d))
 			want, fails := strings.CutPrefix(c.want[i], "!")
-			if (fails && (err == nil || !strings.HasPrefix(err.Error(), want))) || (!fails && (err != nil || address != want)) {
+			hasWantedError := err != nil && strings.HasPrefix(err.Error(), want)
+			hasWantedAddress := err == nil && address == want
+			if (fails && !hasWantedError) || (!fails && !hasWantedAddress) {
 				t.Errorf("%s, datagram %d: %q, %v, want %q", name, i+1, address, err, c.want[i])
 			}
 		}

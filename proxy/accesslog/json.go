@@ -172,5 +172,8 @@ func appendWithEscapes(b []byte, s string) []byte {
 // isBidiControl reports whether r changes the direction of the surrounding text (Unicode UAX #9),
 // which could be used to disguise a log line.
 func isBidiControl(r rune) bool {
-	return r == 0x200e || r == 0x200f || (r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069)
+	isMark := r == 0x200e || r == 0x200f
+	isEmbeddingOrOverride := r >= 0x202a && r <= 0x202e
+	isIsolate := r >= 0x2066 && r <= 0x2069
+	return isMark || isEmbeddingOrOverride || isIsolate
 }

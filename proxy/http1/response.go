@@ -219,7 +219,8 @@ func (r *Response) parseKeepAlive(v []byte) {
 func (r *Response) finishHeaders(b []byte) *Error {
 	f := &r.framing
 	r.KeepAlive, r.ConnUpgrade = r.options.keepAlive, r.options.upgrade
-	r.Close = r.options.close || r.skipped || r.parser.bareLF || (f.hasCoding && !r.isBodyless() && (f.hasLength || r.Minor == 0))
+	hasAmbiguousFraming := f.hasCoding && !r.isBodyless() && (f.hasLength || r.Minor == 0)
+	r.Close = r.options.close || r.skipped || r.parser.bareLF || hasAmbiguousFraming
 	r.options.markListedFields(b, r.Fields)
 	switch {
 	case f.chunked:

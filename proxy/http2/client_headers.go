@@ -87,10 +87,13 @@ func (c *Conn) handleResponseBlock(f *frame, block []byte) *connError {
 			valid = h.addField(&c.decoder.decodedField) == nil && !h.pseudo && !h.overLimit()
 		}
 	}
+	// Only trailers lack a status. They must end the stream, and an informational response must not.
+	hasWrongStatus := s.hasResponse != (status == 0)
+	hasWrongEnd := (s.hasResponse && !end) || (status/100 == 1 && end)
 	switch {
 	case c.decoder.bad:
 		return errFields
-	case !valid || s.hasResponse != (status == 0) || (s.hasResponse && !end) || (status/100 == 1 && end) || len(s.Request) > c.cfg.HeaderBytes:
+	case !valid || hasWrongStatus || hasWrongEnd || len(s.Request) > c.cfg.HeaderBytes:
 		return c.failStream(f.stream, s, ProtocolError)
 	case s.hasResponse:
 		s.Trailers = h.appendTrailers(s.Trailers[:0], true)

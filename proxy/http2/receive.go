@@ -310,7 +310,9 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 		return c.handleResponseBlock(f, block)
 	}
 	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
-	if (!opens && s == nil && !c.resetStreams.has(f.stream)) || (s != nil && s.closed && !s.aborted) {
+	isForgotten := !opens && s == nil && !c.resetStreams.has(f.stream)
+	isClosed := s != nil && s.closed && !s.aborted
+	if isForgotten || isClosed {
 		return errEnded
 	}
 	h := getHeaderBlock(c.cfg.HeaderBytes)

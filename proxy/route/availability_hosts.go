@@ -127,7 +127,9 @@ func (s *survey) checkSite(o origin, x site, path string) {
 	for i, name := range names {
 		if u := results[i].failure; u != nil {
 			isOfSite := s.table.sites.find(name, path) != nil
-			s.report(u, name, actions[i], served && !isOfSite && (x.public == nil || (!u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name))))
+			isServedOtherwise := served && !isOfSite
+			isSpareName := isServedOtherwise && (x.public == nil || (!u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)))
+			s.report(u, name, actions[i], isSpareName)
 		}
 	}
 }

@@ -136,6 +136,6 @@ func (p *hostGroup) candidateAt(i int) *candidate {
 // isPeer reports whether c is eligible in the pass and the preferred zone. Of a worker that has the
 // context on several virtual hosts, only one candidate counts.
 func (e *selection) isPeer(c *candidate, pass int) bool {
-	return e.passOf(c) == pass && !e.isExcluded(c) && !e.isSkippedOutlier(c) && !e.zone.excludes(c.node) &&
-		(len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1 || e.candidateOf(c.node) == c)
+	isEligible := e.passOf(c) == pass && !e.isExcluded(c) && !e.isSkippedOutlier(c) && !e.zone.excludes(c.node)
+	return isEligible && (len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1 || e.candidateOf(c.node) == c)
 }

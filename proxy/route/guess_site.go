@@ -16,8 +16,8 @@ func (t *Table) guessGroup(s *contextFilter, host, path, balancer string) *pathG
 	var g *pathGroup
 	if t.exclusiveCount == 0 {
 		g = t.longestMatch(path, s)
-		if t.useAlias == aliasNever || (t.useAlias == aliasAuto && t.sets.size <= 1 && t.remembered.vacant == 0) ||
-			(g != nil && g.index == nil && g.allHaveAlias(host)) {
+		ignoresAliases := t.useAlias == aliasNever || (t.useAlias == aliasAuto && t.sets.size <= 1 && t.remembered.vacant == 0)
+		if ignoresAliases || (g != nil && g.index == nil && g.allHaveAlias(host)) {
 			return g // filtering by alias would not change the result
 		}
 	}

@@ -236,7 +236,8 @@ func (s *contextFilter) admits(p *hostGroup) bool {
 	if s.onlyRegistered && !p.hasRegisteredWorker() {
 		return false
 	}
-	return ((!s.byHost && !(s.checkExclusive && p.aliases.exclusive)) || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
+	needsAlias := s.byHost || (s.checkExclusive && p.aliases.exclusive)
+	return (!needsAlias || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
 }
 
 func (s *contextFilter) admitsAll() bool {

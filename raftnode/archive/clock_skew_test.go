@@ -45,7 +45,9 @@ func TestClockSetbackIsReported(t *testing.T) {
 	if err != nil || len(list) != 1 {
 		t.Fatalf("%v, %v", list, err)
 	}
-	if m := list[0]; (m.From != begin+1 && m.From != begin+2) || m.To != wrong || !m.After.Equal(time.UnixMilli(right)) ||
+	m := list[0]
+	hasRightRange := (m.From == begin+1 || m.From == begin+2) && m.To == wrong
+	if !hasRightRange || !m.After.Equal(time.UnixMilli(right)) ||
 		m.By.Round(time.Hour) != month || m.Before.Sub(m.After).Round(time.Second) != time.Minute || m.Last.Sub(m.First) != 90*time.Millisecond {
 		t.Errorf("%+v", m)
 	}

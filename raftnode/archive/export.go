@@ -101,7 +101,9 @@ func (r *Reader) writeSegments(out *tar.Writer) error {
 // sanitizeDirName converts a replica name to a valid directory name.
 func sanitizeDirName(name string) string {
 	name = strings.Map(func(r rune) rune {
-		if strings.ContainsRune("._-", r) || ('0' <= r && r <= '9') || ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') {
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		isDigit := '0' <= r && r <= '9'
+		if isLetter || isDigit || strings.ContainsRune("._-", r) {
 			return r
 		}
 		return '_'

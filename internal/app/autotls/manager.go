@@ -128,8 +128,9 @@ func (r *round) hasAccount() bool {
 
 func (r *round) needsAccountUpdate() bool {
 	account := r.state.ACMERecord("")
-	return (account.RenewAt != 0 && r.hasAccount()) ||
-		(len(r.settings.Hosts) > 0 && (!r.hasAccount() || account.Email != r.settings.Email || account.Failures > 0))
+	needsNewKey := account.RenewAt != 0 && r.hasAccount()
+	isCurrent := r.hasAccount() && account.Email == r.settings.Email && account.Failures <= 0
+	return needsNewKey || (len(r.settings.Hosts) > 0 && !isCurrent)
 }
 
 func (r *round) hasKeysToReencrypt() bool {

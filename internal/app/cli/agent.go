@@ -109,6 +109,7 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		a.Ready = agent.ReadyByGRPC
 	}
 	service, isGRPC := strings.CutPrefix(a.Ready, agent.ReadyByGRPC)
+	isMeasured := a.Load == agent.LoadFromCPU || isPage(a.Load, a.Scheme)
 	switch {
 	case len(a.Replicas) == 0:
 		return errors.New("--mcmp is required: specify the MCMP addresses of the replicas")
@@ -124,7 +125,7 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp, a path that starts with /, grpc or grpc:SERVICE", a.Ready)
 	case a.Load == agent.LoadFromCPU && (len(a.Command) == 0 || !agent.CanMeasureCPU):
 		return errors.New("--load cpu requires a command to run, and Linux or Windows")
-	case (isFixed && (fixed < 0 || fixed > 100)) || (!isFixed && a.Load != agent.LoadFromCPU && !isPage(a.Load, a.Scheme)):
+	case (isFixed && (fixed < 0 || fixed > 100)) || (!isFixed && !isMeasured):
 		return fmt.Errorf("--load: %q: must be 0 to 100, cpu, an http or https URL or, unless --scheme is ajp, a path that starts with /", a.Load)
 	case a.CheckInterval < 100*time.Millisecond:
 		return fmt.Errorf("--check-interval: %s: must be at least 100ms", a.CheckInterval)

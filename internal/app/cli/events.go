@@ -179,6 +179,7 @@ func detailOf(e *admin.Event) string {
 	if e.Op == observation.Problem || e.Op == observation.Solved {
 		detail = strings.Join(textfmt.NonEmpty(e.Code, detail), ": ")
 	}
+	aliasLimitsScope := e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout || e.Op == fsm.EventRoll
 	switch {
 	case e.Alias != "" && (e.Op == observation.Unavailable || e.Op == observation.Available):
 		return "on " + e.Alias + ": " + detail
@@ -188,7 +189,7 @@ func detailOf(e *admin.Event) string {
 		return fmt.Sprintf("replica %s (%s) removed", e.Peer, detail)
 	case e.Peer != "":
 		return strings.Join(textfmt.NonEmpty("replica "+e.Peer, detail), ": ")
-	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout || e.Op == fsm.EventRoll):
+	case e.Alias != "" && aliasLimitsScope:
 		return strings.Join(textfmt.NonEmpty("only "+e.Alias, detail), ": ")
 	}
 	return detail

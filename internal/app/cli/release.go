@@ -253,7 +253,9 @@ func (i *holdTarget) holdsIn(list *admin.Workers) (all []holdTarget) {
 // aliases. The API does not report the alias of a hold on a single worker, so such a hold matches any
 // alias unless holdsIn has found that it is another site's.
 func (i *holdTarget) releaseCovers(x holdTarget) bool {
-	return x.worker == i.worker && (x.Path == i.Path || (i.worker != "" && i.Path == "" && !i.WorkerOnly)) && (i.Alias == "" || (x.worker != "" && x.Alias == "") || strings.EqualFold(x.Alias, i.Alias))
+	coversPath := x.Path == i.Path || (i.worker != "" && i.Path == "" && !i.WorkerOnly)
+	coversAlias := i.Alias == "" || (x.worker != "" && x.Alias == "") || strings.EqualFold(x.Alias, i.Alias)
+	return x.worker == i.worker && coversPath && coversAlias
 }
 
 // describeOthers returns a further line that starts with label and lists the targets other than i. It

@@ -45,8 +45,11 @@ func (c *Change) IsLoad() bool { return c.load }
 // MadeBy reports whether e could have caused the change. If several events match, the latest one is
 // the cause.
 func (c *Change) MadeBy(e *admin.Event) bool {
-	return slices.Contains(c.ops, e.Op) && (e.Route == c.Route || c.anyWorker) && (e.Context == c.Context || e.Context == "") &&
-		(c.address == "" || strings.HasPrefix(e.Detail, c.address+" ")) && (c.host == "" || e.Alias == c.host)
+	matchesWorker := e.Route == c.Route || c.anyWorker
+	matchesContext := e.Context == c.Context || e.Context == ""
+	matchesAddress := c.address == "" || strings.HasPrefix(e.Detail, c.address+" ")
+	matchesHost := c.host == "" || e.Alias == c.host
+	return matchesWorker && matchesContext && matchesAddress && matchesHost && slices.Contains(c.ops, e.Op)
 }
 
 // Changes lists the differences between two states: first the settings, then the holds on all

@@ -133,7 +133,9 @@ func (t *Trust) readPath(path string, isDir, cas bool) (err error) {
 			return err
 		}
 		ext := strings.ToLower(filepath.Ext(file))
-		if (crlExtension.MatchString(ext) && len(t.CRLs) == crls) || (!cas && (ext == ".pem" || ext == ".der") && t.digest == digest) {
+		isCRLFileWithoutCRL := crlExtension.MatchString(ext) && len(t.CRLs) == crls
+		addedNothing := !cas && (ext == ".pem" || ext == ".der") && t.digest == digest
+		if isCRLFileWithoutCRL || addedNothing {
 			return &certfile.PEMError{File: file, Problem: noCRL, Advice: "download it again, or remove the file"}
 		}
 	}

@@ -25,7 +25,9 @@ const allReasons = ^reasonSet(0)
 
 // reasonsFor returns the reasons for which a revocation of the certificate would be in the list.
 func (s *scope) reasonsFor(cert *x509.Certificate) (reasons reasonSet) {
-	if s.OnlyAttributes || (s.OnlyUsers && cert.IsCA) || (s.OnlyCAs && !cert.IsCA) || (len(s.Point.Bytes) > 0 && !s.isPointOf(cert)) {
+	isForOtherKind := s.OnlyAttributes || (s.OnlyUsers && cert.IsCA) || (s.OnlyCAs && !cert.IsCA)
+	isForOtherPoint := len(s.Point.Bytes) > 0 && !s.isPointOf(cert)
+	if isForOtherKind || isForOtherPoint {
 		return 0
 	}
 	if s.OnlyReasons.BitLength == 0 {

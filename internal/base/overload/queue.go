@@ -122,10 +122,11 @@ func (q *Queue) Acquire(t *Ticket, worker string, session, wait bool) Outcome {
 // reacquire implements Acquire for a ticket that is not new, or that finds no free slot.
 func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 	old, fits, wasScarce := t.place, q.fits(t, l), q.isScarce()
+	isInSameQueue := old.list != nil && old.session == session && (!session || old.worker == l)
 	switch {
 	case fits && old.hasTotal && old.worker == l:
 		return Admitted
-	case !fits && wait && old.list != nil && old.session == session && (!session || old.worker == l):
+	case !fits && wait && isInSameQueue:
 		return Queued
 	}
 	q.detach(t)
@@ -376,8 +377,10 @@ func (q *Queue) dispatch(l *limit, wasScarce bool, offers int, toPassed bool) {
 		if workerFree && session == nil {
 			session = l.sessions.first
 		}
+		hasRoom := totalFree && (workerFree || wasScarce)
+		isVisitorsTurn := session == nil || q.streak >= visitorTurn-1
 		switch {
-		case visitor != nil && offers > 0 && totalFree && (workerFree || wasScarce) && (session == nil || q.streak >= visitorTurn-1):
+		case visitor != nil && offers > 0 && hasRoom && isVisitorsTurn:
 			q.dequeue(visitor)
 			if workerFree && l.size > 0 && !l.removed && q.mayTake(l, q.total.size-q.total.used) {
 				visitor.worker = l

@@ -26,7 +26,13 @@ const (
 // parseParent parses a traceparent header (W3C Trace Context, section 3.2).
 func parseParent(s string) (c spanContext, ok bool) {
 	const size = 55
-	if len(s) < size || (len(s) > size && (s[:2] == "00" || s[size] != '-')) || s[:2] == "ff" || s[2] != '-' || s[35] != '-' || s[52] != '-' {
+	if len(s) < size {
+		return c, false
+	}
+	version := s[:2]
+	hasSeparators := s[2] == '-' && s[35] == '-' && s[52] == '-'
+	hasValidEnd := len(s) == size || (version != "00" && s[size] == '-') // later versions can add fields
+	if version == "ff" || !hasSeparators || !hasValidEnd {
 		return c, false
 	}
 	var b [1 + 16 + 8 + 1]byte

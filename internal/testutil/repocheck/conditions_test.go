@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -50,6 +51,54 @@ func findBareConjunctions(root ast.Node) (found []token.Pos) {
 		}
 	}
 	return found
+}
+
+// maxMixedTerms is the size of the largest condition that can mix && and ||. A plain list has no limit.
+const maxMixedTerms = 5
+
+func TestLongConditionsHaveNamedParts(t *testing.T) {
+	forEachGoFile(t, func(files *token.FileSet, file *ast.File) {
+		ast.Inspect(file, func(node ast.Node) bool {
+			condition, ok := node.(*ast.BinaryExpr)
+			if !ok || !isLongAndMixed(condition) {
+				return true
+			}
+			t.Errorf("%s: this condition mixes && and || in more than %d terms: name its parts", files.Position(node.Pos()), maxMixedTerms)
+			return false
+		})
+	})
+}
+
+func TestIsLongAndMixed(t *testing.T) {
+	for condition, want := range map[string]bool{
+		"a || b || c || d || e || f":      false,
+		"a && b && c && d && e && f":      false,
+		"a && b && c && (d || e == f)":    false,
+		"a && b && c && d && (e || f)":    true,
+		"a || b || c || !(d && (e && f))": true,
+	} {
+		if got := isLongAndMixed(parseCondition(t, condition)); got != want {
+			t.Errorf("%s: got %t", condition, got)
+		}
+	}
+}
+
+func isLongAndMixed(condition ast.Expr) bool {
+	operators := logicalOperators(condition)
+	return len(operators)+1 > maxMixedTerms && slices.Contains(operators, token.LAND) && slices.Contains(operators, token.LOR)
+}
+
+// logicalOperators returns the && and || operators between the terms of a condition.
+func logicalOperators(condition ast.Expr) []token.Token {
+	switch e := ast.Unparen(condition).(type) {
+	case *ast.UnaryExpr:
+		return logicalOperators(e.X)
+	case *ast.BinaryExpr:
+		if e.Op == token.LAND || e.Op == token.LOR {
+			return slices.Concat(logicalOperators(e.X), []token.Token{e.Op}, logicalOperators(e.Y))
+		}
+	}
+	return nil
 }
 
 func parseCondition(t *testing.T, text string) ast.Expr {

@@ -64,7 +64,8 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 	} else if h.find("Content-Range") != nil {
 		return false
 	}
-	if h.Status == 204 || h.Status == 205 || (length >= 0 && length < max(1, s.MinBytes) && h.Status != 304) || h.lists("Cache-Control", "no-transform") {
+	isTooShort := length >= 0 && length < max(1, s.MinBytes) && h.Status != 304
+	if h.Status == 204 || h.Status == 205 || isTooShort || h.lists("Cache-Control", "no-transform") {
 		return false
 	}
 	for _, name := range exactBodyHeaders {

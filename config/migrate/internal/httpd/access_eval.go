@@ -62,7 +62,9 @@ var (
 // matches reports whether the filter matches the request v. If that cannot be determined, it
 // returns the assumed argument.
 func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
-	known := w.from.Contains(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
+	matchesMethod := w.methods == nil || slices.Contains(w.methods, v.method)
+	matchesTLS := (v.tls || !w.tls) && (v.cert || !w.cert)
+	known := w.from.Contains(v.from) && matchesMethod && matchesTLS
 	if w.users != nil && v.user != "" {
 		return w.users[0] == anyUser || slices.Contains(w.users, v.user)
 	}

@@ -250,7 +250,9 @@ func accessRules(sections []*section) (all []rule) {
 		a := area{layer: l}
 		k.evaluateArea(sections, &a)
 		around := slices.IndexFunc(kept, func(o area) bool { return o.overlaps(a.match) })
-		if (around < 0 && a.isUnrestricted()) || (around >= 0 && kept[around].covers(&a.match) && slices.Equal(a.plain, kept[around].plain) && slices.Equal(a.secure, kept[around].secure)) {
+		repeatsDefault := around < 0 && a.isUnrestricted()
+		repeatsOuterArea := around >= 0 && kept[around].covers(&a.match) && slices.Equal(a.plain, kept[around].plain) && slices.Equal(a.secure, kept[around].secure)
+		if repeatsDefault || repeatsOuterArea {
 			continue
 		}
 		kept = slices.Insert(kept, 0, a)

@@ -210,7 +210,14 @@ func forwardingHandler(name string) bool {
 
 // isFileDirective reports whether a directive affects only local files.
 func isFileDirective(d *source.Directive) bool {
+	switch {
+	case d.Is("AddType"):
+		return !strings.Contains(d.Arg(0), "x-httpd-")
+	case d.Is("AllowOverride"):
+		return strings.EqualFold(d.Arg(0), "None")
+	case d.Is("SSLOptions"):
+		return len(d.Args) == 1 && strings.HasSuffix(d.Args[0], "StdEnvVars")
+	}
 	return source.OneOf(d.Name, `Options DirectorySlash IndexOptions AddCharset AddEncoding
-		AddLanguage LanguagePriority ForceLanguagePriority`) || (d.Is("AddType") && !strings.Contains(d.Arg(0), "x-httpd-")) ||
-		(d.Is("AllowOverride") && strings.EqualFold(d.Arg(0), "None")) || (d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1)
+		AddLanguage LanguagePriority ForceLanguagePriority`)
 }

@@ -158,8 +158,9 @@ func (p *pattern) startsWithSlash(template string) bool {
 	}
 	text, n := p.re.String(), int(template[1]-'1')
 	groups := capturingGroups(text)
-	return strings.HasPrefix(template, wholePath) || template[1] == '0' ||
-		(n >= 0 && n < len(groups) && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/")))
+	groupExists := n >= 0 && n < len(groups)
+	groupStartsWithSlash := groupExists && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/"))
+	return strings.HasPrefix(template, wholePath) || template[1] == '0' || groupStartsWithSlash
 }
 
 // restoreWholePath replaces backreferences that add up to the request path with wholePath, as for
@@ -174,7 +175,8 @@ func (p *pattern) restoreWholePath(target string) string {
 	}
 	plain := strings.NewReplacer(`\`, "", ")?", ")")
 	start, same := strings.CutSuffix(plain.Replace(replaceGroups(target, groups)), plain.Replace(body))
-	if same && strings.HasPrefix(target, start) && (anchored || strings.HasPrefix(body, "(.*")) && (ended || strings.HasSuffix(body, ".*)")) {
+	spansPath := (anchored || strings.HasPrefix(body, "(.*")) && (ended || strings.HasSuffix(body, ".*)"))
+	if same && strings.HasPrefix(target, start) && spansPath {
 		return start + wholePath
 	}
 	return target

@@ -330,12 +330,13 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		next, _ = next.narrowTo(target)
 		a := *next.act
 		overlapsOriginal := func(m match) bool { return r.overlaps(m) && !r.excludesPrefix(m.path+m.prefix) }
+		servesPathUnchanged := a.path == "" && a.kind != "redirect" && (a.kind != "files" || target.path != "")
 		switch {
 		case next.testsRegistry():
 			r.problem = "these requests now receive 404, because the target depends on what the workers register. " +
 				"For an application, add ProxyPass " + target.base() + " balancer://NAME" + target.base() + ", with its balancer (by default, " + s.defaultBalancer + "). " +
 				"Otherwise add ProxyPass " + target.base() + " !. Then convert again"
-		case !covered || a.path != "" || a.kind == "redirect" || (a.kind == "files" && target.path == "") ||
+		case !covered || !servesPathUnchanged ||
 			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
 			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {
 				return o.overlaps(target) || overlapsOriginal(o.match) // httpd tests these against either path

@@ -123,6 +123,7 @@ func (w *walker) convertUpgradeRewrite(body []*source.Directive, s scope) (rest 
 // forwardsAllToWebSocket reports whether d is a RewriteRule that only proxies every path to a ws:// or wss:// URL.
 func forwardsAllToWebSocket(d *source.Directive) bool {
 	f, to := readFlags(d.Arg(2)), strings.ToLower(d.Arg(1))
-	return d.Is("RewriteRule") && anyPath.MatchString(d.Arg(0)) && f.proxy && f.status+f.unsupported+lostFlags(d) == "" &&
-		(strings.HasPrefix(to, "ws://") || strings.HasPrefix(to, "wss://")) && !strings.Contains(to, "$")
+	onlyProxies := f.proxy && f.status+f.unsupported+lostFlags(d) == ""
+	isWebSocketURL := strings.HasPrefix(to, "ws://") || strings.HasPrefix(to, "wss://")
+	return d.Is("RewriteRule") && anyPath.MatchString(d.Arg(0)) && onlyProxies && isWebSocketURL && !strings.Contains(to, "$")
 }

@@ -36,6 +36,9 @@ func newRuleBalancers(rules []Rule, defaultBalancer string) ruleBalancers {
 
 // Covers reports whether the rule matches some requests for a host and a path.
 func (r *Rule) Covers(host, path string) bool {
-	return ruletext.Within(path, r.pathPrefix) && (r.Path == "" || r.Path == path) &&
-		(!r.ListsHosts() || r.OtherHosts || r.ListsHost(host)) && (r.pathRegex == nil || r.pathRegex.MatchString(path))
+	if !ruletext.Within(path, r.pathPrefix) || (r.Path != "" && r.Path != path) {
+		return false
+	}
+	coversHost := !r.ListsHosts() || r.OtherHosts || r.ListsHost(host)
+	return coversHost && (r.pathRegex == nil || r.pathRegex.MatchString(path))
 }

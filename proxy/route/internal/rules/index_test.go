@@ -35,7 +35,8 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 			var want, got []int
 			named := slices.ContainsFunc(rules, func(r Rule) bool { return r.matchesPort(f.Port) && hostname.Matches(r.HostNames, f.Host) })
 			for _, r := range rules {
-				if r.matchesPort(f.Port) && r.matches(f, path) && (hostname.Matches(r.HostNames, f.Host) || (len(r.HostNames) == 0 && !r.OtherHosts) || (r.OtherHosts && !named)) {
+				matchesHost := hostname.Matches(r.HostNames, f.Host) || (len(r.HostNames) == 0 && !r.OtherHosts) || (r.OtherHosts && !named)
+				if r.matchesPort(f.Port) && r.matches(f, path) && matchesHost {
 					want = append(want, r.Number)
 				}
 			}

@@ -116,11 +116,17 @@ func (r *Rule) matches(f *Request, path string) bool {
 }
 
 func (r *Rule) matchesExtra(f *Request, path string) bool {
-	return (r.Path == "" || r.Path == path) &&
-		(len(r.Methods) == 0 || slices.Contains(r.Methods, f.Method)) &&
-		(r.Scheme == "" || (r.Scheme == "https") == f.HTTPS) &&
-		(len(r.Clients) == 0 || containsAddr(r.ClientNetworks, f.Client)) &&
-		(r.capturing == nil || r.matchesPatterns(f, path))
+	switch {
+	case r.Path != "" && r.Path != path:
+		return false
+	case len(r.Methods) > 0 && !slices.Contains(r.Methods, f.Method):
+		return false
+	case r.Scheme != "" && (r.Scheme == "https") != f.HTTPS:
+		return false
+	case len(r.Clients) > 0 && !containsAddr(r.ClientNetworks, f.Client):
+		return false
+	}
+	return r.capturing == nil || r.matchesPatterns(f, path)
 }
 
 // matchesPort reports whether the rule applies to a listener port.
