@@ -31,7 +31,8 @@ func (m mount) toProxyPass() proxyPass {
 	if m.pattern == "*" {
 		m.pattern = "/*"
 	}
-	if p.path, p.below = strings.CutSuffix(m.pattern, "/*"); !p.below {
+	p.path, p.below = strings.CutSuffix(m.pattern, "/*")
+	if !p.below {
 		p.path, p.partial = strings.CutSuffix(m.pattern, "*")
 	}
 	if strings.ContainsAny(p.path, "*?") {
@@ -233,14 +234,16 @@ func (p proxyPass) toDirective() *source.Directive {
 		if !p.unmount {
 			to = "balancer://" + p.worker
 		}
-		if d.Args = []string{"^" + regex.FromGlob(p.path, "."), to}; !p.partial {
+		d.Args = []string{"^" + regex.FromGlob(p.path, "."), to}
+		if !p.partial {
 			d.Args[0] += "$"
 		}
 		return d
 	case !p.both:
 		p.path += "/"
 	}
-	if p.path = cmp.Or(p.path, "/"); !p.unmount {
+	p.path = cmp.Or(p.path, "/")
+	if !p.unmount {
 		to = "balancer://" + p.worker + p.path
 	}
 	d.Args = []string{p.path, to}
