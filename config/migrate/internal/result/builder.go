@@ -171,12 +171,12 @@ func (b *Builder) Result() (*Result, error) {
 	b.dropInvalidItems("workers")
 	b.dropInvalidItems("applications")
 	b.dropInvalidItems("rules")
-	without := b.newRedactor()
+	redactValue, redactMessage := b.newRedactor(), b.newRedactor(messageWords...)
 	for i := range b.Items {
-		b.Items[i].Value, b.Items[i].Note = without(b.Items[i].Value), without(b.Items[i].Note)
+		b.Items[i].Value, b.Items[i].Note = redactValue(b.Items[i].Value), redactMessage(b.Items[i].Note)
 	}
 	for i := range b.warnings {
-		b.warnings[i] = without(b.warnings[i])
+		b.warnings[i] = redactMessage(b.warnings[i])
 	}
 	b.describeRules()
 	text, err := b.Doc.marshal()

@@ -73,14 +73,22 @@ func (b *Builder) displayValue(d *source.Directive) string {
 	return secretPart.ReplaceAllString(whole, "${1}${2}"+redacted+"${3}")
 }
 
+// messageWords are common sample passwords that the notes and warnings also use as ordinary words. Redacting them
+// there would garble the message, and the gap would reveal the secret.
+var messageWords = []string{"password", "secret", "keystore"}
+
 // newRedactor returns a function that redacts all hidden values in a text. A short value is
-// redacted only as a whole word, because it can occur in other words by chance.
-func (b *Builder) newRedactor() func(text string) string {
+// redacted only as a whole word, because it can occur in other words by chance. A value that is one of
+// ownWords is redacted only in the places that secretPart matches.
+func (b *Builder) newRedactor(ownWords ...string) func(text string) string {
 	short := map[string]bool{}
 	var pairs []string
 	slices.SortFunc(b.hidden, func(x, y string) int { return cmp.Or(len(y)-len(x), strings.Compare(x, y)) }) // longest first, because one secret can contain another
-	for _, h := range slices.Compact(b.hidden) {
-		if len(h) < 6 {
+	b.hidden = slices.Compact(b.hidden)
+	for _, h := range b.hidden {
+		if slices.Contains(ownWords, h) {
+			pairs = append(pairs, "="+h, "="+redacted, ":"+h+"@", ":"+redacted+"@")
+		} else if len(h) < 6 {
 			short[h] = true
 		} else {
 			pairs = append(pairs, h, redacted)
