@@ -56,9 +56,10 @@ func Size(n int64) string {
 // Seconds formats d in seconds with one decimal: 1.9s.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1fs", d.Seconds()) }
 
-// unbreakable matches the text that Wrap never splits: a word, or a whole command between
-// backticks.
-var unbreakable = regexp.MustCompile("(?:`(?:'[^']*'|\\\\.|[^`'\\\\])*`|\\S)+")
+// unbreakable matches the text that Wrap never splits: a word, a whole command between
+// backticks, or a quorate command with the words that introduce it.
+var unbreakable = regexp.MustCompile(`To [a-z ]+: quorate .*|(?:[Rr]un|with) quorate \S+(?: [a-z]\S*)?|` +
+	"(?:`(?:'[^']*'|\\\\.|[^`'\\\\])*`|\\S)+")
 
 // Wrap breaks text at spaces into lines of at most width columns. A longer word has a line of its own. A command
 // between backticks counts as one word, so that it can be copied.

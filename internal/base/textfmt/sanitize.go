@@ -59,13 +59,19 @@ func colourAt(s string) string {
 type Stream struct {
 	io.Writer
 	Exact func() bool // if it returns true, the output is machine-readable and is not sanitized; optional
+
+	Edit func(string) string // changes the text of each Write, unless the output is machine-readable; optional
 }
 
 func (s *Stream) Write(b []byte) (int, error) {
 	if s.Exact != nil && s.Exact() {
 		return s.Writer.Write(b)
 	}
-	if _, err := io.WriteString(s.Writer, Lines(string(b))); err != nil {
+	text := string(b)
+	if s.Edit != nil {
+		text = s.Edit(text)
+	}
+	if _, err := io.WriteString(s.Writer, Lines(text)); err != nil {
 		return 0, err
 	}
 	return len(b), nil
