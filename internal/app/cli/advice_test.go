@@ -50,7 +50,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
-		case path == admin.ResolveSelector.Path:
+		case path == admin.ResolveSelector.Path, path == admin.GetStatus.Path:
 			respond(w, r, http.StatusNotFound)
 			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
@@ -81,7 +81,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 		if code := run(slices.Insert(args, at, "--addr", s.Listener.Addr().String()), nil, &out, &out); code != 0 {
 			t.Errorf("%v: exit %d: %s", args, code, &out)
 		}
-		return out.String()
+		return strings.ReplaceAll(out.String(), s.Listener.Addr().String(), "lb1")
 	}
 }
 
@@ -110,35 +110,35 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 	}{
 		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker has registered the alias www.a.exampel for /shop; known names: *.b.example, www.a.example\n"},
 		{healthy, "why /shop/a%2Fb", "setting  traffic.path.encoded_slash: "},
-		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is disallowed\n405, "},
+		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is disallowed\nresult   405, "},
 		{healthy, "why /shop/ -H Upgrade:jboss-remoting", "setting  upstream.upgrade.protocols (jboss-remoting): "},
 		{healthy, "why /shop/ -H api_key:1", "setting  traffic.underscores_in_headers (api_key): "},
 		{healthy, "why /shop/ -H Cookie:JSESSIONID=8F.w2", "JSESSIONID has route w2"},
 		{held, "why /shop/", "held on w1, held on w2; the other workers are unreachable; weighted round-robin: w3\n"},
-		{held, "why /shop/", "503 unless it recovers\nTo end a drain or hold: quorate release w1 w2\n"},
+		{held, "why /shop/", "503 unless it recovers\nTo end a drain or hold: quorate release w1 w2 --addr lb1\n"},
 		{held, "hold w1 w2", "/shop has no other available worker: new sessions will fail, as will the existing sessions on w1\n"},
-		{held, "hold w1 w2", "\nTo release: quorate release w2\n"},
+		{held, "hold w1 w2", "\nTo release: quorate release w2 --addr lb1\n"},
 		{held, "release w1 w2", "w2 released: "},
 		{held, "workers w1", "No requests are in flight: the worker can be stopped now.\n"},
 		{held, "workers remove w1", "register again. Its hold remains in effect.\n"},
-		{healthy, "workers remove w1", "or wait until `quorate workers` lists it and run: quorate hold w1\n"},
-		{healthy, "why w1", "w1 is also the name of a worker. To inspect it: quorate workers w1\n"},
+		{healthy, "workers remove w1", "or wait until `quorate workers --addr lb1` lists it and run: quorate hold w1 --addr lb1\n"},
+		{healthy, "why w1", "w1 is also the name of a worker. To inspect it: quorate workers w1 --addr lb1\n"},
 		{closed, "why /shop/a", "hold     /shop is held on all workers, by ops (\"new version\")\n"},
-		{closed, "why /shop/a", "To end a drain or hold: quorate release --context /shop\n"},
-		{oneHost, "why http://a.example/shop/a", "To end a drain or hold: quorate release --context /shop --alias a.example\n"},
-		{closed, "workers", "/shop on all workers: hold by ops (\"new version\").\n  To release: quorate release --context /shop\n"},
-		{closed, "workers w1", "hold by ops (\"new version\").\n        To release: quorate release --context /shop\n"},
+		{closed, "why /shop/a", "To end a drain or hold: quorate release --context /shop --addr lb1\n"},
+		{oneHost, "why http://a.example/shop/a", "To end a drain or hold: quorate release --context /shop --alias a.example --addr lb1\n"},
+		{closed, "workers", "/shop on all workers: hold by ops (\"new version\").\n  To release: quorate release --context /shop --addr lb1\n"},
+		{closed, "workers w1", "hold by ops (\"new version\").\n        To release: quorate release --context /shop --addr lb1\n"},
 		{closed, "contexts", "/shop on all workers: hold by ops (\"new version\").\n"},
 		{closed, "release --context /shop", "/shop on all workers released: "},
 		{closed, "release w1 --context /shop", "/shop of w1 was not held or draining: "},
 		{healthy, "release --context /shop", "/shop on all workers was not held or draining: 2 workers accept new sessions.\n"},
-		{healthy, "hold --context /shop --alias a.example", "a.example/shop on all workers held: clients receive 503, 0 requests in flight.\nTo release: quorate release --context /shop --alias a.example\n"},
+		{healthy, "hold --context /shop --alias a.example", "a.example/shop on all workers held: clients receive 503, 0 requests in flight.\nTo release: quorate release --context /shop --alias a.example --addr lb1\n"},
 		{closed, "release --context /shpo", "/shpo on all workers was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers.\n"},
 		{closed, "release w1", "w1 was not held or draining: no enabled application.\nHeld or draining: /shop on all workers.\n"},
 		{twice, "release --context /shop", " new sessions.\nAlso released: a.example/shop on all workers.\n"},
 		{twice, "release --context /shop --alias b.example", "was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers, a.example/shop on all workers.\n"},
 		{healthy, "hold --context /shpo", "warning: no worker currently serves /shpo; known names: /shop\n"},
-		{healthy, "drain --context /shop --no-wait", "/shop on all workers is draining: no new sessions, 0 requests in flight.\nTo release: quorate release --context /shop\n"},
+		{healthy, "drain --context /shop --no-wait", "/shop on all workers is draining: no new sessions, 0 requests in flight.\nTo release: quorate release --context /shop --addr lb1\n"},
 		{draining, "why /shop/ --cookie JSESSIONID=8F.w1", "route    w1 is draining and keeps its existing sessions\n"},
 		{draining, "workers w1", "Drained: the worker can be stopped now. Idle for 1m30s.\n"},
 	} {

@@ -139,7 +139,7 @@ func TestLostResponseReportsUnknownOutcome(t *testing.T) {
 	}
 	addr := s.Listener.Addr().String()
 	for args, want := range map[string]string{
-		"config apply " + file:                 addr + ": the connection closed without a response, so the change may or may not have been applied\n  Run `quorate events` to check whether it was applied.",
+		"config apply " + file:                 addr + ": the connection closed without a response, so the change may or may not have been applied\n  Run `quorate events --addr " + addr + "` to check whether it was applied.",
 		"config apply --dry-run " + file:       addr + " did not send an HTTP response\n",
 		"hold w1":                              "so the change may or may not have been applied\n",
 		"workers remove w1":                    "so the change may or may not have been applied\n",

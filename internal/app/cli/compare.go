@@ -39,7 +39,7 @@ func compareCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "compare",
 		Short:   "Compare the responses of the old and the new proxy",
-		GroupID: groupMaintain,
+		GroupID: groupStart,
 		Long: `Sends the same GET and HEAD requests to both proxies, and reports differences in
 status, redirect target, security and caching headers, and media type. The
 requests come from access logs, an httpd configuration, or both. The exit code

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path/filepath"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -17,15 +19,16 @@ func configCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config",
 		Short:   "Validate, print, apply and revert configuration",
-		GroupID: groupMaintain,
+		GroupID: groupStart,
 		Example: "  quorate config check quorate.yaml\n  quorate config apply quorate.yaml",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
-		Use:   "check [FILE]",
-		Short: "Validate a configuration file",
-		Long:  `Reports every error with its line number, and exits with 2 if there are any.`,
+		Use:        "check [FILE]",
+		SuggestFor: []string{"validate", "configtest"},
+		Short:      "Validate a configuration file",
+		Long:       `Reports every error with its line number, and exits with 2 if there are any.`,
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),
@@ -89,6 +92,8 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 			if err != nil {
 				return err
 			}
+			hostenv.LimitMemory(slog.New(slog.DiscardHandler))
+			g.applyMemoryLimit(conf, hostenv.MemoryLimit())
 			if g.output == "json" {
 				return conf.EffectiveJSON(g.stdout)
 			}
@@ -104,4 +109,13 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")
 	c.AddCommand(check, show, configApplyCommand(g), configHistoryCommand(g), configRevertCommand(g))
 	return c
+}
+
+// applyMemoryLimit sets the default that a replica derives from its memory limit, which is 0 if there is none.
+func (g *globals) applyMemoryLimit(conf *config.Config, limit int64) {
+	budget, isLowered := localconfig.WindowBudget(conf, limit)
+	if isLowered {
+		conf.Traffic.HTTP2.WindowBudget = config.Size(budget)
+		fmt.Fprintln(g.stderr, "Note: the memory limit of this command lowers the default of traffic.http2.window_budget. A replica uses its own limit.")
+	}
 }

@@ -26,7 +26,7 @@ func TestConfigApplyExplainsAConcurrentChange(t *testing.T) {
 	runAgainst(s, "config apply -o json", writeSettings(t, "shared: {no_context_status: 410}")).decode(t, &first)
 	runAgainst(s, "config apply", writeSettings(t, "shared: {no_context_status: 503}")).want(t, 0)
 	runAgainst(s, fmt.Sprint("config apply --if-index ", first.Index), writeSettings(t, "shared: {no_context_status: 404}")).
-		want(t, 1, "`quorate config history` shows the author")
+		want(t, 1, "`quorate config history --addr "+s.Admin+"` shows the author")
 }
 
 func TestConfigRevertExplainsALostSecret(t *testing.T) {

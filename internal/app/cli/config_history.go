@@ -86,7 +86,7 @@ for confirmation, and applies them as a new change. INDEX is
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if to == "" {
-				return usageError{errors.New("--to is required: quorate config history lists the indexes")}
+				return usageError{errors.New("--to is required: `quorate config history` lists the indexes")}
 			}
 			m, err := g.parseMoment(to)
 			if err != nil {

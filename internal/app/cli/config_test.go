@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"reflect"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -148,4 +149,16 @@ func TestConfigCommandsReportTheirEffect(t *testing.T) {
 		{"config history", stubs{on(admin.GetSettingsHistory, admin.SettingsHistory{Start: &admin.Moment{Index: 7, Time: now}})}, 0,
 			"... no change of the shared settings.\nEarlier changes are not listed.\nThis replica's history starts at index 7, 2026-11-...\n"},
 	})
+}
+
+func TestEffectiveWindowBudgetFollowsTheMemoryLimit(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "1GiB")
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
+	for flags, want := range map[string]string{"": "128MiB", "--set traffic.http2.window_budget=200MiB": "200MiB"} {
+		var output strings.Builder
+		run(strings.Fields("config print --effective "+flags), nil, &output, &output)
+		if !strings.Contains(output.String(), "window_budget: "+want) {
+			t.Errorf("%q: the budget is not %s:\n%s", flags, want, &output)
+		}
+	}
 }

@@ -91,11 +91,11 @@ func TestMaintenanceOfAZoneRespectsEarlierHolds(t *testing.T) {
 	runAgainst(s, "drain --zone dc1 --context /shop --no-wait").want(t, 0, "left as they are: w2.")
 	runAgainst(s, "drain --zone dc1 --no-wait").want(t, 0, "left as they are: w1.", "count for --keep: nowhere")
 	runAgainst(s, "workers w1").want(t, 0, "corrupt")
-	runAgainst(s, "release --zone dc1").want(t, 0, "w2 released", "Still held or draining: /shop of w2.", "w1 stays out of service", "`quorate release w1`")
+	runAgainst(s, "release --zone dc1").want(t, 0, "w2 released", "Still held or draining: /shop of w2.", "w1 stays out of service", "`quorate release w1 --addr "+s.Admin+"`")
 	wantHolds(t, s, "w", "w1", "w1/shop", "w2/shop")
 	runAgainst(s, "drain w2 --no-wait").want(t, 0)
 	runAgainst(s, "hold --zone dc1").want(t, 0)
-	runAgainst(s, "release --zone dc1 --wait").want(t, 1, "no worker was released", "`quorate release w1 w2`")
+	runAgainst(s, "release --zone dc1 --wait").want(t, 1, "no worker was released", "`quorate release w1 w2 --addr "+s.Admin+"`")
 	runAgainst(s, "release w1 w2").want(t, 0)
 	runAgainst(s, "hold --zone dc1 --context /shop").want(t, 0)
 	wantHolds(t, s, "w", "w1/shop", "w2/shop")
@@ -131,7 +131,7 @@ func TestZoneIsUnknownWithoutZones(t *testing.T) {
 func TestReleaseOfAZoneNamesAwayWorkersWithoutOne(t *testing.T) {
 	var stderr strings.Builder
 	target := holdTarget{group: workerGroup{zone: "dc1"}}
-	names := target.selectAway(&globals{stderr: &stderr}, []admin.Away{{Route: "w1", Zone: "dc1"}, {Route: "w2", Zone: "dc2"}, {Route: "w3"}})
+	names := target.selectAway(&globals{stderr: &stderr}, []admin.Away{{Route: "w1", Zone: "dc1"}, {Route: "w2", Zone: "dc2"}, {Route: "w3"}}, nil)
 	if fmt.Sprint(names) != "[w1]" || !strings.Contains(stderr.String(), "no known zone: w3.") {
 		t.Errorf("selected %q, with the warning %q", names, &stderr)
 	}
@@ -250,6 +250,7 @@ func TestGroupSelectsOnlyTheWorkersOfTheApplication(t *testing.T) {
 	}
 	dc1, member := declared("- name: dc1"), shopWorker("w1", "a.example")
 	member.Zone = "dc1"
+	member.Contexts[0].Hold = &admin.Hold{Mode: "drain"}
 	list := admin.Workers{Workers: []admin.Worker{member, {Route: "w2", Domain: "green"}, {Route: "w3", Zone: "dc1"}}}
 	workers := on(admin.ListWorkers, list)
 	holds := on(admin.GetStatus, admin.Status{Workers: admin.WorkerSums{Holds: []admin.Intent{{Route: "w1", Context: "/shop"}, {Route: "w3", Context: "/api"}}}})
@@ -266,8 +267,8 @@ func TestGroupIncludesAwayWorkersWithOtherHolds(t *testing.T) {
 	var stderr strings.Builder
 	g := &globals{stderr: &stderr}
 	away := []admin.Away{{Route: "w1", Context: "/api", Domain: "blue", Zone: "dc1"}, {Route: "w2"}}
-	wantText(t, (&holdTarget{group: workerGroup{domain: "blue"}, Path: "/shop"}).selectAway(g, away), "[w1]")
-	wantText(t, (&holdTarget{group: workerGroup{zone: "dc1"}}).selectAway(g, away[:1]), "[w1]")
+	wantText(t, (&holdTarget{group: workerGroup{domain: "blue"}, Path: "/shop"}).selectAway(g, away, nil), "[w1]")
+	wantText(t, (&holdTarget{group: workerGroup{zone: "dc1"}}).selectAway(g, away[:1], nil), "[w1]")
 	wantText(t, &stderr, "")
 }
 

@@ -26,7 +26,7 @@ func eventsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "events",
 		Short:   "Show recent changes and who made them",
-		GroupID: groupInspect,
+		GroupID: groupHistory,
 		Long: `Queries a replica for changes to the cluster state. The text output also
 includes what that replica has observed, such as workers that became unreachable
 (LOST), outages (UNAVAILABLE), problems (PROBLEM) and elections (LEADER). For

@@ -43,11 +43,11 @@ func TestHistoryCommandsReflectARunningReplica(t *testing.T) {
 
 	t.Run("why ends with the outcome", func(t *testing.T) {
 		for url, want := range map[string]string{
-			"http://any/app/x?y=z": "w1",
+			"http://any/app/x?y=z": "worker w1",
 			"http://any/other":     "404, no matching application",
 			"http://any/a/%00":     "400, encoded NUL",
 		} {
-			if got := runAgainst(s, "why "+url).want(t, 0).stdout; !strings.HasSuffix("\n"+got, "\n"+want+"\n") {
+			if got := runAgainst(s, "why "+url).want(t, 0).stdout; !strings.HasSuffix("\n"+got, "\nresult   "+want+"\n") {
 				t.Errorf("why %s does not end with %q:\n%s", url, want, got)
 			}
 		}

@@ -32,7 +32,7 @@ func floatingIPsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "floating-ips",
 		Short:   "List the floating IP addresses and their holders, or move one",
-		GroupID: groupInspect,
+		GroupID: groupCluster,
 		Example: "  quorate floating-ips\n  quorate floating-ips move 192.0.2.10 lb2",
 		Args:    cobra.NoArgs,
 		RunE:    list,

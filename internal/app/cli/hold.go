@@ -32,8 +32,9 @@ type holdTarget struct {
 	WorkerOnly bool
 	ForZone    bool
 
-	group  workerGroup // selects the workers instead of arguments
-	dryRun bool
+	group    workerGroup // selects the workers instead of arguments
+	allNames bool        // see forEachName
+	dryRun   bool
 
 	siteBalancer  string   // that of the declared site of the application, if it has one; see resolveSite
 	outerContexts []string // see admin.Selector
@@ -58,6 +59,8 @@ func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Path, "context", "", "one `APPLICATION`, such as /shop or shop.example/ (default all)")
 	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&i.allNames, "all-names", false, "also cover the host names that workers register together with that of --context")
+	c.Flags().BoolVar(&i.dryRun, "dry-run", false, "show the effect without changing anything")
 	i.group.addFlags(c)
 	g.addClientFlags(c)
 }
@@ -65,7 +68,6 @@ func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 // addWithdrawalFlags adds the flags that only drain and hold have.
 func (i *holdTarget) addWithdrawalFlags(c *cobra.Command) {
 	c.Flags().IntVar(&i.Keep, "keep", 0, "refuse to leave an application with fewer than `N` available workers")
-	c.Flags().BoolVar(&i.dryRun, "dry-run", false, "show the effect without changing anything")
 	c.Flags().Func("page", "maintenance page: a `FILE`, or literal text if it contains a space", func(v string) (err error) {
 		i.Page, err = readPage(v)
 		return err
@@ -112,6 +114,8 @@ func (i *holdTarget) validateArgs(cmd *cobra.Command, workers []string) error {
 		return fmt.Errorf("--keep: %d: must not be negative, and requires a WORKER, --domain or --zone", i.Keep)
 	case i.Alias != "" && i.Path == "":
 		return errors.New("--alias requires --context")
+	case i.allNames && (hasWorkers || !appid.IsSiteName(fsm.Lower(i.Alias))):
+		return errors.New("--all-names requires a site, as in --context shop.example/, and cannot be used with a WORKER, --domain or --zone")
 	}
 	return nil
 }
@@ -230,20 +234,16 @@ func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
 	if ambiguous, ok := errors.AsType[*appid.AmbiguousError](err); ok && i.Alias == "" {
 		g.printWarning("this affects all applications at " + i.Path + ": " + textfmt.Some(appid.Strings(ambiguous.Candidates), 10))
 	}
-	var others []string
-	for _, d := range selected {
-		others = append(others, d.SiteNames()...)
-	}
-	others = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(others))), func(name string) bool { return strings.EqualFold(name, i.Alias) })
+	others := i.otherNames(selected)
 	coversOthers := func(h admin.Intent) bool {
 		return h.ListedNames && h.Context == i.Path && h.Alias == fsm.Lower(i.Alias)
 	}
 	switch {
-	case i.Alias == "" || len(others) == 0:
+	case i.Alias == "" || i.allNames || len(others) == 0:
 	case slices.ContainsFunc(list.Applications, coversOthers):
 		g.printWarning("this also affects requests for " + textfmt.Some(others, 5))
 	default:
-		g.printWarning("this affects only requests for " + i.Alias + "; the application is also served as " + textfmt.Some(others, 5))
+		g.printWarning("this affects only requests for " + i.Alias + "; the application is also served as " + textfmt.Some(others, 5) + ". To include them, add --all-names")
 	}
 }
 
@@ -300,7 +300,7 @@ replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop --keep 1
   quorate hold --zone dc1 --keep 1
-  quorate hold --context /shop --page sorry.html`,
+  quorate hold --context shop.example/ --all-names --page sorry.html`,
 		Args: i.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()

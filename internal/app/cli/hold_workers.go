@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -34,10 +33,10 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	var names []string
 	if orAway {
-		names = i.selectAway(g, list.Away) // its warning also applies if the balancer has no registered worker
+		names = i.selectAway(g, list.Away, i.group.findRecords(ctx, g, list.Away))
 	}
 	list.Workers, err = i.group.limitToBalancer(i.ofSite(list.Workers))
-	if err != nil {
+	if err != nil && names == nil { // all workers of the balancer can be absent
 		return nil, err
 	}
 	mayHaveUndeployed := func(admin.Worker) bool { return false }
@@ -187,41 +186,27 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 
 // findUndeployed returns a function that reports whether a worker may have undeployed the target's
 // application while it was held. A group can also have workers that never had the application, for
-// which --wait would wait in vain, so its workers must still have a drain or hold at the path.
+// which --wait would wait in vain, so its workers must still have a drain or hold at the path that none
+// of their registered contexts has.
 func (i *holdTarget) findUndeployed(ctx context.Context, g *globals) (func(admin.Worker) bool, error) {
-	lacksPath := func(w admin.Worker) bool { return !hasApplication(w, appid.ID{Path: i.application().Path}) }
 	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
 	return func(w admin.Worker) bool {
 		if i.group.domain != "" && len(w.Contexts) == 0 {
 			return true // it may be starting
 		}
-		return lacksPath(w) && slices.ContainsFunc(s.Workers.Holds, func(h admin.Intent) bool { return h.Route == w.Route && h.Context == i.Path })
+		unmatched := 0
+		for _, h := range s.Workers.Holds {
+			if h.Route == w.Route && h.Context == i.Path {
+				unmatched++
+			}
+		}
+		for _, c := range w.Contexts {
+			if c.Path == i.Path && c.Hold != nil {
+				unmatched--
+			}
+		}
+		return unmatched > 0
 	}, err
-}
-
-// selectAway returns the group's workers among those that are held and not registered. For a zone, it
-// warns about the workers whose zone is not known, because they could belong to it. Their balancer is never known.
-func (i *holdTarget) selectAway(g *globals, away []admin.Away) (names []string) {
-	var unknown []string
-	for _, a := range away {
-		if i.group.zone != "" && i.Path != "" && a.Context != i.Path {
-			continue // it may never have had the application
-		}
-		if i.group.includes(a.Domain, a.Zone) {
-			names = append(names, a.Route)
-		} else if i.group.zone != "" && a.Zone == "" {
-			unknown = append(unknown, a.Route)
-		}
-	}
-	missing := "zone"
-	if i.group.balancer != "" {
-		missing, unknown, names = "balancer", append(unknown, names...), nil
-	}
-	if unknown != nil {
-		g.printWarning("not released, because they are not registered and have no known " + missing + ": " + strings.Join(slices.Compact(unknown), ", ") +
-			". Release them by name, or repeat the command when they have registered")
-	}
-	return names
 }
 
 // workersOf returns the set of the workers that have an application. A bare path stands for all its sites.
@@ -255,6 +240,11 @@ func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, a
 	if err != nil {
 		return err
 	}
+	return i.forEachName(ctx, g, func() error { return i.withdraw(ctx, g, op, workers, do) })
+}
+
+// withdraw is withdrawEach for the selected workers and one host name.
+func (i *holdTarget) withdraw(ctx context.Context, g *globals, op *intent, workers []string, do func() error) (err error) {
 	if len(workers) > 1 && (i.Keep > 0 || i.dryRun) {
 		i.Without = workers
 	}
@@ -286,13 +276,9 @@ func (i *holdTarget) preview(ctx context.Context, g *globals, op *intent) error 
 	if !i.dryRun {
 		return nil
 	}
-	result := "Every affected application would remain available."
+	result := describeAvailability(effect.Impact, effect.Unserved)
 	if i.worker == "" {
 		result = "New sessions would fail."
-	} else if len(effect.Impact) > 0 {
-		result = "New sessions would fail for " + textfmt.Some(effect.Impact, 10) + "."
-	} else if len(effect.Unserved) > 0 {
-		result = "New sessions would fail for " + textfmt.Some(effect.Unserved, 10) + "."
 	}
 	return g.printResult(raw, "Dry run of the %s of %s. %s", op, i, result)
 }

@@ -97,7 +97,7 @@ func TestHoldOfAListedSiteNamesItsOtherHosts(t *testing.T) {
 func TestHoldOfOneHostNamesTheOtherHosts(t *testing.T) {
 	for alias, want := range map[string]string{
 		"":          "",
-		"a.example": "quorate: warning: this affects only requests for a.example; the application is also served as www.example\n",
+		"a.example": "quorate: warning: this affects only requests for a.example; the application is also served as www.example. To include them, add --all-names\n",
 	} {
 		g, output := stubs{}.connect()
 		target := holdTarget{Path: "/shop", Alias: alias}

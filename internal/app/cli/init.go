@@ -13,7 +13,7 @@ func initCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "init",
 		Short:   "Bootstrap a new cluster manually from a running replica",
-		GroupID: groupStart,
+		GroupID: groupCluster,
 		Long: `The replica at --addr becomes the first member, overriding any pending automatic
 bootstrap. The other waiting replicas then join it. The command fails if the
 replica sees a member of an existing cluster. It is not needed with

@@ -23,7 +23,7 @@ func migrateCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "migrate FILE|DIR...",
 		Short:   "Convert an httpd, mod_jk or WildFly configuration",
-		GroupID: groupMaintain,
+		GroupID: groupStart,
 		Long: `DIR is /etc/httpd, /etc/apache2 or a copy. The result goes to stdout, secrets to
 separate files and a report to stderr: = copied, ~ converted, - not needed,
 ! manual step. The exit code is 3 if there are manual steps. Review the entries

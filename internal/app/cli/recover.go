@@ -21,7 +21,7 @@ func recoverCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "recover",
 		Short:   "Recover from permanent quorum loss by forming a new cluster",
-		GroupID: groupMaintain,
+		GroupID: groupCluster,
 		Long: `Stop the surviving replica, run this command on its host, then start the
 replica. It becomes the only member of a new cluster and keeps its state. The
 others can join with empty data directories. The command fails if another member

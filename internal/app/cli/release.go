@@ -44,9 +44,9 @@ replica and has passed its health checks. After --timeout it exits with 1.
 A version that stays out of service only has to be registered, on a worker
 that responds to a probe.`,
 		Example: `  quorate release app-3 app-4 --wait-for /shop
-  quorate release --domain blue --context /shop
+  quorate release --domain blue --context /shop --dry-run
   quorate release --zone dc1 --wait
-  quorate release --context /shop`,
+  quorate release --context shop.example/ --all-names`,
 		Args: r.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := r.checkWaitFlags(cmd, args); err != nil {
@@ -59,6 +59,8 @@ that responds to a probe.`,
 	c.Flags().BoolVar(&r.wait, "wait", false, "wait until the worker accepts new sessions on every replica")
 	c.Flags().StringVar(&r.waitFor, "wait-for", "", "like --wait, but for one `APPLICATION` of the released worker")
 	c.Flags().DurationVar(&r.timeout, "timeout", 5*time.Minute, "maximum time to wait")
+	c.MarkFlagsMutuallyExclusive("dry-run", "wait")
+	c.MarkFlagsMutuallyExclusive("dry-run", "wait-for")
 	return c
 }
 
@@ -93,7 +95,12 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 	if r.wait {
 		return r.releaseAndWait(ctx, workers)
 	}
-	return r.releaseAndReport(ctx, workers)
+	return r.forEachName(ctx, r.g, func() error {
+		if r.dryRun {
+			return r.previewEach(ctx, workers)
+		}
+		return r.releaseAndReport(ctx, workers)
+	})
 }
 
 // A releasedWorker is the response to the release of one worker, or of an application on all workers.
@@ -192,7 +199,12 @@ func (i *holdTarget) describeRelease(earlier []holdTarget, known bool) (done, mo
 	case i.WorkerOnly:
 		return "released", i.describeOthers("Still held or draining", earlier)
 	}
-	return "released", i.describeOthers("Also released", ended)
+	more = i.describeOthers("Also released", ended)
+	if i.worker == "" && !i.allNames {
+		otherNames := slices.DeleteFunc(slices.Clone(earlier), func(x holdTarget) bool { return x.Path != i.Path || i.releaseCovers(x) })
+		more += i.describeOthers("Still held or draining", otherNames)
+	}
+	return "released", more
 }
 
 // describeService says whether the target accepts new sessions.

@@ -48,7 +48,7 @@ func (v *twoVersions) do(steps ...string) {
 		case isPrinted:
 			var match []string
 			testenv.Eventually(v.t, step, func() bool {
-				match = regexp.MustCompile(label + `\s+quorate ([^.\n]+)`).FindStringSubmatch(runAgainst(v.Server, command).stdout)
+				match = regexp.MustCompile(label + "\\s+`?quorate ([^`\n]+)").FindStringSubmatch(runAgainst(v.Server, command).stdout)
 				return match != nil
 			})
 			v.do(match[1])
@@ -126,7 +126,7 @@ func TestOperatorsDrainDoesNotHideALosingVersionFromARelease(t *testing.T) {
 	}
 }
 
-func TestReleaseInABalancerNamesTheWorkersThatAreNotRegistered(t *testing.T) {
+func TestReleaseInABalancerIncludesTheWorkersThatAreNotRegistered(t *testing.T) {
 	t.Parallel()
 	const release = "release --domain blue --balancer staging"
 	s := servertest.Start(t)
@@ -136,10 +136,13 @@ func TestReleaseInABalancerNamesTheWorkersThatAreNotRegistered(t *testing.T) {
 	}
 	runAgainst(s, "hold --domain blue").want(t, 0)
 	stops[0]()
-	runAgainst(s, release).want(t, 0, "s2 released", "no known balancer: s1. Release them by name")
+	runAgainst(s, release).want(t, 0, "s1 released", "s2 released")
+	runAgainst(s, "hold s2").want(t, 0)
 	stops[1]()
-	runAgainst(s, release).want(t, 1, "no known balancer: s1. Release them by name")
-	wantHolds(t, s, "", "s1")
+	runAgainst(s, "release --domain blue --balancer production").want(t, 1)
+	wantHolds(t, s, "", "s2")
+	runAgainst(s, release).want(t, 0, "s2 released")
+	wantHolds(t, s, "")
 }
 
 func TestReleaseOfAWorkerEndsTheHoldOfAnotherSiteAtTheLosingPath(t *testing.T) {

@@ -25,14 +25,28 @@ func (r *releaser) sendRelease(ctx context.Context, status *admin.Status) ([]byt
 	if r.Path != "" || r.WorkerOnly || status.Cluster.Schema != olderSchema {
 		return r.send(ctx, r.g, releaseIntent)
 	}
-	holds := slices.DeleteFunc(slices.Clone(status.Workers.Holds), func(h admin.Intent) bool { return h.Route != r.worker || h.Context == "" })
-	losing := slices.DeleteFunc(slices.Clone(holds), func(h admin.Intent) bool { return !isUnmarkedLoss(&h.Hold) })
+	kept, others := r.splitOlderHolds(status)
 	worker := r.holdTarget
-	worker.WorkerOnly = len(losing) > 0 || len(holds) == 0 // the status omits the losing versions of an absent worker
+	worker.WorkerOnly = len(kept.losing) > 0 || len(others) == 0 // the status omits the losing versions of an absent worker
 	raw, now, err := worker.send(ctx, r.g, releaseIntent)
 	if err != nil || !worker.WorkerOnly {
 		return raw, now, err
 	}
+	now.Losing, now.Shields = append(now.Losing, kept.losing...), append(now.Shields, kept.shields...)
+	for _, target := range others {
+		_, _, err = target.send(ctx, r.g, releaseIntent)
+		if err != nil {
+			return raw, now, err
+		}
+	}
+	return raw, now, nil
+}
+
+// splitOlderHolds divides the drains and holds of the worker's applications, as an older replica reports them,
+// into those that must outlast its release and the others.
+func (r *releaser) splitOlderHolds(status *admin.Status) (kept keptHolds, others []holdTarget) {
+	holds := slices.DeleteFunc(slices.Clone(status.Workers.Holds), func(h admin.Intent) bool { return h.Route != r.worker || h.Context == "" })
+	losing := slices.DeleteFunc(slices.Clone(holds), func(h admin.Intent) bool { return !isUnmarkedLoss(&h.Hold) })
 	for _, h := range holds {
 		target := holdTarget{worker: r.worker, Path: h.Context, Alias: h.Alias, Reason: r.Reason}
 		command := target.releaseCommandLine().String()
@@ -42,15 +56,12 @@ func (r *releaser) sendRelease(ctx context.Context, status *admin.Status) ([]byt
 		})
 		switch {
 		case isUnmarkedLoss(&h.Hold):
-			now.Losing = append(now.Losing, admin.LosingVersion{Context: h.Context, Alias: h.Alias, Reason: h.Hold.Reason, Command: command})
+			kept.losing = append(kept.losing, admin.LosingVersion{Context: h.Context, Alias: h.Alias, Reason: h.Hold.Reason, Command: command})
 		case shielded >= 0:
-			now.Shields = append(now.Shields, admin.Shield{Context: h.Context, Alias: h.Alias, Losing: losing[shielded].Context, Command: command})
+			kept.shields = append(kept.shields, admin.Shield{Context: h.Context, Alias: h.Alias, Losing: losing[shielded].Context, Command: command})
 		default:
-			_, _, err = target.send(ctx, r.g, releaseIntent)
-			if err != nil {
-				return raw, now, err
-			}
+			others = append(others, target)
 		}
 	}
-	return raw, now, nil
+	return kept, others
 }

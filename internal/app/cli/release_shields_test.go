@@ -12,14 +12,14 @@ import (
 
 func TestReleaseOfAWorkerKeepsTheShieldOfItsLosingVersion(t *testing.T) {
 	t.Parallel()
-	const wayBack = "To release it anyway: quorate release old --context /\n"
 	for _, target := range rolloutTargets {
 		v := &twoVersions{Server: servertest.Start(t, "shared.zones[0].name=dc1", "admin.manager.check_nonce=false"), t: t}
 		v.startOld("/", "/shop")
 		v.AddWorker(t, servertest.Worker{Name: "new", Domain: "green", Contexts: []string{"/", "/shop"}})
+		wayBack := "To release it anyway: quorate release old --context / --addr " + v.Admin + "\n"
 		v.switchTo(target)
 		v.do("rollout finish /shop")
-		runAgainst(v.Server, "status").want(t, 0, "`quorate drain old --context / --keep 1 --no-wait`")
+		runAgainst(v.Server, "status").want(t, 0, "`quorate drain old --context / --keep 1 --no-wait --addr "+v.Admin+"`")
 		v.do("drain old --context / --no-wait", "hold old", "Enable Range=NODE&JVMRoute=old", "hold old")
 		v.stopOld()
 		runAgainst(v.Server, "release old").want(t, 0, wayBack)

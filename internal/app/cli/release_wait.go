@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -38,6 +40,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		wait.aliases[w.name] = r.awaited.Alias
 	}
 	began := time.Now()
+	maintenance := r.watchMaintenance(ctx)
 	return wait.run(ctx, names, func(worker string, now *admin.Readiness, raw []byte) error {
 		r.worker = worker
 		result := "released, and accepts new sessions after " + textfmt.Duration(time.Since(began))
@@ -45,9 +48,42 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 			result = "is released, but " + r.waitFor + " is still held or draining"
 		} else if !now.Ready {
 			result = "is released, but all its applications are still held or draining"
+		} else if caveat := maintenance(worker); caveat != "" {
+			result = "is released and ready after " + textfmt.Duration(time.Since(began))
+			r.g.printWarning(caveat)
 		}
 		return r.g.printResult(raw, "%s %s.%s", r, result, keptOn(now).describe())
 	})
+}
+
+// watchMaintenance returns a function that describes the maintenance of a worker's awaited applications, or
+// returns "". A worker is ready even if one of its host names is held on all workers.
+func (r *releaser) watchMaintenance(ctx context.Context) func(worker string) string {
+	list, err := r.g.client.workers(ctx)
+	return func(worker string) string {
+		if err != nil || len(list.Applications) > 0 { // the worker may have registered since
+			list, err = r.g.client.workers(ctx)
+		}
+		if err != nil {
+			return "it is unknown whether an application of " + worker + " is in maintenance: " + err.Error()
+		}
+		var sentences []string
+		for _, h := range list.Applications {
+			held := holdTarget{Path: h.Context, Alias: h.Alias}
+			isAffected := func(c admin.Context) bool {
+				return r.awaits(&c) && held.application().Selects(c.Aliases, fsm.Path(c.Path))
+			}
+			if slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Route == worker && slices.ContainsFunc(w.Contexts, isAffected) }) {
+				sentences = append(sentences, fmt.Sprintf("%s is still held or draining. To end that, run `%s`", &held, held.releaseCommandLine()))
+			}
+		}
+		return strings.Join(sentences, ". ")
+	}
+}
+
+// awaits reports whether the command waits for a context.
+func (r *releaser) awaits(c *admin.Context) bool {
+	return r.awaited.Path == "" || r.awaited.application().Selects(c.Aliases, fsm.Path(c.Path))
 }
 
 // staysOut reports whether a worker is back, and the release has kept all awaited applications out of service.
@@ -59,7 +95,7 @@ func (r *releaser) staysOut(now *admin.Readiness, kept keptHolds, workers []admi
 	}
 	isRegistered := false
 	for _, c := range workers[at].Contexts {
-		if r.awaited.Path != "" && !r.awaited.application().Selects(c.Aliases, fsm.Path(c.Path)) {
+		if !r.awaits(&c) {
 			continue
 		}
 		isKept := c.Hold != nil && (r.WorkerOnly || kept.covers(&c) || isUnmarkedLoss(c.Hold))

@@ -23,7 +23,7 @@ func replicasCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "replicas",
 		Short:   "List the cluster members, remove one or transfer leadership",
-		GroupID: groupInspect,
+		GroupID: groupCluster,
 		Example: `  quorate replicas
   quorate replicas remove lb3
   quorate replicas transfer lb1`,

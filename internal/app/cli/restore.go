@@ -18,7 +18,7 @@ import (
 )
 
 func restoreCommand(g *globals) *cobra.Command {
-	var yes bool
+	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:     "restore FILE",
 		Short:   "Replace the cluster state with a backup",
@@ -31,6 +31,7 @@ restored is listed with the reason. The maximum file size is ` + backupLimit + `
 Warning: changes to workers, holds and shared settings made since the backup are
 lost on all replicas. Run "quorate backup" first.`,
 		Example: `  quorate restore state.qb
+  quorate restore state.qb --dry-run
   quorate restore state.qb --yes`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,7 +48,7 @@ lost on all replicas. Run "quorate backup" first.`,
 			if len(preview) > 0 {
 				fmt.Fprintf(g.stderr, "%s: %s, last changed %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(preview, "\n"))
 			}
-			if len(would.Changes) > 0 {
+			if len(would.Changes) > 0 && !dryRun {
 				if !yes {
 					if err := g.confirm(cmd.Context(), "Restore this backup?"); err != nil {
 						return fmt.Errorf("restore: %w", err)
@@ -69,6 +70,8 @@ lost on all replicas. Run "quorate backup" first.`,
 			switch {
 			case g.output == "json":
 				_, err = g.stdout.Write(raw)
+			case dryRun:
+				fmt.Fprintf(g.stdout, "Dry run. The restore would make %s.%s\n", textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
 			case would.Index == 0:
 				fmt.Fprintln(g.stdout, "No change."+skipped)
 			default:
@@ -78,6 +81,7 @@ lost on all replicas. Run "quorate backup" first.`,
 		},
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
 	g.addClientFlags(c)
 	return c
 }

@@ -139,7 +139,7 @@ func TestRolloutStatusExplainsWhyACanaryGetsNoVisitors(t *testing.T) {
 		"workers weight green 0%":           "workers weight green 100%",
 	} {
 		v.do(cause)
-		runAgainst(v.Server, "rollout status").want(t, 0, "`quorate "+remedy+"`")
+		runAgainst(v.Server, "rollout status").want(t, 0, "`quorate "+remedy+" --addr "+v.Admin+"`")
 		v.do(remedy)
 		if got := runAgainst(v.Server, "rollout status").stdout; strings.Contains(got, "Warning") {
 			t.Errorf("after %s: %s", remedy, got)

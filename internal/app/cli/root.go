@@ -16,6 +16,7 @@ const (
 	groupInspect  = "look"
 	groupChange   = "change"
 	groupHistory  = "history"
+	groupCluster  = "cluster"
 	groupMaintain = "maintain"
 )
 
@@ -43,15 +44,23 @@ the replicas share the registrations through Raft.`,
 	root.Flags().BoolVar(&showVersion, "version", false, "show version information")
 	root.SetOut(g.stdout)
 	root.SetErr(g.stderr)
-	root.AddGroup(&cobra.Group{ID: groupStart, Title: "Setup commands:"}, &cobra.Group{ID: groupInspect, Title: "Inspection commands:"},
-		&cobra.Group{ID: groupChange, Title: "Traffic control commands:"}, &cobra.Group{ID: groupHistory, Title: "History commands:"},
-		&cobra.Group{ID: groupMaintain, Title: "Maintenance commands:"})
+	root.AddGroup(
+		&cobra.Group{ID: groupStart, Title: "Setup commands:"},
+		&cobra.Group{ID: groupInspect, Title: "Inspection commands:"},
+		&cobra.Group{ID: groupChange, Title: "Traffic control commands:"},
+		&cobra.Group{ID: groupHistory, Title: "History commands:"},
+		&cobra.Group{ID: groupCluster, Title: "Cluster commands:"},
+		&cobra.Group{ID: groupMaintain, Title: "Maintenance commands:"},
+	)
 	root.SetHelpCommandGroupID(groupMaintain)
 	root.SetCompletionCommandGroupID(groupMaintain)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		args := c.Flags().Args()
 		if len(args) > 0 && (c == root || len(suggestCommands(c, args[0])) > 0) { // a misspelled command explains the unknown flag
 			return usageError{unknownCommand(c, args)}
+		}
+		if similar := suggestFlags(c, err); len(similar) > 0 {
+			return usageError{fmt.Errorf("%w; did you mean %s?", err, strings.Join(similar, " or "))}
 		}
 		return usageError{rewordFlagError(err)}
 	})
@@ -125,8 +134,33 @@ func suggestCommands(parent *cobra.Command, name string) []string {
 			return []string{c.Name()}
 		}
 	}
+	var nested []string
+	for _, c := range parent.Commands() {
+		for _, sub := range c.Commands() {
+			if slices.Contains(sub.SuggestFor, strings.ToLower(name)) {
+				nested = append(nested, c.Name()+" "+sub.Name())
+			}
+		}
+	}
+	if nested != nil {
+		return nested
+	}
 	parent.SuggestionsMinimumDistance = 2
 	return parent.SuggestionsFor(name)
+}
+
+// suggestFlags returns the flags that start with the name of an unknown flag, such as --config for -c.
+func suggestFlags(c *cobra.Command, err error) (names []string) {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return nil
+	}
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && strings.HasPrefix(f.Name, unknown.GetSpecifiedName()) {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return names
 }
 
 // wrapArgs turns cobra's errors about arguments, conflicting flags and unknown commands into usage errors.

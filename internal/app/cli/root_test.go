@@ -20,3 +20,12 @@ func TestConflictingFlagsAreInvalidUsage(t *testing.T) {
 		}
 	}
 }
+
+func TestFamiliarNamesGetASuggestion(t *testing.T) {
+	runStubbed(t, []stubbedCommand{
+		{"serve -c quorate.yaml", nil, 2, "...; did you mean --config?\n...\n"},
+		{"start", nil, 2, "...; did you mean serve?\n...\n"},
+		{"validate quorate.yaml", nil, 2, "...; did you mean config check?\n...\n"},
+		{"nodes", nil, 2, "...; did you mean workers?\n...\n"},
+	})
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
 )
 
 // Main runs the command line of this process and returns its exit code. linkedVersion and
@@ -33,11 +34,14 @@ func Main(linkedVersion, linkedRevision string) int {
 func runContext(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	var current connection
+	edit := func(text string) string { return current.addToSuggestions(text) }
 	// Escape control characters, so that names from workers and operators cannot control the
 	// terminal.
-	g := &globals{stdin: stdin, stderr: &textfmt.Stream{Writer: stderr}}
-	g.stdout = &textfmt.Stream{Writer: stdout, Exact: func() bool { return g.output == "json" }}
+	g := &globals{stdin: stdin, stderr: &textfmt.Stream{Writer: stderr, Edit: edit}}
+	g.stdout = &textfmt.Stream{Writer: stdout, Edit: edit, Exact: func() bool { return g.output == "json" }}
 	root := rootCommand(g)
+	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { current = connectionOf(cmd) }
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	code := exitCode(err)

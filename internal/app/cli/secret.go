@@ -14,7 +14,7 @@ func secretCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "secret",
 		Short:   "Generate a cluster secret",
-		GroupID: groupStart,
+		GroupID: groupCluster,
 		Long: `Copy the same secret file to every replica.
 
 Warning: anyone who has the secret can join the cluster.`,

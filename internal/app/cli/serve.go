@@ -21,9 +21,10 @@ import (
 
 func serveCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "serve",
-		Short:   "Run a replica",
-		GroupID: groupStart,
+		Use:        "serve",
+		Short:      "Run a replica",
+		SuggestFor: []string{"start", "run"},
+		GroupID:    groupStart,
 		Long: `Without a configuration file, the replica runs standalone: workers register on
 127.0.0.1:6666, clients connect to port 8080, and data is stored in
 ./quorate-data.
@@ -80,7 +81,7 @@ func (g *globals) serverOptions(conf *config.Config) (server.Options, error) {
 		Version: version, Revision: revision, WriteVersion: writeVersion, CheckLog: checkLog}, err
 }
 
-// readyText returns the startup banner: the listen addresses and, if no worker has registered yet,
+// readyText returns the startup banner: the listen addresses and, if no workers are registered,
 // the setting that workers need.
 func readyText(conf *config.Config, a admin.Addresses, workers int) string {
 	var w strings.Builder
@@ -93,7 +94,7 @@ func readyText(conf *config.Config, a admin.Addresses, workers int) string {
 		}
 	}
 	if workers == 0 && len(a.MCMP) > 0 {
-		fmt.Fprintf(&w, "\nNo worker has registered yet. Configure your workers with proxyList=\"%s\"\n", strings.Join(a.MCMP, ","))
+		fmt.Fprintf(&w, "\nNo workers are registered. Configure your workers with proxyList=\"%s\"\n", strings.Join(a.MCMP, ","))
 	}
 	fmt.Fprintln(&w)
 	return w.String()

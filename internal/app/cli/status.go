@@ -46,6 +46,9 @@ being served.`,
 				g.stdout.Write(raw)
 			} else {
 				printStatus(g.stdout, s, g.findFailureSources(cmd.Context(), s), time.Now(), g.colourMode())
+				if isStandalone(s) {
+					printFirstWorkers(g.stdout, g.knownWorkers(cmd.Context()), g.colourMode())
+				}
 			}
 			if (wait == 0 && !s.Cluster.Healthy) || (wait > 0 && pendingCondition(s) != "") {
 				return exitCodeError(3)
@@ -124,7 +127,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 	}
 	line := fmt.Sprintf("%s, %d available, %s.", textfmt.Plural(s.Workers.Total, "worker", "workers"), s.Workers.Usable,
 		textfmt.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))
-	if l := s.LastChange; l != nil {
+	if l := s.LastChange; l != nil && (!isStandalone(s) || !isStartupEvent(l.Op)) {
 		what := strings.TrimSpace(textfmt.Short(l.Route) + " " + l.Detail)
 		if l.Op == fsm.EventAssign {
 			what = "floating IP " + l.Detail
@@ -162,7 +165,10 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 	}
 	printRollLines(w, s.Rolls)
 	printTruncatedList(w, s.Notices)
-	if len(s.Replicas) > 0 { // empty until the cluster is formed
+	if isStandalone(s) {
+		fmt.Fprintln(w)
+		printStandalone(w, s)
+	} else if len(s.Replicas) > 0 { // empty until the cluster is formed
 		fmt.Fprintln(w)
 		printReplicas(w, s)
 	}
@@ -179,7 +185,9 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 
 // printAdvice prints a remedy, given in Markdown, as plain text. It does not break a command into lines.
 func printAdvice(w io.Writer, advice string) {
-	if advice != "" {
+	if addsConnection(w, advice) {
+		fmt.Fprintln(w, indentAdvice(advice)) // the backticks mark where the flags belong
+	} else if advice != "" {
 		fmt.Fprintln(w, strings.ReplaceAll(indentAdvice(advice), "`", ""))
 	}
 }
@@ -189,14 +197,12 @@ func indentAdvice(advice string) string {
 }
 
 // printTruncatedList prints the first five entries of a list about workers, and refers to `quorate
-// workers` for the rest.
+// workers` for the rest. The second line of an entry has a command, and is not wrapped.
 func printTruncatedList(w io.Writer, list []string) {
 	const maxEntries = 5
 	for _, x := range list[:min(len(list), maxEntries)] {
-		var lines []string
-		for line := range strings.SplitSeq(x, "\n") {
-			lines = append(lines, textfmt.Wrap(line, 78)...)
-		}
+		text, command, _ := strings.Cut(x, "\n")
+		lines := append(textfmt.Wrap(text, 78), textfmt.NonEmpty(command)...)
 		fmt.Fprintln(w, "- "+strings.Join(lines, "\n  "))
 	}
 	if more := len(list) - maxEntries; more > 0 {

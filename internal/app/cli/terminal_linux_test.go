@@ -68,3 +68,26 @@ func TestCommandsPromptAndAdviseOnATerminal(t *testing.T) {
 		wantText(t, strings.ReplaceAll(string(shown), "\r\n", "\n"), c.screen)
 	}
 }
+
+func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
+	const pending, done = `{"from": 7, "to": 8}`, `{"from": 8, "to": 8}`
+	for _, c := range []struct {
+		flags, typed string
+		response     any
+		stdout       string
+	}{
+		{"", "y\n", pending, "Finalized ...\n"},
+		{"", "n\n", pending, ""},
+		{"--yes", "n\n", pending, "Finalized ...\n"},
+		{"--dry-run", "n\n", ifSent("dry_run", pending), "Dry run...\n"},
+		{"", "n\n", done, "Nothing to finalize...\n"},
+	} {
+		t.Setenv("QUORATE_ADDR", stubs{on(admin.FinalizeUpgrade, c.response)}.start(t))
+		keyboard, terminal := openTerminal(t)
+		keyboard.WriteString(c.typed)
+		var stdout strings.Builder
+		run(strings.Fields("upgrade finalize "+c.flags), terminal, &stdout, terminal)
+		wantText(t, &stdout, c.stdout)
+	}
+	runStubbed(t, []stubbedCommand{{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"}})
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/quorate/quorate/admin"
@@ -17,16 +18,22 @@ func upgradeCommand(g *globals) *cobra.Command {
 		Args:    unknownCommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	var dry bool
+	var dry, yes bool
 	finalize := &cobra.Command{
 		Use:   "finalize",
 		Short: "Enable the features that need the new log schema",
 		Long: `Run this when all replicas run the new version and you trust it. Afterwards, the
-previous release can neither start with this data nor join the cluster.`,
+previous release can neither start with this data nor join the cluster. On a
+terminal, the command asks for confirmation.`,
 		Example: examples,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			g.client.http.Timeout = stateTimeout
+			if !dry && !yes && g.canPrompt() {
+				if err := g.confirmFinalize(cmd.Context()); err != nil {
+					return fmt.Errorf("upgrade finalize: %w", err)
+				}
+			}
 			did, raw, err := admin.FinalizeUpgrade.Call(cmd.Context(), g.client, admin.FinalizeRequest{DryRun: dry})
 			switch {
 			case err != nil:
@@ -40,7 +47,17 @@ previous release can neither start with this data nor join the cluster.`,
 		},
 	}
 	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it")
+	finalize.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	g.addClientFlags(finalize)
 	c.AddCommand(finalize)
 	return c
+}
+
+// confirmFinalize prompts if there is an upgrade that can be finalized.
+func (g *globals) confirmFinalize(ctx context.Context) error {
+	would, _, err := admin.FinalizeUpgrade.Call(ctx, g.client, admin.FinalizeRequest{DryRun: true})
+	if err != nil || would.From == would.To {
+		return err
+	}
+	return g.prompt(ctx, fmt.Sprintf("The cluster will move from log schema %d to %d, and cannot return to the previous\nrelease. Finalize the upgrade?", would.From, would.To))
 }

@@ -35,15 +35,18 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 		switch s.Step {
 		case "at":
 			if why.At == "" { // older replicas do not send the At field
-				fmt.Fprintf(w, "at index %s\n", s.Detail)
+				fmt.Fprintf(w, "state    as of log index %s\n", s.Detail)
 				continue
 			}
-			fmt.Fprintf(w, "at %s\n", formatPosition(why.Index, why.At, zone))
+			fmt.Fprintf(w, "state    as of %s (log index %d)\n", timeIn(why.At, zone), why.Index)
 		case "answer":
 			if workers > maxWhyWorkers {
 				fmt.Fprintf(w, "%-7s  and %d more; see quorate workers\n", "", workers-maxWhyWorkers)
 			}
-			fmt.Fprintln(w, s.Detail)
+			if why.Worker != "" && strings.HasPrefix(s.Detail, why.Worker) {
+				s.Detail = "worker " + s.Detail
+			}
+			fmt.Fprintf(w, "result   %s\n", s.Detail)
 		default:
 			fmt.Fprintf(w, "%-7s  %s\n", s.Step, textfmt.Fold(w, s.Detail, strings.Repeat(" ", 9)))
 		}

@@ -23,9 +23,10 @@ import (
 func workersCommand(g *globals) *cobra.Command {
 	var at string
 	c := &cobra.Command{
-		Use:     "workers [NAME]",
-		Short:   "List the workers and explain their status",
-		GroupID: groupInspect,
+		Use:        "workers [NAME]",
+		SuggestFor: []string{"nodes", "backends"},
+		Short:      "List the workers and explain their status",
+		GroupID:    groupInspect,
 		Long: `With NAME, shows the details of that worker. If the worker has the name of a
 subcommand, put -- before it. While a worker is named list,
 "quorate workers list" also shows that worker, with a warning.`,
@@ -88,8 +89,19 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 		printRefused(g.stdout, list.Refused)
 	default:
 		printWorkers(g.stdout, &list, g.colourMode())
+		if len(args) == 0 && len(list.Workers) == 0 {
+			status, _, _ := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{}) // an error only skips the advice
+			printRegistrationAdvice(g.stdout, status.Replica.Addresses)
+		}
 	}
 	return nil
+}
+
+// printRegistrationAdvice prints where workers can register, if the replica has an MCMP listener.
+func printRegistrationAdvice(w io.Writer, a admin.Addresses) {
+	if len(a.MCMP) > 0 {
+		fmt.Fprintf(w, "Workers register at %s (mcmp.listeners).\n", strings.Join(a.MCMP, ", "))
+	}
 }
 
 // printStopAdvice says whether a draining or held worker can be stopped. It prints nothing if the
@@ -141,6 +153,7 @@ func describeKnownWorkers(workers []admin.Worker) string {
 
 func workersRemoveCommand(g *globals) *cobra.Command {
 	var reason string
+	var dryRun bool
 	c := &cobra.Command{
 		Use:        "remove NAME",
 		SuggestFor: []string{"rm", "delete"},
@@ -155,6 +168,9 @@ worker registers again; use "quorate hold" to keep it out of service.`,
   quorate workers remove app-9 --reason "host retired"`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if dryRun {
+				return g.previewRemoval(cmd.Context(), args[0], reason)
+			}
 			after := "If it is still running, it will register again."
 			for _, w := range g.knownWorkers(cmd.Context()) {
 				if w.Route == args[0] && w.Fixed {
@@ -178,8 +194,21 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
 	g.addClientFlags(c)
 	return c
+}
+
+// previewRemoval prints the effect of removing a worker.
+func (g *globals) previewRemoval(ctx context.Context, worker, reason string) error {
+	if _, err := g.requireDryRuns(ctx); err != nil {
+		return fmt.Errorf("workers remove: %w", err)
+	}
+	would, raw, err := admin.RemoveWorker.Call(ctx, g.client, admin.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
+	if err != nil {
+		return fmt.Errorf("workers remove: %w", err)
+	}
+	return g.printResult(raw, "Dry run of the removal of %s. %s", worker, describeAvailability(would.Impact, would.Unserved))
 }
 
 // reregistrationNote explains what happens after a running worker is removed. The worker cannot be
@@ -204,6 +233,8 @@ func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
 	list, _ := client.workers(ctx)
 	return list.Workers
 }
+
+const loadLegend = "LOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service."
 
 const provisionalNote = "provisional: only this replica routes to it, because the cluster has not stored its registration"
 
@@ -291,15 +322,18 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	switch {
 	case len(workers) > 0:
 		workerTable(workers, c).Print(w)
-		fmt.Fprintf(w, "%s.\nLOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service.\n", countWorkers(workers))
+		fmt.Fprintf(w, "%s.\n%s\n", countWorkers(workers), loadLegend)
 	case len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0:
-		fmt.Fprintln(w, "No worker has registered yet.")
+		fmt.Fprintln(w, "No workers are registered.")
 	}
 	printUnregisteredHolds(w, list.Away)
 	printUnregisteredWeights(w, list.AwayWeights)
 	printRefused(w, list.Refused)
 	printApplicationHolds(w, list.Applications)
 	printRolloutLines(w, list.Rollouts)
+	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x admin.Worker) bool { return x.Status == route.StatusStandby }) {
+		fmt.Fprintln(w, "In a rollout, the old version keeps its share even if it has only standbys.")
+	}
 }
 
 // printRefused lists the workers whose registration was rejected.
@@ -343,6 +377,7 @@ func printUnregisteredHolds(w io.Writer, list []admin.Away) {
 
 func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Location) {
 	workerTable([]admin.Worker{x}, c).Print(w)
+	fmt.Fprintln(w, loadLegend)
 	from := "Registered %s from %s."
 	if x.Fixed {
 		from = "Static worker, added %s by %s."

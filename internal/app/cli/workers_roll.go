@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -123,27 +122,20 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 	return r.drain.checkDurations(cmd, "drain-timeout")
 }
 
-// urlCredentials matches the user name and password in each URL of --addr.
-var urlCredentials = regexp.MustCompile(`[^/,]*@`)
-
 // invocationOf returns the flags that the operator has specified, and the script.
 func invocationOf(cmd *cobra.Command, script []string) roll.Invocation {
-	client := new(cobra.Command)
-	new(globals).addClientFlags(client)
-	in := roll.Invocation{Script: script}
+	in := roll.Invocation{ClientFlags: connectionOf(cmd).words(), Script: script}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		words := []string{"--" + f.Name, f.Value.String()}
 		switch list, isList := f.Value.(pflag.SliceValue); {
 		case isList:
 			words[1] = strings.Join(list.GetSlice(), ",")
-		case f.Name == "addr":
-			words[1] = urlCredentials.ReplaceAllString(words[1], "")
 		case f.NoOptDefVal != "":
 			words = []string{strings.TrimSuffix(words[0]+"="+words[1], "=true")}
 		}
-		if client.Flags().Lookup(f.Name) != nil {
+		if f.Name == "output" {
 			in.ClientFlags = append(in.ClientFlags, words...)
-		} else if !slices.Contains(roll.DerivedFlags, f.Name) {
+		} else if !slices.Contains(roll.DerivedFlags, f.Name) && !slices.Contains(connectionFlags, f.Name) {
 			in.Flags = append(in.Flags, words...)
 		}
 	})

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -70,4 +71,14 @@ func TestDetailsOfAWorkerIncludeAllThatConcernsIt(t *testing.T) {
 	addr := stubs{on(admin.ListWorkers, list), on(admin.GetWorkerDrain, admin.Drain{Hold: w.Hold, Idle: 120})}.start(t)
 	runOffline("workers w1 --addr "+addr).want(t, 0, "provisional:", "To release:", "can be stopped now", "was rejected: bad port")
 	runOffline("workers --at nonsense --addr "+addr).want(t, 2, "--at")
+}
+
+func TestWorkersQualifyAStandbyOnlyDuringARollout(t *testing.T) {
+	for _, rollouts := range [][]admin.Rollout{nil, {{}}} {
+		var output strings.Builder
+		printWorkers(&output, &admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "standby"}}, Rollouts: rollouts}, false)
+		if strings.Contains(output.String(), "keeps its share") != (rollouts != nil) {
+			t.Error(&output)
+		}
+	}
 }

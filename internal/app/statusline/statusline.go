@@ -150,7 +150,7 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 		}
 		return noQuorum, line + "."
 	case s.Replica.Addresses.Cluster == "" && !HasClusterProblem(s):
-		return standalone, "single replica, no redundancy." + leader
+		return standalone, "single replica, no redundancy."
 	case !HasClusterProblem(s):
 		return healthy, voters + leader
 	}

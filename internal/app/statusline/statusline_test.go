@@ -14,7 +14,7 @@ func TestFailingApplicationComesBeforeASoundCluster(t *testing.T) {
 	s := &admin.Status{Problems: []admin.Problem{{Code: problem.ApplicationFailing, Summary: "/shop is failing"}}}
 	s.Cluster.ID, s.Cluster.Leader, s.Cluster.Term = "ours", "lb1", 2
 	const want = "Degraded: /shop is failing. Some clients are not being served. " +
-		"The cluster is sound: single replica, no redundancy. Leader lb1 (term 2)."
+		"The cluster is sound: single replica, no redundancy."
 	var plain textfmt.Colour
 	if got := Of(s, time.Time{}, plain); got != want {
 		t.Errorf("got %q, want %q", got, want)
@@ -24,7 +24,7 @@ func TestFailingApplicationComesBeforeASoundCluster(t *testing.T) {
 func TestLineDescribesClientsAndCluster(t *testing.T) {
 	const leader, served = " Leader lb1 (term 2).", " Clients are being served."
 	colour := textfmt.Colour(true)
-	sound := "single replica, no redundancy." + leader
+	sound := "single replica, no redundancy."
 	diskFull := "the disk of lb1 is full." + leader
 	for _, c := range []struct {
 		id, leader string

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// previewEach prints what the release of each worker would end.
+func (r *releaser) previewEach(ctx context.Context, workers []string) error {
+	status, err := r.g.requireDryRuns(ctx)
+	if err != nil {
+		return fmt.Errorf("release: %w", err)
+	}
+	for _, r.worker = range workers {
+		now, raw, err := r.call(ctx, r.g, releaseIntent, true)
+		if err != nil {
+			return fmt.Errorf("release: %w", err)
+		}
+		if r.siteBalancer != "" && now.Alias != "" {
+			r.Alias = now.Alias // a declared site is held under one of its names
+		}
+		kept, err := r.findKept(ctx, status)
+		if err != nil {
+			return fmt.Errorf("release: %w", err)
+		}
+		err = r.g.printResult(raw, "Dry run of the release of %s. %s%s", r, r.describeEnding(status.Workers.Holds, kept), kept.describe())
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findKept returns the drains and holds that would outlast the release of the whole worker.
+func (r *releaser) findKept(ctx context.Context, status *admin.Status) (keptHolds, error) {
+	if r.Path != "" || r.WorkerOnly {
+		return keptHolds{}, nil
+	}
+	if kept, _ := r.splitOlderHolds(status); kept.losing != nil {
+		return kept, nil
+	}
+	now, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: r.worker})
+	return keptHolds{now.Losing, now.Shields}, err
+}
+
+// describeEnding lists those of the cluster's drains and holds that the release would end.
+func (r *releaser) describeEnding(holds []admin.Intent, kept keptHolds) string {
+	var ended []string
+	for _, h := range holds {
+		held := holdTarget{worker: h.Route, Path: h.Context, Alias: h.Alias}
+		if r.releaseCovers(held) && !kept.includes(h) {
+			ended = append(ended, fmt.Sprintf("\n- %s: %s", &held, holdNote(&h.Hold)))
+		}
+	}
+	switch {
+	case ended == nil:
+		return "The status lists no drain or hold that it would end."
+	case r.ForZone:
+		return "It would end this, but only if it was set with --zone:" + strings.Join(ended, "")
+	}
+	return "It would end:" + strings.Join(ended, "")
+}
+
+// includes reports whether h is one of the holds. The status omits the alias if the worker has one site at the path.
+func (k keptHolds) includes(h admin.Intent) bool {
+	if h.Alias == "" {
+		return k.has(h.Context)
+	}
+	return k.covers(&admin.Context{Path: h.Context, Aliases: []string{h.Alias}})
+}

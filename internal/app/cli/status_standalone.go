@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// maxStatusWorkers limits the workers in the status of a standalone replica.
+const maxStatusWorkers = 10
+
+// isStandalone reports whether the replica has no cluster listener, so that roles, votes and lag mean nothing.
+// With zones, the table of replicas is still needed to show its zone.
+func isStandalone(s *admin.Status) bool {
+	return len(s.Replicas) == 1 && s.Replica.Addresses.Cluster == "" && s.Zones == nil
+}
+
+// isStartupEvent reports whether a replica records the event to set up its log.
+func isStartupEvent(op string) bool { return op == fsm.EventForm || op == fsm.OpSchema.String() }
+
+// printStandalone replaces the table of replicas.
+func printStandalone(w io.Writer, s *admin.Status) {
+	r := s.Replicas[0]
+	fmt.Fprintf(w, "Replica %s, version %s, traffic on %s.\n", r.Name, textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.TrafficAddresses(), " ")))
+	printReplicaStopAdvice(w, s)
+	if s.Workers.Total == 0 {
+		printRegistrationAdvice(w, s.Replica.Addresses)
+	}
+}
+
+// printFirstWorkers lists the workers below the status of a standalone replica.
+func printFirstWorkers(w io.Writer, workers []admin.Worker, c textfmt.Colour) {
+	if len(workers) == 0 {
+		return
+	}
+	slices.SortFunc(workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	t := textfmt.Table{Head: []string{"WORKER", "ADDRESS", "STATUS"}}
+	for _, x := range workers[:min(len(workers), maxStatusWorkers)] {
+		t.Add(x.Route, x.Address(), colourStatus(x.ShownStatus(), c))
+	}
+	fmt.Fprintln(w)
+	t.Print(w)
+	if more := len(workers) - maxStatusWorkers; more > 0 {
+		fmt.Fprintf(w, "and %d more; see quorate workers\n", more)
+	}
+}

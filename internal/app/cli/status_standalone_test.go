@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/servertest"
+)
+
+func TestStandaloneReplicaIsDescribedWithoutRaft(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	const register = "Workers register at 127.0.0.1:... (mcmp.listeners).\n"
+	wantText(t, runAgainst(s, "status").stdout, "Standalone: single replica, no redundancy. No worker is serving clients.\n"+
+		"0 workers, 0 available, 0 contexts.\n\nReplica lb1, version ...\nThis is the only replica...\n"+register)
+	wantText(t, runAgainst(s, "workers").stdout, "No workers are registered.\n"+register)
+
+	addWorkers(t, s, "/shop", "", "w1")
+	runAgainst(s, "status").want(t, 0, "Last change", "\nWORKER ", "\nw1 ")
+	runAgainst(s, "why /shop/").want(t, 0, "state    as of ", "\nresult   worker w1\n")
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// A suggested command must reach the same cluster as the command that has printed it. Many suggestions are part
+// of a message from a replica, which does not know how the operator connects. The output streams therefore add
+// the connection flags to every suggestion, which must have one of these forms:
+//
+//	Run `quorate release w1` first.    in backticks, on one line
+//	To release: quorate release w1     the rest of a line, after a colon, "; see" or an indentation
+//	Run quorate init on one replica.   only a command's name, after "run", "with" or "("
+
+// connectionFlags select a cluster and authenticate to it. None has a token or a key as its value.
+var connectionFlags = []string{"addr", "token-file", "ca-file", "cert-file", "key-file", "key-password-file"}
+
+// perReplicaCommands are suggested for a replica that need not be the queried one, so the operator has to
+// fill in the address.
+var perReplicaCommands = []string{"quorate reload", "quorate doctor"}
+
+const (
+	doubleQuoted = `"(?:[^"\\\n]|\\.)*"`
+	shellWord    = `(?:'[^']*'|` + doubleQuoted + `|\\.|[^\s'"\\` + "`" + `])+`
+)
+
+var (
+	shellWords = regexp.MustCompile(shellWord)
+
+	// suggestion also matches quoted text, such as an operator's reason, so that a command in it stays unchanged.
+	suggestion = regexp.MustCompile(`(?m)` + doubleQuoted +
+		"|(?:`|: |; see |^ +)(?P<line>quorate(?: " + shellWord + `)+)` +
+		`|(?:\b[Rr]un |\bwith |\()(?P<name>quorate(?: [a-z-]+){1,2})`)
+
+	// urlCredentials matches the user name and password in each URL of --addr.
+	urlCredentials = regexp.MustCompile(`[^/,]*@`)
+)
+
+// A connection holds the connection flags of the operator's command line. It omits the environment variables,
+// which a pasted command inherits.
+type connection struct {
+	root  *cobra.Command
+	flags []connectionFlag
+}
+
+type connectionFlag struct{ name, value string }
+
+func connectionOf(cmd *cobra.Command) connection {
+	c := connection{root: cmd.Root()}
+	if !connectsToReplica(cmd) {
+		return c
+	}
+	for _, name := range connectionFlags {
+		if !cmd.Flags().Changed(name) {
+			continue
+		}
+		value := cmd.Flag(name).Value.String()
+		if name == "addr" {
+			value = urlCredentials.ReplaceAllString(value, "")
+		}
+		c.flags = append(c.flags, connectionFlag{"--" + name, value})
+	}
+	return c
+}
+
+func connectsToReplica(cmd *cobra.Command) bool { return cmd.Flags().Lookup("addr") != nil }
+
+// words returns the flags as arguments.
+func (c connection) words() (words []string) {
+	for _, f := range c.flags {
+		words = append(words, f.name, f.value)
+	}
+	return words
+}
+
+// addToSuggestions adds the flags to each command that the text suggests.
+func (c connection) addToSuggestions(text string) string {
+	if c.flags == nil || !strings.Contains(text, "quorate ") {
+		return text
+	}
+	return suggestion.ReplaceAllStringFunc(text, func(match string) string {
+		groups := suggestion.FindStringSubmatch(match)
+		line, name := groups[suggestion.SubexpIndex("line")], groups[suggestion.SubexpIndex("name")]
+		switch {
+		case line != "":
+			return strings.TrimSuffix(match, line) + c.addToLine(shellWords.FindAllString(line, -1))
+		case name != "":
+			words := strings.Fields(name)
+			_, length := c.find(words)
+			return strings.TrimSuffix(match, name) + c.insert(words, length)
+		}
+		return match
+	})
+}
+
+// addToLine adds the flags to each command of a line, before any "--". The words are quoted for a shell.
+func (c connection) addToLine(words []string) string {
+	if at := slices.Index(words, "&&"); at >= 0 {
+		return c.addToLine(words[:at]) + " && " + c.addToLine(words[at+1:])
+	}
+	if at := slices.Index(words, "--"); at >= 0 {
+		return c.insert(words, at)
+	}
+	return c.insert(words, len(words))
+}
+
+// insert joins the words of a command, with the flags at the given position. It does not change a command that
+// needs no replica, or that has a connection of its own.
+func (c connection) insert(words []string, at int) string {
+	cmd, _ := c.find(words)
+	hasConnection := slices.ContainsFunc(connectionFlags, func(name string) bool { return slices.Contains(words[:at], "--"+name) })
+	if !connectsToReplica(cmd) || hasConnection {
+		return strings.Join(words, " ")
+	}
+	var flags []string
+	for _, f := range c.flags {
+		if f.name == "--addr" && slices.Contains(perReplicaCommands, cmd.CommandPath()) {
+			f.value = "HOST:PORT"
+		}
+		flags = append(flags, f.name, textfmt.Word(f.value))
+	}
+	return strings.Join(slices.Concat(words[:at], flags, words[at:]), " ")
+}
+
+// find returns the command with which the words start, or else the root, and the number of words in its name.
+func (c connection) find(words []string) (cmd *cobra.Command, length int) {
+	cmd = c.root
+	candidates := []*cobra.Command{c.root}
+	for _, word := range words {
+		at := slices.IndexFunc(candidates, func(candidate *cobra.Command) bool { return candidate.Name() == word })
+		if at < 0 {
+			break
+		}
+		cmd = candidates[at]
+		candidates = cmd.Commands()
+		length++
+	}
+	return cmd, length
+}
+
+// addsConnection reports whether w would add connection flags to the text.
+func addsConnection(w io.Writer, text string) bool {
+	s, isStream := w.(*textfmt.Stream)
+	return isStream && s.Edit != nil && s.Edit(text) != text
+}

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/internal/testutil/shelltest"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func connectionWith(t *testing.T, flags ...string) connection {
+	cmd := mustFindCommand(rootCommand(new(globals)), "status")
+	if err := cmd.ParseFlags(flags); err != nil {
+		t.Fatal(err)
+	}
+	return connectionOf(cmd)
+}
+
+func TestSuggestionsReceiveTheConnectionFlags(t *testing.T) {
+	c := connectionWith(t, "--addr", "https://me:secret@lb1,lb2", "--token-file", "my token", "-o", "json")
+	for _, pattern := range []string{ // § marks the place of the flags
+		"Run `quorate status§`, and then `quorate rollout finish /shop§`.",
+		"To release: quorate release 'a ` && -- b' --context /shop§\nTo reset: quorate workers weight w1 100%§\n",
+		"To release: quorate release§ -- -x",
+		"`quorate rollout rollback /a§ && quorate rollout finish /a§`",
+		"`quorate workers roll§ -- sh -c 'echo: quorate status'`",
+		"steps:\n  quorate status --wait 60s§\n",
+		"and 3 more; see quorate workers§",
+		"run quorate init§ on one replica, or set it with quorate config apply§.",
+		"`quorate replay state`, `quorate tokens generate` and `quorate status --addr lb3`",
+		`hold by ops ("later: quorate release w1")`,
+		"quorate: warning: quorate sets the cookie when quorate requests it",
+	} {
+		text := strings.ReplaceAll(pattern, "§", "")
+		wantText(t, c.addToSuggestions(text), strings.ReplaceAll(pattern, "§", " --addr https://lb1,lb2 --token-file 'my token'"))
+		wantText(t, connectionWith(t).addToSuggestions(text), text)
+	}
+	wantText(t, c.addToSuggestions("run `quorate reload` on each"), "run `quorate reload --addr HOST:PORT --token-file 'my token'` on each")
+}
+
+func TestSuggestionsSurviveWrapping(t *testing.T) {
+	c := connectionWith(t, "--addr", "lb1")
+	const text = "First run quorate init on one replica, and `quorate why URL`. To list them: quorate requests --id 7"
+	for width := range len(text) {
+		wrapped := c.addToSuggestions(strings.Join(textfmt.Wrap(text, width), "\n  "))
+		wantText(t, strings.ReplaceAll(wrapped, "\n  ", " "), c.addToSuggestions(text))
+	}
+}
+
+func TestEveryClientFlagButTheOutputFormatIsPassedOn(t *testing.T) {
+	cmd := new(cobra.Command)
+	new(globals).addClientFlags(cmd)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Name != "output" && !slices.Contains(connectionFlags, f.Name) {
+			t.Errorf("connectionFlags lacks %s", f.Name)
+		}
+	})
+}
+
+func TestPastedCommandReachesTheSameCluster(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	path := "/" + strings.Repeat("long", 20)
+	addWorkers(t, s, path, "", "w1")
+	runAgainst(s, "hold w1 --context "+path).want(t, 0)
+	if output := runAgainst(s, "status -o json").stdout; strings.Contains(output, "--addr") {
+		t.Errorf("the JSON output was changed: %s", output)
+	}
+	status := runAgainst(s, "status").stdout
+	printed := regexp.MustCompile(`To release: quorate (.* --addr .*)`).FindStringSubmatch(status)
+	if printed == nil {
+		t.Fatal(status)
+	}
+	run(shelltest.Words(t, printed[1]), nil, t.Output(), t.Output())
+	wantHolds(t, s, "w")
+}
