@@ -23,21 +23,21 @@ func connectionWith(t *testing.T, flags ...string) connection {
 
 func TestSuggestionsReceiveTheConnectionFlags(t *testing.T) {
 	c := connectionWith(t, "--addr", "https://me:secret@lb1,lb2", "--token-file", "my token", "-o", "json")
-	for _, pattern := range []string{ // § marks the place of the flags
-		"Run `quorate status§`, and then `quorate rollout finish /shop§`.",
-		"To release: quorate release 'a ` && -- b' --context /shop§\nTo reset: quorate workers weight w1 100%§\n",
-		"To release: quorate release§ -- -x",
-		"`quorate rollout rollback /a§ && quorate rollout finish /a§`",
-		"`quorate workers roll§ -- sh -c 'echo: quorate status'`",
-		"steps:\n  quorate status --wait 60s§\n",
-		"and 3 more; see quorate workers§",
-		"run quorate init§ on one replica, or set it with quorate config apply§.",
+	for _, pattern := range []string{ // ^ marks the place of the flags
+		"Run `quorate status^`, and then `quorate rollout finish /shop^`.",
+		"To release: quorate release 'a ` && -- b' --context /shop^\nTo reset: quorate workers weight w1 100%^\n",
+		"To release: quorate release^ -- -x",
+		"`quorate rollout rollback /a^ && quorate rollout finish /a^`",
+		"`quorate workers roll^ -- sh -c 'echo: quorate status'`",
+		"steps:\n  quorate status --wait 60s^\n",
+		"and 3 more; see quorate workers^",
+		"run quorate init^ on one replica, or set it with quorate config apply^.",
 		"`quorate replay state`, `quorate tokens generate` and `quorate status --addr lb3`",
 		`hold by ops ("later: quorate release w1")`,
 		"quorate: warning: quorate sets the cookie when quorate requests it",
 	} {
-		text := strings.ReplaceAll(pattern, "§", "")
-		wantText(t, c.addToSuggestions(text), strings.ReplaceAll(pattern, "§", " --addr https://lb1,lb2 --token-file 'my token'"))
+		text := strings.ReplaceAll(pattern, "^", "")
+		wantText(t, c.addToSuggestions(text), strings.ReplaceAll(pattern, "^", " --addr https://lb1,lb2 --token-file 'my token'"))
 		wantText(t, connectionWith(t).addToSuggestions(text), text)
 	}
 	wantText(t, c.addToSuggestions("run `quorate reload` on each"), "run `quorate reload --addr HOST:PORT --token-file 'my token'` on each")
