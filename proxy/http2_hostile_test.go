@@ -152,6 +152,31 @@ func TestHTTP2ViolationsNeverLeakResponses(t *testing.T) {
 	cases.Wait()
 }
 
+// An HTTP/1.1 client that has received the announced length sends its next request, without waiting for the
+// end of the worker's stream.
+func TestHTTP2WorkerFailureAfterTheWholeBodySparesTheNextRequest(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, nil)
+	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	received := make(chan bool, 2)
+	defer close(received)
+	r.register("w1", startScriptedH2Worker(t, func(q *h2Request) {
+		q.headers(":status: 200", "content-length: 3")
+		isFirst := q.header["x-id"] == "one"
+		q.data(!isFirst)
+		if isFirst {
+			<-received
+			q.WriteRSTStream(q.stream, http2.ErrCodeInternal)
+		}
+	}))
+	c := dial(t, r.addr)
+	for _, id := range []string{"one", "two"} {
+		c.send("GET / HTTP/1.1\r\nHost: localhost\r\nX-Id: " + id + "\r\n\r\n")
+		c.read("GET").want(t, 200, id)
+		received <- true
+	}
+}
+
 // A worker has not processed a stream that it refuses, so even a POST is retried. After any other failure, only
 // a GET is.
 func TestHTTP2Retries(t *testing.T) {

@@ -396,6 +396,8 @@ func (t *http2Transport) abortBody(err error) bool {
 	switch by := closerOf(err); {
 	case t.forwardCancellation(err):
 		return x.response.abort("quorate", err)
+	case err != errParking && by == "worker" && t.looksComplete():
+		return t.complete(nil) // a reset could only fail the client's next request
 	case err == errParking || (by == "client" && err != errBodyTooLarge) || !t.isCall():
 		return x.response.abort(by, err)
 	case t.call.response.SentPartly(): // trailers cannot follow a part of a message
@@ -403,6 +405,11 @@ func (t *http2Transport) abortBody(err error) bool {
 	}
 	t.complete(t.failCall(err))
 	return false
+}
+
+// looksComplete reports whether an HTTP/1 client has been sent all of the announced length.
+func (t *http2Transport) looksComplete() bool {
+	return t.started && t.left == 0 && !t.x.downstream.multiplexed()
 }
 
 func (t *http2Transport) discardBody() bool { return t.x.response.complete(nil) }
