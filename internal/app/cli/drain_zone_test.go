@@ -302,3 +302,14 @@ func TestOnlyAZoneWarnsAboutWorkersWithoutOne(t *testing.T) {
 		wantText(t, output, want)
 	}
 }
+
+func TestReleaseOfAZonesApplicationRespectsEarlierHolds(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t, "shared.zones[0].name=dc1", "shared.zones[0].networks=127.0.0.0/8")
+	addWorkers(t, s, "/shop", "", "w1", "w2", "w3")
+	runAgainst(s, "hold w1 --context /shop --reason corrupt").want(t, 0)
+	runAgainst(s, "drain w2 --no-wait").want(t, 0)
+	runAgainst(s, "hold --zone dc1 --context /shop").want(t, 0)
+	runAgainst(s, "release --zone dc1 --context /shop").want(t, 0, "w1 stays out of service", "/shop of w3 released", "`quorate release w1 --context /shop")
+	wantHolds(t, s, "w", "w1/shop", "w2")
+}

@@ -124,9 +124,9 @@ func (i *holdTarget) checkOneBalancer(g *globals, workers []admin.Worker, servin
 // zoneHoldsSchema is the first schema version that records which holds were set for a zone.
 const zoneHoldsSchema = 8
 
-// markForZone sets i.ForZone if the target is the whole workers of a zone, and the cluster can record that.
+// markForZone sets i.ForZone if the target is in a zone, and the cluster can record that.
 func (i *holdTarget) markForZone(ctx context.Context, g *globals) error {
-	if i.group.zone == "" || i.Path != "" {
+	if i.group.zone == "" {
 		return nil
 	}
 	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})

@@ -36,8 +36,8 @@ func releaseCommand(g *globals) *cobra.Command {
 		GroupID:    groupChange,
 		Long: `Routing again follows the state that the worker reports, so a context that the
 worker has disabled stays disabled. A version that has lost a rollout stays out
-of service unless --context names it. Without --context, --zone ends only the
-drains and holds of whole workers that were set with --zone.
+of service unless --context names it. --zone keeps the drains and holds that
+an operator has set without --zone.
 
 With --wait, the command returns when the worker accepts new sessions on every
 replica and has passed its health checks. After --timeout it exits with 1.
@@ -114,7 +114,7 @@ type releasedWorker struct {
 // release of their zone. With --wait, an unknown worker may still be starting, and is no error.
 func (r *releaser) releaseEach(ctx context.Context, workers []string) (released []releasedWorker, err error) {
 	var kept []string
-	status, _, _ := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{}) // only an older replica needs it
+	status, _, _ := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{}) // only for older replicas and zones
 	for _, r.worker = range workers {
 		raw, now, err := r.sendRelease(ctx, &status)
 		switch {
@@ -122,7 +122,7 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 			r.g.printWarning(err.Error() + "; waiting for it to register")
 		case err != nil:
 			return released, err
-		case r.ForZone && now.Hold != nil:
+		case r.ForZone && r.isHoldOfTarget(now.Hold, &status):
 			r.g.printWarning(r.worker + " stays out of service: " + holdNote(now.Hold))
 			kept = append(kept, r.worker)
 			continue
@@ -135,12 +135,24 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 	if kept == nil {
 		return released, nil
 	}
-	advice := fmt.Sprintf("these drains and holds were not set for the zone. To end them, run `%s`", textfmt.Command("quorate", "release").Operands(kept...))
+	command := textfmt.Command("quorate", "release").Operands(kept...).Flag("--context", r.Path).Flag("--alias", r.Alias)
+	advice := fmt.Sprintf("these drains and holds were not set for the zone. To end them, run `%s`", command)
 	if released == nil {
 		return nil, errors.New("no worker was released: " + advice)
 	}
 	r.g.printWarning(advice)
 	return released, nil
+}
+
+// isHoldOfTarget reports whether a hold, which can be nil, is that of the target itself. For an application
+// without a hold, the response to a release has that of the whole worker.
+func (r *releaser) isHoldOfTarget(h *admin.Hold, before *admin.Status) bool {
+	if h == nil || r.Path == "" {
+		return h != nil
+	}
+	return !slices.ContainsFunc(before.Workers.Holds, func(i admin.Intent) bool {
+		return i.Route == r.worker && i.Context == "" && i.Hold.Since.Equal(h.Since)
+	})
 }
 
 // releaseAndReport releases the workers until the first error, and prints the new status of each. It
