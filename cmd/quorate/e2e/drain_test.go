@@ -64,7 +64,7 @@ func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 	}
 	slow := time.Since(left)
 	got := <-ended
-	if got.code != 0 || !strings.HasPrefix(got.out, "w1 drained after ") || !strings.HasSuffix(got.out, " and is now held.\nTo release: quorate release w1\n") || !strings.Contains(got.errors, "waiting for w1: ") {
+	if got.code != 0 || !strings.HasPrefix(got.out, "w1 drained after ") || !strings.HasSuffix(got.out, " and is now held.\nTo release: quorate release w1 --addr "+c.Replicas[0].Admin+"\n") || !strings.Contains(got.errors, "waiting for w1: ") {
 		t.Errorf("drain: %+v", got)
 	}
 	if wait := got.at.Sub(left); wait < slow+2*time.Second {

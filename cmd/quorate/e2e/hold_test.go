@@ -22,6 +22,7 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 	c.StartWorker("w2", "/shop")
 	frozen, asked := c.FollowerIndex(), c.LeaderIndex()
 	name := c.Replicas[frozen].Name
+	toRelease := "To release: quorate release w1 --addr " + c.Replicas[asked].Admin + "\n"
 	says := func(want, warning string, args ...string) {
 		t.Helper()
 		code, out, errors := c.RunCLI(asked, args...)
@@ -29,14 +30,14 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 			t.Errorf("%v: exit %d, %q, %q; want %q, %q", args, code, out, errors, want, warning)
 		}
 	}
-	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
+	says("w1 held: it receives no new requests, 0 requests in flight.\n"+toRelease, "", "hold", "w1")
 	says("w1 released: accepts new sessions.\n", "", "release", "w1")
 	if err := c.Replicas[frozen].Process().Freeze(); err != nil {
 		t.Fatal(err)
 	}
 	warning := "quorate: warning: not confirmed by " + name + ": requests for w1 that arrive there may still be routed as before\n"
-	says("w1 held, 0 requests in flight.\nTo release: quorate release w1\n", warning, "hold", "w1")
-	says("w1 is draining, 0 requests in flight.\nTo release: quorate release w1\n", warning, "drain", "w1", "--no-wait")
+	says("w1 held, 0 requests in flight.\n"+toRelease, warning, "hold", "w1")
+	says("w1 is draining, 0 requests in flight.\n"+toRelease, warning, "drain", "w1", "--no-wait")
 	if code, out, _ := c.RunCLI(asked, "hold", "w1", "-o", "json"); code != 0 || !strings.Contains(out, `"unconfirmed":["`+name+`"]`) {
 		t.Errorf("exit %d, %s", code, out)
 	}
@@ -57,5 +58,5 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.AwaitHealthy(0, 1, 2)
-	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
+	says("w1 held: it receives no new requests, 0 requests in flight.\n"+toRelease, "", "hold", "w1")
 }

@@ -50,7 +50,7 @@ func TestCommandsExplainMissingQuorum(t *testing.T) {
 	}
 	for _, args := range [][]string{{"hold", "w1"}, {"drain", "w1"}, {"release", "w1"}, {"workers", "remove", "w1"},
 		{"replicas", "remove", absent.Name}, {"config", "apply", file}} {
-		says(1, ": the cluster has no leader, so changes are not possible. Run `quorate status` for details\n", args...)
+		says(1, ": the cluster has no leader, so changes are not possible. Run `quorate status --addr "+c.Replicas[0].Admin+"` for details\n", args...)
 	}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a metric of the problems", func() error {
 		if n := c.Metric(0, "quorate_problems", `code="replica_unreachable"`); n != 2 {

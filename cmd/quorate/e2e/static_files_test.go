@@ -70,8 +70,8 @@ func TestStaticFilesFollowAllowedDirectories(t *testing.T) {
 	for _, path := range []string{"/ajp-secret.txt", "/quorate.yaml", "/access.log"} {
 		get(path, 404)
 	}
-	wantOutput("index.html: 3000 bytes, text/html 200, file ", "why", "/")
-	wantOutput("configuration or secrets 404, no file is served", "why", "/ajp-secret.txt")
+	wantOutput("index.html: 3000 bytes, text/html result 200, file ", "why", "/")
+	wantOutput("configuration or secrets result 404, no file is served", "why", "/ajp-secret.txt")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the metrics and the access log", func() error {
 		log, _ := os.ReadFile(r.AccessLog)
 		if n := c.Metric(0, "quorate_file_responses_total"); n != 5 || c.Metric(0, "quorate_compression_input_bytes_total") != 3000 || !strings.Contains(string(log), "static files: belongs to") {
