@@ -63,8 +63,13 @@ func (l *loader) checkMaskedURL(path, url string) {
 		l.reportMask(path)
 		return
 	}
-	_, query, _ := strings.Cut(url, "?")
-	l.checkMaskedQuery(path, query+"&"+fragment)
+	base, query, _ := strings.Cut(url, "?")
+	lists := []string{query, fragment}
+	for segment := range strings.SplitSeq(base, "/") {
+		_, parameters, _ := strings.Cut(segment, ";")
+		lists = append(lists, parameters)
+	}
+	l.checkMaskedQuery(path, strings.Join(lists, "&"))
 }
 
 func (l *loader) checkMaskedQuery(path, query string) {

@@ -62,8 +62,14 @@ func (t applier) adoptSettings(s *Settings) {
 		return
 	}
 	old, oldSites := t.Settings(), t.sites
+	oldMasked := t.Redacted().settings.sum
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
+	// Archives cannot reproduce a change of only secrets, and only they have a change of masks. Neither may
+	// therefore affect the rest of the state.
+	if t.Schema() >= wideRedactionSchema && t.Redacted().settings.sum == oldMasked {
+		return
+	}
 	t.resolveAllSites(oldSites)
 	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
 	t.trimTombstones(t.r)

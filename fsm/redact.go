@@ -11,12 +11,12 @@ import (
 
 // Redacted returns e with its secrets and encrypted private keys masked.
 func (e Entry) Redacted() Entry {
-	e.Commands = redactCommands(e.Commands, (*Settings).Redacted)
+	e.Commands = latestMasking.maskCommands(e.Commands)
 	return e
 }
 
-// redactCommands returns a masked copy of commands, or commands itself if none can have a secret.
-func redactCommands(commands []Command, redact func(*Settings) *Settings) []Command {
+// maskCommands returns a masked copy of commands, or commands itself if none can have a secret.
+func (m masking) maskCommands(commands []Command) []Command {
 	if !mayHaveSecrets(commands) {
 		return commands
 	}
@@ -24,7 +24,7 @@ func redactCommands(commands []Command, redact func(*Settings) *Settings) []Comm
 	for i := range commands {
 		c := &commands[i]
 		if c.Settings != nil {
-			c.Settings = redact(c.Settings)
+			c.Settings = m.maskSettings(c.Settings)
 		}
 		c.redactPayload()
 	}
@@ -56,7 +56,14 @@ func (s *State) Redacted() *State {
 }
 
 // Redacted returns a copy of s with its secrets masked, or s itself if it has none.
-func (s *Settings) Redacted() *Settings { return s.masked(maskRule, maskHealthCheck) }
+func (s *Settings) Redacted() *Settings { return latestMasking.maskSettings(s) }
+
+func (m masking) maskSettings(s *Settings) *Settings {
+	if m == masking5 {
+		return s.masked(maskRuleInSchema5, func(c *HealthCheck) { maskHeaders(c.Headers, m.hasSecret) })
+	}
+	return s.masked(m.maskRule, m.maskHealthCheck)
+}
 
 // masked returns a copy of s that the given functions have edited, or s itself if they change nothing.
 func (s *Settings) masked(rule func(*Rule), check func(*HealthCheck)) *Settings {
@@ -74,20 +81,20 @@ func (s *Settings) masked(rule func(*Rule), check func(*HealthCheck)) *Settings 
 	return &c
 }
 
-func maskRule(r *Rule) {
-	r.To = maskURL(r.To, r.PathRegex != "" || len(r.When) > 0)
-	r.Auth.URL = MaskURLQuery(r.Auth.URL)
-	r.Auth.SignInURL = maskURL(r.Auth.SignInURL, true)
-	r.When = mapSlice(r.When, Condition.Redacted)
+func (m masking) maskRule(r *Rule) {
+	r.To = m.maskURL(r.To, r.PathRegex != "" || len(r.When) > 0)
+	r.Auth.URL = m.maskURL(r.Auth.URL, false)
+	r.Auth.SignInURL = m.maskURL(r.Auth.SignInURL, true)
+	r.When = mapSlice(r.When, m.maskCondition)
 	if r.RewriteQuery != nil {
-		r.RewriteQuery = new(MaskQuery(*r.RewriteQuery))
+		r.RewriteQuery = new(m.maskParameters(*r.RewriteQuery, m.hasSecretInParameter))
 	}
-	maskRequestValues(r, Header.hasSecretInTemplate)
+	maskRequestValues(r, m.hasSecretInTemplate)
 }
 
-func maskHealthCheck(c *HealthCheck) {
-	c.Path = MaskURLQuery(c.Path)
-	maskHeaders(c.Headers, Header.hasSecretLiteral)
+func (m masking) maskHealthCheck(c *HealthCheck) {
+	c.Path = m.maskURL(c.Path, false)
+	maskHeaders(c.Headers, m.hasSecretLiteral)
 }
 
 // maskRequestValues masks the headers and attributes that a rule sends to workers.
@@ -111,23 +118,25 @@ func maskHeaders(list []Header, isSecret func(Header) bool) {
 }
 
 // Redacted returns c with the probable secrets in its operand masked, such as the value of X-Api-Key.
-func (c Condition) Redacted() Condition {
+func (c Condition) Redacted() Condition { return latestMasking.maskCondition(c) }
+
+func (m masking) maskCondition(c Condition) Condition {
 	switch {
 	case c.Field == "query":
-		c.Equals = maskParameters(c.Equals, Header.hasSecretLiteral)
-		c.Regex = maskQueryPattern(c.Regex)
+		c.Equals = m.maskParameters(c.Equals, m.hasSecretLiteral)
+		c.Regex = m.maskQueryPattern(c.Regex)
 		return c
 	case isSwitch(c.Equals):
 		return c
 	}
-	return maskOperand(c)
+	return m.maskOperand(c)
 }
 
 // maskOperand returns c with equals: * if the name of its subject suggests a secret. A pattern with a
 // named group is kept, because the rule's templates need it.
-func maskOperand(c Condition) Condition {
+func (m masking) maskOperand(c Condition) Condition {
 	hasNamedGroup := strings.Contains(c.Regex, "(?P<") || strings.Contains(c.Regex, "(?<")
-	if (Header{c.Header + c.Cookie + c.Query, c.Equals + c.Regex}).hasSecret() && !hasNamedGroup {
+	if m.hasSecret(Header{c.Header + c.Cookie + c.Query, c.Equals + c.Regex}) && !hasNamedGroup {
 		c.Equals, c.Regex = "*", ""
 	}
 	return c

@@ -5,15 +5,41 @@ import (
 	"strings"
 )
 
+// A masking is one edition of the rules for what is masked, named after a schema version.
+//
 // Replicas compare and exchange their archives, and a replica that is rolled back continues its
-// archive. Every release must therefore archive a given schema version with the same masks.
-// Settings.Redacted, which masks what is shown, is used for archives from redactionSchema on.
-const redactionSchema = 6
+// archive. Every release must therefore archive a given schema version with the same masking.
+type masking uint8
+
+const (
+	masking5 masking = iota // also for all earlier versions
+	masking6                // adds URLs and query conditions, but keeps switches and variables
+	masking8                // adds names, and parameters after a semicolon; it hides all that masking6 does
+
+	latestMasking = masking8 // for what is shown, in any schema version
+)
+
+// The schema versions from which archives use masking6 and masking8.
+const (
+	redactionSchema     = 6
+	wideRedactionSchema = 8
+)
+
+func maskingOf(schema uint16) masking {
+	switch {
+	case schema >= wideRedactionSchema:
+		return masking8
+	case schema >= redactionSchema:
+		return masking6
+	}
+	return masking5
+}
 
 // An ArchiveRedactor masks states as archives store them. It caches its work on the last settings.
 // The zero value is ready to use. It is not safe for concurrent use.
 type ArchiveRedactor struct {
 	plain    *Settings
+	masking  masking
 	archived record[Settings]
 	shown    *record[Settings] // see State.redactedSettings
 }
@@ -21,13 +47,18 @@ type ArchiveRedactor struct {
 // Redact returns s with the masks that archives have in the given schema version. Earlier versions
 // miss some secrets, so call Redacted on the result before showing it.
 func (r *ArchiveRedactor) Redact(s *State, schema uint16) *State {
-	if schema >= redactionSchema {
+	m := maskingOf(schema)
+	if m == latestMasking {
 		return s.Redacted()
 	}
-	if r.plain != s.Settings() {
+	if r.plain != s.Settings() || r.masking != m {
 		var scratch State
-		scratch.putSettings(*s.Settings().redactedInSchema5())
-		r.plain, r.archived, r.shown = s.Settings(), scratch.settings, scratch.redactedSettings
+		scratch.putSettings(*m.maskSettings(s.Settings()))
+		r.plain, r.masking = s.Settings(), m
+		r.archived, r.shown = scratch.settings, scratch.redactedSettings
+	}
+	if r.archived.sum == s.settings.sum && len(s.acme.list) == 0 {
+		return s
 	}
 	next := *s
 	next.useACMERecords(s.redactedACME)
@@ -42,33 +73,36 @@ func (r *ArchiveRedactor) Redact(s *State, schema uint16) *State {
 // schema version changes the masks of the settings, the archived command carries the settings with
 // their new masks, so that replaying it results in the archived hash.
 func (e Entry) Archived(before *State) Entry {
-	if before.Schema() >= redactionSchema {
-		return e.Redacted()
+	m := maskingOf(before.Schema())
+	changesMasking := func(c Command) bool { return c.Op == OpSchema && maskingOf(c.Version) > m }
+	if !slices.ContainsFunc(e.Commands, changesMasking) {
+		e.Commands = m.maskCommands(e.Commands)
+		return e
 	}
-	at, settings := e.findRedactionChange(before)
-	earlier, later := e.Commands[:at], slices.Clone(e.Commands[at:])
-	if settings != nil && len(settings.redactedInSchema5().ChangedKeys(settings.Redacted())) > 0 {
-		later[0].Settings = settings
+	var archived []Command
+	for i, c := range e.Commands {
+		if changesMasking(c) {
+			after := e.stateAfterCommand(before, i)
+			next, settings := maskingOf(after.Schema()), after.Settings()
+			if len(m.maskSettings(settings).ChangedKeys(next.maskSettings(settings))) > 0 {
+				c.Settings = settings
+			}
+			m = next
+		}
+		archived = append(archived, m.maskCommands([]Command{c})...)
 	}
-	e.Commands = slices.Concat(redactCommands(earlier, (*Settings).redactedInSchema5), redactCommands(later, (*Settings).Redacted))
+	e.Commands = archived
 	return e
 }
 
-// findRedactionChange returns the position of the command that reaches redactionSchema, and the
-// settings after it. Without such a command, it returns the number of commands and nil.
-func (e Entry) findRedactionChange(before *State) (int, *Settings) {
-	for i, c := range e.Commands {
-		if !requestsRedactionSchema(c) {
-			continue
-		}
-		start := e
-		start.Commands = e.Commands[:i+1]
-		after, _, err := Apply(before, start)
-		if err == nil && after.Schema() >= redactionSchema {
-			return i, after.Settings()
-		}
+// stateAfterCommand applies the commands of e up to position i. It returns before if e is invalid.
+func (e Entry) stateAfterCommand(before *State, i int) *State {
+	e.Commands = e.Commands[:i+1]
+	after, _, err := Apply(before, e)
+	if err != nil {
+		return before
 	}
-	return len(e.Commands), nil
+	return after
 }
 
 func requestsRedactionSchema(c Command) bool { return c.Op == OpSchema && c.Version >= redactionSchema }
@@ -80,20 +114,16 @@ func (e Entry) MayUnmask() bool {
 	return e.Schema >= firstWithHeaders && e.Schema < redactionSchema && slices.ContainsFunc(e.Commands, requestsRedactionSchema)
 }
 
-// redactedInSchema5 masks s as archives do up to schema version 5. Its results must never change.
-func (s *Settings) redactedInSchema5() *Settings {
-	return s.masked(maskRuleInSchema5, func(c *HealthCheck) { maskHeaders(c.Headers, Header.hasSecret) })
-}
-
 func maskRuleInSchema5(r *Rule) {
+	const m = masking5
 	r.To = maskUserInfo(r.To)
-	r.When = mapSlice(r.When, maskOperand)
+	r.When = mapSlice(r.When, m.maskOperand)
 	if base, query, ok := strings.Cut(r.Auth.URL, "?"); ok {
-		r.Auth.URL = base + "?" + maskParameters(query, Header.hasSecret)
+		r.Auth.URL = base + "?" + m.maskParameters(query, m.hasSecret)
 	}
 	if r.RewriteQuery != nil {
-		isSecret := func(p Header) bool { return p.hasSecret() && !startsWithReference(p.Value) }
-		r.RewriteQuery = new(maskParameters(*r.RewriteQuery, isSecret))
+		isSecret := func(p Header) bool { return m.hasSecret(p) && !startsWithReference(p.Value) }
+		r.RewriteQuery = new(m.maskParameters(*r.RewriteQuery, isSecret))
 	}
-	maskRequestValues(r, Header.hasSecret)
+	maskRequestValues(r, m.hasSecret)
 }

@@ -2,10 +2,13 @@ package fsm
 
 import "strings"
 
+// anchorsToSpaces keeps the letter of an escape, as in \bsig, from becoming part of a word.
+var anchorsToSpaces = strings.NewReplacer(`\b`, " ", `\A`, " ", `\Q`, " ", `\W`, " ")
+
 // maskQueryPattern masks a regular expression for a whole query. In the value of a parameter whose
 // name suggests a secret, it replaces literal text with \*. The groups remain, because the rule's
 // templates need them.
-func maskQueryPattern(pattern string) string {
+func (m masking) maskQueryPattern(pattern string) string {
 	var out, name, literal strings.Builder
 	endLiteral := func() {
 		text := literal.String()
@@ -31,7 +34,7 @@ func maskQueryPattern(pattern string) string {
 			inSecret = false
 			name.Reset()
 		case "=":
-			inSecret = IsSecretName(name.String())
+			inSecret = m.isSecretName(name.String()) || m.isSecretName(anchorsToSpaces.Replace(name.String()))
 			name.Reset()
 		default:
 			name.WriteString(token)

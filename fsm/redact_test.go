@@ -35,12 +35,14 @@ var queryPatterns = map[string]string{
 	`token=[^&]*hush`:                 `token=[^&]*\*`,
 	`token=(?P<value>[a-f0-9]{32})`:   `token=(?P<value>[a-f0-9]{32})`,
 	`key=[[:alpha:]\]]\pL\p{Lu}hush`:  `key=[[:alpha:]\]]\pL\p{Lu}\*`,
+	`\bsig=hush&design=flat`:          `\bsig=\*&design=flat`,
+	`a=1;%70wd=hush`:                  `a=1;%70wd=\*`,
 	`page=token&auth=true`:            `page=token&auth=true`,
 }
 
 func TestQueryPatternsKeepTheirStructure(t *testing.T) {
 	for pattern, want := range queryPatterns {
-		if got := maskQueryPattern(pattern); got != want {
+		if got := latestMasking.maskQueryPattern(pattern); got != want {
 			t.Errorf("%s is masked as %s, want %s", pattern, got, want)
 		}
 	}
@@ -51,19 +53,25 @@ func FuzzMasking(f *testing.F) {
 		f.Add(pattern)
 	}
 	f.Add("https://me:hush@sso.example/?a=1&key=hush#token=hush")
+	f.Add("/a;sig=hush/b?key=$1;pw=hush;token=hush")
 	f.Fuzz(func(t *testing.T, text string) {
+		// A replica that fills a gap in its archive has only the earlier masks.
+		s := &Settings{Rules: []Rule{{To: text, RewriteQuery: &text, When: []Condition{{Field: "query", Equals: text, Regex: text}}}}}
+		if len(masking6.maskSettings(s).Redacted().ChangedKeys(s.Redacted())) > 0 {
+			t.Errorf("the masks of %q depend on whether it was archived", text)
+		}
 		for _, mask := range []func(string) string{MaskQuery, MaskURLQuery} {
 			if masked := mask(text); len(masked) > len(text) || mask(masked) != masked {
 				t.Errorf("%q becomes %q, and then %q", text, masked, mask(masked))
 			}
 		}
-		masked := maskQueryPattern(text)
+		masked := latestMasking.maskQueryPattern(text)
 		original, err := regexp.Compile(text)
 		if err != nil {
 			return
 		}
 		pattern, err := regexp.Compile(masked)
-		if err != nil || len(masked) > len(text) || maskQueryPattern(masked) != masked || !slices.Equal(pattern.SubexpNames(), original.SubexpNames()) {
+		if err != nil || len(masked) > len(text) || latestMasking.maskQueryPattern(masked) != masked || !slices.Equal(pattern.SubexpNames(), original.SubexpNames()) {
 			t.Errorf("the pattern %q becomes %q: %v", text, masked, err)
 		}
 	})

@@ -9,14 +9,8 @@ import (
 // original, so it cannot exceed a limit, and masking it again changes nothing.
 
 // hasSecret guesses from the header's name whether its value is an unmasked secret.
-func (h Header) hasSecret() bool { return h.Value != "" && h.Value != "*" && IsSecretName(h.Name) }
-
-// IsSecretName guesses from the name of a header, cookie, attribute or parameter whether its value
-// is a secret.
-func IsSecretName(name string) bool {
-	name = Lower(name)
-	return slices.ContainsFunc([]string{"auth", "cookie", "credential", "key", "pass", "secret", "token"},
-		func(word string) bool { return strings.Contains(name, word) })
+func (m masking) hasSecret(h Header) bool {
+	return h.Value != "" && h.Value != "*" && m.isSecretName(h.Name)
 }
 
 // isSwitch reports whether a value only turns something on or off, as in X-Cache-Bypass: 1.
@@ -25,11 +19,11 @@ func isSwitch(value string) bool {
 }
 
 // hasSecretLiteral is the test for a value in which a dollar sign has no meaning.
-func (h Header) hasSecretLiteral() bool { return h.hasSecret() && !isSwitch(h.Value) }
+func (m masking) hasSecretLiteral(h Header) bool { return m.hasSecret(h) && !isSwitch(h.Value) }
 
 // hasSecretInParameter is the test for a query parameter that can contain variables and captures.
-func (h Header) hasSecretInParameter() bool {
-	return h.hasSecretLiteral() && !startsWithReference(h.Value)
+func (m masking) hasSecretInParameter(h Header) bool {
+	return m.hasSecretLiteral(h) && !startsWithReference(h.Value)
 }
 
 func startsWithReference(value string) bool {
@@ -57,8 +51,8 @@ func hasOnlyReferences(value string) bool {
 
 // hasSecretInTemplate is the test for a header value that can contain variables and captures.
 // Their values come from the request, so only the text around them can be a secret.
-func (h Header) hasSecretInTemplate() bool {
-	if !h.hasSecretLiteral() {
+func (m masking) hasSecretInTemplate(h Header) bool {
+	if !m.hasSecretLiteral(h) {
 		return false
 	}
 	if Lower(h.Name) != "cookie" {
@@ -78,37 +72,66 @@ func (h Header) hasSecretInTemplate() bool {
 
 // MaskQuery replaces the values of the parameters whose names suggest a secret with "*". It keeps a
 // value that starts with a capture or variable, because that value comes from the request.
-func MaskQuery(query string) string { return maskParameters(query, Header.hasSecretInParameter) }
+func MaskQuery(query string) string {
+	return latestMasking.maskParameters(query, latestMasking.hasSecretInParameter)
+}
 
 // MaskURLQuery is like MaskQuery for a URL that cannot contain variables. It also masks the user
-// info, and the parameters in the fragment.
-func MaskURLQuery(url string) string { return maskURL(url, false) }
+// info, and the parameters in the path and the fragment.
+func MaskURLQuery(url string) string { return latestMasking.maskURL(url, false) }
 
-func maskURL(url string, hasReferences bool) string {
-	isSecret := Header.hasSecretLiteral
+func (m masking) maskURL(url string, hasReferences bool) string {
+	isSecret := m.hasSecretLiteral
 	if hasReferences {
-		isSecret = Header.hasSecretInParameter
+		isSecret = m.hasSecretInParameter
 	}
 	url, fragment, hasFragment := strings.Cut(maskUserInfo(url), "#")
 	url, query, hasQuery := strings.Cut(url, "?")
+	if m >= masking8 {
+		url = m.maskPathParameters(url, isSecret)
+	}
 	if hasQuery {
-		url += "?" + maskParameters(query, isSecret)
+		url += "?" + m.maskParameters(query, isSecret)
 	}
 	if hasFragment {
-		url += "#" + maskParameters(fragment, isSecret)
+		url += "#" + m.maskParameters(fragment, isSecret)
 	}
 	return url
 }
 
-func maskParameters(query string, isSecret func(Header) bool) string {
-	parameters := strings.Split(query, "&")
-	for i, p := range parameters {
-		name, value, _ := strings.Cut(p, "=")
-		if isSecret(Header{name, value}) {
-			parameters[i] = name + "=*"
+// maskPathParameters masks a path such as /a;sig=1234/b.
+func (m masking) maskPathParameters(path string, isSecret func(Header) bool) string {
+	segments := strings.Split(path, "/")
+	for i, segment := range segments {
+		if name, parameters, ok := strings.Cut(segment, ";"); ok {
+			segments[i] = name + ";" + m.maskParameter(parameters, isSecret)
 		}
 	}
+	return strings.Join(segments, "/")
+}
+
+func (m masking) maskParameters(query string, isSecret func(Header) bool) string {
+	parameters := strings.Split(query, "&")
+	for i, p := range parameters {
+		parameters[i] = m.maskParameter(p, isSecret)
+	}
 	return strings.Join(parameters, "&")
+}
+
+// maskParameter masks NAME=VALUE. Only some servers take a semicolon for a separator, so it can start a
+// secret parameter, but does not end one.
+func (m masking) maskParameter(p string, isSecret func(Header) bool) string {
+	for rest := p; rest != ""; {
+		name, value, _ := strings.Cut(rest, "=")
+		if isSecret(Header{name, value}) {
+			return strings.TrimSuffix(p, value) + "*"
+		}
+		if m < masking8 {
+			break
+		}
+		_, rest, _ = strings.Cut(value, ";")
+	}
+	return p
 }
 
 // maskUserInfo replaces the user info of a URL with "*".

@@ -29,7 +29,7 @@ func TestPatternTokensHaveTheirExactLength(t *testing.T) {
 
 func TestQueryPatternMasksLiteralsOfTwoOrMoreCharactersInSecrets(t *testing.T) {
 	for pattern, want := range map[string]string{"key=a": "key=a", "key=ab": `key=\*`, "key=on": "key=on", "key=ab&q=cd": `key=\*&q=cd`} {
-		if got := maskQueryPattern(pattern); got != want {
+		if got := latestMasking.maskQueryPattern(pattern); got != want {
 			t.Errorf("%s: got %s, want %s", pattern, got, want)
 		}
 	}
@@ -66,7 +66,7 @@ func TestRedirectKeepsReferencesOnlyIfTheRuleHasPatterns(t *testing.T) {
 		want string
 	}{{Rule{}, "/?key=*"}, {Rule{PathRegex: "(a)"}, "/?key=$1"}, {Rule{When: []Condition{{Header: "A"}}}, "/?key=$1"}} {
 		c.rule.To = "/?key=$1"
-		maskRule(&c.rule)
+		latestMasking.maskRule(&c.rule)
 		if c.rule.To != c.want {
 			t.Errorf("got %s, want %s", c.rule.To, c.want)
 		}

@@ -49,7 +49,7 @@ func TestSchema5ArchiveMasksQueriesAndHealthCheckHeaders(t *testing.T) {
 			Applications: []Application{{HealthCheck: HealthCheck{Headers: []Header{{"X-Key", header}}}}},
 		}
 	}
-	got, want := settingsOf("key=1&q=2", "1").redactedInSchema5(), settingsOf("key=*&q=2", "*")
+	got, want := masking5.maskSettings(settingsOf("key=1&q=2", "1")), settingsOf("key=*&q=2", "*")
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

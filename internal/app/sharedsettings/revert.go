@@ -25,7 +25,8 @@ func (r *Recent) RevertText(then *fsm.State, index uint64, keepsSettings func(af
 	if oldest != nil && index < since && keepsSettings(index, since) {
 		return textWithoutVoters(oldest, then)
 	}
-	return text
+	// The refusal quotes values, in which the archives of earlier schema versions mask only some secrets.
+	return textWithoutVoters(then.Settings().Redacted(), then)
 }
 
 func textWithoutVoters(settings *fsm.Settings, s *fsm.State) []byte {

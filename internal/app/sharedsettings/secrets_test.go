@@ -116,3 +116,44 @@ func TestExactlyTheMaskedValuesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// archivedRedirect returns a state with one redirect, as the archives of schema version 7 store it.
+func archivedRedirect(t *testing.T, to string) *fsm.State {
+	t.Helper()
+	s, _ := lastVerifiedState(t, releasedSecrets)
+	settings := *s.Settings()
+	settings.Applications = nil
+	settings.Rules = []fsm.Rule{{Action: "redirect", Status: 302, PathPrefix: "/old", To: to}}
+	return new(fsm.ArchiveRedactor).Redact(s.PreviewAll([]fsm.Command{{Op: fsm.OpSettings, Settings: &settings}}), 7)
+}
+
+func TestSecretsThatArchivesStoreAreRevertedButNotShown(t *testing.T) {
+	for _, to := range []string{"/?sig=hush", "/?a=1;pwd=hush", "/?t%6Fken=hush", "/a;pw=hush/b"} {
+		s := archivedRedirect(t, to)
+		if shown := fmt.Sprint(Describe(s), Diff(fsm.New(), s)); strings.Contains(shown, "hush") {
+			t.Errorf("%s is shown", to)
+		}
+		if _, err := loadBody([]byte(settingsText(s.Redacted()))); !strings.Contains(fmt.Sprint(err), "is the mask") {
+			t.Errorf("applying the mask of %s: %v", to, err)
+		}
+		reverted, err := loadBody(new(Recent).RevertText(s, 1, nil))
+		if err != nil || reverted.Shared.Rules[0].To != to {
+			t.Errorf("a revert loses %s: %v", to, err)
+		}
+	}
+}
+
+func TestPrintedSettingsWithoutSecretsCanBeApplied(t *testing.T) {
+	const to = "/keys;v=*?design=flat;signal=*"
+	applied, err := loadBody([]byte(settingsText(archivedRedirect(t, to).Redacted())))
+	if err != nil || applied.Shared.Rules[0].To != to {
+		t.Errorf("the value has changed: %v", err)
+	}
+}
+
+func TestRefusedRevertQuotesNoSecret(t *testing.T) {
+	_, err := loadBody(new(Recent).RevertText(archivedRedirect(t, "/?token=t&sig=hush"), 1, nil))
+	if err == nil || strings.Contains(err.Error(), "hush") {
+		t.Errorf("got %v", err)
+	}
+}
