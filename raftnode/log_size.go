@@ -22,6 +22,9 @@ const (
 // crash loop takes snapshots too.
 const snapshotInterval = 2 * time.Second
 
+// compactionRetryDelay keeps a lasting fault from causing a snapshot and a warning at every interval.
+const compactionRetryDelay = time.Minute
+
 // limitLogSize compacts the log whenever large entries have accumulated. If ctx ends during a
 // snapshot, it may not return until Raft has shut down.
 func (r *Replica) limitLogSize(ctx context.Context) {
@@ -29,10 +32,12 @@ func (r *Replica) limitLogSize(ctx context.Context) {
 		if !isSnapshotDue(r.fsm.excess.Load(), r.store.Snapshots) || r.ballast.full.Load() != nil {
 			continue
 		}
-		r.fsm.excess.Store(0)
+		excess := r.fsm.excess.Swap(0)
 		err := r.compactLog(ctx)
 		if err != nil && ctx.Err() == nil {
 			r.log.Warn("Raft log compaction failed", "error", err)
+			r.fsm.excess.Add(excess)
+			_ = syncutil.Sleep(ctx, compactionRetryDelay) // the loop's condition notices a shutdown
 		}
 	}
 }

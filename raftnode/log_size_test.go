@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -98,5 +100,34 @@ func TestCompactionWaitsForDiskSpaceAndReportsItsFailure(t *testing.T) {
 		if got := strings.Join(r.logs.all()[logged:], "\n"); strings.Contains(got, "compaction failed") {
 			t.Errorf("a shutdown has caused a warning: %s", got)
 		}
+	})
+}
+
+func TestFailedCompactionIsRetriedAfterADelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
+		r := c.start("lb1")
+		c.awaitReady(r)
+		register(t, r, "w1")
+		// A file in the place of the directory makes snapshots fail.
+		dir := filepath.Join(r.cfg.Dir, "raft", "snapshots")
+		if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		wantAfterDelay := func(failures int, excess int64) {
+			t.Helper()
+			time.Sleep(compactionRetryDelay)
+			got := strings.Count(strings.Join(r.logs.all(), "\n"), "compaction failed")
+			if left := r.fsm.excess.Load(); got != failures || left != excess {
+				t.Fatalf("%d failures and %d bytes left, want %d and %d", got, left, failures, excess)
+			}
+		}
+		r.fsm.excess.Store(snapshotExcess)
+		wantAfterDelay(1, snapshotExcess)
+		wantAfterDelay(2, snapshotExcess)
+		if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
+			t.Fatal(err)
+		}
+		wantAfterDelay(2, 0)
 	})
 }
