@@ -134,7 +134,12 @@ func (t *Trust) checkRevocation(cert, issuer *x509.Certificate, now time.Time) e
 	}
 	serial, hasOwnList := cert.SerialNumber.Text(16), false
 	for _, l := range lists {
-		if _, revoked := l.serials[serial]; revoked {
+		_, revoked := l.serials[serial]
+		if revoked && !l.isSignedBy(issuer) {
+			return fmt.Errorf("certificate %q (serial number %X) %w by the CRL in %s, which another key of %q has signed; "+
+				"if that is a different CA, issue the certificate again with an unused serial number", cert.Subject, cert.SerialNumber, ErrRevoked, l.File, l.Issuer)
+		}
+		if revoked {
 			return fmt.Errorf("certificate %q (serial number %X) %w", cert.Subject, cert.SerialNumber, ErrRevoked)
 		}
 		hasOwnList = hasOwnList || l.isSignedBy(issuer)

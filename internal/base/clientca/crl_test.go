@@ -10,6 +10,7 @@ import (
 	"math/big"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -135,6 +136,17 @@ func TestListCoversOnlyItsScope(t *testing.T) {
 	} {
 		if _, err := checkWith(t, []testcert.Certificate{ca}, c.lists, client, ca); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+}
+
+func TestRevocationByAnotherKeyIsExplained(t *testing.T) {
+	own, namesake := testcert.New("ca"), testcert.New("ca")
+	client := own.Issue("alice")
+	for want, signer := range map[bool]testcert.Certificate{false: own, true: namesake} {
+		_, err := checkWith(t, []testcert.Certificate{own, namesake}, [][]byte{signer.CRL(soon, client.Serial())}, client, own)
+		if !errors.Is(err, ErrRevoked) || strings.Contains(err.Error(), "another key") != want {
+			t.Errorf("signed by another key: %t: %v", want, err)
 		}
 	}
 }
