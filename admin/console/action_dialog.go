@@ -63,6 +63,7 @@ var actions = map[string]struct {
 	"rollout-start":    {"Start a rollout", "rollout start", admin.StartRollout.Describe()},
 	"rollout-pause":    {"Pause the rollout", "rollout pause", admin.PauseRollout.Describe()},
 	"rollout-resume":   {"Resume the rollout", "rollout resume", admin.ResumeRollout.Describe()},
+	"rollout-overrule": {"Overrule the judgement", "rollout resume --skip-judgement", admin.ResumeRollout.Describe()},
 	"rollout-promote":  {"Promote the rollout", "rollout promote", admin.PromoteRollout.Describe()},
 	"rollout-rollback": {"Roll back the rollout", "rollout rollback", admin.RollBackRollout.Describe()},
 	"rollout-finish":   {"Finish the rollout", "rollout finish", admin.FinishRollout.Describe()},

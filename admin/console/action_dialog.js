@@ -113,8 +113,9 @@ function shellArguments(pairs) {
   return words.map(word => ' ' + shellWord(word)).join('')
 }
 
-// fieldValue returns the value of a field for the API: a string, a number or a list.
+// fieldValue returns the value of a field for the API: a string, a boolean, a number or a list.
 function fieldValue(field) {
+  if (field.dataset.body === 'boolean') return field.value === 'true'
   if (field.dataset.body === 'number') return Number(field.value)
   if (field.dataset.body === 'numbers') return field.value.split(/[\s,]+/).filter(Boolean).map(Number)
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)

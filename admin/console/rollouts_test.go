@@ -1,6 +1,9 @@
 package console
 
 import (
+	"context"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -34,4 +37,34 @@ func TestBalancerSelectsItsRollout(t *testing.T) {
 	assertPageContains(t, url+"/rollouts", "(balancer <bdi>stage</bdi>)", "quorate rollout rollback /shop --balancer stage", `data-balancer="stage"`)
 	assertPageContains(t, url+"/act?do=rollout-pause&context=/shop&balancer=stage", "to stage-2", `name="balancer" value="stage"`, "--balancer stage")
 	assertPageContains(t, url+"/act?do=rollout-pause&context=/shop", "Several rollouts match")
+}
+
+func TestOnlyAnAdminCanOverruleADoubt(t *testing.T) {
+	for _, x := range []struct {
+		role, state, doubt string
+		want               bool
+	}{
+		{"admin", "running", "it is slow", true},
+		{"admin", "paused", "it is slow", true},
+		{"admin", "running", "", false},
+		{"admin", "rolled_back", "it is slow", false},
+		{"drain", "running", "it is slow", false},
+	} {
+		c := New(Config{Status: sampleStatus, Drained: func(context.Context, string, string) admin.Drain { return admin.Drain{} }})
+		q := &request{Request: httptest.NewRequest("GET", "/rollouts", nil), Console: c, Role: x.role}
+		q.Body = rolloutsPage{Rollouts: []admin.Rollout{{Context: "/shop", State: x.state, Doubt: x.doubt}}}
+		page, err := c.renderTemplate(q, "rollouts", "main")
+		if err != nil || strings.Contains(string(page), `data-act="rollout-overrule"`) != x.want {
+			t.Errorf("%+v: %v\n%s", x, err, page)
+		}
+	}
+}
+
+func TestOnlyTheOverrulingDialogSkipsTheJudgement(t *testing.T) {
+	status := sampleStatus()
+	status.Rollouts = []admin.Rollout{{Context: "/shop", State: "paused", Doubt: "it is <slow>"}}
+	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return status } }).URL
+	assertPageContains(t, url+"/act?do=rollout-overrule&context=/shop", "it is &lt;slow&gt;", admin.ResumeRollout.Path,
+		`name="skip_judgement" value="true" data-body="boolean"`, "quorate rollout resume --skip-judgement /shop")
+	assertPageLacks(t, url+"/act?do=rollout-resume&context=/shop", "skip_judgement")
 }

@@ -3,8 +3,10 @@
 package console
 
 import (
+	"net/http"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
@@ -54,4 +56,30 @@ func TestCheckConsoleRollout(t *testing.T) {
 	b.click("Close")
 	b.waitText("There are no rollouts")
 	b.checkNoErrors("a rollout")
+}
+
+func TestCheckConsoleOverrulesTheJudgement(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("app-1", "/shop")
+	traffic, mcmp := c.Addresses()
+	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 50, Visit: loadgen.Get("/shop/")})
+	c.Must(expectOutput(c, 0, "green", "rollout", "start", "/shop", "--to", "green", "--steps", "50,100", "--no-wait"))
+	e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "app-2", Contexts: []string{"/shop"}, Balancers: mcmp,
+		Registration: func(conf *client.Config) { conf.Node.Domain = "green" },
+		Intercept: func(_ http.ResponseWriter, r *http.Request) bool {
+			r.URL.RawQuery = "do=slow&for=300ms" // a slow version is in doubt during its warm-up
+			return false
+		}}).Register()
+	b := startBrowser(t)
+	b.open(c.Replicas[c.FollowerIndex()].Admin, "/rollouts")
+	b.click("Continue anyway…")
+	b.waitText("quorate rollout resume --skip-judgement /shop")
+	b.saveScreenshot("rollout-overrule", chromedp.FullScreenshot(100))
+	b.click("Overrule the judgement")
+	b.waitTextGone("Equivalent command")
+	b.click("Close")
+	b.waitText("The judgement is skipped")
+	b.waitTextGone("Continue anyway…")
+	b.checkNoErrors("overruling the judgement")
 }
