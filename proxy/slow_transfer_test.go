@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
@@ -200,5 +202,44 @@ func TestPausesInLongBodyDoNotAddUp(t *testing.T) {
 	}))
 	if a := r.get("/"); a.err != nil || a.text != body {
 		t.Errorf("received %d of %d bytes: %v", len(a.text), len(body), a.err)
+	}
+}
+
+func TestWorkerThatGivesUpOnAPausedClientIsNotBlamed(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	for name, framing := range map[string]string{
+		"length": "Content-Length: 1000000000\r\n\r\n",
+		"chunks": "Transfer-Encoding: chunked\r\n\r\n40000000\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, gaveUp := startProxy(t, nil), make(chan struct{})
+			r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+				if q.target() != "/download" {
+					return respondWithName("w1")(c, q)
+				}
+				defer close(gaveUp)
+				c.SetWriteDeadline(time.Now().Add(2 * minStallSeconds * time.Second))
+				_, err := io.WriteString(c, "HTTP/1.1 200 OK\r\n"+framing)
+				for err == nil {
+					_, err = c.Write(make([]byte, 64<<10))
+				}
+				return false
+			}))
+			client, err := net.Dial("tcp", r.addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			io.WriteString(client, "GET /download HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			<-gaveUp
+			io.Copy(io.Discard, client)
+			testenv.Eventually(t, "the request to end", func() bool { return r.Stats().InFlight == 0 })
+			got := r.Requests(&requestlog.Query{Limit: 1}).Requests[0]
+			if got.ClosedBy != "worker" || got.Kind != outcome.ClientLeft {
+				t.Errorf("closed by %s, with the outcome %s", got.ClosedBy, got.Kind)
+			}
+		})
 	}
 }

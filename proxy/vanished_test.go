@@ -248,3 +248,21 @@ func TestOnlyTheRemovedApplicationIsUndeployed(t *testing.T) {
 		t.Errorf("/ is undeployed: %t, and /cart: %t", r.undeployed.has(root), r.undeployed.has(cart))
 	}
 }
+
+func TestRuleThatRejectsARetiredApplicationIsNoFailure(t *testing.T) {
+	r := startProxy(t, nil)
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	cart := fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/cart"}}
+	r.apply(cart)
+	r.outcomeOf("shop.example", "/cart/x")
+	cart.Op = fsm.OpRemove
+	r.apply(cart)
+	r.setRules(fsm.Rule{PathPrefix: "/cart/old", Action: "reject", Status: 404})
+	if len(r.Undeployed()) != 1 {
+		t.Fatal("the application does not count as undeployed")
+	}
+	if got := r.outcomeOf("shop.example", "/cart/old"); !strings.HasSuffix(got, " refused") {
+		t.Errorf("got %q, want a refusal", got)
+	}
+}

@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -81,4 +82,19 @@ Changes
   and 5 more
 `
 	wantEqual(t, "text", reportText(t, r), want)
+}
+
+func TestTextHasNoControlCharactersFromNames(t *testing.T) {
+	const name = "/shop\x1b[2J"
+	counts := Counts{Requests: 9, Failed: 9}
+	for part, r := range map[string]*Report{
+		"table": {Traffic: []Traffic{{Name: name, Counts: counts, Minutes: []Minute{{}}}}},
+		"lines": {Holds: []Hold{{Context: name}}},
+	} {
+		var text strings.Builder
+		err := r.WriteText(&text, time.UTC)
+		if got := text.String(); err != nil || !strings.Contains(got, "/shop") || strings.Contains(got, "\x1b") {
+			t.Errorf("%s: got %q, %v", part, got, err)
+		}
+	}
 }
