@@ -81,6 +81,8 @@ type RollVerdict struct {
 
 	DoubtSince time.Time `json:"doubt_since,omitzero"`   // since when there has been a doubt
 	OldIsWorse bool      `json:"old_is_worse,omitempty"` // the old version fails most requests, or clearly more than the new one
+	// LongestWait is the age in seconds of the updated workers' oldest request that has no response and does not count as hung yet.
+	LongestWait float64 `json:"longest_wait,omitempty"`
 }
 
 // Progress returns a phrase such as "1 of 3 workers updated; app-2 draining".

@@ -1,6 +1,7 @@
 package roll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -16,6 +18,8 @@ const (
 	pollInterval = time.Second
 	// enoughRequests is the number of requests after which a released worker need not be watched any longer.
 	enoughRequests = 200
+	// reportDelay is how old a verdict can be. Replicas exchange their counts, and judge them, once a second each.
+	reportDelay = 2 * time.Second
 )
 
 // These errors end a deployment, and return the workers that it has not touched to service.
@@ -164,12 +168,20 @@ func (d *Deployment) watchDuring(ctx context.Context, work func(context.Context)
 	}
 }
 
+// hasOutstandingRequest reports whether a request that can have begun before the given time may still turn
+// out to hang.
+func (r *report) hasOutstandingRequest(before time.Time) bool {
+	minAge := time.Since(before) - reportDelay
+	return r.LongestWait > max(0, minAge.Seconds()) && minAge < errorrate.MinHang
+}
+
 // awaitEvidence returns nil once all updated workers work, and the judgement leaves no doubt. After a
-// release, it first gives them time to receive requests.
+// release, it first gives them time to receive requests, and to respond to those.
 func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) error {
 	updated := d.inStage(admin.RollUpdated)
 	began := time.Now()
 	lastFaultless, lastPrinted := began, time.Time{}
+	var watchEnded time.Time
 	before := int64(-1) // the new version's requests at the first report
 	for {
 		r, fault, err := d.poll(ctx)
@@ -188,6 +200,10 @@ func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) err
 		lacksRequests := hasTraffic && r.New.Requests-before < enoughRequests
 		waited := time.Since(began)
 		isEarly := isAfterRelease && (waited < d.Settle || (lacksRequests && waited < d.Observe))
+		if isAfterRelease && !isEarly {
+			watchEnded = cmp.Or(watchEnded, time.Now())
+			isEarly = r.hasOutstandingRequest(watchEnded)
+		}
 		if fault == "" {
 			lastFaultless = time.Now()
 		}

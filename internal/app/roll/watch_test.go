@@ -1,10 +1,12 @@
 package roll
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 func TestLastingDoubtIsPrintedEveryMinute(t *testing.T) {
@@ -48,5 +50,38 @@ func TestAbsentOrFailingWorkerIsNoOutlier(t *testing.T) {
 	d.workers["w1"].Stage, d.workers["w2"].Stage = admin.RollUpdated, admin.RollUpdated
 	if got := d.judgeByOutliers(s); !got.Judged || got.Harm != "" {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestShortWatchWaitsForOutstandingRequests(t *testing.T) {
+	const later = 5*time.Second - time.Millisecond
+	for name, x := range map[string]struct {
+		longestWait   float64
+		change        func(*admin.RollVerdict)
+		skipJudgement bool
+		took          time.Duration
+		err           error
+	}{
+		"none":              {},
+		"only later ones":   {longestWait: 0.1, took: reportDelay + pollInterval},
+		"response":          {longestWait: 9, change: func(v *admin.RollVerdict) { v.LongestWait = 0 }, took: 5 * time.Second},
+		"hang":              {longestWait: 9, change: func(v *admin.RollVerdict) { v.Harm = "it hangs" }, took: 5 * time.Second, err: errHarm},
+		"usual long poll":   {longestWait: 60, took: errorrate.MinHang + reportDelay},
+		"judgement skipped": {longestWait: 9, skipJudgement: true},
+	} {
+		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
+			d.SkipJudgement = x.skipJudgement
+			var released time.Time
+			c.during["release w1"] = func() {
+				released, c.verdict.LongestWait = time.Now(), x.longestWait
+				if x.change != nil {
+					c.after(later, func() { x.change(&c.verdict) })
+				}
+			}
+			err := rollFirst(t.Context(), d)
+			if took := time.Since(released); !errors.Is(err, x.err) || took != x.took {
+				t.Errorf("got %v after %s, want %v after %s", err, took, x.err, x.took)
+			}
+		})
 	}
 }

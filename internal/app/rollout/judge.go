@@ -21,6 +21,8 @@ type Verdict struct {
 	// OldIsWorse is set if a return to the old version would not help: it fails clearly more requests than the
 	// new one, or it fails most requests and no fewer than the new one.
 	OldIsWorse bool
+	// LongestWait is the maximum of errorrate.Step.LongestWait over all replicas and applications.
+	LongestWait time.Duration
 }
 
 // Figures returns the part of v that the state records.
@@ -43,8 +45,9 @@ type judge struct {
 	// These fields concern the current step.
 	step int
 	analysis
-	reported map[string]*errorrate.Step // the last outcomes of each replica
-	waiting  int                        // the sum of errorrate.Step.Waiting
+	reported    map[string]*errorrate.Step // the last outcomes of each replica
+	waiting     int                        // the sum of errorrate.Step.Waiting
+	longestWait time.Duration              // the maximum of errorrate.Step.LongestWait
 
 	updated    time.Time
 	baseline   errorrate.Tally // the old version's requests in the last earlier step that had any
@@ -89,7 +92,7 @@ func (j *judge) addReports(step int, totals map[string]*errorrate.Step, now time
 		j.reported, j.others = map[string]*errorrate.Step{}, map[string]*judge{}
 	}
 	var old, new errorrate.Version
-	j.waiting = 0
+	j.waiting, j.longestWait = 0, 0
 	for replica, x := range totals {
 		last := cmp.Or(j.reported[replica], &errorrate.Step{})
 		// Lower counts mean that the replica has restarted.
@@ -101,6 +104,7 @@ func (j *judge) addReports(step int, totals map[string]*errorrate.Step, now time
 		}
 		j.reported[replica] = x
 		j.waiting += x.Waiting
+		j.longestWait = max(j.longestWait, x.LongestWait)
 	}
 	j.add(&old, &new, now.Sub(j.updated))
 	j.updated = now
@@ -115,6 +119,7 @@ func (j *judge) decide(c *criteria, now time.Time) Verdict {
 		terms.baseline, terms.isOther = other.whole.old.All(), true
 		found := other.compareLevels(&terms, now)
 		v.add("for "+name+" on the same workers, ", found.Harm, found.Doubt)
+		v.LongestWait = max(v.LongestWait, found.LongestWait)
 	}
 	if v.Harm != "" {
 		v.Doubt = ""
@@ -139,7 +144,7 @@ func (v *Verdict) add(prefix, harm, doubt string) {
 // compareLevels judges whether the application's users are worse off with the new version.
 func (j *judge) compareLevels(c *criteria, now time.Time) Verdict {
 	isRepair, isOldDown := j.compareOutage(c)
-	v := Verdict{Old: j.whole.old.All(), New: j.whole.new.All(), OldIsWorse: isRepair || isOldDown}
+	v := Verdict{Old: j.whole.old.All(), New: j.whole.new.All(), OldIsWorse: isRepair || isOldDown, LongestWait: j.longestWait}
 	for i := range levels {
 		l := &levels[i]
 		// A level without requests of its own shows no more than the one before it. A slow response is

@@ -51,3 +51,17 @@ func TestOtherApplicationNeedsAReferenceExceptForErrors(t *testing.T) {
 		t.Error("4xx responses do not count despite a reference")
 	}
 }
+
+func TestVerdictHasTheLongestWaitOfAnyReplicaOrApplication(t *testing.T) {
+	var j judge
+	now := time.Unix(1, 0)
+	for _, c := range []struct{ own, other, want time.Duration }{{5, 2, 5}, {2, 3, 3}, {0, 0, 0}} {
+		j.collect(trialID{}, 0, map[string][]errorrate.Step{
+			"lb1": {{LongestWait: c.own}},
+			"lb2": {{Others: []errorrate.Step{{Context: "/api", LongestWait: c.other}}}},
+		}, now)
+		if got := j.decide(&split, now); got != (Verdict{LongestWait: c.want}) {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}

@@ -36,6 +36,7 @@ func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 	}
 	out.Harm, out.Doubt, out.New, out.Old = v.Harm, v.Doubt, versionOf(v.New), versionOf(v.Old)
 	out.DoubtSince, out.OldIsWorse = v.DoubtSince.UTC(), v.OldIsWorse
+	out.LongestWait = v.LongestWait.Seconds()
 	for _, w := range slices.SortedFunc(slices.Values(r.Workers), func(a, b fsm.RollWorker) int { return textfmt.Natural(string(a.Route), string(b.Route)) }) {
 		out.Workers = append(out.Workers, admin.RollWorker{Route: string(w.Route), Host: w.Host, Port: w.Port, Alias: w.Alias, Stage: w.Stage.String()})
 		switch w.Version() {

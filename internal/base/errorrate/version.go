@@ -1,5 +1,7 @@
 package errorrate
 
+import "time"
+
 // Buckets is the number of groups into which clients are hashed.
 const Buckets = 32
 
@@ -57,6 +59,11 @@ type Step struct {
 	New     Version `json:"new"`
 	// Waiting is the number of requests that are waiting for a worker of the new version to warm up.
 	Waiting int `json:"waiting,omitempty"`
+	// LongestWait is the age of the new version's oldest request that has no response and does not count as hung yet.
+	LongestWait time.Duration `json:"longest_wait,omitempty"`
 	// Others has the other applications of the workers that a roll restarts. Their Context can include a host name.
 	Others []Step `json:"others,omitempty"`
 }
+
+// MinHang is the time without a response after which a slow request counts as hung.
+const MinHang = 10 * time.Second

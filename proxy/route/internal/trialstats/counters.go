@@ -83,8 +83,8 @@ func (c *Counters) Record(a *Attempt, kind outcome.Kind) {
 
 // Collect counts the requests that have begun to hang, and returns the totals of both versions.
 func (c *Counters) Collect() errorrate.Step {
-	waiting := c.watch.sweep(func(key Key) { c.add(key, 1, tallyRequests, tallySlow, tallyHung) })
-	return errorrate.Step{Old: c.versions[fsm.OldVersion].load(), New: c.versions[fsm.NewVersion].load(), Waiting: waiting}
+	waiting, longest := c.watch.sweep(func(key Key) { c.add(key, 1, tallyRequests, tallySlow, tallyHung) })
+	return errorrate.Step{Old: c.versions[fsm.OldVersion].load(), New: c.versions[fsm.NewVersion].load(), Waiting: waiting, LongestWait: longest}
 }
 
 // versionCounters is the concurrent form of errorrate.Version.

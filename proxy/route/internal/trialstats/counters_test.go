@@ -203,3 +203,28 @@ func TestResponseBeforeTheFirstRequestDoesNotWarmAWorker(t *testing.T) {
 		}
 	})
 }
+
+func TestLongestWaitIsThatOfAnUndecidedRequestOfTheNewVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		counters := New()
+		start := func(v fsm.Version) *Attempt {
+			a := &Attempt{Key: Key{Version: v}}
+			counters.StartTiming(a, false)
+			time.Sleep(time.Second)
+			return a
+		}
+		want := func(when string, wait time.Duration) {
+			if got := counters.Collect().LongestWait; got != wait {
+				t.Errorf("%s: got %s, want %s", when, got, wait)
+			}
+		}
+		start(fsm.OldVersion)
+		first := start(fsm.NewVersion)
+		start(fsm.NewVersion)
+		want("with two requests", 2*time.Second)
+		counters.Responded(first, 200)
+		want("after the first response", time.Second)
+		time.Sleep(MinHang)
+		want("once the other hangs", 0)
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 // A latencyWatch times the requests of a trial until their response headers arrive, and classifies them by
@@ -33,7 +34,7 @@ const (
 	// slow. It covers a new TLS connection at a round-trip time of 80 ms.
 	zoneAllowance = 250 * time.Millisecond
 	// MinHang is the time without a response after which a slow request counts as hung.
-	MinHang = 10 * time.Second
+	MinHang = errorrate.MinHang
 )
 
 // A pace is the class of a request's time.
@@ -112,8 +113,8 @@ func (w *latencyWatch) stop(number uint16, succeeded bool) pace {
 }
 
 // sweep updates the limit for slow requests, and calls hung once for each request that hangs. It returns
-// the number of slow requests that a warm-up excuses so far.
-func (w *latencyWatch) sweep(hung func(Key)) (waiting int) {
+// the number of slow requests that a warm-up excuses so far, and the value of errorrate.Step.LongestWait.
+func (w *latencyWatch) sweep(hung func(Key)) (waiting int, longest time.Duration) {
 	limit := w.slowLimit()
 	w.slowAbove.Store(int64(limit))
 	now := time.Since(w.epoch)
@@ -133,9 +134,13 @@ func (w *latencyWatch) sweep(hung func(Key)) (waiting int) {
 			if isInFlight {
 				hung(key)
 			}
+			continue
+		}
+		if key.Version == fsm.NewVersion {
+			longest = max(longest, waited)
 		}
 	}
-	return waiting
+	return waiting, longest
 }
 
 func (w *latencyWatch) slowLimit() time.Duration {
