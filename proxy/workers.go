@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/hour"
@@ -188,8 +189,13 @@ func (s *workerSet) sweepTargets(now time.Time) {
 			t.eachPool((*pool.Pool).Doubt)
 		}
 		t.current.Load().each(func(u *upstream) {
-			if u.pool.Sweep(now); u.streams != nil {
-				u.streams.Sweep(now)
+			u.pool.Sweep(now)
+			if u.streams == nil {
+				return
+			}
+			u.streams.Sweep(now)
+			if t.seemsFrozen() {
+				u.streams.Ping(u.timeout)
 			}
 		})
 		s.checkSaturation(t, now)
@@ -219,6 +225,16 @@ type target struct {
 	responses      atomic.Uint64 // the number of responses included in the duration field
 	duration       atomic.Int64  // total response time in nanoseconds
 	durationSum    counters.DurationSum
+}
+
+// seemsFrozen reports whether the worker is unreachable because it is silent. One that still sends STATUS
+// is running, and may only lack a free thread. The STATUS of an agent does not show that.
+func (t *target) seemsFrozen() bool {
+	if !t.node.Suspect() || t.health.SilentSince().IsZero() {
+		return false
+	}
+	hasAgent := t.node.Record().Config.KeepsBalancer
+	return hasAgent || !t.node.Failure.Latest().Is(failure.Alive)
 }
 
 // eachPool calls the given function for each connection pool of t.

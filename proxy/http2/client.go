@@ -30,6 +30,7 @@ type clientState struct {
 	resets            int   // the streams that the client has reset
 	goAwayCode        Code  // the code of the server's GOAWAY
 	err               error // why the connection has ended
+	ping              pingState
 }
 
 // Servers take frequent resets for an attack, and close the connection with all of its streams. A client

@@ -142,6 +142,9 @@ func (c *Conn) handleFrame(f *frame) *connError {
 	if !c.gotSettings && f.kind != kindSettings {
 		return errPreface
 	}
+	if c.client != nil {
+		c.client.ping.noteFrame(f.kind)
+	}
 	switch f.kind {
 	case kindData:
 		return c.handleData(f)

@@ -255,6 +255,17 @@ func (p *Pool) Sweep(now time.Time) {
 	}
 }
 
+// Ping calls http2.Conn.Ping for each connection.
+func (p *Pool) Ping(timeout time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		if c.socket != nil {
+			c.Ping(timeout)
+		}
+	}
+}
+
 // Close closes each connection after its last stream.
 func (p *Pool) Close() {
 	p.mu.Lock()
