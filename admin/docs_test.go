@@ -2,9 +2,11 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"net/url"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -40,6 +42,10 @@ func allEndpoints(t *testing.T) (all []endpoint.Description) {
 }
 
 func TestGeneratedDocumentationIsCurrent(t *testing.T) {
+	settings, err := apidoc.SettingsSchema("../deploy/quorate.schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
 	api, err := apidoc.Load(apidoc.Source{
 		Root: "..", Package: reflect.TypeFor[Server]().PkgPath(), Endpoints: allEndpoints(t),
 		Names: map[reflect.Type]string{
@@ -70,6 +76,7 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 			reflect.TypeFor[requestlog.Request](): "RequestRecord",
 			reflect.TypeFor[requestlog.Missing](): "MissingReplica",
 		},
+		BodySchemas: map[string]map[string]any{ChangeSettings.Name: settings},
 		CommonInRequests: map[string]string{
 			"dry_run": "Only reports what would change",
 			"reason":  "One line of text for the history",
@@ -127,5 +134,15 @@ func TestDeclarationsAreConsistent(t *testing.T) {
 				t.Errorf(`%s: without the tag json:"-", the body could set %s`, e.Name, f.Struct.Name)
 			}
 		}
+	}
+}
+
+func TestDescriptionHasTheSharedSettingsWithoutDefaults(t *testing.T) {
+	description := decodeReply[struct {
+		Paths map[string]map[string]struct{ RequestBody json.RawMessage }
+	}](newTestAPI(t, withTokens).call("GET /api/v1/openapi.json", ""), 200)
+	body := string(description.Paths[ChangeSettings.Path]["post"].RequestBody)
+	for key, want := range map[string]bool{`"no_context_status":`: true, `"path_prefix":`: true, `"data_dir":`: false, `"default":`: false} {
+		wantEqual(t, key, strings.Contains(body, key), want)
 	}
 }

@@ -21,6 +21,8 @@ type SettingsVersions struct {
 	Diff func(before, after *fsm.State) string
 	// Check, which can be nil, returns an InvalidRequestError for a request body that must not be applied.
 	Check func(text []byte, prune bool) error
+	// Warnings, which can be nil, returns the value of Settings.Warnings for a request body.
+	Warnings func(text []byte) []string
 	// Complete adds the default of each shared setting that a configuration omits.
 	Complete func(text []byte) ([]byte, error)
 	// TextAt returns the configuration with all shared settings at a point in time.
@@ -89,10 +91,11 @@ func (q *SettingsRequest) validate() error {
 const maxSettingsAttempts = 10
 
 func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
-	text, warnings, err := s.requestedSettings(c, q)
+	text, doubts, err := s.requestedSettings(c, q)
 	if err != nil {
 		return Settings{}, historyError(err)
 	}
+	warnings := s.cfg.Versions.warningsAbout(q.Configuration)
 	// While a replica runs an earlier release, there is no guard. This lock then protects at least the changes made here.
 	s.settingsMu.Lock()
 	defer s.settingsMu.Unlock()
@@ -107,7 +110,8 @@ func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
 		if err != nil {
 			return out, changeError(err)
 		}
-		out.Doubts = append(out.Doubts, warnings...)
+		out.Doubts = append(out.Doubts, doubts...)
+		out.Warnings = warnings
 		out.Unconfirmed = c.unconfirmed(out.Index)
 		return out, nil
 	}
@@ -134,6 +138,13 @@ func (s *Server) requestedSettings(c *call, q *SettingsRequest) (text []byte, wa
 		text, err = versions.prepare(text, q.Prune)
 	}
 	return text, nil, err
+}
+
+func (v *SettingsVersions) warningsAbout(body []byte) []string {
+	if v == nil || v.Warnings == nil || len(body) == 0 {
+		return nil
+	}
+	return v.Warnings(body)
 }
 
 // prepare checks a request body, and returns the configuration to apply.

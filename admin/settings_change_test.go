@@ -262,3 +262,15 @@ func TestMalformedJSONIsNotCompleted(t *testing.T) {
 	a.cfg.Versions.Complete = func([]byte) ([]byte, error) { return []byte("421"), nil }
 	a.call("POST /api/v1/settings?prune=true", "{", "Content-Type", "application/json").wantRejected(400, "")
 }
+
+// The CLI prints the doubts, and finds the warnings itself, so they must stay apart.
+func TestSettingsResponseHasTheWarningsAboutItsBody(t *testing.T) {
+	a := newSettingsAPI(t)
+	a.cfg.Versions.Warnings = func(text []byte) []string { return []string{"about " + string(text)} }
+	a.cfg.Versions.TextAt = func(string) ([]byte, []string, error) { return []byte("404"), nil, nil }
+	got := decodeReply[Settings](a.call("POST /api/v1/settings", "410"), 200)
+	wantEqual(t, "the warnings", got.Warnings, []string{"about 410"})
+	wantEqual(t, "the doubts", got.Doubts, []string{"a doubt"})
+	got = decodeReply[Settings](a.call("POST /api/v1/settings?revert_to=1", ""), 200)
+	wantEqual(t, "the warnings of a revert", len(got.Warnings), 0)
+}

@@ -16,7 +16,15 @@ import (
 )
 
 func (s *Server) settingsVersions() *admin.SettingsVersions {
-	return &admin.SettingsVersions{Base: s.settingsBase, Diff: sharedsettings.Diff, Check: s.settingsBodies.Check, Complete: s.settingsBodies.Complete, TextAt: s.settingsTextAt, History: s.settingsHistory}
+	return &admin.SettingsVersions{
+		Base:     s.settingsBase,
+		Diff:     sharedsettings.Diff,
+		Check:    s.settingsBodies.Check,
+		Warnings: s.settingsBodies.Warnings,
+		Complete: s.settingsBodies.Complete,
+		TextAt:   s.settingsTextAt,
+		History:  s.settingsHistory,
+	}
 }
 
 // settingsBase implements admin.SettingsVersions.Base.

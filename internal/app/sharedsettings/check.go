@@ -43,14 +43,23 @@ func (b *Bodies) Check(text []byte, prune bool) error {
 	return nil
 }
 
+// Warnings implements admin.SettingsVersions.Warnings.
+func (b *Bodies) Warnings(text []byte) []string {
+	conf, err := b.load(text)
+	if err != nil {
+		return nil // Check reports it
+	}
+	return conf.Warnings
+}
+
 // loadBody reads the configuration in the body of a request.
 func loadBody(text []byte) (*config.Config, error) {
 	conf, err := config.LoadSent("body", text)
 	if err != nil {
 		return nil, invalidBodyError(err)
 	}
-	// Only the shared section is applied, so errors elsewhere are normally ignored. They are
-	// reported if the shared section is missing, which suggests a misplaced or misspelled key, and
+	// Only the shared section is applied, so errors elsewhere are normally warnings. The body is
+	// refused if the shared section is missing, which suggests a misplaced or misspelled key, and
 	// in a JSON body, where silently ignoring a field such as dry_run would be dangerous.
 	if wrong := config.WrongBeside("body", text); len(wrong) > 0 {
 		err := InvalidKeyError(config.Errors{List: wrong})
@@ -59,6 +68,9 @@ func loadBody(text []byte) (*config.Config, error) {
 		}
 		if json.Valid(text) {
 			return nil, err
+		}
+		for _, e := range wrong {
+			conf.Warnings = append(conf.Warnings, e.String())
 		}
 	}
 	return conf, nil

@@ -146,3 +146,18 @@ func TestUnusableBodyIsRefusedWithItsCause(t *testing.T) {
 		t.Errorf("invalid workers: got %v, %v", cmds, err)
 	}
 }
+
+func TestBodyHasTheWarningsOfConfigCheck(t *testing.T) {
+	for text, want := range map[string]string{
+		"shared: {no_context_status: 410}\nlog: {level: info}":             "",
+		"shared: {no_context_status: 410}\nlog: {level: loud}":             "log.level",
+		"shared: {no_context_status: 410}\nlog: {levle: info}":             "log.levle",
+		"shared: {rules: [{path_prefix: /a, action: redirect, to: /a/b}]}": "shared.rules[0]",
+	} {
+		var b Bodies
+		got := strings.Join(b.Warnings([]byte(text)), "\n")
+		if err := b.Check([]byte(text), false); err != nil || !strings.Contains(got, want) || (want == "" && got != "") {
+			t.Errorf("%s: got %q and %v, want a warning about %q", text, got, err, want)
+		}
+	}
+}

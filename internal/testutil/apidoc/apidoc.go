@@ -23,6 +23,8 @@ type Source struct {
 	Names map[reflect.Type]string
 	// CommonInRequests describes the request fields without a comment, by their name in a message.
 	CommonInRequests map[string]string
+	// BodySchemas has the schemas of the JSON request bodies that have no Go type, by the endpoint's name.
+	BodySchemas map[string]map[string]any
 }
 
 // An API is the documentation of all endpoints.

@@ -83,13 +83,13 @@ func (api *API) describeOperation(op *operation) node {
 	if parameters != nil {
 		out["parameters"] = parameters
 	}
-	if body := op.requestBody(); body != nil {
+	if body := api.requestBody(op); body != nil {
 		out["requestBody"] = body
 	}
 	return out
 }
 
-func (op *operation) requestBody() node {
+func (api *API) requestBody(op *operation) node {
 	if o := op.jsonBody; o != nil {
 		required := slices.ContainsFunc(o.properties, func(p property) bool { return p.required })
 		return node{"required": required, "content": content("application/json", o.reference())}
@@ -100,6 +100,9 @@ func (op *operation) requestBody() node {
 	types := node{}
 	for mediaType := range strings.SplitSeq(op.rawBody.Name, ",") {
 		types[mediaType] = node{"schema": opaqueSchema(mediaType)}
+	}
+	if schema := api.source.BodySchemas[op.Name]; schema != nil {
+		types["application/json"] = node{"schema": schema}
 	}
 	return node{"required": op.rawBody.required, "description": withoutLinks(op.rawBody.text), "content": types}
 }

@@ -48,6 +48,7 @@ func drainWithGeneratedClient(t *testing.T, c *cluster, author string) {
 		}
 	}
 	client("w1=up w2=up w3=up", "list")
+	client("shared.no_context_status=410", "set-status", "410")
 
 	client("drain", "drain", "w2", "kernel update")
 	client("w1=up w2=draining w3=up", "list")

@@ -62,6 +62,8 @@ def before_call(context, case, kwargs):
     shorten_wait(case.body)
     if operation == "streamEvents":
         case.query = {**(case.query or {}), "follow": "false"}
+    if operation == "changeSettings":  # random settings could block the traffic or order certificates
+        case.query = {**(case.query or {}), "dry_run": "true"}
     if operation in RECORDINGS:
         case.query = shorten_recording(case.query or {})
 
