@@ -89,6 +89,10 @@ def change():
     for action in ("pause", "resume", "promote", "rollBack", "finish"):
         call(action + "Rollout", body=SHOP)
     call("releaseWorker", "w3")
+    roll = {**SHOP, "run": 1}
+    call("startRoll", body={**roll, "workers": [{"route": "w2", "host": "127.0.0.1", "port": 9, "stage": "pending"}]})
+    call("updateRoll", body={**roll, "failure": "interrupted"})
+    call("endRoll", body=roll)
     call("drainWorker", "w2", query={"dry_run": "true"})
     call("drainWorker", "w2")
     call("releaseWorker", "w2")
