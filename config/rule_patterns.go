@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
 )
@@ -103,7 +102,7 @@ func (l *loader) checkCondition(path string, c *Condition) {
 		l.addError(path, "must have exactly one of header, cookie, query and field", "")
 	case c.Equals != "" && c.Regex != "":
 		l.addError(path+".regex", "cannot be combined with equals", "")
-	case c.Equals == "*" && fsm.IsSecretName(c.Header+c.Cookie+c.Query):
+	case c.Equals == "*" && isMaskReserved(c.Header+c.Cookie+c.Query):
 		l.addError(path+".equals", maskedSecret, `restore the secret; to match a literal *, use regex: '^\*$'`)
 	case c.Field != "" && c.Field != ruletext.RegisteredBalancer && c.Equals == "" && c.Regex == "":
 		l.addError(path+".field", "requires equals or regex", "")

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
@@ -10,6 +11,29 @@ const maskedSecret = "is the mask that `quorate config print` shows instead of a
 
 // IsMaskedSecret reports whether the error is about a value that is the mask of a secret.
 func (e Error) IsMaskedSecret() bool { return e.Rule == maskedSecret }
+
+// reservedMasksSchema is the schema version whose masks are invalid as values. Releases have accepted an asterisk
+// in the places that later versions mask, so only a cluster that has a secret there can refuse it.
+const reservedMasksSchema = 7
+
+// isMaskReserved reports whether an asterisk is invalid as the value for a name.
+func isMaskReserved(name string) bool {
+	return fsm.Condition{Header: name, Equals: "value"}.RedactedInSchema(reservedMasksSchema).Equals == "*"
+}
+
+// checkAsterisk checks an asterisk that is the value for a name.
+func (l *loader) checkAsterisk(path, name string) {
+	switch {
+	case isMaskReserved(name):
+		l.reportMask(path)
+	case fsm.IsSecretName(name):
+		l.warnAboutPossibleMask(path)
+	}
+}
+
+func (l *loader) warnAboutPossibleMask(path string) {
+	l.warn(path, "has a literal *; if you copied it from `quorate config print`, restore the secret that it masks")
+}
 
 // reportMask reports a value that was printed as a mask, because applying it would replace the
 // secret. In a replica's own file it causes only a warning, so that the replica still starts.
@@ -26,8 +50,8 @@ func (l *loader) reportMask(path string) {
 // checkMaskedValues reports the masks in a map of headers or attributes.
 func (l *loader) checkMaskedValues(path string, values map[string]string) {
 	for _, name := range sortedNames(values) {
-		if values[name] == "*" && fsm.IsSecretName(name) {
-			l.reportMask(joinPath(path, name))
+		if values[name] == "*" {
+			l.checkAsterisk(joinPath(path, name), name)
 		}
 	}
 }
@@ -38,8 +62,8 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 	l.checkMaskedValues(path+".request_headers.add", r.RequestHeaders.Add)
 	l.checkMaskedValues(path+".ajp_attributes", r.AJPAttributes)
 	for i, edit := range r.RequestHeaders.Edit {
-		if edit.Replacement == "*" && fsm.IsSecretName(edit.Name) {
-			l.reportMask(indexPath(path+".request_headers.edit", i) + ".replacement")
+		if edit.Replacement == "*" {
+			l.checkAsterisk(indexPath(path+".request_headers.edit", i)+".replacement", edit.Name)
 		}
 	}
 	l.checkMaskedURL(path+".to", r.To)
@@ -49,8 +73,11 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 		l.checkMaskedURL(path+".auth.sign_in_url", r.Auth.SignInURL)
 	}
 	for i, c := range r.When {
+		condition, name := indexPath(path+".when", i), c.Header+c.Cookie+c.Query
+		if c.Equals == "*" && !isMaskReserved(name) { // a reserved one makes the condition invalid
+			l.checkAsterisk(condition+".equals", name)
+		}
 		if c.Field == "query" {
-			condition := indexPath(path+".when", i)
 			l.checkMaskedQuery(condition+".equals", c.Equals)
 			l.checkMaskedQueryPattern(condition+".regex", c.Regex)
 		}
@@ -64,21 +91,33 @@ func (l *loader) checkMaskedURL(path, url string) {
 		return
 	}
 	base, query, _ := strings.Cut(url, "?")
-	lists := []string{query, fragment}
+	l.checkMaskedQuery(path, query+"&"+fragment)
 	for segment := range strings.SplitSeq(base, "/") {
 		_, parameters, _ := strings.Cut(segment, ";")
-		lists = append(lists, parameters)
-	}
-	l.checkMaskedQuery(path, strings.Join(lists, "&"))
-}
-
-func (l *loader) checkMaskedQuery(path, query string) {
-	for parameter := range strings.SplitSeq(query, "&") {
-		if name, masked := strings.CutSuffix(parameter, "=*"); masked && fsm.IsSecretName(name) {
-			l.reportMask(path)
+		if slices.ContainsFunc(namesWithAsterisk(parameters), fsm.IsSecretName) {
+			l.warnAboutPossibleMask(path)
 			return
 		}
 	}
+}
+
+func (l *loader) checkMaskedQuery(path, query string) {
+	switch names := namesWithAsterisk(query); {
+	case slices.ContainsFunc(names, isMaskReserved):
+		l.reportMask(path)
+	case slices.ContainsFunc(names, fsm.IsSecretName):
+		l.warnAboutPossibleMask(path)
+	}
+}
+
+// namesWithAsterisk returns the names of the parameters whose value is an asterisk.
+func namesWithAsterisk(query string) (names []string) {
+	for parameter := range strings.SplitSeq(query, "&") {
+		if name, hasAsterisk := strings.CutSuffix(parameter, "=*"); hasAsterisk {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // checkMaskedQueryPattern reports a \* in the value of a parameter whose name suggests a secret. It
@@ -86,7 +125,10 @@ func (l *loader) checkMaskedQuery(path, query string) {
 func (l *loader) checkMaskedQueryPattern(path, pattern string) {
 	const marker = "\x00\x00"
 	marked := fsm.Condition{Field: "query", Regex: strings.ReplaceAll(pattern, `\*`, marker)}
-	if strings.Count(marked.Redacted().Regex, marker) < strings.Count(pattern, `\*`) {
+	switch asterisks := strings.Count(pattern, `\*`); {
+	case strings.Count(marked.RedactedInSchema(reservedMasksSchema).Regex, marker) < asterisks:
 		l.reportMask(path)
+	case strings.Count(marked.Redacted().Regex, marker) < asterisks:
+		l.warnAboutPossibleMask(path)
 	}
 }

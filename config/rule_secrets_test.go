@@ -28,6 +28,28 @@ func TestMaskedSecretsCannotBeApplied(t *testing.T) {
 	}
 }
 
+func TestAsteriskThatReleasesAcceptedCausesOnlyAWarning(t *testing.T) {
+	for _, rule := range []string{
+		`when: [{query: sig, equals: "*"}], action: reject`,
+		`when: [{field: query, equals: "t%6Fken=*"}], action: reject`,
+		`when: [{field: query, regex: 'key=hush&sig=\*'}], action: reject`,
+		`request_headers: {set: {X-Pwd: "*"}}`,
+		`request_headers: {edit: [{name: X-Sig, regex: a, replacement: "*"}]}`,
+		`rewrite_query: "a=1;pwd=*"`,
+		`auth: {type: forward, url: "http://a/b;token=*/c"}`,
+	} {
+		for _, load := range []func(string, []byte) (*Config, error){LoadShared, LoadSent} {
+			c, err := load("q.yaml", []byte(rulesText(rule)))
+			if err != nil {
+				t.Fatalf("%s: %v", rule, err)
+			}
+			if err := c.CheckChange(false); err != nil || len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "literal *") {
+				t.Errorf("%s: got %v and the warnings %q", rule, err, c.Warnings)
+			}
+		}
+	}
+}
+
 func TestAsteriskInQueryPatternIsAMaskOnlyInASecret(t *testing.T) {
 	for pattern, isMask := range map[string]bool{
 		`(^|&)token=\*(&|$)`:     true,

@@ -120,6 +120,11 @@ func maskHeaders(list []Header, isSecret func(Header) bool) {
 // Redacted returns c with the probable secrets in its operand masked, such as the value of X-Api-Key.
 func (c Condition) Redacted() Condition { return latestMasking.maskCondition(c) }
 
+// RedactedInSchema is like Redacted, but masks only what the archives of a schema version mask. The version must be at least 6.
+func (c Condition) RedactedInSchema(schema uint16) Condition {
+	return maskingOf(schema).maskCondition(c)
+}
+
 func (m masking) maskCondition(c Condition) Condition {
 	switch {
 	case c.Field == "query":

@@ -79,7 +79,8 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 	if was != is && was > 0 {
 		warnings = append(slices.Clip(warnings), fmt.Sprintf("a revert does not change shared.voters, which was %d and stays %d", was, is))
 	}
-	return s.recentSettings.RevertText(then.State, then.Index, s.eventLog.KeepsSettings), warnings, nil
+	text, err = s.recentSettings.RevertText(then.State, then.Index, s.eventLog.KeepsSettings)
+	return text, warnings, err
 }
 
 // settingsHistory implements admin.SettingsVersions.History.

@@ -39,6 +39,9 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 		want.Voters = held.Voters
 	}
 	next := FromConfig(want, want.Voters.Value)
+	if err := checkMasks(now, next); err != nil {
+		return nil, nil, err
+	}
 	var changes []admin.SettingChange
 	for _, d := range settingsDifferences(now, next) {
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})

@@ -10,6 +10,15 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
+func revertText(t *testing.T, r *Recent, then *fsm.State, index uint64, keepsSettings func(after, to uint64) bool) []byte {
+	t.Helper()
+	text, err := r.RevertText(then, index, keepsSettings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
 // The history has masks instead of secrets. A revert must never apply a mask, or any other secret
 // than the one that the version had.
 func TestRevertIsExactOrRefused(t *testing.T) {
@@ -38,7 +47,7 @@ func TestRevertIsExactOrRefused(t *testing.T) {
 		var recent Recent
 		recent.Note(raftnode.Applied{Index: c.startedAt, State: c.started}, true)
 		recent.Note(raftnode.Applied{Index: 20, State: now}, false)
-		text := recent.RevertText(old.Redacted(), index, func(after, to uint64) bool { return c.unchanged && after == index && to == c.startedAt })
+		text := revertText(t, &recent, old.Redacted(), index, func(after, to uint64) bool { return c.unchanged && after == index && to == c.startedAt })
 		reverted, _, err := new(Bodies).Merge(text, now.Settings(), false)
 		if (c.exact && (err != nil || len(reverted.Differences(old.Settings())) > 0)) || (!c.exact && endpoint.CodeOf(err) != endpoint.MaskedSecret) {
 			t.Errorf("%s: %v for\n%s", c.name, err, text)
@@ -56,7 +65,7 @@ func TestRevertKeepsTheVoters(t *testing.T) {
 		return state.PreviewAll([]fsm.Command{{Op: fsm.OpSettings, Settings: settings}})
 	}
 	old, now := withVoters(1, 410), withVoters(5, 500)
-	text := new(Recent).RevertText(old, 1, nil)
+	text := revertText(t, new(Recent), old, 1, nil)
 	reverted, changes, err := new(Bodies).Merge(text, now.Settings(), false)
 	if err != nil || reverted.Voters != 5 || len(changes) != 1 {
 		t.Errorf("changes %v, error %v", changes, err)
@@ -76,7 +85,7 @@ func TestRevertTakesNoSecretFromAnEarlierVersion(t *testing.T) {
 	state := replaceSettings(t, emptyNewestState(), "shared: {rules: [{request_headers: {set: {Authorization: hunter2}}}]}")
 	var recent Recent
 	recent.Note(raftnode.Applied{Index: 5, State: state}, true)
-	text := recent.RevertText(state.Redacted(), 6, func(uint64, uint64) bool { return true })
+	text := revertText(t, &recent, state.Redacted(), 6, func(uint64, uint64) bool { return true })
 	if err := new(Bodies).Check(text, true); endpoint.CodeOf(err) != endpoint.MaskedSecret {
 		t.Errorf("got %v for\n%s", err, text)
 	}

@@ -88,7 +88,7 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 		for _, from := range []*fsm.State{old, archived} {
 			var recent Recent
 			recent.Note(raftnode.Applied{Index: 2, State: live}, true)
-			text := recent.RevertText(from, 1, func(_, _ uint64) bool { return true })
+			text := revertText(t, &recent, from, 1, func(_, _ uint64) bool { return true })
 			reverted, _, err := new(Bodies).Merge(text, live.Settings(), false)
 			if err != nil || len(reverted.ChangedKeys(live.Settings())) > 0 {
 				t.Errorf("after %v, a revert to schema version %d loses secrets", c.Op, from.Schema())
@@ -133,10 +133,10 @@ func TestSecretsThatArchivesStoreAreRevertedButNotShown(t *testing.T) {
 		if shown := fmt.Sprint(Describe(s), Diff(fsm.New(), s)); strings.Contains(shown, "hush") {
 			t.Errorf("%s is shown", to)
 		}
-		if _, err := loadBody([]byte(settingsText(s.Redacted()))); !strings.Contains(fmt.Sprint(err), "is the mask") {
+		if _, _, err := new(Bodies).Merge([]byte(settingsText(s.Redacted())), s.Settings(), false); !strings.Contains(fmt.Sprint(err), "is the mask") {
 			t.Errorf("applying the mask of %s: %v", to, err)
 		}
-		reverted, err := loadBody(new(Recent).RevertText(s, 1, nil))
+		reverted, err := loadBody(revertText(t, new(Recent), s, 1, nil))
 		if err != nil || reverted.Shared.Rules[0].To != to {
 			t.Errorf("a revert loses %s: %v", to, err)
 		}
@@ -152,7 +152,7 @@ func TestPrintedSettingsWithoutSecretsCanBeApplied(t *testing.T) {
 }
 
 func TestRefusedRevertQuotesNoSecret(t *testing.T) {
-	_, err := loadBody(new(Recent).RevertText(archivedRedirect(t, "/?token=t&sig=hush"), 1, nil))
+	_, err := loadBody(revertText(t, new(Recent), archivedRedirect(t, "/?token=t&sig=hush"), 1, nil))
 	if err == nil || strings.Contains(err.Error(), "hush") {
 		t.Errorf("got %v", err)
 	}
