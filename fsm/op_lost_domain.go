@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
-// opLostDomain restores a lostDomain from a backup.
+// opLostDomain restores a lostDomain from a backup. With the mode HoldNone, it deletes the record instead.
 const opLostDomain Op = 26
+
+// returnedDomainSchema is the schema version from which opLostDomain can delete a record.
+const returnedDomainSchema = 8
 
 var lostDomainOp = operation{
 	name:        "LOST-DOMAIN",
@@ -63,13 +66,23 @@ func (s *State) validateLostDomain(c *Command) string {
 	if d.domain == "" && s.Schema() < derivedSchema {
 		return "LBGroup field has bad value"
 	}
-	return lostDomainFields.check(d)
+	record := *d
+	if d.mode == HoldNone && s.Schema() >= returnedDomainSchema {
+		record.mode = HoldDrain // a deletion needs only the other fields
+	}
+	return lostDomainFields.check(&record)
 }
 
 // applyLostDomain applies opLostDomain.
 func (t applier) applyLostDomain() {
 	d := *lostDomainPayload.get(t.c)
-	if _, exists := t.findLostDomain(&d); !exists {
+	at, exists := t.findLostDomain(&d)
+	switch isDeletion := d.mode == HoldNone; {
+	case isDeletion && exists:
+		t.dropLostDomain(t.lostDomains[at])
+		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: cmp.Or(d.domain, "(none)") + t.balancerNote(d.scope) + " returns to service"})
+		t.refreshHolds()
+	case !isDeletion && !exists:
 		d.since = min(d.since, t.Time())
 		t.addLostDomain(&d)
 		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: d.domain + t.balancerNote(d.scope)})

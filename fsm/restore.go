@@ -68,6 +68,7 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 	r.restoreOutages()
 	r.restoreACME()
 	r.restoreRollouts()
+	r.dropOutdatedLostDomains()
 	r.restoreLostDomains()
 	r.skipTokens()
 	addedHosts := r.restoreHosts()

@@ -58,3 +58,25 @@ func TestRestoreKeepsOtherHoldsBesideALaterRolloutDrain(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestNewerBackupReturnsTheDomainThatAnOlderOneHasDrained(t *testing.T) {
+	for _, schema := range []uint16{7, 8} {
+		older := release(t, deployment(t, schema, "blue1"), "green1")
+		newer := release(t, older, "blue1")
+		wantDrained(t, restoreFrom(t, newer, older), "green1") // a later loss stays
+
+		s := restoreFrom(t, mustAccept(t, newer, onShop(OpRelease, "green1")), older)
+		wantDrained(t, s, "blue1")
+		wantDrained(t, restoreFrom(t, s, older), "blue1")
+		if schema == 7 {
+			wantSkipped(t, s, newer)
+			wantDrained(t, restoreFrom(t, s, newer), "blue1", "green1")
+			continue
+		}
+		wantDrained(t, restoreFrom(t, s, newer), "green1")
+		want := []string{"- losing domain blue of /shop", "+ losing domain green of /shop"}
+		if got := describeChanges(s, restoreFrom(t, s, newer)); !slices.Equal(got, want) {
+			t.Errorf("the changes are %q, want %q", got, want)
+		}
+	}
+}

@@ -142,3 +142,13 @@ func TestReleasedFieldGroupsKeepTheirSchemaVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestLostDomainCanBeDeletedFromSchema8(t *testing.T) {
+	for schema, want := range map[uint16]int{7: 1, 8: 0} {
+		s := release(t, deployment(t, schema, "blue1"), "green1")
+		s, _ = Preview(s, Command{Op: opLostDomain, payload: &lostDomain{scope: s.lostDomains[0].scope, domain: "blue"}})
+		if got := len(s.lostDomains); got != want {
+			t.Errorf("schema %d: %d lost domains, want %d", schema, got, want)
+		}
+	}
+}
