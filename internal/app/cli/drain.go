@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -112,6 +113,13 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 			return err
 		}
 		d.warnIfLastWorker(ctx, d.g, "")
+		hold := d.findRemainingHold(ctx)
+		if hold != nil && d.then != "hold" {
+			d.g.printWarning(d.describeRemainingHold(hold))
+		}
+		if hold != nil && d.noWait {
+			return d.printResult(raw, "%s stays held, %s in flight.", d, textfmt.Plural(now.InFlight, "request", "requests"))
+		}
 		if d.noWait {
 			return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
 		}
@@ -137,6 +145,46 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 		}
 	}
 	return nil
+}
+
+// findRemainingHold returns a hold that covers the whole target despite its drain, or nil. The response to the
+// drain has only the target's own drain or hold.
+func (d *drainer) findRemainingHold(ctx context.Context) (hold *admin.Hold) {
+	if d.Path == "" {
+		return nil // a worker has only one drain or hold
+	}
+	list, err := d.g.client.workers(ctx)
+	if err != nil {
+		return nil // the drain itself has succeeded
+	}
+	isHeld := func(h *admin.Hold) bool { return h != nil && h.Mode == fsm.HoldAll.String() }
+	for _, w := range list.Workers {
+		if d.worker != "" && w.Route != d.worker {
+			continue
+		}
+		for _, c := range w.Contexts {
+			isSelected := c.Path == d.Path && (d.Alias == "" || d.application().Selects(c.Aliases, fsm.Path(c.Path)))
+			switch {
+			case !isSelected:
+			case isHeld(w.Hold):
+				hold = w.Hold
+			case isHeld(c.Hold):
+				hold = c.Hold
+			default:
+				return nil
+			}
+		}
+	}
+	return hold
+}
+
+// describeRemainingHold explains a hold that takes precedence over the drain, and how to end it.
+func (d *drainer) describeRemainingHold(h *admin.Hold) string {
+	effect := d.String() + " stays held, so its sessions cannot reach it: "
+	if h.ByRollout && d.worker != "" {
+		return effect + fmt.Sprintf("its version was %s. To drain it instead, run `%s`, and immediately repeat the drain", h.Reason, d.releaseCommandLine())
+	}
+	return effect + "another hold covers it. Find that hold with `quorate status`, release it, and repeat the drain"
 }
 
 // A startedDrain is the drain of one worker or application, with the last response about it.

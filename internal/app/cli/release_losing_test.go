@@ -232,3 +232,19 @@ func TestReleaseOfADomainsApplicationIgnoresOtherTeams(t *testing.T) {
 	addWorkers(t, v.Server, "/billing", "blue", "billing")
 	v.do("hold --domain blue --context /shop", "release --domain blue --context /shop --wait --timeout 20s")
 }
+
+func TestDrainReportsAHoldThatStays(t *testing.T) {
+	const drain = "drain new --context /shop --no-wait"
+	v := startTwoVersions(t)
+	v.do("rollout start /shop --to green --on-failure hold --manual --no-wait", drain, "rollout rollback /shop", "rollout finish /shop")
+	runAgainst(v.Server, drain).want(t, 0, "/shop of new stays held, 0 requests", "To drain it instead, run `quorate release new --context /shop")
+	v.do("release new --context /shop")
+	if got := runAgainst(v.Server, drain).want(t, 0, "is draining"); strings.Contains(got.stderr, "stays held") {
+		t.Errorf("without a hold: %s", got.stderr)
+	}
+	for _, target := range []string{"--context /shop", "new"} {
+		v.do("hold " + target)
+		runAgainst(v.Server, drain).want(t, 0, "/shop of new stays held, 0 requests", "another hold covers it")
+		v.do("release " + target)
+	}
+}
