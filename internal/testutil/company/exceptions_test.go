@@ -15,10 +15,10 @@ const (
 	absentDuringRollout exception = "a worker that is absent during a rollout"
 	// A context stores one drain or hold. If an operator has set it, either mode can apply after a loss by name.
 	// Until an upgrade is finalized, that loss is not recorded at all.
-	// See docs/limitations.md#deployments.
+	// See docs/limitations.md#deployments and docs/upgrades.md#from-060-or-earlier.
 	lossBehindOwnDrain exception = "a loss by name where an operator has already drained the context"
 	// Releasing a worker keeps an operator's drain of a losing version, so that it outlasts the next rollout.
-	// See docs/workers.md.
+	// See docs/deploying.md#the-next-release.
 	ownDrainOfLoser exception = "an operator's drain of a losing version, after a release of the worker"
 	// A version that loses once with a drain and once with a hold stays out of service in either mode.
 	// See docs/limitations.md#deployments.
@@ -30,7 +30,7 @@ const (
 	// See docs/limitations.md#deployments.
 	untracedRollout exception = "a restore after a rollout that has left no new loser"
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
-	// See docs/limitations.md#sites-and-host-names.
+	// See docs/sites.md#how-host-names-are-matched.
 	maintenanceOfOneName exception = "the maintenance of one of several host names"
 	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
 	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
