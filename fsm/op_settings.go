@@ -62,12 +62,12 @@ func (t applier) adoptSettings(s *Settings) {
 		return
 	}
 	old, oldSites := t.Settings(), t.sites
-	oldMasked := t.Redacted().settings.sum
+	oldMasked := t.Redacted().Settings()
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
 	// Archives cannot reproduce a change of only secrets, and only they have a change of masks. Neither may
 	// therefore affect the rest of the state.
-	if t.Schema() >= wideRedactionSchema && t.Redacted().settings.sum == oldMasked {
+	if t.Schema() >= wideRedactionSchema && len(oldMasked.Differences(t.Redacted().Settings())) == 0 {
 		return
 	}
 	t.resolveAllSites(oldSites)
