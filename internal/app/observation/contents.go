@@ -54,6 +54,7 @@ func parseContents(content []byte) *contents {
 			endStretch(last)
 			continue
 		}
+		r.maskSecrets()
 		now := r.time()
 		var open Conditions
 		if current != nil && now.Sub(last) > maxSilence { // the replica was paused

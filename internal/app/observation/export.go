@@ -23,6 +23,8 @@ func (r *Reader) Export(out *tar.Writer, since time.Time, names fsm.Names) error
 		}
 		if names != nil {
 			content = redact(content, names)
+		} else {
+			content = maskFile(content)
 		}
 		name := file{id: f.id, size: int64(len(content)), isSealed: true}.path()
 		if content, err = compress(content); err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
 )
 
@@ -27,11 +28,18 @@ func TestRedactionLeavesNoNameInAnyField(t *testing.T) {
 }
 
 func TestRedactedExportKeepsMembershipDetailsAndDamage(t *testing.T) {
-	dir := t.TempDir()
 	original := record{Time: 1, Events: []event{{Op: Member, Detail: "joined"}, {Op: Lost, Detail: "private"}}}
-	putFile(t, dir, olderID+".obs", string(original.appendTo(nil))+"private\nincomplete")
+	content := exportFile(t, string(original.appendTo(nil))+"private\nincomplete", func(_, name string) string { return name })
+	want := record{Time: 1, Events: []event{{Op: Member, Detail: "joined"}, {Op: Lost}}}
+	wantEqual(t, "content", content, string(want.appendTo(nil))+"damaged\n")
+}
+
+// exportFile returns the content that a stored file has in an export.
+func exportFile(t *testing.T, stored string, names fsm.Names) string {
+	dir := t.TempDir()
+	putFile(t, dir, olderID+".obs", stored)
 	var exported bytes.Buffer
-	mustSucceed(t, NewReader(dir).Export(tar.NewWriter(&exported), time.Time{}, func(_, name string) string { return name }))
+	mustSucceed(t, NewReader(dir).Export(tar.NewWriter(&exported), time.Time{}, names))
 
 	in := tar.NewReader(&exported)
 	header, err := in.Next()
@@ -42,8 +50,7 @@ func TestRedactedExportKeepsMembershipDetailsAndDamage(t *testing.T) {
 	putFile(t, other, filepath.Base(header.Name), string(compressed))
 	content, err := NewReader(other).files[0].read()
 	mustSucceed(t, err)
-	want := record{Time: 1, Events: []event{{Op: Member, Detail: "joined"}, {Op: Lost}}}
-	wantEqual(t, "content", string(content), string(want.appendTo(nil))+"damaged\n")
+	return string(content)
 }
 
 // A limitedWriter fails once its space is used up.
