@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -223,7 +224,7 @@ func (i *holdTarget) describeRelease(earlier []holdTarget, known bool) (done, mo
 func (i *holdTarget) describeService(workers []admin.Worker) string {
 	if i.worker != "" {
 		if at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == i.worker }); at >= 0 {
-			return workers[at].Why
+			return i.describeServiceOn(&workers[at])
 		}
 		return "it is not currently registered"
 	}
@@ -233,6 +234,26 @@ func (i *holdTarget) describeService(workers []admin.Worker) string {
 		usable = max(usable, countUsableWorkers(workers, appid.ID{Host: i.application().Host, Path: fsm.Path(path)}))
 	}
 	return textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
+}
+
+// describeServiceOn is describeService for a registered worker, which can be usable only for other applications.
+func (i *holdTarget) describeServiceOn(w *admin.Worker) string {
+	if i.Path == "" || !w.Usable {
+		return w.Why
+	}
+	obstacle := ""
+	for _, c := range w.Contexts {
+		switch {
+		case !i.application().Selects(c.Aliases, fsm.Path(c.Path)):
+		case c.Hold != nil && c.Hold.AllWorkers:
+			obstacle = "the application is still held or draining on all workers"
+		case !c.Obstacles.IsAvailable():
+			obstacle = c.Obstacles.WhyNot(eligibility.Obstacles.IsAvailable)
+		default:
+			return w.Why
+		}
+	}
+	return cmp.Or(obstacle, w.Why)
 }
 
 func countUsableWorkers(workers []admin.Worker, id appid.ID) (usable int) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
 func TestReleaseStopsAtTheFirstError(t *testing.T) {
@@ -43,4 +45,18 @@ func TestReleaseCoversOnlyHoldsWithinItsTarget(t *testing.T) {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
+}
+
+func TestReleaseOfAContextDescribesThatApplication(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/api", "/shop"}})
+	runAgainst(s, "hold --context /api").want(t, 0)
+	runAgainst(s, "release w1 --context /api").want(t, 0, ": the application is still held or draining on all workers.")
+	runAgainst(s, "release w1 --context /shop").want(t, 0, ": accepts new sessions")
+	runAgainst(s, "release w1").want(t, 0, ": accepts new sessions")
+
+	worker := shopWorker("w1")
+	worker.Contexts[0].Obstacles = eligibility.Disabled
+	wantText(t, (&holdTarget{worker: "w1", Path: "/shop"}).describeServiceOn(&worker), "the application is disabled")
 }
