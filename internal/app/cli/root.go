@@ -127,7 +127,7 @@ func unknownCommand(root *cobra.Command, args []string) error {
 
 // suggestCommands returns the subcommands that the user may have meant. A command that lists the
 // name in SuggestFor is the only result, because a similar name can mean the opposite, as "drain"
-// does for "undrain".
+// does for "undrain". A top-level command that was typed as a subcommand has its full name.
 func suggestCommands(parent *cobra.Command, name string) []string {
 	for _, c := range parent.Commands() {
 		if slices.Contains(c.SuggestFor, strings.ToLower(name)) {
@@ -144,6 +144,11 @@ func suggestCommands(parent *cobra.Command, name string) []string {
 	}
 	if nested != nil {
 		return nested
+	}
+	for _, c := range parent.Root().Commands() {
+		if parent.HasSubCommands() && c != parent && c.Name() == name {
+			return []string{strconv.Quote(c.CommandPath())}
+		}
 	}
 	parent.SuggestionsMinimumDistance = 2
 	return parent.SuggestionsFor(name)

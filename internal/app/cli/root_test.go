@@ -26,6 +26,9 @@ func TestFamiliarNamesGetASuggestion(t *testing.T) {
 		{"serve -c quorate.yaml", nil, 2, "...; did you mean --config?\n...\n"},
 		{"start", nil, 2, "...; did you mean serve?\n...\n"},
 		{"validate quorate.yaml", nil, 2, "...; did you mean config check?\n...\n"},
+		{"roll --context /shop", nil, 2, "...; did you mean workers roll?\n...\n"},
+		{"workers drain w1", nil, 2, "...; did you mean \"quorate drain\"?\n...\n"},
+		{"why status --bogus", nil, 2, "quorate: unknown flag: --bogus\n...\n"},
 		{"nodes", nil, 2, "...; did you mean workers?\n...\n"},
 	})
 }

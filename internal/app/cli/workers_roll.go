@@ -36,8 +36,9 @@ type roller struct {
 func workersRollCommand(g *globals) *cobra.Command {
 	r := &roller{g: g, drain: drainer{g: g, hinted: true}, readiness: map[string][]byte{}}
 	c := &cobra.Command{
-		Use:   "roll --context APPLICATION -- COMMAND [ARG...]",
-		Short: "Deploy a new version to one worker after another",
+		Use:        "roll --context APPLICATION -- COMMAND [ARG...]",
+		SuggestFor: []string{"roll"},
+		Short:      "Deploy a new version to one worker after another",
 		Long: `For each worker of the application: drain it, hold it while COMMAND runs, wait
 until its applications are back and healthy, and release it. The roll continues
 only while the updated workers serve their users as well as the others. The last
