@@ -57,7 +57,8 @@ func configCommand(g *globals) *cobra.Command {
 			g.warnAboutImpact(would.Impact)
 			for _, d := range would.Changes {
 				from, to := textfmt.Differing(d.From, d.To)
-				fmt.Fprintf(g.stdout, "%s: %s in this file, %s in the cluster; run `quorate config apply` to update the cluster\n", d.Key, to, from)
+				fmt.Fprintf(textfmt.Unedited(g.stdout), "%s: %s in this file, %s in the cluster; ", d.Key, to, from)
+				fmt.Fprintln(g.stdout, "run `quorate config apply` to update the cluster")
 			}
 			return nil
 		}),

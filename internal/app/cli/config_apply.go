@@ -135,7 +135,7 @@ func printSettings(w io.Writer, did admin.Settings) {
 		return
 	}
 	if did.Diff != "" {
-		fmt.Fprintln(w, did.Diff)
+		fmt.Fprintln(textfmt.Unedited(w), did.Diff)
 		did.Changes = slices.DeleteFunc(slices.Clone(did.Changes), func(c admin.SettingChange) bool { return strings.HasPrefix(c.To, "[") })
 	}
 	width := 0
@@ -144,7 +144,7 @@ func printSettings(w io.Writer, did admin.Settings) {
 	}
 	for _, c := range did.Changes {
 		from, to := textfmt.Differing(c.From, c.To)
-		fmt.Fprintf(w, "%-*s   %s -> %s\n", width, c.Key, from, to)
+		fmt.Fprintf(textfmt.Unedited(w), "%-*s   %s -> %s\n", width, c.Key, from, to)
 	}
 	if did.Index > 0 && did.BaseIndex > 0 {
 		fmt.Fprintf(w, "Applied at index %d.\nTo undo it: quorate config revert --to %d\n", did.Index, did.BaseIndex)

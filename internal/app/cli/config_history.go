@@ -54,7 +54,7 @@ func printSettingsHistory(w io.Writer, h *admin.SettingsHistory, diff bool) {
 	for _, e := range h.Changes {
 		when := e.Time.Local().Format(time.DateTime)
 		if diff {
-			fmt.Fprintf(w, "Index %d, %s, by %s: %s\n%s\n", e.Index, when, e.Source, cmp.Or(e.Reason, "no reason given"), cmp.Or(e.Diff, e.Summary+"\n"))
+			fmt.Fprintf(textfmt.Unedited(w), "Index %d, %s, by %s: %s\n%s\n", e.Index, when, e.Source, cmp.Or(e.Reason, "no reason given"), cmp.Or(e.Diff, e.Summary+"\n"))
 		}
 		t.Add(strconv.FormatUint(e.Index, 10), when, e.Source, cmp.Or(e.Reason, "-"), textfmt.Short(e.Summary))
 	}
@@ -107,7 +107,7 @@ for confirmation, and applies them as a new change. INDEX is
 				return change.report(g, raw, would)
 			}
 			if !yes {
-				fmt.Fprintln(g.stderr, would.Diff)
+				fmt.Fprintln(textfmt.Unedited(g.stderr), would.Diff)
 				g.warnAboutSettings(would)
 				if err := g.confirm(cmd.Context(), "Apply this change?"); err != nil {
 					return fmt.Errorf("config revert: %w", err)

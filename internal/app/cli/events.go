@@ -128,7 +128,7 @@ type eventPrinter struct {
 }
 
 func newEventPrinter(g *globals, w io.Writer) *eventPrinter {
-	p := &eventPrinter{w: w, zone: g.timeZone()}
+	p := &eventPrinter{w: textfmt.Unedited(w), zone: g.timeZone()}
 	if g.output == "json" {
 		p.json = json.NewEncoder(&p.buf)
 		p.json.SetEscapeHTML(false)

@@ -46,7 +46,8 @@ lost on all replicas. Run "quorate backup" first.`,
 			}
 			preview := restoreLines(would)
 			if len(preview) > 0 {
-				fmt.Fprintf(g.stderr, "%s: %s, last changed %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(preview, "\n"))
+				fmt.Fprintf(g.stderr, "%s: %s, last changed %s ago\n", args[0], has, textfmt.Duration(time.Since(has.Time)))
+				printRestoreLines(g.stderr, preview)
 			}
 			if len(would.Changes) > 0 && !dryRun {
 				if !yes {
@@ -59,7 +60,8 @@ lost on all replicas. Run "quorate backup" first.`,
 					return fmt.Errorf("restore: %w", err)
 				}
 				if done := restoreLines(would); len(done) > 0 && !slices.Equal(done, preview) {
-					fmt.Fprintf(g.stderr, "The cluster has changed since the preview. The result is:\n%s\n", strings.Join(done, "\n"))
+					fmt.Fprintln(g.stderr, "The cluster has changed since the preview. The result is:")
+					printRestoreLines(g.stderr, done)
 				}
 			}
 			g.warnUnconfirmed(would.Unconfirmed)
@@ -84,6 +86,17 @@ lost on all replicas. Run "quorate backup" first.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
 	g.addClientFlags(c)
 	return c
+}
+
+// printRestoreLines prints the result of restoreLines. Only its warnings can suggest a command.
+func printRestoreLines(w io.Writer, lines []string) {
+	for _, line := range lines {
+		if strings.HasPrefix(line, "! ") {
+			fmt.Fprintln(w, line)
+		} else {
+			fmt.Fprintln(textfmt.Unedited(w), line)
+		}
+	}
 }
 
 // restoreLines lists the changes of a restore, followed by what it skips.

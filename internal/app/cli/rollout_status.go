@@ -186,7 +186,11 @@ func describeRollout(r *admin.Rollout) string {
 		lines = append(lines, "  Deadline: "+textfmt.Time(*r.Deadline, time.Local))
 	}
 	if r.State == "rolled_back" {
-		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "))
+		reason := r.Reason
+		if r.By != "" && reason != "" {
+			reason = strconv.Quote(reason) // an operator's text
+		}
+		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), reason), ": "))
 	}
 	lines = append(lines, sharedWorkerLines(r)...)
 	return strings.Join(append(lines, rolloutCommands(r)), "\n")

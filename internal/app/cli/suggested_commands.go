@@ -17,6 +17,9 @@ import (
 //	Run `quorate release w1` first.    in backticks, on one line
 //	To release: quorate release w1     the rest of a line, after a colon, "; see" or an indentation
 //	Run quorate init on one replica.   only a command's name, after "run", "with" or "("
+//
+// An operator's own text can have the same forms, and must not change. Within a message, put it in double quotes
+// with %q. Write other data, such as the history and the settings, to textfmt.Unedited.
 
 // connectionFlags select a cluster and authenticate to it. None has a token or a key as its value.
 var connectionFlags = []string{"addr", "token-file", "ca-file", "cert-file", "key-file", "key-password-file"}
@@ -27,6 +30,7 @@ var perReplicaCommands = []string{"quorate reload", "quorate doctor"}
 
 const (
 	doubleQuoted = `"(?:[^"\\\n]|\\.)*"`
+	quotation    = `\B"(?:[^"\\]|\\.)*"` // starts a word, and can be wrapped
 	shellWord    = `(?:'[^']*'|` + doubleQuoted + `|\\.|[^\s'"\\` + "`" + `])+`
 )
 
@@ -34,7 +38,7 @@ var (
 	shellWords = regexp.MustCompile(shellWord)
 
 	// suggestion also matches quoted text, such as an operator's reason, so that a command in it stays unchanged.
-	suggestion = regexp.MustCompile(`(?m)` + doubleQuoted +
+	suggestion = regexp.MustCompile(`(?m)` + quotation +
 		"|(?:`|: |; see |^ +)(?P<line>quorate(?: " + shellWord + `)+)` +
 		`|(?:\b[Rr]un |\bwith |\()(?P<name>quorate(?: [a-z-]+){1,2})`)
 

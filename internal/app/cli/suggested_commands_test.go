@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,6 +36,8 @@ func TestSuggestionsReceiveTheConnectionFlags(t *testing.T) {
 		"run quorate init^ on one replica, or set it with quorate config apply^.",
 		"`quorate replay state`, `quorate tokens generate` and `quorate status --addr lb3`",
 		`hold by ops ("later: quorate release w1")`,
+		"hold by ops (\"later\n  quorate release w1\").\nTo release: quorate release w1^",
+		"w\"1: hold by ops.\nTo release: quorate release 'w\"1'^",
 		"quorate: warning: quorate sets the cookie when quorate requests it",
 	} {
 		text := strings.ReplaceAll(pattern, "^", "")
@@ -78,4 +82,30 @@ func TestPastedCommandReachesTheSameCluster(t *testing.T) {
 	}
 	run(shelltest.Words(t, printed[1]), nil, t.Output(), t.Output())
 	wantHolds(t, s, "w")
+}
+
+func TestOperatorsTextReceivesNoConnectionFlags(t *testing.T) {
+	t.Parallel()
+	const reason = "check with quorate hosts first, then `quorate hosts`, and once all of that is done: quorate hosts"
+	s := servertest.Start(t)
+	addWorkers(t, s, "/shop", "", "w1", "w2", "w3")
+	settings, backup := filepath.Join(t.TempDir(), "shared.yaml"), filepath.Join(t.TempDir(), "backup")
+	if err := os.WriteFile(settings, []byte("shared: {rules: [{response_headers: {set: {X-Hint: run quorate hosts}}}]}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantUnedited := func(r commandResult) {
+		t.Helper()
+		if output := r.stdout + r.stderr; !strings.Contains(output, "quorate hosts") || strings.Contains(output, "hosts --addr") {
+			t.Errorf("%s:\n%s", r.command, output)
+		}
+	}
+	wantUnedited(runAgainst(s, "config apply", settings, "--reason", reason))
+	runAgainst(s, "hold w1", "--reason", reason).want(t, 0)
+	for _, command := range []string{"status", "workers", "workers w1", "events", "config history", "config history --diff", "release w1 --dry-run"} {
+		wantUnedited(runAgainst(s, command))
+	}
+	wantUnedited(runAgainst(s, "workers roll --context /shop", "--", os.Args[0], "-test.list=^$"))
+	runAgainst(s, "backup", backup).want(t, 0)
+	runAgainst(s, "release w1").want(t, 0)
+	wantUnedited(runAgainst(s, "restore --dry-run", backup))
 }

@@ -188,7 +188,7 @@ func TestHarmEndsAWaitButNotACommand(t *testing.T) {
 }
 
 func TestHoldOfTheApplicationIsNotedUnlessTheDeploymentEndsIt(t *testing.T) {
-	for want, onlyContext := range map[string]bool{"w1 took 15s /shop stays held by ann: heap dump": false, "w1 took 15s": true} {
+	for want, onlyContext := range map[string]bool{`w1 took 15s /shop stays held by ann ("heap dump")`: false, "w1 took 15s": true} {
 		runTraced(t, want, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.worker("w1").Contexts[0].Hold, d.OnlyContext = &operatorHold, onlyContext
 			if err := rollFirst(t.Context(), d); err != nil || !slices.Contains(c.steps, want) {

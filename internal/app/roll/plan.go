@@ -214,7 +214,11 @@ func describeHold(h *admin.Hold) string {
 	if h.Mode == "hold" {
 		verb = "held"
 	}
-	return strings.Join(textfmt.NonEmpty(verb+" by "+cmp.Or(h.By, "an operator"), h.Reason), ": ")
+	text := verb + " by " + cmp.Or(h.By, "an operator")
+	if h.Reason != "" {
+		text += fmt.Sprintf(" (%q)", h.Reason)
+	}
+	return text
 }
 
 // A rolloutError names a worker that has the old version of an unfinished rollout.

@@ -136,7 +136,7 @@ func TestOnlyARolloutOfTheSameApplicationPreventsADeployment(t *testing.T) {
 }
 
 func TestHoldPreventsADeploymentUnlessItIsOfAnotherSite(t *testing.T) {
-	const refusal = "w1 is out of service: held by ann: heap dump"
+	const refusal = `w1 is out of service: held by ann ("heap dump")`
 	for alias, want := range map[string]string{"a.example": "w1", "b.example": refusal, "unknown.example": refusal, "": refusal} {
 		runTraced(t, alias, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.worker("w1").Contexts = shopsAt("a.example", "b.example")

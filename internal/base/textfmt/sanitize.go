@@ -83,6 +83,14 @@ func Exact(w io.Writer) io.Writer {
 	if s, ok := w.(*Stream); ok && !IsTerminal(w) {
 		return s.Writer
 	}
+	return Unedited(w)
+}
+
+// Unedited returns w without the Edit function of a Stream, for data that must be shown as it is stored.
+func Unedited(w io.Writer) io.Writer {
+	if s, ok := w.(*Stream); ok && s.Edit != nil {
+		return &Stream{Writer: s.Writer, Exact: s.Exact}
+	}
 	return w
 }
 

@@ -56,7 +56,7 @@ func (t *Table) Command(label string, c CommandLine) {
 // Len returns the number of rows and notes that the next Print will write.
 func (t *Table) Len() int { return len(t.rows) }
 
-// Print writes what was added since the last Print.
+// Print writes what was added since the last Print. Cells are data, so a Stream edits only the notes.
 func (t *Table) Print(w io.Writer) {
 	first := 0 // index of the first row after the header
 	if t.width == nil {
@@ -101,9 +101,9 @@ func (t *Table) Print(w io.Writer) {
 				b.WriteString("  ")
 			}
 		}
-		fmt.Fprintln(w, strings.TrimRight(b.String(), " "))
+		fmt.Fprintln(Unedited(w), strings.TrimRight(b.String(), " "))
 		if below != "" {
-			printNote(w, below, max(32, t.Width-8))
+			printNote(Unedited(w), below, max(32, t.Width-8))
 		}
 	}
 	t.rows, t.unwrapped = nil, nil
@@ -111,11 +111,10 @@ func (t *Table) Print(w io.Writer) {
 
 const noteIndent = "        "
 
-// printNote prints a text below a row, in lines of at most width columns.
+// printNote prints a text below a row, in lines of at most width columns. It uses a single Write, so that
+// a Stream receives whole quotations.
 func printNote(w io.Writer, text string, width int) {
-	for _, line := range Wrap(text, width) {
-		fmt.Fprintln(w, noteIndent+line)
-	}
+	fmt.Fprintln(w, noteIndent+strings.Join(Wrap(text, width), "\n"+noteIndent))
 }
 
 // Colour specifies whether status words are printed in colour. Each word must also be
