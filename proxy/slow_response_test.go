@@ -1,11 +1,13 @@
 package proxy
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
 // startWithoutParking starts a proxy whose requests keep their goroutine until the response begins, as
@@ -66,4 +68,23 @@ func TestSlowRequestTimesOutWithoutBeingParked(t *testing.T) {
 			t.Errorf("timed out after %s, want %s", took, limit)
 		}
 	})
+}
+
+func TestSlowAJPPacketRestartsTheResponseTimeout(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	const delay = maxPollInterval + minPollInterval
+	const limit = delay + 2*time.Second
+	r := startWithoutParking(t, func(c *Config) { c.Upstream.ResponseTimeout = limit })
+	held := holdRequests(r, "ajp")
+	c := dial(t, r.addr)
+	c.send(longPoll)
+	q := <-held
+	<-time.After(delay) // the worker is slow
+	sent := time.Now()
+	io.WriteString(q, ajptest.Head(100))
+	c.read("GET").want(t, 504, msgTimeout)
+	if silence := time.Since(sent); silence < limit {
+		t.Errorf("timed out %s after the last packet, want %s", silence, limit)
+	}
 }
