@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-const maskedSecret = "is the mask that `quorate config print` shows instead of a secret"
+const maskedSecret = "is the mask that a printed configuration shows instead of a secret"
 
 // IsMaskedSecret reports whether the error is about a value that is the mask of a secret.
 func (e Error) IsMaskedSecret() bool { return e.Rule == maskedSecret }
@@ -32,7 +32,7 @@ func (l *loader) checkAsterisk(path, name string) {
 }
 
 func (l *loader) warnAboutPossibleMask(path string) {
-	l.warn(path, "has a literal *; if you copied it from `quorate config print`, restore the secret that it masks")
+	l.warn(path, "has a literal *; if you copied it from a printed configuration, restore the secret that it masks")
 }
 
 // reportMask reports a value that was printed as a mask, because applying it would replace the
@@ -67,6 +67,7 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 		}
 	}
 	l.checkMaskedURL(path+".to", r.To)
+	l.checkMaskedURL(path+".rewrite_path", r.RewritePath)
 	l.checkMaskedQuery(path+".rewrite_query", r.RewriteQuery.Value)
 	if r.Auth != nil {
 		l.checkMaskedURL(path+".auth.url", r.Auth.URL)

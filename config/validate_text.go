@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/logformat"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -359,6 +360,9 @@ func checkWildcard(rule, s string) string {
 		return "must not contain *: use path_prefix: " + prefix + " to match all paths with that prefix"
 	case "context":
 		return "must not contain *: " + segments + " already includes all paths below it"
+	}
+	if _, parameters, _ := strings.Cut(begin, ";"); strings.HasSuffix(parameters, "=") && fsm.IsSecretName(parameters) {
+		return maskedSecret
 	}
 	return "must not contain *: the rest of the path after path_prefix is appended automatically"
 }

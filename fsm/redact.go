@@ -89,6 +89,10 @@ func (m masking) maskRule(r *Rule) {
 	if r.RewriteQuery != nil {
 		r.RewriteQuery = new(m.maskParameters(*r.RewriteQuery, m.hasSecretInParameter))
 	}
+	if m >= masking8 {
+		r.ReplacePrefix = m.maskPathParameters(r.ReplacePrefix, m.hasSecretLiteral)
+		r.RewritePath = m.maskPathParameters(r.RewritePath, m.hasSecretInParameter)
+	}
 	maskRequestValues(r, m.hasSecretInTemplate)
 }
 

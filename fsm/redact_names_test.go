@@ -97,3 +97,27 @@ func TestChangeOfOnlySecretsHasNoOtherEffectFromSchema8(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsInForwardedPathsAreMaskedAndDoNotAffectSites(t *testing.T) {
+	for _, c := range []struct {
+		rule           Rule
+		masked, target string
+	}{
+		{Rule{RewritePath: "/shop/$1;pwd=hush"}, "/shop/$1;pwd=*", "/shop"},
+		{Rule{RewritePath: "/shop;pwd=hush$1/a"}, "/shop;pwd=*/a", "/shop/a"},
+		{Rule{RewritePath: "/keys;v=2;pwd=$1"}, "/keys;v=2;pwd=$1", "/keys"},
+		{Rule{ReplacePrefix: "/shop;token=$hush"}, "/shop;token=*", "/shop"},
+	} {
+		s := &Settings{Rules: []Rule{c.rule}}
+		masked := s.Redacted().Rules[0]
+		if got := masked.RewritePath + masked.ReplacePrefix; got != c.masked {
+			t.Errorf("got %s, want %s", got, c.masked)
+		}
+		if c.rule.rewriteTarget() != c.target || masked.rewriteTarget() != c.target {
+			t.Errorf("%s leads to %s, and with its secret to %s, want %s", c.masked, masked.rewriteTarget(), c.rule.rewriteTarget(), c.target)
+		}
+		if maskingOf(7).maskSettings(s) != s {
+			t.Errorf("%s: the archives of schema 7 have changed", c.masked)
+		}
+	}
+}

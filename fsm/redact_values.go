@@ -101,6 +101,9 @@ func (m masking) maskURL(url string, hasReferences bool) string {
 
 // maskPathParameters masks a path such as /a;sig=1234/b.
 func (m masking) maskPathParameters(path string, isSecret func(Header) bool) string {
+	if !strings.Contains(path, ";") {
+		return path
+	}
 	segments := strings.Split(path, "/")
 	for i, segment := range segments {
 		if name, parameters, ok := strings.Cut(segment, ";"); ok {

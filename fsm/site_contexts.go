@@ -121,8 +121,13 @@ func (r *Rule) coveredPath() string {
 }
 
 // rewriteTarget returns a path that contains all results of the rewrite of r, or "" if r has none.
+// It has no parameters: they select no context, and can have secrets, which must not affect Apply.
 func (r *Rule) rewriteTarget() string {
-	return literalDirectory(cmp.Or(r.ReplacePrefix, r.RewritePath), "$")
+	segments := strings.Split(cmp.Or(r.ReplacePrefix, r.RewritePath), "/")
+	for i, segment := range segments {
+		segments[i], _, _ = strings.Cut(segment, ";")
+	}
+	return literalDirectory(strings.Join(segments, "/"), "$")
 }
 
 // literalDirectory returns the segments of a pattern that precede the first one with a placeholder.

@@ -101,11 +101,11 @@ func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGrou
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
 	}
 	if g == nil && s.balancer != "" {
-		tr.add("context", "no context path in the balancer %s matches %s", s.balancer, f.Path.Match)
+		tr.add("context", "no context path in the balancer %s matches %s", s.balancer, fsm.MaskURLQuery(f.Path.Match))
 		return
 	}
 	if g == nil {
-		tr.add("context", "no context path matches %s", f.Path.Match)
+		tr.add("context", "no context path matches %s", fsm.MaskURLQuery(f.Path.Match))
 		return
 	}
 	var all []string

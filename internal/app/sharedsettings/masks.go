@@ -106,7 +106,7 @@ func secretHolders(s *fsm.Settings) (holders []secretHolder) {
 
 func secretsOfRule(r fsm.Rule) (values []secretValue) {
 	named := slices.Concat(r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes,
-		parametersOf(r.To), parametersOf(r.Auth.URL), parametersOf(r.Auth.SignInURL))
+		parametersOf(r.To), parametersOf(r.RewritePath), parametersOf(r.Auth.URL), parametersOf(r.Auth.SignInURL))
 	if r.RewriteQuery != nil {
 		named = append(named, parametersOf(*r.RewriteQuery)...)
 	}

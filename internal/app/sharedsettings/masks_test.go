@@ -17,6 +17,7 @@ func TestPrintedMaskNeverReplacesItsSecret(t *testing.T) {
 		`rules: [{when: [{field: query, regex: 'sig=[^&]*hush'}], action: reject}]`,
 		`rules: [{request_headers: {add: {X-Pwd: hush}}}]`,
 		`rules: [{request_headers: {edit: [{name: X-Sig, regex: a, replacement: hush}]}}]`,
+		`rules: [{path_regex: '^/(.+)', rewrite_path: '/shop/$1;pwd=hush'}]`,
 		`rules: [{ajp_attributes: {jwt: hush}}]`,
 		`rules: [{rewrite_query: "a=&sig=/hush"}]`,
 		`rules: [{auth: {type: forward, url: "http://a/b;token=hush/c"}}]`,
@@ -70,5 +71,16 @@ func TestAsteriskIsRefusedOnlyInPlaceOfASecret(t *testing.T) {
 		if (err != nil) != isRefused {
 			t.Errorf("%s: got %v", items, err)
 		}
+	}
+}
+
+func TestPrintedMaskInAPrefixIsRefused(t *testing.T) {
+	s := replaceSettings(t, emptyNewestState(), `shared: {rules: [{path_prefix: /a, replace_prefix: "/b;pwd=hush"}]}`)
+	_, _, err := new(Bodies).Merge(textWithoutVoters(s.Settings().Redacted(), s), s.Settings(), false)
+	if endpoint.CodeOf(err) != endpoint.MaskedSecret {
+		t.Fatalf("got %v", err)
+	}
+	if strings.Contains(err.Error(), "`quorate") {
+		t.Errorf("the description looks like a suggested command: %v", err)
 	}
 }

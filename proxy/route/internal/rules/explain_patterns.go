@@ -57,11 +57,7 @@ func (tr *trace) addCaptures(r *Rule) {
 // access keys apply.
 func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 	if m.rewrites() && m.badRewrite == nil && !m.respondsLocally() {
-		target := forwarded.Target
-		if path, query, ok := strings.Cut(target, "?"); ok {
-			target = path + "?" + fsm.MaskQuery(query)
-		}
-		tr.add("%s is rewritten to %s", tr.request.Path.Target, target)
+		tr.add("%s is rewritten to %s", tr.request.Path.Target, fsm.MaskURLQuery(forwarded.Target))
 	}
 	for _, g := range m.guards {
 		var does []string

@@ -250,6 +250,16 @@ func TestExplainMasksQuerySecrets(t *testing.T) {
 	}
 }
 
+func TestExplainMasksPathSecrets(t *testing.T) {
+	for _, rule := range []fsm.Rule{{RewritePath: "/b;pwd=hunter2"}, {PathPrefix: "/a", ReplacePrefix: "/b;pwd=hunter2"}} {
+		f, _ := requestWithHeaders("/a")
+		got := explain(compile(rule), f)
+		if strings.Contains(got, "hunter2") || !strings.Contains(got, "/b;pwd=*") {
+			t.Errorf("got:\n%s", got)
+		}
+	}
+}
+
 func TestExplainDescribesTheFirstUnmetConditionOfTenRules(t *testing.T) {
 	rules := []fsm.Rule{
 		{Hosts: []string{"other.example"}, When: when(fsm.Condition{Header: "X"}), Action: "reject"},

@@ -76,9 +76,9 @@ var ruleKeys = [keyCount]struct {
 		},
 		describe: func(r *Rule) string {
 			if r.RewritePath != "" {
-				return "rewrite_path " + r.RewritePath
+				return "rewrite_path " + fsm.MaskURLQuery(r.RewritePath)
 			}
-			return "replace_prefix " + r.ReplacePrefix
+			return "replace_prefix " + fsm.MaskURLQuery(r.ReplacePrefix)
 		},
 	},
 	keyRewriteQuery: {
