@@ -36,22 +36,32 @@ type heldRequest struct {
 	closed chan bool // closed when the proxy closes the connection or sends another request
 }
 
-// holdRequests registers the worker w1, which hands all its requests to the test.
+// holdRequests registers the worker w1, which hands all its requests to the test. With the protocol ajp, it first
+// sends GET_BODY_CHUNK. With silent-ajp, it sends nothing, like a worker that has received the whole request.
 func holdRequests(r *rig, protocol string) <-chan *heldRequest {
 	held := make(chan *heldRequest, 1000)
 	hold := func(c net.Conn, from *bufio.Reader) bool {
-		q := &heldRequest{c, protocol == "ajp", make(chan bool)}
+		q := &heldRequest{c, strings.HasSuffix(protocol, "ajp"), make(chan bool)}
 		defer close(q.closed)
 		held <- q
 		_, err := from.Peek(1)
 		return err == nil
 	}
-	if protocol == "ajp" {
+	switch protocol {
+	case "ajp":
 		r.register("w1", startAJP(r.t, func(c *ajpConn, q *ajptest.Request) bool {
 			_, ok := c.readBody(q)
 			return ok && hold(c.Conn, c.r)
 		}).worker, isAJP)
-	} else {
+	case "silent-ajp":
+		r.register("w1", startAJP(r.t, func(c *ajpConn, q *ajptest.Request) bool {
+			var err error
+			if q.Method == "POST" {
+				_, err = ajptest.ReadBody(c.r)
+			}
+			return err == nil && hold(c.Conn, c.r)
+		}).worker, isAJP)
+	default:
 		r.register("w1", startWorker(r.t, func(c net.Conn, q *receivedRequest) bool { return hold(c, q.r) }))
 	}
 	return held

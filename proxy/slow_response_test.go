@@ -19,7 +19,8 @@ func startWithoutParking(t *testing.T, configure func(*Config)) *rig {
 }
 
 func TestSlowRequestEndsWithoutBeingParked(t *testing.T) {
-	cases := []string{"http response", "http disconnect", "http crash", "ajp response", "ajp disconnect", "ajp crash"}
+	cases := []string{"http response", "http disconnect", "http crash", "ajp response", "ajp disconnect", "ajp crash",
+		"silent-ajp response", "silent-ajp disconnect", "silent-ajp crash"}
 	inParallel(t, cases, func(t *testing.T, name string) {
 		protocol, event, _ := strings.Cut(name, " ")
 		r := startWithoutParking(t, nil)
@@ -52,7 +53,8 @@ func TestSlowRequestEndsWithoutBeingParked(t *testing.T) {
 
 func TestSlowRequestTimesOutWithoutBeingParked(t *testing.T) {
 	const limit = 2 * maxPollInterval
-	inParallel(t, []string{"http response", "http request", "ajp response", "ajp request"}, func(t *testing.T, name string) {
+	cases := []string{"http response", "http request", "ajp response", "ajp request", "silent-ajp response", "silent-ajp request"}
+	inParallel(t, cases, func(t *testing.T, name string) {
 		protocol, timeout, _ := strings.Cut(name, " ")
 		r := startWithoutParking(t, func(c *Config) {
 			if timeout == "response" {
@@ -76,7 +78,7 @@ func TestSlowAJPPacketRestartsTheResponseTimeout(t *testing.T) {
 	const delay = maxPollInterval + minPollInterval
 	const limit = delay + 2*time.Second
 	r := startWithoutParking(t, func(c *Config) { c.Upstream.ResponseTimeout = limit })
-	held := holdRequests(r, "ajp")
+	held := holdRequests(r, "silent-ajp")
 	c := dial(t, r.addr)
 	c.send(longPoll)
 	q := <-held
@@ -87,4 +89,20 @@ func TestSlowAJPPacketRestartsTheResponseTimeout(t *testing.T) {
 	if silence := time.Since(sent); silence < limit {
 		t.Errorf("timed out %s after the last packet, want %s", silence, limit)
 	}
+}
+
+func TestSlowRequestIsParkedAfterItsWaitWithoutBuffers(t *testing.T) {
+	inParallel(t, []string{"http", "silent-ajp"}, func(t *testing.T, protocol string) {
+		r := startProxy(t, nil)
+		r.clients.slowResponseTime = 2 * maxPollInterval
+		held := holdRequests(r, protocol)
+		c := dial(t, r.addr)
+		c.send("POST /order HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\nbody")
+		q := <-held
+		r.awaitParked(1)
+		q.beginStream()
+		q.event("late")
+		q.endStream()
+		c.read("POST").want(t, 200, "late")
+	})
 }
