@@ -93,7 +93,7 @@ func TestRolloutCommands(t *testing.T) {
 		go func() { waiting <- runAgainst(s, "rollout start /bad --to green --manual") }()
 		testenv.Eventually(t, "the rollout has started", func() bool { return runAgainst(s, "rollout status /bad").code == 0 })
 		runAgainst(s, "rollout rollback /bad --reason slow").want(t, 0)
-		(<-waiting).want(t, 1, "rolled back from green", ": slow")
+		(<-waiting).want(t, 1, "rolled back from green", `: "slow"`)
 
 		var list admin.Rollouts
 		runAgainst(s, "rollout status /bad -o json").decode(t, &list)
