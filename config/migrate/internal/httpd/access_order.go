@@ -84,8 +84,9 @@ func reportDeniedRewrites(all []rule) {
 		}
 		target := r.act.rewrittenPaths()
 		target.scheme, target.methods, target.clients = r.scheme, r.methods, r.clients
+		relevant := withoutHarmlessRejects(all, i)
 		for _, key := range []string{"allow_clients", keyAuth, "client_certificate", keyAction} {
-			before, after := applicableRules(all, key, r.match), applicableRules(all, key, target)
+			before, after := applicableRules(all, key, r.match), applicableRules(relevant, key, target)
 			at := slices.IndexFunc(after, func(o rule) bool { return restricts(o) && !hidesScripts(o, all) && !isEnforced(o, before, r.match) })
 			if at >= 0 {
 				all[i].problem = result.RestrictionClosed + "unlike in httpd, the new path must also pass another rule (" + after[at].from +
