@@ -1,6 +1,6 @@
 //go:build check
 
-// Package sharedfaults tests failures of DNS, databases, storage and links, beside HAProxy.
+// Package sharedfaults tests failures of DNS, databases, storage and links, compared with HAProxy.
 // Run it with `make check-shared-faults`.
 package sharedfaults
 

@@ -91,7 +91,7 @@ func (loads zoneLoads) expectFailures() {
 	}
 }
 
-// stop ends all demands at once, waits for the requests in flight, and returns all requests.
+// stop ends all demands simultaneously, waits for the requests in flight, and returns all requests.
 func (loads zoneLoads) stop() loadgen.Records {
 	records := make([]loadgen.Records, len(loads))
 	var stopping sync.WaitGroup
