@@ -81,7 +81,8 @@ func (d *drainer) addDurationFlags(c *cobra.Command, timeout string) {
 }
 
 func (d *drainer) checkDurations(c *cobra.Command, timeout string) error {
-	if d.idleGiven = c.Flags().Changed("idle"); d.idle < 0 || (d.timeout <= 0 && c.Flags().Changed(timeout)) {
+	d.idleGiven = c.Flags().Changed("idle")
+	if d.idle < 0 || (d.timeout <= 0 && c.Flags().Changed(timeout)) {
 		return usageError{errors.New("--idle must not be negative, and --" + timeout + " must be positive")}
 	}
 	return nil

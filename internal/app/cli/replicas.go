@@ -113,7 +113,7 @@ func removeCommand(g *globals) *cobra.Command {
 		Short:      "Permanently remove a replica from the cluster",
 		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
 exists. The command fails if the cluster would lose quorum. On a terminal, it
-asks for confirmation if the replica is running.
+prompts for confirmation if the replica is running.
 
 Warning: removal cannot be undone and can reduce the failure tolerance. The
 replica's ID is banned, so the host can rejoin only with an empty data

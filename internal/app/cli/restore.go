@@ -23,7 +23,7 @@ func restoreCommand(g *globals) *cobra.Command {
 		Use:     "restore FILE",
 		Short:   "Replace the cluster state with a backup",
 		GroupID: groupMaintain,
-		Long: `Shows the changes and asks for confirmation. The membership, voter count and
+		Long: `Shows the changes and prompts for confirmation. The membership, voter count and
 cluster ID are kept. Running workers keep their registrations, and restored
 workers that no longer run are eventually removed. Anything that cannot be
 restored is listed with the reason. The maximum file size is ` + backupLimit + `.

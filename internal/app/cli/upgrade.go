@@ -24,7 +24,7 @@ func upgradeCommand(g *globals) *cobra.Command {
 		Short: "Enable the features that need the new log schema",
 		Long: `Run this when all replicas run the new version and you trust it. Afterwards, the
 previous release can neither start with this data nor join the cluster. On a
-terminal, the command asks for confirmation.`,
+terminal, the command prompts for confirmation.`,
 		Example: examples,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -55,7 +55,11 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		for i, res := range got {
 			if res.err == nil {
 				responded[i] = true
-			} else if failures[i]++; !res.client.IsValid() || (!responded[i] && failures[i] >= min(maxFailures, len(requests))) {
+				continue
+			}
+			failures[i]++
+			neverResponds := !responded[i] && failures[i] >= min(maxFailures, len(requests))
+			if !res.client.IsValid() || neverResponds {
 				return got, unreachable(proxies[i], res.err)
 			}
 		}

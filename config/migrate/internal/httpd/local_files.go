@@ -44,8 +44,10 @@ var hasExtension = regexp.MustCompile(`[^/]\.[a-zA-Z]\w*$`)
 
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
 func handleAlias(w *walker, d *source.Directive, s scope) outcome {
-	stock := isStockAlias(strings.TrimRight(d.Arg(0), "/"), d.Arg(1))
-	if stock = (stock && s.host == w.server.main) || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual"); stock && (s.host.isMCMPOnly() || d.Is("AliasMatch") || !strings.HasPrefix(d.Arg(0), "/cgi-bin")) {
+	isStockInMain := s.host == w.server.main && isStockAlias(strings.TrimRight(d.Arg(0), "/"), d.Arg(1))
+	stock := isStockInMain || strings.HasPrefix(d.Arg(0), "^/manual")
+	mayRunScripts := !d.Is("AliasMatch") && strings.HasPrefix(d.Arg(0), "/cgi-bin")
+	if s.host.isMCMPOnly() || (stock && !mayRunScripts) {
 		return needless("part of httpd's default configuration")
 	}
 	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
