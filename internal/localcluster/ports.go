@@ -4,8 +4,10 @@ import (
 	"errors"
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // Ports are handed out in blocks, below the kernel's ephemeral range, so that no outgoing connection
@@ -65,6 +67,8 @@ func FreeAddress(wanted int) (string, error) {
 }
 
 func isPortFree(port int) bool {
+	resume := pauseForks()
+	defer resume()
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -77,4 +81,18 @@ func isPortFree(port int) bool {
 	}
 	u.Close()
 	return true
+}
+
+// pauseForks delays the start of child processes. A child has copies of all sockets until it calls
+// exec, so it would keep a port in use after a check has closed it and reported it as free.
+func pauseForks() (resume func()) {
+	if runtime.GOOS != "linux" {
+		return func() {} // package net may take ForkLock too, and taking it twice can deadlock
+	}
+	// Package os forks once without the lock, to detect support for pidfds. This makes it do so now.
+	if self, err := os.FindProcess(os.Getpid()); err == nil {
+		self.Release()
+	}
+	syscall.ForkLock.RLock()
+	return syscall.ForkLock.RUnlock
 }

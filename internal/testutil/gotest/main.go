@@ -94,7 +94,7 @@ func report(out io.Writer, events io.Reader, verbose, strict bool) (tests int, o
 // repeatMessages repeats the first line of a test's last messages if its output is long, so that the
 // cause of its failure is visible without scrolling past the logs of processes.
 func repeatMessages(out io.Writer, test string, lines []event) {
-	const long, repeated = 30, 8
+	const long, repeated = 8, 8
 	var messages []string
 	count := 0
 	for _, l := range lines {
