@@ -2,6 +2,7 @@ package sim
 
 import (
 	"os"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -16,32 +17,56 @@ const (
 	checkTimeout = time.Minute
 )
 
+// maxIdleCPU is the CPU time that a deadlocked process can use between two timeouts.
+const maxIdleCPU = 20 * time.Millisecond
+
+// cpuBudget tells a process that is starved of CPU on a busy host from one that is stuck.
+type cpuBudget struct {
+	used  time.Duration // CPU time at the last sign of progress or timeout
+	limit time.Duration // CPU time by which the process must make progress
+}
+
+// extend records the CPU time at a timeout, and reports whether the process deserves more real time.
+// A deadlocked process has stopped using CPU time, and a spinning one reaches the limit.
+func (b *cpuBudget) extend(used time.Duration) bool {
+	isRunning := used-b.used > maxIdleCPU
+	b.used = used
+	return isRunning && used < b.limit
+}
+
 // watchdog terminates a seed's process if it makes no progress, because it is deadlocked or
 // spinning.
 type watchdog struct {
 	process *os.Process
 	timer   *time.Timer
-	used    atomic.Int64 // CPU time at the last sign of progress
 	stuck   atomic.Bool
+
+	mu     sync.Mutex
+	budget cpuBudget
 }
 
 func startWatchdog(p *os.Process) *watchdog {
-	w := &watchdog{process: p}
+	w := &watchdog{process: p, budget: cpuBudget{limit: stuckAfter}}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(stuckAfter, w.onTimeout)
 	return w
 }
 
 // recordProgress notes that the process is making progress, and must do so again within the given
-// time.
+// time. On a busy host, it gets that much CPU time.
 func (w *watchdog) recordProgress(within time.Duration) {
-	w.used.Store(int64(w.cpuTime()))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	used := w.cpuTime()
+	w.budget = cpuBudget{used: used, limit: used + within}
 	w.timer.Reset(within)
 }
 
 func (w *watchdog) onTimeout() {
-	// On a busy host, a process can be starved of CPU, so give it more time. A deadlocked process
-	// would have used almost no CPU time, and a spinning one much more.
-	if used := w.cpuTime() - time.Duration(w.used.Load()); used > 20*time.Millisecond && used < time.Second {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.budget.extend(w.cpuTime()) {
 		w.timer.Reset(stuckAfter)
 		return
 	}
