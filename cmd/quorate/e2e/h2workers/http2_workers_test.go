@@ -83,7 +83,7 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 	for name, via := range map[string]*http.Transport{"http://" + c.Replicas[0].Traffic: overHTTP1, "https://" + secure: overHTTP2} {
 		var cancelled atomic.Int64
 		others := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Clients: 20, Visit: loadgen.Browse(
-			loadgen.Request{Method: http.MethodPost, Path: "/shop/slow?ms=100", Body: "order", Check: loadgen.WantBody("slow\n")})})
+			loadgen.Request{Method: http.MethodPost, Path: "/shop/slow?ms=100", Body: "order", Check: checkSlowPage})})
 		began := time.Now()
 		concurrently(10, func() {
 			for range 100 {
@@ -100,6 +100,14 @@ func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
 			t.Error("want 1,000 cancelled requests")
 		}
 	}
+}
+
+// checkSlowPage checks the body of /shop/slow, which Tomcat ends with LF and WildFly with CRLF.
+func checkSlowPage(r loadgen.Record) error {
+	if r.Body != "slow\n" && r.Body != "slow\r\n" {
+		return fmt.Errorf(`got the body %q, want the line "slow"`, r.Body)
+	}
+	return nil
 }
 
 func concurrently(n int, f func()) {
