@@ -20,7 +20,7 @@ const (
 // maxIdleCPU is the CPU time that a deadlocked process can use between two timeouts.
 const maxIdleCPU = 20 * time.Millisecond
 
-// cpuBudget tells a process that is starved of CPU on a busy host from one that is stuck.
+// cpuBudget distinguishes a process that is starved of CPU on a busy host from one that is stuck.
 type cpuBudget struct {
 	used  time.Duration // CPU time at the last sign of progress or timeout
 	limit time.Duration // CPU time by which the process must make progress
