@@ -40,8 +40,8 @@ func (r *departureRecords) freeze() {
 }
 
 // sizeKey sorts the largest list first, and the oldest of equally large ones.
-func (l departureList) sizeKey() string {
-	return numberKey(int64(maxDepartureBytes-l.size())) + timeKey(l.latest(), string(l.worker()))
+func sizeKey(r JVMRoute, size int, latest int64) string {
+	return numberKey(int64(maxDepartureBytes-size)) + timeKey(latest, string(r))
 }
 
 func (l departureList) size() (size int) {

@@ -33,12 +33,26 @@ func (l departureList) with(added departureList) departureList {
 			next = append(next, d)
 			continue
 		}
-		earlier := slices.DeleteFunc(slices.Clone(l[at].Contexts), func(c DepartedContext) bool { return d.Context(c.Path) != nil })
-		d.Contexts = append(earlier, d.Contexts...)
-		d.sortContexts()
+		d.Contexts = mergeDeparted(l[at].Contexts, d.Contexts)
 		next[at] = d
 	}
 	return next
+}
+
+// mergeDeparted merges two sorted lists. A later context replaces an earlier one with its path. Only the
+// later paths are searched for, because the earlier list can have thousands.
+func mergeDeparted(earlier, later []DepartedContext) []DepartedContext {
+	merged := make([]DepartedContext, 0, len(earlier)+len(later))
+	for _, c := range later {
+		at, isReplaced := searchDeparted(earlier, c.Path)
+		merged = append(merged, earlier[:at]...)
+		merged = append(merged, c)
+		if isReplaced {
+			at++
+		}
+		earlier = earlier[at:]
+	}
+	return append(merged, earlier...)
 }
 
 // without returns l without the contexts that have returned to v.
@@ -47,10 +61,30 @@ func (l departureList) without(balancer string, v *VHost) departureList {
 	if at < 0 {
 		return l
 	}
-	rest := l[at : at+1].edited(func(_ *Departure, c DepartedContext) (DepartedContext, bool) {
-		return c, v.contextStatus(c.Path) == 0
-	})
-	return slices.Concat(l[:at], rest, l[at+1:])
+	changed := *l[at]
+	changed.Contexts = stillDeparted(changed.Contexts, v.Contexts)
+	switch len(changed.Contexts) {
+	case len(l[at].Contexts):
+		return l
+	case 0:
+		return slices.Concat(l[:at], l[at+1:])
+	}
+	return slices.Concat(l[:at], departureList{&changed}, l[at+1:])
+}
+
+// stillDeparted returns the departed contexts whose paths are not deployed. Both lists are sorted, and only
+// the deployed paths are searched for.
+func stillDeparted(departed []DepartedContext, deployed []Context) []DepartedContext {
+	var kept [][]DepartedContext
+	for i := range deployed {
+		if at, hasReturned := searchDeparted(departed, deployed[i].Path); hasReturned {
+			kept, departed = append(kept, departed[:at]), departed[at+1:]
+		}
+	}
+	if kept == nil {
+		return departed
+	}
+	return slices.Concat(append(kept, departed)...)
 }
 
 // A departureEdit returns the replacement for a context of d, and whether to keep it.

@@ -55,11 +55,16 @@ func (s *State) DeparturesOf(r JVMRoute) []*Departure {
 
 // Context returns the context at p, or nil.
 func (d *Departure) Context(p Path) *DepartedContext {
-	at, ok := slices.BinarySearchFunc(d.Contexts, p, func(c DepartedContext, p Path) int { return cmp.Compare(c.Path, p) })
+	at, ok := searchDeparted(d.Contexts, p)
 	if !ok {
 		return nil
 	}
 	return &d.Contexts[at]
+}
+
+// searchDeparted returns the position of p in a sorted list, and whether it is there.
+func searchDeparted(contexts []DepartedContext, p Path) (int, bool) {
+	return slices.BinarySearchFunc(contexts, p, func(c DepartedContext, p Path) int { return cmp.Compare(c.Path, p) })
 }
 
 func (d *Departure) sortContexts() {

@@ -2,6 +2,9 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -67,6 +70,46 @@ func TestDeparturesFollowAWorker(t *testing.T) {
 			wantDepartures(t, throughSnapshot(t, mustAccept(t, deployment(t, 8, "w1"), c.commands...)), c.want)
 		})
 	}
+}
+
+func TestDeparturesAreThePathsThatLeftLast(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	s := mustAccept(t, deployment(t, 8, "w1"))
+	isDeployed, leftAt := map[Path]bool{}, map[Path]int64{}
+	for range 300 {
+		op := []Op{OpEnable, OpRemove}[random.IntN(2)]
+		var paths []Path
+		for _, i := range random.Perm(12)[:1+random.IntN(5)] {
+			paths = append(paths, Path(fmt.Sprint("/", i)))
+		}
+		previous, before := s, departedContexts(s)
+		s, _ = mustApply(t, s, Entry{Schema: 8, Time: s.Time() + 1, Commands: []Command{onLocalhost(op, "w1", paths...)}})
+		for _, p := range paths {
+			if op == OpEnable {
+				delete(leftAt, p)
+			} else if isDeployed[p] {
+				leftAt[p] = s.Time()
+			}
+			isDeployed[p] = op == OpEnable
+		}
+		var want []DepartedContext
+		for _, p := range slices.Sorted(maps.Keys(leftAt)) {
+			want = append(want, DepartedContext{Path: p, Since: leftAt[p]})
+		}
+		if got := departedContexts(s); !slices.Equal(got, want) {
+			t.Fatalf("after %s %v, the departures are %v, want %v", op, paths, got, want)
+		}
+		if !slices.Equal(departedContexts(previous), before) {
+			t.Fatalf("%s %v has changed the previous state", op, paths)
+		}
+	}
+}
+
+func departedContexts(s *State) (all []DepartedContext) {
+	for d := range s.Departures() {
+		all = append(all, d.Contexts...)
+	}
+	return all
 }
 
 func TestDeparturesAreReplicatedFromSchema8(t *testing.T) {

@@ -247,16 +247,18 @@ func (s *State) dropOutages(list []*Outage) {
 // putDepartures replaces the departures of a worker. An empty list deletes the record.
 func (s *State) putDepartures(r JVMRoute, list departureList) {
 	all, key, old := &s.departures, string(r), departureList(s.DeparturesOf(r))
-	all.bytes += list.size() - old.size()
-	all.byTime.move(key, old.latest(), list.latest())
+	oldSize, oldLatest := old.size(), old.latest()
+	size, latest := list.size(), list.latest()
+	all.bytes += size - oldSize
+	all.byTime.move(key, oldLatest, latest)
 	if len(old) > 0 {
-		all.bySize.del(old.sizeKey())
+		all.bySize.del(sizeKey(r, oldSize, oldLatest))
 	}
 	if len(list) == 0 {
 		dropRecord(s, &all.byWorker, key)
 		return
 	}
-	all.bySize.put(list.sizeKey(), r)
+	all.bySize.put(sizeKey(r, size, latest), r)
 	next := record[departureList]{value: &list}
 	if s.Schema() >= departuresSchema {
 		next.sum = s.digest(kindDepartures, key, list.write)

@@ -103,8 +103,13 @@ func newlyDeparted(state *fsm.State, d *fsm.Departure, earlier []*fsm.Departure)
 		}
 	}
 	host := appid.MainHost(state, d.Aliases, d.Worker, d.Address)
+	rest := known.Contexts // both lists are sorted by path
 	for _, c := range d.Contexts {
-		if was := known.Context(c.Path); !c.Retired && (was == nil || was.Since < c.Since) {
+		for len(rest) > 0 && rest[0].Path < c.Path {
+			rest = rest[1:]
+		}
+		isKnown := len(rest) > 0 && rest[0].Path == c.Path && rest[0].Since >= c.Since
+		if !c.Retired && !isKnown {
 			list = append(list, appid.ID{Host: host, Path: c.Path})
 		}
 	}
