@@ -169,13 +169,40 @@ type outcome struct {
 	idleKnown bool
 }
 
+// A report is the state of the worker that a round sends.
+type report struct {
+	method         string // sets the status of the contexts
+	load           int
+	precedesEnable bool // the report only prepares for ENABLE-APP, so it leaves enabled contexts alone
+}
+
 // sync registers the worker where necessary, and reports the status of its contexts and its load factor.
-func (r *registration) sync(ctx context.Context, method string, load int) (all outcome) {
+//
+// A replica starts sessions on the worker as soon as it has applied ENABLE-APP and STATUS, and one that lags
+// would move them to another worker. A round with DISABLE-APP therefore comes first. After it, every replica
+// routes the worker's sessions, but none has started one.
+func (r *registration) sync(ctx context.Context, method string, load int) outcome {
+	var prepared outcome
+	if method == enableApp && !r.enabled && len(r.cfg.Replicas) > 1 {
+		prepared = r.sendReport(ctx, report{method: disableApp, load: load, precedesEnable: true})
+		if !prepared.confirmed {
+			return prepared
+		}
+	}
+	all := r.sendReport(ctx, report{method: method, load: load})
+	if prepared.accepted { // as within one round, that outweighs a conflict at another replica
+		all.accepted, r.registered = true, true
+	}
+	return all
+}
+
+// sendReport sends one round.
+func (r *registration) sendReport(ctx context.Context, rep report) (all outcome) {
 	var mu sync.Mutex
 	errs := r.round(ctx, func(l *link) (err error) {
 		var o outcome
 		for range 2 { // a rejection usually prompts the worker to register again
-			o, err = r.syncLink(ctx, l, method, load)
+			o, err = r.syncLink(ctx, l, rep)
 			if !isRejection(err) || isConflict(err) {
 				break
 			}
@@ -194,7 +221,7 @@ func (r *registration) sync(ctx context.Context, method string, load int) (all o
 	if all.accepted && !r.registered {
 		r.cfg.Log.Info("registered", "address", r.address(), "contexts", strings.Join(r.cfg.Contexts, ","))
 	}
-	r.enabled = method == enableApp && (r.enabled || all.confirmed)
+	r.enabled = rep.method == enableApp && (r.enabled || all.confirmed)
 	stillRegistered := r.registered && !slices.ContainsFunc(errs, isConflict)
 	r.registered = all.accepted || stillRegistered
 	if !r.registered {
@@ -219,9 +246,10 @@ func (r *registration) address() string {
 	return r.cfg.Scheme + "://" + net.JoinHostPort(r.host, strconv.Itoa(r.cfg.Port))
 }
 
-func (r *registration) syncLink(ctx context.Context, l *link, method string, load int) (o outcome, err error) {
+func (r *registration) syncLink(ctx context.Context, l *link, rep report) (o outcome, err error) {
 	defer func() { l.configured = err == nil }()
-	statusDue := method == enableApp || !l.configured || time.Since(l.lastStatus) >= r.cfg.StatusInterval/2
+	method := rep.method
+	statusDue := method == enableApp || rep.precedesEnable || !l.configured || time.Since(l.lastStatus) >= r.cfg.StatusInterval/2
 	var node client.InfoNode
 	if l.configured && statusDue { // another worker can take over the route of an unreachable one
 		node, err = l.info(ctx)
@@ -237,10 +265,14 @@ func (r *registration) syncLink(ctx context.Context, l *link, method string, loa
 			return o, err
 		}
 	}
+	if rep.precedesEnable && hasEnabledContext(node) {
+		o.confirmed = true
+		return o, nil
+	}
 	isKnown := method == enableApp && r.enabled && r.isEnabledIn(node)
 	for i := 0; i < len(r.cfg.Contexts) && !isKnown; i++ { // STOP-APP counts the requests of only its first context
 		fields := appFields(r.cfg.Aliases, r.cfg.Contexts[i:])
-		if method == disableApp && r.cfg.Idle > 0 {
+		if method == disableApp && r.cfg.Idle > 0 && !rep.precedesEnable {
 			fields.Set("ReportIdle", "yes")
 		}
 		body, err := l.send(ctx, method, "/", fields)
@@ -261,7 +293,7 @@ func (r *registration) syncLink(ctx context.Context, l *link, method string, loa
 		return o, err
 	}
 	l.lastStatus = time.Now()
-	body, err := l.send(ctx, "STATUS", "/", url.Values{"Load": {strconv.Itoa(load)}})
+	body, err := l.send(ctx, "STATUS", "/", url.Values{"Load": {strconv.Itoa(rep.load)}})
 	if o.failed = method == enableApp && responseField(body, "State") == "NOTOK"; !o.failed {
 		l.notOK = 0
 	} else if l.notOK++; l.notOK >= 3 { // the first requests to a JVM can be slow
@@ -284,6 +316,11 @@ func (r *registration) isEnabledIn(node client.InfoNode) bool {
 		}
 	}
 	return true
+}
+
+func hasEnabledContext(node client.InfoNode) bool {
+	isEnabled := func(c client.InfoContext) bool { return c.Status == client.Enabled }
+	return slices.ContainsFunc(node.VHosts, func(v client.InfoVHost) bool { return slices.ContainsFunc(v.Contexts, isEnabled) })
 }
 
 func appFields(aliases, contexts []string) url.Values {

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -16,7 +17,7 @@ func TestFirstRoundRegistersWithEveryReplica(t *testing.T) {
 		a := f.connect()
 		f.wantSync(a, enableApp, outcome{accepted: true, confirmed: true})
 		for _, r := range f.replicas {
-			r.wantReceived("PING CONFIG INFO ENABLE-APP STATUS")
+			r.wantReceived("PING CONFIG INFO DISABLE-APP STATUS INFO ENABLE-APP STATUS")
 		}
 		f.wantLog("msg=registered address=http://127.0.0.1:8080 contexts=/shop", "0s")
 		f.wantLog("the replica responds", "")
@@ -28,6 +29,56 @@ func TestFirstRoundRegistersWithEveryReplica(t *testing.T) {
 			r.wantReceived("INFO ENABLE-APP STATUS")
 		}
 		f.wantLog("registered", "")
+	})
+}
+
+func TestNoReplicaStartsSessionsUntilAllRouteThem(t *testing.T) {
+	lag := func(w http.ResponseWriter, _ *http.Request) {
+		time.Sleep(time.Second)
+		io.WriteString(w, "Type=STATUS-RSP&State=OK\n")
+	}
+	runCase(t, "registration", 2, func(f *fixture) {
+		f.cfg.Idle = time.Minute
+		f.replicas[1].script("STATUS", lag)
+		f.wantSync(f.connect(), enableApp, outcome{accepted: true, confirmed: true})
+		const body = "Alias=localhost&Context=%2Fshop&JVMRoute=w1"
+		f.wantBodies(disableApp, body, body)
+		f.wantTimes("STATUS", "0s 0s 1s 1s")
+		f.wantTimes(enableApp, "1s 1s")
+	})
+	runCase(t, "ready again", 2, func(f *fixture) {
+		a := f.register()
+		f.wantSync(a, stopApp, outcome{confirmed: true})
+		f.replicas[1].script("STATUS", lag)
+		f.wantSync(a, enableApp, outcome{confirmed: true})
+		f.wantTimes(disableApp, "0s 0s")
+		f.wantTimes(enableApp, "1s 1s")
+	})
+	runCase(t, "a frozen replica delays only one round", 2, func(f *fixture) {
+		a := f.connect()
+		f.replicas[1].always(anyRequest, hang)
+		f.wantSync(a, enableApp, outcome{accepted: true, confirmed: true})
+		f.wantTimes(enableApp, "4s")
+	})
+}
+
+func TestAgentThatRestartsKeepsItsContextsEnabled(t *testing.T) {
+	withFixture(t, 2, func(f *fixture) {
+		contexts := []client.InfoContext{{Path: "/shop", Status: client.Enabled}}
+		for _, r := range f.replicas {
+			r.always("INFO", listing("127.0.0.1", "8080", client.InfoVHost{ID: "1", Aliases: []string{"localhost"}, Contexts: contexts}))
+		}
+		f.wantSync(f.connect(), enableApp, outcome{accepted: true, confirmed: true})
+		for _, r := range f.replicas {
+			r.wantReceived("PING CONFIG INFO INFO ENABLE-APP STATUS")
+		}
+	})
+}
+
+func TestSingleAddressNeedsNoRoundWithDisable(t *testing.T) {
+	withFixture(t, 1, func(f *fixture) {
+		f.wantSync(f.connect(), enableApp, outcome{accepted: true, confirmed: true})
+		f.replicas[0].wantReceived("PING CONFIG INFO ENABLE-APP STATUS")
 	})
 }
 
