@@ -20,7 +20,7 @@ RUN echo "-X main.version=${VERSION:-$(.ci/version)}" >/version && \
 FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG GOPROXY
 ARG PGO=cmd/quorate/cpu.pgo
-ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
+ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false"
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,7 +1,8 @@
 # Run `make help` for the targets. `make test` needs only Go; the check targets install what they need (Debian).
 # All targets use the same flags, so that they share the build cache. Only the race detector needs cgo.
 # With GOGC=400, the compiler uses more memory and less CPU time. Its output is the same.
-export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath '-toolexec=env GOGC=400'
+# The binaries are stripped, so the compiler need not generate debug information.
+export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 # Profile-guided optimization recompiles every package, so only releases and benchmarks default to PGO=auto.
 # The profile is not named default.pgo, because every go build would then use it.
 PROFILE  = cmd/quorate/cpu.pgo
@@ -93,7 +94,7 @@ lint:           ## Run gofmt, go vet, staticcheck and actionlint
 compile:        ## Run go vet on the code and tests for every platform in TARGETS
 	for target in $(TARGETS); do \
 		case $$target in linux/*) tags=e2e,check,soak,pages ;; *) tags=e2e ;; esac; \
-		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -gcflags='all=-N -l' -tags "$$tags" ./... || exit; \
+		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -gcflags='all=-N -l -dwarf=false' -tags "$$tags" ./... || exit; \
 	done
 
 fuzz:           ## Run each fuzz target for FUZZTIME (10s)

@@ -234,7 +234,7 @@ func addTree(w *tar.Writer, dir, as string) error {
 func addCompiled(w *tar.Writer, cache, as string) error {
 	cmd := exec.Command("go", "list", "-pgo=cmd/quorate/cpu.pgo", "-export", "-deps", "-f", "{{.Export}}", "./cmd/quorate")
 	cmd.Dir = e2ekit.Root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false -gcflags=all=-dwarf=false")
 	out, err := cmd.Output()
 	if err != nil {
 		return fmt.Errorf("go list: %w", err)

@@ -48,7 +48,7 @@ func TestCheckGoInstall(t *testing.T) {
 		"GOMODCACHE":        filepath.Join(dir, "modules"),
 		"GOPROXY":           "file://" + filepath.ToSlash(modules) + "/cache/download," + proxy,
 		"GOSUMDB":           "off", // the cached modules were already verified against go.sum
-		"GOFLAGS":           "-modcacherw -trimpath",
+		"GOFLAGS":           "-modcacherw -trimpath -gcflags=all=-dwarf=false",
 		"GOBIN":             filepath.Join(dir, "bin"),
 	} {
 		environment = append(environment, key+"="+value)
