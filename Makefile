@@ -58,7 +58,7 @@ UNCACHED = $(if $(filter-out 1,$(RAPID_SEED))$(RAPID_CHECKS),-count=1)
 # The tests of these packages often wait for timers or the disk, so they start first, and JOBS exceeds the number of CPUs.
 WAITING = ./proxy ./proxy/wire ./raftnode/...
 # The tests of the development tools simulate clusters or run other programs, so they belong to test-e2e.
-TOOLS   = ./jepsen-lite/... ./cmd/bench/... ./internal/testutil/gotest ./internal/testutil/loadgen ./internal/testutil/mutate
+TOOLS   = ./jepsen-lite/... ./cmd/bench/... $(addprefix ./internal/testutil/,company deploymatrix gotest loadgen mutate)
 OTHERS  = $$(go list ./... | grep -vxF "$$(go list $(TOOLS))")
 JOBS    = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
