@@ -1,7 +1,7 @@
 # Run `make help` for the targets. `make test` needs only Go; the check targets install what they need (Debian).
 # All targets use the same flags, so that they share the build cache. Only the race detector needs cgo.
 # With GOGC=400, the compiler uses more memory and less CPU time. Its output is the same.
-# The binaries are stripped, so the compiler need not generate debug information.
+# bin/quorate and the test binaries are stripped, so the compiler need not generate debug information.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 # Profile-guided optimization recompiles every package, so only releases and benchmarks default to PGO=auto.
 # The profile is not named default.pgo, because every go build would then use it.

@@ -266,3 +266,19 @@ func TestRuleThatRejectsARetiredApplicationIsNoFailure(t *testing.T) {
 		t.Errorf("got %q, want a refusal", got)
 	}
 }
+
+func TestOnlyNewOrRenewedDeparturesAreReported(t *testing.T) {
+	departure := func(contexts ...fsm.DepartedContext) *fsm.Departure {
+		return &fsm.Departure{Worker: "w1", Aliases: []string{"shop.example"}, Contexts: contexts}
+	}
+	at := func(p fsm.Path, since int64) fsm.DepartedContext { return fsm.DepartedContext{Path: p, Since: since} }
+	earlier := departure(at("/a", 5), at("/b", 5), at("/d", 5), at("/e", 5))
+	next := departure(at("/b", 5), at("/c", 5), at("/d", 6), at("/e", 5), at("/f", 5))
+	var got []fsm.Path
+	for _, id := range newlyDeparted(fsm.New(), next, []*fsm.Departure{earlier}) {
+		got = append(got, id.Path)
+	}
+	if want := []fsm.Path{"/c", "/d", "/f"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -177,19 +177,28 @@ type report struct {
 }
 
 // sync registers the worker where necessary, and reports the status of its contexts and its load factor.
-//
-// A replica starts sessions on the worker as soon as it has applied ENABLE-APP and STATUS, and one that lags
-// would move them to another worker. A round with DISABLE-APP therefore comes first. After it, every replica
-// routes the worker's sessions, but none has started one.
-func (r *registration) sync(ctx context.Context, method string, load int) outcome {
-	var prepared outcome
+func (r *registration) sync(ctx context.Context, method string, load int) (all outcome) {
+	wasRegistered := r.registered
 	if method == enableApp && !r.enabled && len(r.cfg.Replicas) > 1 {
-		prepared = r.sendReport(ctx, report{method: disableApp, load: load, precedesEnable: true})
-		if !prepared.confirmed {
-			return prepared
-		}
+		all = r.enableInTwoRounds(ctx, load)
+	} else {
+		all = r.sendReport(ctx, report{method: method, load: load})
 	}
-	all := r.sendReport(ctx, report{method: method, load: load})
+	if all.accepted && !wasRegistered {
+		r.cfg.Log.Info("registered", "address", r.address(), "contexts", strings.Join(r.cfg.Contexts, ","))
+	}
+	return all
+}
+
+// enableInTwoRounds puts the contexts into service. A replica starts sessions on the worker as soon as it has
+// applied ENABLE-APP and STATUS, and one that lags would move them to another worker. A round with DISABLE-APP
+// therefore comes first. After it, every replica routes the worker's sessions, but none has started one.
+func (r *registration) enableInTwoRounds(ctx context.Context, load int) outcome {
+	prepared := r.sendReport(ctx, report{method: disableApp, load: load, precedesEnable: true})
+	if !prepared.confirmed {
+		return prepared
+	}
+	all := r.sendReport(ctx, report{method: enableApp, load: load})
 	if prepared.accepted { // as within one round, that outweighs a conflict at another replica
 		all.accepted, r.registered = true, true
 	}
@@ -218,9 +227,6 @@ func (r *registration) sendReport(ctx context.Context, rep report) (all outcome)
 		all.requests = max(all.requests, o.requests)
 		return err
 	})
-	if all.accepted && !r.registered {
-		r.cfg.Log.Info("registered", "address", r.address(), "contexts", strings.Join(r.cfg.Contexts, ","))
-	}
 	r.enabled = rep.method == enableApp && (r.enabled || all.confirmed)
 	stillRegistered := r.registered && !slices.ContainsFunc(errs, isConflict)
 	r.registered = all.accepted || stillRegistered

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,6 +33,14 @@ func TestFirstRoundRegistersWithEveryReplica(t *testing.T) {
 	})
 }
 
+// listShop makes all replicas list the worker's context with a status.
+func listShop(f *fixture, status client.Status) {
+	contexts := []client.InfoContext{{Path: "/shop", Status: status}}
+	for _, r := range f.replicas {
+		r.always("INFO", listing("127.0.0.1", "8080", client.InfoVHost{ID: "1", Aliases: []string{"localhost"}, Contexts: contexts}))
+	}
+}
+
 func TestNoReplicaStartsSessionsUntilAllRouteThem(t *testing.T) {
 	lag := func(w http.ResponseWriter, _ *http.Request) {
 		time.Sleep(time.Second)
@@ -43,16 +52,26 @@ func TestNoReplicaStartsSessionsUntilAllRouteThem(t *testing.T) {
 		f.wantSync(f.connect(), enableApp, outcome{accepted: true, confirmed: true})
 		const body = "Alias=localhost&Context=%2Fshop&JVMRoute=w1"
 		f.wantBodies(disableApp, body, body)
+		f.wantBodies("STATUS", slices.Repeat([]string{"JVMRoute=w1&Load=70"}, 4)...)
 		f.wantTimes("STATUS", "0s 0s 1s 1s")
 		f.wantTimes(enableApp, "1s 1s")
+		f.wantLog("msg=registered", "1s")
 	})
 	runCase(t, "ready again", 2, func(f *fixture) {
 		a := f.register()
 		f.wantSync(a, stopApp, outcome{confirmed: true})
+		listShop(f, client.Stopped)
 		f.replicas[1].script("STATUS", lag)
 		f.wantSync(a, enableApp, outcome{confirmed: true})
 		f.wantTimes(disableApp, "0s 0s")
 		f.wantTimes(enableApp, "1s 1s")
+	})
+	runCase(t, "no replica accepts the first round", 2, func(f *fixture) {
+		for _, r := range f.replicas {
+			r.always(disableApp, noLeader)
+		}
+		f.wantSync(f.connect(), enableApp, outcome{accepted: true, failed: true})
+		f.wantTimes(enableApp, "")
 	})
 	runCase(t, "a frozen replica delays only one round", 2, func(f *fixture) {
 		a := f.connect()
@@ -64,10 +83,7 @@ func TestNoReplicaStartsSessionsUntilAllRouteThem(t *testing.T) {
 
 func TestAgentThatRestartsKeepsItsContextsEnabled(t *testing.T) {
 	withFixture(t, 2, func(f *fixture) {
-		contexts := []client.InfoContext{{Path: "/shop", Status: client.Enabled}}
-		for _, r := range f.replicas {
-			r.always("INFO", listing("127.0.0.1", "8080", client.InfoVHost{ID: "1", Aliases: []string{"localhost"}, Contexts: contexts}))
-		}
+		listShop(f, client.Enabled)
 		f.wantSync(f.connect(), enableApp, outcome{accepted: true, confirmed: true})
 		for _, r := range f.replicas {
 			r.wantReceived("PING CONFIG INFO INFO ENABLE-APP STATUS")
