@@ -12,6 +12,9 @@ public final class TomcatWorker {
         tomcat.setBaseDir(Files.createTempDirectory("tomcat").toString());
         Connector http = new Connector("HTTP/1.1");
         http.addUpgradeProtocol(new Http2Protocol());
+        // After many unread request bodies, the asynchronous parser takes the payload of a valid DATA
+        // frame for a frame header about once in 2,500 connections. docs/limitations.md has this setting.
+        http.setProperty("useAsyncIO", "false");
         Connector ajp = new Connector("AJP/1.3");
         ajp.setProperty("secretRequired", "false");
         for (Connector connector : new Connector[] {http, ajp}) {
