@@ -152,9 +152,10 @@ type order struct {
 
 var reloadOrder = order{"reload", admin.ReloadConfiguration.Request(endpoint.None{})}
 
-// settingsOrder forces the change, because a variant can move a host name from one declared site to another.
+// settingsOrder forces settings with declared sites, because a variant can move a host name from one
+// site to another. It forces no others, because releases before 0.7.0 refuse that parameter.
 func settingsOrder(s *feature.Settings) order {
-	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML()), Force: true})}
+	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML()), Force: s.HasSites})}
 }
 
 var intentEndpoints = map[string]endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]{

@@ -77,6 +77,7 @@ func addDeclaredSites(s *Settings) {
 		items = append(items, fmt.Sprintf("hosts: [%s], path: %s, balancer: %s", strings.Join(site.Hosts, ", "), site.Path, site.Balancer))
 	}
 	s.setList("sites", items)
+	s.HasSites = true
 	s.Probes = append(s.Probes, SiteProbes(sites)...)
 	// This condition needs the same schema version as the sites. No worker joins its balancer.
 	s.rule(`path: /shop/retired, when: [{field: registered_balancer, equals: retired, not: true}], action: reject, status: 410`)

@@ -23,7 +23,8 @@ type Probe struct {
 // Settings is one variant of the shared settings. The variants of a Set differ only in ways that
 // leave the guarantees of all checks intact, so the operator can switch between them at any time.
 type Settings struct {
-	Probes []Probe
+	Probes   []Probe
+	HasSites bool // whether the settings declare sites
 
 	rng         *rand.Rand
 	shopWorkers int
