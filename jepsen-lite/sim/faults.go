@@ -61,11 +61,15 @@ func (c *config) planFaults() []Fault {
 // stepTimeout is how long a fault can take to have its effect and to be healed.
 const stepTimeout = 30 * time.Second
 
+// longFaultTimeout replaces stepTimeout as the limit of a whole fault that consists of several steps.
+const longFaultTimeout = 10 * time.Minute
+
 // runFault injects a fault and waits until the cluster has recovered.
 func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
 	timeout := stepTimeout
-	if slices.ContainsFunc(slices.Concat(siteFaults, routeFaults, registrationFaults), func(s Fault) bool { return s.Name == f.Name }) {
-		timeout = siteFaultTimeout
+	longFaults := slices.Concat(siteFaults, routeFaults, registrationFaults, rpcFaults)
+	if slices.ContainsFunc(longFaults, func(s Fault) bool { return s.Name == f.Name }) {
+		timeout = longFaultTimeout
 	}
 	after := " after " + runner.InjectFault(ctx, sr.record, f.Name, timeout, func(ctx context.Context) (string, error) {
 		return f.inject(sr, ctx)

@@ -27,9 +27,6 @@ var siteFaults = []Fault{
 // optInFaults lists the faults that run only if --faults names them.
 var optInFaults = []string{"cut-site-for-minutes"}
 
-// siteFaultTimeout replaces stepTimeout for the site, route and registration faults.
-const siteFaultTimeout = 10 * time.Minute
-
 // newWorkerWithin is how long a replica can take to serve a worker that starts together with a
 // partition: it first waits for an election, and the worker then needs three status periods.
 const newWorkerWithin = leaderWithin + 3*statusPeriod
