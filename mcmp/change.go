@@ -14,7 +14,8 @@ import (
 func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (rep reply, err error) {
 	s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
 	s.lastSeen.recordClaim(c, time.Now())
-	if localstate.Live(s.cfg.Local(), c.Route) == nil {
+	previous := localstate.Live(s.cfg.Local(), c.Route)
+	if previous == nil {
 		s.lastSeen.forget(c.Route)
 	}
 	if x.from != nil {
@@ -42,7 +43,11 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		return reply{}, annotateConflict(judged, c, err)
 	}
 	s.recordRegistration(ctx, c)
-	s.registrations.update(c.Route, func(known *registration) { known.skippedInfo = !x.isRegistering() })
+	// If a response is lost, the client repeats its CONFIG on a new connection, without another INFO.
+	mayBeRepeated := !x.isRegistering() && localstate.SameInstance(previous, &fsm.Node{Config: *c.Config})
+	if !mayBeRepeated {
+		s.registrations.update(c.Route, func(known *registration) { known.skippedInfo = !x.isRegistering() })
+	}
 	if x.isRegistering() {
 		s.startInventory(x)
 	}

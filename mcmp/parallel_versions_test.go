@@ -336,3 +336,37 @@ func TestUndeployedVersionOfADeclaredSiteLeavesNoneThatRuns(t *testing.T) {
 		x.wantSettled("/a", fsm.EffStopped, 2)
 	})
 }
+
+// The client repeats a message whose response is lost on a new connection, which has not seen its INFO.
+func TestConfigThatIsRepeatedOnANewConnectionStillAllowsConfirmations(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.reconnect()
+		x.broadcast("CONFIG", "/", "&Host="+x.host+"&Port=8080&Type=http")
+		w.passInterval()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
+
+func TestScriptThatRegistersWithoutInfoRemovesAtOnce(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.shutDown()
+		s := w.replicas[0].Server
+		send := func(method, fields string) {
+			deliver(s, newSilentConn(s), x.source, method, "/", "JVMRoute=w1"+fields)
+		}
+		for range 2 {
+			send("CONFIG", "&Host="+x.host+"&Port=8080&Type=http")
+			send("ENABLE-APP", appFields("/a"))
+			send("STATUS", "&Load=50")
+			w.wantEffective("/a", fsm.EffEnabled)
+			send("REMOVE-APP", appFields("/a"))
+			w.wantEffective("/a", notDeployed)
+		}
+
+		x.start() // the real worker takes over
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+	})
+}

@@ -26,7 +26,7 @@ type registration struct {
 	beliefs map[string]belief // the latest one from each IP address
 
 	confirmation confirmation // the one that this replica has requested, or zero
-	skippedInfo  bool         // its last CONFIG did not follow an INFO
+	skippedInfo  bool         // it has registered without an INFO, as only a script does
 }
 
 func (x *registration) state() registrationState {
