@@ -203,13 +203,13 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and allo
 check-deployments: ## Run every combination of deployment method, version and conditions, and 20,000 random companies
 	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix ./internal/testutil/company
 
-check-latency:  ## Test that slow clients, faulty workers and overload delay no others (needs an idle machine)
+check-latency:  ## Test that slow clients, faulty workers and overload delay no others, and time failovers (needs root and an idle machine)
 	.ci/install check
 	$(CHECK) -run '$(LATENCY)' $(E2E) $(E2E)/agent ./proxy ./raftnode
 
 check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
 	.ci/install front-ends
-	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(FloatingIPsAgainstKeepalived|HAProxyInFront)$$' $(E2E)
+	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(LatencyAgainstKeepalived|HAProxyInFront)$$' $(E2E)
 	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems|ClientNetwork)' $(E2E)
 	$(CHECK) -parallel 5 -run '^TestCheckFloatingIPStandbyGaps$$' $(E2E)
 

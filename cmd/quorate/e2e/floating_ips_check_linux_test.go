@@ -158,7 +158,7 @@ func measureFaults(t *testing.T, manager string) {
 // Floating IP addresses and keepalived, configured as in the manual, face the same faults while
 // clients open a connection every 10 ms. Every run has its own cluster and network namespaces.
 // QUORATE_RUNS sets the number of runs. The time limits assume an otherwise idle machine.
-func TestCheckFloatingIPsAgainstKeepalived(t *testing.T) {
+func TestCheckLatencyAgainstKeepalived(t *testing.T) {
 	runs, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_RUNS"), "2"))
 	if err != nil || runs < 1 {
 		t.Fatalf("QUORATE_RUNS is %q, want a positive number", os.Getenv("QUORATE_RUNS"))
