@@ -31,7 +31,7 @@ type client struct {
 	// Its session is on this worker in this life, if it has one.
 	worker          *worker
 	life            int
-	isOnGoodVersion bool
+	mustKeepSession bool
 }
 
 func (c *client) setCookie(cookie string) {
@@ -221,14 +221,16 @@ func (w *world) deliver(r *request, x *worker, status int) {
 	switch {
 	case !isServed && !isMishap:
 		o.failed++
-		if c.isOnGoodVersion && !c.worker.hadMishap {
+		if c.mustKeepSession && !c.worker.hadMishap {
 			o.harmedSessions++
 		}
 	case isServed && !isOwn && w.sessions != noSession:
-		if c.isOnGoodVersion && !c.worker.hadMishap {
+		if c.mustKeepSession && !c.worker.hadMishap {
 			o.harmedSessions++
 		}
-		c.worker, c.life, c.isOnGoodVersion = x, x.life, !x.isBad
+		// As the guide says, a session moves again if it fails over to a worker whose drain has just ended.
+		movesAgain := c.worker != nil && c.worker.hadMishap && x.hasDrained
+		c.worker, c.life, c.mustKeepSession = x, x.life, !x.isBad && !movesAgain
 		if w.sessions == routeCookie {
 			c.setCookie("JSESSIONID=" + strconv.Itoa(c.id) + "." + x.name)
 		}

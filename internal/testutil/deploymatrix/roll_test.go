@@ -55,6 +55,9 @@ func (w rollCluster) HoldOf(_ context.Context, t roll.Target) (*admin.Hold, erro
 func (w rollCluster) Change(_ context.Context, change roll.Change) (err error) {
 	for began := time.Now(); ; pause(time.Second) {
 		err = w.withLeader(func() error {
+			if change.Action != roll.Hold {
+				w.workers[change.Worker].hasDrained = false
+			}
 			c := fsm.Command{Op: [...]fsm.Op{roll.Drain: fsm.OpDrain, roll.Hold: fsm.OpHold, roll.Release: fsm.OpRelease}[change.Action],
 				Origin: fsm.FromOperator, Route: fsm.JVMRoute(change.Worker), Reason: change.Reason}
 			if n := w.table.State().Node(c.Route); c.Op != fsm.OpRelease && (n == nil || n.Removed != 0) {
@@ -100,7 +103,11 @@ func (w rollCluster) EndRoll(_ context.Context, q admin.RollEndRequest) error {
 }
 
 func (w rollCluster) AwaitDrain(ctx context.Context, t roll.Target, _ time.Time) error {
-	return w.await(ctx, func() bool { return w.isIdle(w.workers[t.Worker]) })
+	return w.await(ctx, func() bool {
+		x := w.workers[t.Worker]
+		x.hasDrained = w.isIdle(x)
+		return x.hasDrained
+	})
 }
 
 func (w *world) isIdle(x *worker) bool {

@@ -29,6 +29,8 @@ type worker struct {
 	inFlight  map[*request]bool
 	lastUsed  time.Time
 	hadMishap bool // its last stop was a crash that has nothing to do with the release
+
+	hasDrained bool // a roll has found it idle, and has not drained or released it since
 }
 
 func (x *worker) isHealthy() bool { return x.isUp && time.Since(x.started) >= x.warmUp }
