@@ -67,7 +67,7 @@ const longFaultTimeout = 10 * time.Minute
 // runFault injects a fault and waits until the cluster has recovered.
 func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
 	timeout := stepTimeout
-	longFaults := slices.Concat(siteFaults, routeFaults, registrationFaults, rpcFaults)
+	longFaults := slices.Concat(siteFaults, routeFaults, registrationFaults, []Fault{divergentTailFault})
 	if slices.ContainsFunc(longFaults, func(s Fault) bool { return s.Name == f.Name }) {
 		timeout = longFaultTimeout
 	}

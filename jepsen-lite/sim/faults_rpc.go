@@ -15,8 +15,10 @@ import (
 // rpcFaults drop individual Raft RPCs while other traffic on the same link passes.
 var rpcFaults = []Fault{
 	{"lose-responses", "a follower receives entries and snapshots, but its responses are lost", (*simRunner).loseResponses},
-	{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*simRunner).divergentTail},
+	divergentTailFault,
 }
+
+var divergentTailFault = Fault{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*simRunner).divergentTail}
 
 // rpcFilter decides whether an outgoing RPC is lost. It calls the send function to deliver the RPC,
 // and returns errLost to simulate a loss.
