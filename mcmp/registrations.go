@@ -26,7 +26,7 @@ type registration struct {
 	beliefs map[string]belief // the latest one from each IP address
 
 	confirmation confirmation // the one that this replica has requested, or zero
-	skippedInfo  bool         // it has registered without an INFO, as only a script does
+	skippedInfo  bool         // its first CONFIG did not follow an INFO, and no later one has
 }
 
 func (x *registration) state() registrationState {

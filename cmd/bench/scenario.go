@@ -146,7 +146,7 @@ func allScenarios() []*scenario {
 		{name: "gzip", title: "gzip of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
 		{name: "tls", title: "TLS, GET 1 KB", job: with(small, secure)},
 		{name: "tls-connect", title: "TLS, a full handshake per request", job: with(connect, secure)},
-		{name: "tls-burst", title: "1,500 RSA handshakes at once", rsa: true, rounds: briefRounds,
+		{name: "tls-burst", title: "1,500 concurrent RSA handshakes", rsa: true, rounds: briefRounds,
 			job: with(small, func(j *Job) { secure(j); j.Clients, j.Burst = 1500, true })},
 		{name: "https-workers", title: "HTTPS workers, 50 host names, 200 requests/s", rounds: longRounds,
 			warm: 4000 * ms, measure: 2000 * ms, job: with(small, func(j *Job) { j.Sites, j.Rate = siteCount, 200 })},

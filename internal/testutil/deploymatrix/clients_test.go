@@ -228,7 +228,7 @@ func (w *world) deliver(r *request, x *worker, status int) {
 		if c.mustKeepSession && !c.worker.hadMishap {
 			o.harmedSessions++
 		}
-		// As the guide says, a session moves again if it fails over to a worker whose drain has just ended.
+		// A session that fails over between a worker's drain and its hold moves again; see docs/deploying.md.
 		movesAgain := c.worker != nil && c.worker.hadMishap && x.hasDrained
 		c.worker, c.life, c.mustKeepSession = x, x.life, !x.isBad && !movesAgain
 		if w.sessions == routeCookie {
