@@ -370,3 +370,33 @@ func TestScriptThatRegistersWithoutInfoRemovesAtOnce(t *testing.T) {
 		w.wantEffective("/a", fsm.EffEnabled)
 	})
 }
+
+func TestConfigThatIsRepeatedWithoutQuorumStillAllowsConfirmations(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		x.shutDown()
+		w.setCut(w.replicas[0], true)
+		x.start() // only the local copy has the worker
+		x.reconnect()
+		x.broadcast("CONFIG", "/", "&Host="+x.host+"&Port=8080&Type=http")
+		w.passInterval()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+	})
+}
+
+func TestScriptThatTakesOverARouteAtAnotherAddressRemovesAtOnce(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.crash()
+		s := w.replicas[0].Server
+		send := func(method, fields string) {
+			deliver(s, newSilentConn(s), "10.0.0.9", method, "/", "JVMRoute=w1"+fields)
+		}
+		send("CONFIG", "&Host=10.0.0.9&Port=8080&Type=http")
+		send("ENABLE-APP", appFields("/a"))
+		send("STATUS", "&Load=50")
+		w.wantEffective("/a", fsm.EffEnabled)
+		send("REMOVE-APP", appFields("/a"))
+		w.wantEffective("/a", notDeployed)
+	})
+}
