@@ -14,6 +14,9 @@ import (
 func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (rep reply, err error) {
 	s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
 	s.lastSeen.recordClaim(c, time.Now())
+	if x.from != nil && x.from.first {
+		s.readState(ctx) // another replica may have received the first attempt
+	}
 	previous := localstate.Live(s.cfg.Local(), c.Route)
 	if previous == nil {
 		s.lastSeen.forget(c.Route)

@@ -400,3 +400,25 @@ func TestScriptThatTakesOverARouteAtAnotherAddressRemovesAtOnce(t *testing.T) {
 		w.wantEffective("/a", notDeployed)
 	})
 }
+
+func TestConfigThatIsRepeatedAtALaggingFollowerStillAllowsConfirmations(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.shutDown()
+		x.links, x.isRunning = x.links[:1], true
+		l, config := x.links[0], "&Host="+x.host+"&Port=8080&Type=http"
+		l.proxy = sharedAddress
+		w.setCut(w.replicas[1], true)
+		x.send(l, "INFO", "/", "")
+		x.send(l, "CONFIG", "/", config)
+		w.setCut(w.replicas[1], false) // it has yet to apply the CONFIG
+		l.to, l.conn = w.replicas[1], nil
+		x.send(l, "CONFIG", "/", config)
+		x.deploy("/a")
+		x.deploy("/b")
+		w.passInterval()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
