@@ -58,7 +58,7 @@ func (all failureSources) print(w io.Writer, host, path string) {
 	case s.Rule == "":
 		printAdvice(w, s.Finding)
 	default:
-		printAdvice(w, s.Finding+" If they are expected, add this to shared.rules:")
+		printAdvice(w, s.Finding+" If they are expected, add this to shared.rules. It would also hide a real fault of these requests:")
 		fmt.Fprintln(w, "    - "+s.Rule)
 	}
 }

@@ -26,6 +26,7 @@ func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {
 	})
 	runAgainst(s, "status").want(t, 3, "Degraded: /shop is failing.")
 	runAgainst(s, "status").want(t, 3, `- {path: "/shop/", when: [{field: host, equals: `)
+	runAgainst(s, "status").want(t, 3, "It would also hide a real fault of these requests:")
 	runAgainst(s, "status --wait 1m").want(t, 0, "/shop is failing")
 }
 
