@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/spf13/cobra"
 )
 
@@ -38,6 +39,8 @@ terminal, the command prompts for confirmation.`,
 			switch {
 			case err != nil:
 				return fmt.Errorf("upgrade finalize: %w", err)
+			case did.From == did.To && did.To < fsm.SchemaVersion:
+				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d. For log schema %d, first upgrade all replicas to this version.", did.To, fsm.SchemaVersion)
 			case did.From == did.To:
 				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d.", did.To)
 			case dry:
