@@ -124,7 +124,7 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 
 func printContexts(w io.Writer, rows []*contextRow) {
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "No worker has deployed an application yet.")
+		fmt.Fprintln(w, "No worker has an application.")
 		return
 	}
 	t := &textfmt.Table{
