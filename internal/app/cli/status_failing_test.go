@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -25,8 +26,9 @@ func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {
 		return len(s.Status(t).Workers.Failing) > 0
 	})
 	runAgainst(s, "status").want(t, 3, "Degraded: /shop is failing.")
-	runAgainst(s, "status").want(t, 3, `- {path: "/shop/", when: [{field: host, equals: `)
-	runAgainst(s, "status").want(t, 3, "It would also hide a real fault of these requests:")
+	advice := runAgainst(s, "status").want(t, 3, `- {path: "/shop/", when: [{field: host, equals: `)
+	unfolded := strings.Join(strings.Fields(advice.stdout), " ")
+	wantText(t, unfolded, "... It would also hide a real fault of these requests: - {path: ...")
 	runAgainst(s, "status --wait 1m").want(t, 0, "/shop is failing")
 }
 
