@@ -41,9 +41,9 @@ func (w *Worker) Check(ctx context.Context) error {
 
 // CheckResponse is like Check, but an accepted connection is not enough: the worker must respond.
 func (w *Worker) CheckResponse(ctx context.Context) error {
-	began := time.Since(w.checker.epoch)
+	previous := w.responded.Load()
 	err := w.Check(ctx)
-	if err == nil && time.Duration(w.responded.Load()) < began {
+	if err == nil && w.responded.Load() == previous {
 		return errSilent
 	}
 	return err

@@ -114,6 +114,7 @@ func (w *Worker) isSilence(err error) bool {
 
 // recordResponse ends the worker's silence, and reports whether there was one.
 func (w *Worker) recordResponse() (wasSilent bool) {
-	w.responded.Store(int64(time.Since(w.checker.epoch)))
+	// CheckResponse needs the value to change, even if the clock has not advanced, as is common on Windows.
+	w.responded.Store(max(int64(time.Since(w.checker.epoch)), w.responded.Load()+1))
 	return w.node.SilentSince.Load() != nil && w.node.SilentSince.Swap(nil) != nil
 }

@@ -167,7 +167,8 @@ func TestCheckResponseNeedsMoreThanAConnection(t *testing.T) {
 			address, timeout = listen(t, staySilent), 200*time.Millisecond
 		}
 		w := register(t, newChecker(t, Settings{Probe: probe}), "http", address)
-		w.Answered() // before it froze
+		w.Answered()                        // before it froze
+		w.responded.Add(int64(time.Second)) // like a coarse clock, which does not advance before the check
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		err := w.CheckResponse(ctx)
 		cancel()
