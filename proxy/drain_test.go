@@ -120,7 +120,8 @@ func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 			if err == nil {
 				_, err = in.Peek(1)
 			}
-			if arrivedInDrain && oserr.Is(err, syscall.ECONNRESET) {
+			isReset := oserr.Is(err, syscall.ECONNRESET) || (err == io.EOF && testenv.IsWine()) // see testenv.SkipWithoutReset
+			if arrivedInDrain && isReset {
 				return false
 			}
 			var resp *http.Response
