@@ -360,13 +360,14 @@ func onceAMinute(last *atomic.Int64) bool {
 // continueDraining reports whether a draining listener should accept again, and sets the deadline
 // for that call.
 func (l *listener) continueDraining(quiet bool) bool {
-	now := time.Now()
 	if l.drainDeadline.IsZero() {
-		l.drainDeadline = now.Add(maxQueueDrain)
+		// Hurry reads the list of all sockets. That can take seconds, so the time limits start afterwards.
 		if l.queue.Hurry() {
-			l.deferredUntil = now.Add(maxDeferredAccept)
+			l.deferredUntil = time.Now().Add(maxDeferredAccept)
 		}
+		l.drainDeadline = time.Now().Add(maxQueueDrain)
 	}
+	now := time.Now()
 	if (quiet && now.After(l.deferredUntil)) || now.After(l.drainDeadline) {
 		l.queue.Shorten()
 		if !l.queue.Queued() || now.After(l.drainDeadline.Add(maxQueueDrain)) {
