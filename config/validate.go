@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/hostport"
@@ -37,24 +38,29 @@ func (l *loader) validate(root reflect.Value) {
 
 // checkValues validates each value against the tags of its key.
 func (l *loader) checkValues(root reflect.Value) {
-	// Most keys of a rule are unset, so the zero value is checked only once for each key.
-	acceptsZero := map[*field]bool{}
 	walkLeaves(root, "", func(x leaf) {
-		if !x.value.IsZero() {
-			l.checkLeaf(x)
-			return
-		}
-		isValid, isKnown := acceptsZero[x.field]
-		if !isKnown {
-			trial := newLoader("")
-			trial.checkLeaf(x)
-			isValid = len(trial.errs.List) == 0
-			acceptsZero[x.field] = isValid
-		}
-		if !isValid {
+		if !x.isValidZero() {
 			l.checkLeaf(x)
 		}
 	})
+}
+
+// acceptsZero caches for each *field whether its zero value is valid, because most keys of a rule are unset.
+var acceptsZero sync.Map
+
+// isValidZero reports whether the leaf has its zero value, and that value needs no further check.
+func (l leaf) isValidZero() bool {
+	if !l.value.IsZero() {
+		return false
+	}
+	isValid, isKnown := acceptsZero.Load(l.field)
+	if !isKnown {
+		trial := newLoader("")
+		trial.checkLeaf(l)
+		isValid = len(trial.errs.List) == 0
+		acceptsZero.Store(l.field, isValid)
+	}
+	return isValid.(bool)
 }
 
 func (l *loader) checkLeaf(x leaf) {
