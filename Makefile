@@ -1,8 +1,8 @@
 # Run `make help` for the targets. `make test` needs only Go; the check targets install what they need (Debian).
 # All targets use the same flags, so that they share the build cache. Only the race detector needs cgo.
-# With GOGC=400, the compiler uses more memory and less CPU time. Its output is the same.
+# The compiler collects garbage only near its memory limit, which saves CPU time. Its output is the same.
 # bin/quorate and the test binaries are stripped, so the compiler need not generate debug information.
-export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=600MiB'
 # Profile-guided optimization recompiles every package, so only releases and benchmarks default to PGO=auto.
 # The profile is not named default.pgo, because every go build would then use it.
 PROFILE  = cmd/quorate/cpu.pgo
