@@ -16,7 +16,7 @@ type faultPeriods struct {
 	sick   map[string]spans       // periods in which the application failed, by worker
 	stops  map[string][]time.Time // starts of graceful shutdowns, by replica
 	cuts   []history.Operation
-	unrest spans // faults that affected replicas, and the recovery periods after them
+	unrest spans // faults that affected replicas, the recovery periods after them, and the times without a leader
 	// late holds, by replica, the periods in which the replica was so slow that it may have marked
 	// a healthy worker unreachable. The key "" applies to all replicas.
 	late  map[string]spans
@@ -78,8 +78,17 @@ func newFaultPeriods(r *Run) *faultPeriods {
 		}
 		t.late[who] = union(append(t.late[who], spanOf(o)))
 	}
-	t.unrest = union(unrest)
+	t.unrest = union(append(unrest, leaderPeriods(r).gaps()...))
 	return t
+}
+
+// leaderPeriods returns the periods in which the replicas reported a leader.
+func leaderPeriods(r *Run) spans {
+	var led []span
+	for o := range r.operationsOf(history.Leader) {
+		led = append(led, spanOf(o))
+	}
+	return union(led)
 }
 
 // stalled is the response time above which a replica counts as so slow that it may have marked a

@@ -21,15 +21,12 @@ func checkLeaderless(f *analysis) Verdict {
 	if !f.finished {
 		return unfinishedVerdict()
 	}
-	var led []span
-	for o := range f.operationsOf(history.Leader) {
-		led = append(led, spanOf(o))
-	}
-	without := union(led).gaps()
+	led := leaderPeriods(f.Run)
+	without := led.gaps()
 	checked, findings := f.failedRequests(func(o *history.Operation) bool { return without.overlaps(span{o.Began, o.Began}) })
 	v := findings.verdict(checked, "requests while there was no leader")
 	switch {
-	case led == nil:
+	case len(led) == 0:
 		return v.orLeftOut("leadership was not recorded")
 	case !slices.ContainsFunc(without, func(s span) bool { return s.to.Sub(s.from) >= heartbeat }):
 		return v.orLeftOut("there was always a leader, except during brief leadership transfers")

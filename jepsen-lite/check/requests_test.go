@@ -108,7 +108,21 @@ func TestRequestsMustSucceedWithoutLeader(t *testing.T) {
 	gap := func(request func(*runBuilder)) func(*runBuilder) {
 		return func(s *runBuilder) { leader(s); request(s); s.advanceClock(2); leader(s) }
 	}
+	// missesDeployment lets lb2 refuse a request for an application that was deployed through lb1,
+	// the given time before the leader was lost.
+	missesDeployment := func(before time.Duration) func(*runBuilder) {
+		return func(s *runBuilder) {
+			deployed := s.addMessage("w1", "ENABLE /new", "lb1").Ended
+			s.history = append(s.history, history.Operation{Kind: history.Leader, Who: "lb1", Began: deployed.Add(-time.Second), Ended: deployed.Add(before)})
+			s.addRequest("user1", "GET /shop/", "lb1", "", "w1")
+			s.addFailedRequest("GET /new/", "lb2", history.Refused)
+			s.advanceClock(2)
+			leader(s)
+		}
+	}
 	for _, x := range []checkerCase{
+		{name: "the leader was lost before it could announce a commit", build: missesDeployment(heartbeat / 2)},
+		{"the leader had time to announce a commit", "GET /new/ through lb2", missesDeployment(heartbeat + step), nil},
 		{name: "answered", build: gap(func(s *runBuilder) { s.addRequest("user1", "GET /shop/", "lb1", "", "w1") })},
 		{"refused", "user1 GET /shop/ through lb2 at 12:00:11.000: 503", gap(func(s *runBuilder) { s.addFailedRequest("GET /shop/", "lb2", history.Refused) }), nil},
 	} {
