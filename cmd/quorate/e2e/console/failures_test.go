@@ -62,6 +62,14 @@ func testOwnReplicaFailure(c *e2ekit.Cluster, b *tab) {
 	r, next := c.Replicas[at], c.Replicas[(at+1)%3]
 	b.open(r.Admin, "/settings")
 	b.waitLiveUpdate()
+	// The page links only to reachable replicas, and may not have learned yet that one has just returned.
+	b.waitFor("the page to know both other replicas", func() error {
+		known, err := evalJS[int](b, "() => document.querySelectorAll('#lost a').length")
+		if err == nil && known != 2 {
+			err = fmt.Errorf("it knows %d", known)
+		}
+		return err
+	})
 	c.KillReplica(at)
 	b.waitText(r.Name + " is not responding.")
 	for i, other := range c.Replicas {
