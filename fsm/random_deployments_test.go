@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"encoding/json"
 	"reflect"
 
 	"github.com/quorate/quorate/fsm"
@@ -9,7 +10,7 @@ import (
 // This file generates the commands of TestRandomCommandsMatchRelease for release 0.5.0 and later. It
 // must compile with each of them, and give each the sequence that it has recorded. Generate a feature
 // of a later schema version only if maxSchema has reached that version, and draw no random number for
-// it otherwise. Set its fields with setField.
+// it otherwise. Use its fields and methods through setField, decodeField and callMethod.
 
 // A deploymentGenerator mixes the commands of a commandGenerator with the sequences that workers and
 // operators send. Independent commands rarely complete a rollout or restart a worker.
@@ -32,6 +33,20 @@ func newDeploymentGenerator(base *commandGenerator) *deploymentGenerator {
 // setField sets a field that earlier releases lack.
 func setField(record any, name string, value any) {
 	reflect.ValueOf(record).Elem().FieldByName(name).Set(reflect.ValueOf(value))
+}
+
+// decodeField sets a field whose type earlier releases lack.
+func decodeField(record any, name, jsonValue string) {
+	field := reflect.ValueOf(record).Elem().FieldByName(name)
+	err := json.Unmarshal([]byte(jsonValue), field.Addr().Interface())
+	if err != nil {
+		panic(err)
+	}
+}
+
+// callMethod calls a method that earlier releases lack.
+func callMethod(c *fsm.Command, name string) {
+	reflect.ValueOf(c).MethodByName(name).Call(nil)
 }
 
 func (g *deploymentGenerator) next() fsm.Command {
@@ -57,6 +72,10 @@ func (g *deploymentGenerator) add(origin fsm.Origin, commands ...fsm.Command) {
 }
 
 func (g *deploymentGenerator) addSequence() {
+	if g.maxSchema >= 8 && g.oneIn(8) {
+		g.addSchema8Sequence()
+		return
+	}
 	switch n := g.below(100); {
 	case n < 20:
 		g.pending = append(g.pending, g.commandGenerator.next())
@@ -96,6 +115,53 @@ func (g *deploymentGenerator) addSequence() {
 	}
 }
 
+func (g *deploymentGenerator) addSchema8Sequence() {
+	if g.state.Schema() < 8 && !g.oneIn(4) {
+		return
+	}
+	choose(g, g.stopOneVersion, g.changeZoneHold, g.declareSites)()
+}
+
+// stopOneVersion adds the messages of a Tomcat that undeploys a parallel version.
+func (g *deploymentGenerator) stopOneVersion() {
+	stop := fsm.Command{Op: fsm.OpStop, Route: g.route(), Aliases: choose(g, g.vhosts...), Contexts: []fsm.Path{g.context()}}
+	enable := stop
+	enable.Op = fsm.OpEnable
+	callMethod(&stop, "SetForOneVersion")
+	g.add(fsm.FromWorker, stop)
+	if g.oneIn(2) {
+		g.add(fsm.FromWorker, fsm.Command{Op: fsm.OpStatus, Route: stop.Route, Load: 50})
+	}
+	if g.oneIn(2) {
+		g.add(fsm.FromWorker, enable)
+	}
+}
+
+func (g *deploymentGenerator) changeZoneHold() {
+	c := fsm.Command{Op: choose(g, fsm.OpDrain, fsm.OpHold, fsm.OpRelease), Route: g.route()}
+	if g.oneIn(3) {
+		c.Context = g.context()
+	}
+	callMethod(&c, "SetForZone")
+	g.add(fsm.FromOperator, c)
+}
+
+func (g *deploymentGenerator) declareSites() {
+	s := fsm.DefaultSettings()
+	decodeField(&s, "Sites", choose(g,
+		`[]`,
+		`[{"Hosts": ["a.example"], "Path": "/", "Balancer": "two"}]`,
+		`[{"Hosts": ["b.example", "a.example"], "Path": "/x", "Balancer": "two"}]`,
+		`[{"Hosts": ["a.example"], "Path": "/", "Balancer": "two"}, {"Hosts": ["*.example"], "Path": "/x", "Balancer": "two"}]`,
+		`[{"Hosts": ["a.example"], "Path": "/", "Balancer": "mycluster"}]`,
+	))
+	if g.oneIn(3) {
+		s.Rules = []fsm.Rule{{PathPrefix: "/poll"}}
+		setField(&s.Rules[0], "Judge", new(false))
+	}
+	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
 func (g *deploymentGenerator) hostName() string {
 	return choose(g, "a.example", "a.example", "b.example", "shop2", "localhost", "")
 }
@@ -123,6 +189,9 @@ func (g *deploymentGenerator) startWorker(route fsm.JVMRoute) {
 	config.Domain = choose(g, "blue", "blue", "green", "green", "")
 	if g.usesFeatureOf(6) {
 		config.Zone = "east"
+	}
+	if g.maxSchema >= 8 && g.oneIn(4) {
+		config.Balancer = "two"
 	}
 	origin := fsm.FromWorker
 	if config.Fixed {
@@ -170,6 +239,9 @@ func (g *deploymentGenerator) newRollout() *fsm.Rollout {
 	if g.usesFeatureOf(6) {
 		r.Deadline = g.state.Time() + 5000
 	}
+	if g.maxSchema >= 8 && g.oneIn(3) {
+		r.Balancer = "two"
+	}
 	return r
 }
 
@@ -190,6 +262,10 @@ func (g *deploymentGenerator) changeRoll() {
 		OnlyContext: g.oneIn(2), Domain: choose(g, "", "blue"), Failure: choose(g, "", "not ready")}
 	r.Workers = []fsm.RollWorker{{Route: g.route(), Host: "10.0.0.1", Port: 8080, Stage: fsm.RollStage(g.below(4))}}
 	g.sometimesSkipJudgement(r)
+	if g.maxSchema >= 8 && g.usesFeatureOf(8) {
+		setField(r, "Balancer", choose(g, "mycluster", "two"))
+		setField(r, "ToBalancer", choose(g, "", "two"))
+	}
 	g.add(fsm.FromOperator, choose(g, r.StartCommand(int64(g.below(3))), r.UpdateCommand(), r.EndCommand()))
 }
 

@@ -35,6 +35,7 @@ var recordings = []recording{
 	{"0.4.0", 5, 23, map[uint16]uint64{1: 40, 2: 40, 3: 40, 4: 40, 5: 40}},
 	{"0.5.0", 6, 27, map[uint16]uint64{1: 4, 2: 4, 3: 4, 4: 8, 5: 40, 6: 80}},
 	{"0.6.0", 7, 27, map[uint16]uint64{7: 80}},
+	{"0.7.0", 8, 27, map[uint16]uint64{8: 80}},
 }
 
 // hasDeployments reports whether the commands come from a deploymentGenerator.

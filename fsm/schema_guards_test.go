@@ -133,9 +133,9 @@ func groupVersions[R any](table fieldTable[R]) []uint16 {
 // For some groups, another check refuses the fields first, so no command reveals the group's version.
 func TestReleasedFieldGroupsKeepTheirSchemaVersions(t *testing.T) {
 	for record, c := range map[string]struct{ got, released []uint16 }{
-		"rule":    {groupVersions(ruleFields), []uint16{3, 3, 4, 5, 6}},
+		"rule":    {groupVersions(ruleFields), []uint16{3, 3, 4, 5, 6, 8}},
 		"rollout": {groupVersions(rolloutFields), []uint16{6, 7}},
-		"roll":    {groupVersions(rollFields), []uint16{7}},
+		"roll":    {groupVersions(rollFields), []uint16{7, 8}},
 	} {
 		if len(c.got) < len(c.released) || !slices.Equal(c.got[:len(c.released)], c.released) {
 			t.Errorf("%s: the groups have the versions %d, which must start with %d", record, c.got, c.released)

@@ -77,7 +77,7 @@ func logToRecord() []Entry {
 	for _, commands := range slices.Concat(featureCommands(), schema4Commands()) {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
-	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands} {
+	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands, schema8Commands} {
 		for _, commands := range features(now + 1) {
 			add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 		}
@@ -253,6 +253,50 @@ func schema7Commands(start int64) [][]Command {
 	}
 }
 
+// schema8Commands is like schema5Commands, for the features of schema version 8.
+func schema8Commands(start int64) [][]Command {
+	settings := schema6Commands(start)[0][0]
+	s := settings.Settings
+	s.Sites = []Site{{Hosts: []string{"docs.example", "*.docs.example"}, Path: "/docs", Balancer: "docs"}}
+	s.Rules = append(s.Rules, Rule{PathPrefix: "/poll", Judge: new(false)})
+	up := func(route JVMRoute, balancer, domain string, contexts ...Path) []Command {
+		config := NodeConfig{Balancer: balancer, Domain: domain, Type: "http", Host: string(route), Port: 8080, Zone: "east"}
+		return []Command{
+			{Op: OpConfig, Origin: FromWorker, Route: route, Config: &config},
+			{Op: OpEnable, Origin: FromWorker, Route: route, Aliases: []string{"localhost"}, Contexts: contexts},
+			{Op: OpStatus, Origin: FromWorker, Route: route, Load: 80},
+		}
+	}
+	rollout := func(balancer string, action RolloutAction) []Command {
+		r := Rollout{Path: "/bank", Balancer: balancer, NewWorkers: []JVMRoute{JVMRoute(balancer + "2")}, Plan: DefaultRolloutPlan(), ID: start}
+		c := r.Command(action, Figures{})
+		c.Origin = FromOperator
+		c.By = "ops"
+		return []Command{c}
+	}
+	stop := Command{Op: OpStop, Origin: FromWorker, Route: "docs1", Aliases: []string{"localhost"}, Contexts: []Path{"/docs"}}
+	stop.SetForOneVersion()
+	zoneDrain := Command{Op: OpDrain, Origin: FromOperator, By: "ops", Route: "stage1"}
+	zoneDrain.SetForZone()
+	roll := Roll{Path: "/move", Run: 9, ToBalancer: "stage", Workers: []RollWorker{{Route: "prod1", Host: "prod1", Port: 8080}}}
+	resumed := roll
+	resumed.Run = 10
+	return [][]Command{
+		// Two balancers roll out the same application, and an operator's hold hides a loss.
+		slices.Concat(up("prod1", "prod", "blue", "/bank", "/move", "/left"), up("stage1", "stage", "blue", "/bank"),
+			up("prod2", "prod", "green", "/bank"), rollout("prod", RolloutStart), rollout("stage", RolloutStart)),
+		{{Op: OpHold, Origin: FromOperator, By: "ops", Route: "prod2", Context: "/bank"}},
+		rollout("prod", RolloutRollBack),
+
+		append(up("docs1", "docs", "", "/docs"), settings),
+		{stop},
+		{zoneDrain},
+		{roll.StartCommand(0)},
+		{resumed.StartCommand(roll.Run)},
+		{{Op: OpRemove, Origin: FromWorker, Route: "prod1", Aliases: []string{"localhost"}, Contexts: []Path{"/left"}}},
+	}
+}
+
 // This binary computes the same states from a log as the binary that recorded it. Replicas
 // therefore agree during a rolling upgrade, while the state has the schema version of the oldest
 // binary.
@@ -296,6 +340,13 @@ func TestRecordedSnapshots(t *testing.T) {
 			crm := s.Rollout("/crm")
 			return crm != nil && crm.SkipsJudgement && len(crm.oldDomains) == 1 && len(s.Rolls()) == 2 && len(s.lostDomains) > 0 &&
 				len(s.Node("hr1").sessionHosts) == 1 && s.Node("erp1").KeepsHost("orders.example") && !s.Balancer("office").StickyForce
+		},
+		8: func(s *State) bool {
+			move := s.Roll("/move", "")
+			hasDeployments := len(s.RolloutsAt("/bank")) == 2 && move != nil && move.ToBalancer == "stage" && move.replacedRun == 9
+			hasHolds := s.Intent("stage1").Hold.owner == ownerZone && s.Intent("prod2").Contexts[0].Hold.hidden != loss{}
+			return hasDeployments && hasHolds && len(s.SitesOf("docs")) == 1 && s.Node("docs1").hasUnconfirmedStop() &&
+				len(s.DeparturesOf("prod1")) == 1
 		},
 	} {
 		recorded, err := os.ReadFile(fmt.Sprintf("testdata/schema%d.snapshot", version))
