@@ -10,10 +10,10 @@ import (
 )
 
 // The store of release 0.5.0 wrote these files, with every operation and field. One replica ran for more
-// than an hour, so one of its files is compressed, and the other was killed. The files of 0.6.0 have
-// the operations and fields that it added. Never regenerate them.
+// than an hour, so one of its files is compressed, and the other was killed. The files of each
+// later release have the operations and fields that it added. Never regenerate them.
 func TestFilesOfReleaseOpenWhole(t *testing.T) {
-	for _, release := range []string{"release-0.5.0", "release-0.6.0"} {
+	for _, release := range []string{"release-0.5.0", "release-0.6.0", "release-0.7.0"} {
 		t.Run(release, func(t *testing.T) { checkFilesOfRelease(t, release) })
 	}
 }
@@ -32,6 +32,17 @@ func checkFilesOfRelease(t *testing.T, release string) {
 			if a.Outcomes.Total() > 0 {
 				outcomes, _ := a.Outcomes.MarshalJSON()
 				fmt.Fprintf(&got, "  outcomes=%s latency=%d slow=%d\n", outcomes, a.Latency, a.Slow)
+			}
+			if a.Background.Total()+a.Exempt.Total() > 0 {
+				background, _ := a.Background.MarshalJSON()
+				exempt, _ := a.Exempt.MarshalJSON()
+				fmt.Fprintf(&got, "  background=%s exempt=%s\n", background, exempt)
+			}
+			for _, m := range a.Moves {
+				fmt.Fprintf(&got, "  moved from %q sessions=%d requests=%d first_ms=%d\n", m.Worker, m.Sessions, m.Requests, m.First)
+			}
+			for _, r := range a.Refusals {
+				fmt.Fprintf(&got, "  refused status=%d %q requests=%d first_ms=%d\n", r.Status, []string{r.Setting, r.Rule, r.RuleID}, r.Requests, r.First)
 			}
 			for _, s := range a.Standouts {
 				fmt.Fprintf(&got, "  %s failed=%d slow=%d slow_ms=%d\n", s.Worker, s.Failed, s.Slow, s.SlowMillis)
