@@ -19,7 +19,7 @@ MAKEFLAGS += --no-print-directory
 GOTEST = go run ./internal/testutil/gotest
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-LAST_RELEASE = 4aabe41d
+LAST_RELEASE = 335a40dc
 DIST       ?= dist
 TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64

@@ -16,18 +16,27 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
-// The commits of the releases with log schemas 3 to 7.
+// The commits of the releases with log schemas 3 to 8.
 const (
 	schema3Release = "f7d874a"
 	schema4Release = "aae61c32"
 	schema5Release = "5d20e660"
 	schema6Release = "8dcfc431"
 	schema7Release = "4aabe41d"
+	schema8Release = "335a40dc"
 )
 
-// forRecentReleases runs a test in parallel for releases 0.4.0 to 0.6.0.
+// finalizeOutput has a part of what `upgrade finalize` prints after an upgrade from each recent release.
+var finalizeOutput = map[string]string{
+	schema5Release: "from log schema 5 to 8",
+	schema6Release: "from log schema 6 to 8",
+	schema7Release: "from log schema 7 to 8",
+	schema8Release: "Nothing to finalize",
+}
+
+// forRecentReleases runs a test in parallel for releases 0.4.0 to 0.7.0.
 func forRecentReleases(t *testing.T, test func(t *testing.T, commit string)) {
-	for name, commit := range map[string]string{"0.4.0": schema5Release, "0.5.0": schema6Release, "0.6.0": schema7Release} {
+	for name, commit := range map[string]string{"0.4.0": schema5Release, "0.5.0": schema6Release, "0.6.0": schema7Release, "0.7.0": schema8Release} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, commit)

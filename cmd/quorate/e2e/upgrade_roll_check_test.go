@@ -34,7 +34,7 @@ func resumeAtEachStage(t *testing.T, commit string) {
 	t.Run("after finalizing", func(t *testing.T) {
 		resumeReleasedRoll(t, released, func(c *e2ekit.Cluster) {
 			upgrade(c)
-			awaitCLI(t, c, "upgrade finalize", 0, " to 8")
+			awaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
 		})
 	})
 }

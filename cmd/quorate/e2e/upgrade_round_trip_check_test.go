@@ -43,8 +43,7 @@ func testUpgradeRoundTrip(t *testing.T, commit string) {
 			awaitCLI(t, c, fmt.Sprintf("workers weight busy %d%% --reason %s", 10*len(reasons), reason), 0)
 		}
 	}
-	finalized := map[string]string{schema5Release: "from log schema 5 to 8", schema6Release: "from log schema 6 to 8", schema7Release: "from log schema 7 to 8"}
-	awaitCLI(t, c, "upgrade finalize", 0, finalized[commit])
+	awaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
 	clients.WaitRequests(400)
 	contexts := stopRegistering()
 	checkUpgraded(t, c, clients, commit)
