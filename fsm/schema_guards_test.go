@@ -152,3 +152,14 @@ func TestLostDomainCanBeDeletedFromSchema8(t *testing.T) {
 		}
 	}
 }
+
+func TestStopOfOneVersionExplainsWhyItWaitsForSchema8(t *testing.T) {
+	c := Command{Op: OpStop, Route: "w1", Aliases: []string{"localhost"}, Contexts: []Path{"/shop"}}
+	c.SetForOneVersion()
+	for schema, want := range map[uint16]bool{7: true, 8: false} {
+		why := raisedState(t, schema).NotYet(&c)
+		if strings.HasPrefix(why, "stopping one version") != want {
+			t.Errorf("schema %d: the reason is %q", schema, why)
+		}
+	}
+}
