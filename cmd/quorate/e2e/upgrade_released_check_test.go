@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -34,19 +33,15 @@ var finalizeOutput = map[string]string{
 	schema8Release: "Nothing to finalize",
 }
 
-// forRecentReleases runs a test in parallel for releases 0.4.0 to 0.7.0.
+// forRecentReleases runs a test in parallel for each of e2ekit.Releases.
 func forRecentReleases(t *testing.T, test func(t *testing.T, commit string)) {
-	for name, commit := range map[string]string{"0.4.0": schema5Release, "0.5.0": schema6Release, "0.6.0": schema7Release, "0.7.0": schema8Release} {
-		t.Run(name, func(t *testing.T) {
+	for _, release := range e2ekit.Releases {
+		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
-			test(t, commit)
+			test(t, release.Commit)
 		})
 	}
 }
-
-// releaseBuildMu serializes the builds of releases, so that parallel tests find the same commit in the build
-// cache instead of each compiling it.
-var releaseBuildMu sync.Mutex
 
 // releasedBinary returns the binary named by QUORATE_RELEASED for schema3Release, or else builds the
 // commit from the Git history.
@@ -55,20 +50,7 @@ func releasedBinary(t *testing.T, commit string) string {
 	if binary := os.Getenv("QUORATE_RELEASED"); binary != "" && commit == schema3Release {
 		return binary
 	}
-	dir := t.TempDir()
-	if out, err := exec.Command("git", "-C", e2ekit.Root, "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
-		t.Skipf("commit %s is not available: %v: %s", commit, err, out)
-	}
-	releaseBuildMu.Lock()
-	defer releaseBuildMu.Unlock()
-	for _, args := range [][]string{{"tar", "xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-pgo=off", "-o", "quorate", "./cmd/quorate"}} {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", cmd, err, out)
-		}
-	}
-	return filepath.Join(dir, "quorate")
+	return e2ekit.BuildCommit(t, commit)
 }
 
 // startReleasedCluster starts three replicas of a release, two workers, and clients with sessions.
