@@ -93,7 +93,7 @@ func StartWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 // waits until the shop application is deployed.
 func LaunchWildFly(t *testing.T, home, name string, env []string, args ...string) *WildFly {
 	t.Helper()
-	w := &WildFly{Process: &Process{T: t}, Home: home, Shop: filepath.Join(home, "standalone", "deployments", "shop.war")}
+	w := &WildFly{Process: &Process{T: t}, Home: home, Shop: findShop(home)}
 	os.Remove(w.Shop + ".deployed") // remove the marker left by the previous start
 	w.WriteMarker(".dodeploy")
 	// If the test binary dies, only the shell receives SIGTERM, so it passes the signal on to its process group.
@@ -104,6 +104,32 @@ func LaunchWildFly(t *testing.T, home, name string, env []string, args ...string
 	w.Process = StartProcess(t, name, cmd)
 	w.WaitMarker(".deployed")
 	return w
+}
+
+// findShop returns the path of shop.war, or that of ROOT.war if the server has only that.
+func findShop(home string) string {
+	shop := filepath.Join(home, "standalone", "deployments", "shop.war")
+	root := filepath.Join(home, "standalone", "deployments", "ROOT.war")
+	_, shopErr := os.Stat(shop)
+	_, rootErr := os.Stat(root)
+	if shopErr != nil && rootErr == nil {
+		return root
+	}
+	return shop
+}
+
+// CloneWildFly returns a new home directory with the configuration and deployments of another, and
+// links to its other files.
+func CloneWildFly(t *testing.T, original string) string {
+	t.Helper()
+	home := t.TempDir()
+	for _, name := range []string{"bin", "standalone"} {
+		Must(t, os.CopyFS(filepath.Join(home, name), os.DirFS(filepath.Join(original, name))))
+	}
+	for _, name := range []string{"jboss-modules.jar", "modules", "welcome-content"} {
+		Must(t, os.Symlink(filepath.Join(original, name), filepath.Join(home, name)))
+	}
+	return home
 }
 
 // WriteMarker writes a marker file for WildFly's deployment scanner.

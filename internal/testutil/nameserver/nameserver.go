@@ -17,7 +17,7 @@ type Server struct {
 
 	mu        sync.Mutex
 	addresses map[string]netip.Addr // by name, with the final dot
-	isFailing bool
+	failing   string                // a suffix of the names whose queries fail; empty if none does
 	failures  int
 }
 
@@ -52,17 +52,23 @@ func (s *Server) Set(name, ip string) {
 }
 
 // Fail makes the server respond to all queries with SERVFAIL, until Recover is called.
-func (s *Server) Fail() {
+func (s *Server) Fail() { s.failSuffix(".") }
+
+// FailDomain is like Fail, but affects only the names below a domain.
+func (s *Server) FailDomain(domain string) { s.failSuffix("." + domain + ".") }
+
+func (s *Server) failSuffix(suffix string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isFailing, s.failures = true, 0
+	s.failing = suffix
+	s.failures = 0
 }
 
 // Recover ends a failure.
 func (s *Server) Recover() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isFailing = false
+	s.failing = ""
 }
 
 // Failures returns how many queries for known names have failed since the last call of Fail.
@@ -97,9 +103,10 @@ func (s *Server) respond(query dnsmessage.Message) *dnsmessage.Message {
 		Questions: query.Questions,
 	}
 	question := query.Questions[0]
-	address, isKnown := s.addresses[strings.ToLower(question.Name.String())]
+	name := strings.ToLower(question.Name.String())
+	address, isKnown := s.addresses[name]
 	switch {
-	case s.isFailing:
+	case s.failing != "" && strings.HasSuffix(name, s.failing):
 		response.RCode = dnsmessage.RCodeServerFailure
 		if isKnown {
 			s.failures++

@@ -1,5 +1,5 @@
 //go:build check
 
 // Package sitetest runs replicas and real workers in the sites of package sitenet, and checks how
-// they recover from a partition. The suites for sites, zones and shared faults use it.
+// they recover from a partition. The suites for sites and zones, and the scorecard, use it.
 package sitetest

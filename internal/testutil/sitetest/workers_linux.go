@@ -97,13 +97,7 @@ func (d tomcatDeployer) Reload(path string) { d.Do("reload " + path) }
 // AddWildFly starts a WildFly that lists the given replicas. The contexts must include /shop.
 func (c *Cluster) AddWildFly(s sitenet.Site, route string, replicas []*localcluster.Replica, contexts ...string) *Worker {
 	c.T.Helper()
-	shared, home := os.Getenv(WildFlyVariable), c.T.TempDir()
-	for _, name := range []string{"bin", "standalone"} {
-		c.Must(os.CopyFS(filepath.Join(home, name), os.DirFS(filepath.Join(shared, name))))
-	}
-	for _, name := range []string{"jboss-modules.jar", "modules", "welcome-content"} {
-		c.Must(os.Symlink(filepath.Join(shared, name), filepath.Join(home, name)))
-	}
+	home := appserver.CloneWildFly(c.T, os.Getenv(WildFlyVariable))
 	// At the default interval of the deployment scanner, a redeployment would outlast a short cut.
 	file := filepath.Join(home, "standalone", "configuration", "standalone-ha.xml")
 	text, err := os.ReadFile(file)

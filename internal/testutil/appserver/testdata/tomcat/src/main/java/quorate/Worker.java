@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
+import jakarta.servlet.ServletException;
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -40,13 +41,15 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
+ * The property brokenPage names a page of each application, such as /session, that responds with 500.
  * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "fail-reload /shop", "load 50", "stop", "break /shop" (respond with 500),
- * "repair /shop", "hang" (occupy all request threads), "resume". The answer to each is "done LINE".
+ * "repair /shop", "hang" (occupy all request threads), "resume", "await-status" (wait until the next STATUS has been sent).
+ * The answer to each is "done LINE".
  * For parallel deployment, there are "start-version /shop##2", "fail-version /shop##2" and "stop-version /shop##2".
  */
 public final class Worker {
@@ -56,7 +59,9 @@ public final class Worker {
     private static final Set<String> broken = ConcurrentHashMap.newKeySet();
     private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
     private static final AtomicLong requests = new AtomicLong();
+    private static final String brokenPage = System.getProperty("brokenPage");
     private static final Semaphore resumed = new Semaphore(0);
+    private static final Semaphore statusSent = new Semaphore(0);
     /** Holds the requests for /together until 100 of them have arrived. */
     private static final CountDownLatch together = new CountDownLatch(100);
 
@@ -155,6 +160,10 @@ public final class Worker {
                 case "repair" -> broken.remove(server.context(words[1]).getPath());
                 case "hang" -> occupyThreads(connector);
                 case "resume" -> resumed.release(maxThreads(connector));
+                case "await-status" -> {
+                    statusSent.drainPermits();
+                    statusSent.acquire();
+                }
                 case "load" -> load.setLoadBalanceFactor(Integer.parseInt(words[1]));
                 default -> throw new IOException("no such command: " + line);
             }
@@ -188,6 +197,7 @@ public final class Worker {
     private static void cycle(ModClusterService service, Container server, long period) {
         while (true) {
             service.status(server.engine);
+            statusSent.release();
             try {
                 TimeUnit.MILLISECONDS.sleep(period);
             } catch (InterruptedException e) {
@@ -237,7 +247,7 @@ public final class Worker {
         context.tomcat.removeLifecycleListener(listener);
     }
 
-    /** Answers with what it saw: session, release, slow, drip, fragile, echo, once, addresses, headers. */
+    /** Answers with what it saw: session, release, slow, drip, fragile, echo, once, socket, addresses, headers. */
     private static final class App extends HttpServlet {
         private final String route;
         private final ConcurrentHashMap<String, Integer> arrived = new ConcurrentHashMap<>();
@@ -249,11 +259,11 @@ public final class Worker {
         }
 
         @Override
-        protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException {
+        protected void service(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
             String path = request.getPathInfo() == null ? "/" : request.getPathInfo();
             response.setContentType("text/plain;charset=UTF-8");
             response.setHeader("X-Worker", route);
-            if (broken.contains(request.getContextPath()) || requests.incrementAndGet() % failEvery == 0) {
+            if (broken.contains(request.getContextPath()) || path.equals(brokenPage) || requests.incrementAndGet() % failEvery == 0) {
                 response.setStatus(500);
             } else if (path.startsWith("/session")) {
                 HttpSession session = request.getSession(true);
@@ -309,6 +319,8 @@ public final class Worker {
                 String body = new String(request.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
                 String id = request.getHeader("X-Id");
                 response.getWriter().print(id + " " + arrived.merge(id, 1, Integer::sum) + " " + body);
+            } else if (path.startsWith("/socket")) {
+                EchoSocket.accept(request, response);
             } else if (path.equals("/health") && "quorate".equals(request.getHeader("User-Agent"))) {
                 checkedAt.put(request.getRemoteAddr(), request.getLocalAddr());
             } else if (path.startsWith("/addresses")) {
