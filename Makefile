@@ -25,7 +25,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-alerts check-interop check-sites check-zones check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-alerts check-interop check-sites check-zones scorecard check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -130,7 +130,7 @@ gate:           ## Run the release check, or resume it (needs Debian, root and a
 	.ci/install check
 	SUITES='lint test test-e2e $(SLOW_SUITES)' .ci/gate $(STEPS)
 
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones check-shared-faults check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
+check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones scorecard check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
 check: export FUZZTIME ?= 3s
 soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -160,9 +160,13 @@ check-zones:    ## Test locality and site maintenance, and compare partitions wi
 	.ci/install zones
 	QUORATE_CUTS=$(CUTS) $(CHECK) -parallel 2 $(E2E)/zones
 
-check-shared-faults: ## Compare failures of DNS, databases and storage with HAProxy; FAULTS='dns|link-5s' selects some (needs root)
-	.ci/install zones
-	$(CHECK) $(if $(FAULTS),-run '/($(FAULTS))') $(E2E)/sharedfaults
+scorecard:      ## Compare ordinary events with the last two releases and HAProxy; EVENTS='restarts dns' selects some (needs root)
+check-shared-faults: ## Run the scorecard's failures of DNS, databases, storage and links; FAULTS='dns|link-5s' selects some (needs root)
+check-shared-faults: EVENTS = $(or $(FAULTS),^(dns|database|threads|storage|link)- ^one-(killed|failing|paused) new-address)
+scorecard check-shared-faults:
+	.ci/install scorecard
+	QUORATE_EVENTS='$(EVENTS)' QUORATE_CANDIDATE='$(CANDIDATE)' QUORATE_RELEASES='$(RELEASES)' \
+		$(CHECK) -timeout 90m $(E2E)/scorecard $(if $(PUBLISH),-rewrite)
 
 check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
 	.ci/install check

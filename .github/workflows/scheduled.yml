@@ -26,7 +26,7 @@ jobs:
           - check STEPS=check-interop
           - check STEPS=check-sites
           - check STEPS=check-zones
-          - check STEPS=check-shared-faults
+          - check STEPS=scorecard
           - check STEPS=check-agent
           - check STEPS=check-console
           - check STEPS=check-api

@@ -1,0 +1,144 @@
+//go:build check
+
+package scorecard
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/scoring"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
+)
+
+// missingPath is how long a path is missing if its removal was taken for that of a script.
+const missingPath = 2*sitetest.JavaStatusInterval + time.Second
+
+var deploymentEvents = []event{
+	{name: "redeploy", title: "One of two Tomcats reloads the application", prepare: withTwoWorkers, happen: (*shop).redeploy, goals: unnoticed},
+	{name: "undeploy", title: "One of two Tomcats undeploys it", prepare: withTwoWorkers, happen: (*shop).undeploy, goals: unnoticed},
+	{name: "parallel-version", title: "The only Tomcat deploys a parallel version, and undeploys the old one",
+		prepare: withOnlyWorker, happen: (*shop).replaceVersion, goals: unnoticed},
+	{name: "parallel-version-reconnects", title: "The same, right after its connections to the replicas were reset",
+		prepare: withOnlyWorker, happen: (*shop).replaceVersionAfterReset,
+		trade: scoring.Trade{Improves: "script-removes", Price: scoring.Figures{Failed: int(missingPath.Seconds()) * onlyWorkerRate, Recovery: missingPath}}},
+	{name: "script-registers", title: "A script registers 20 workers, through the replicas in turn",
+		isOnlyQuorate: true, prepare: withOnlyWorker, happen: (*shop).registerByScript, goals: unnoticed},
+	{name: "script-removes", title: "A script removes applications, through the replicas in turn",
+		isOnlyQuorate: true, prepare: withOnlyWorker, happen: (*shop).removeByScript, goals: unnoticed},
+	{name: "script-like-tomcat", title: "A script with Tomcat's whole dialog removes an application without stopping it",
+		isOnlyQuorate: true, prepare: withOnlyWorker, happen: (*shop).removeLikeTomcat,
+		trade: scoring.Trade{Improves: "parallel-version", Price: scoring.Figures{Failed: replicaCount}}},
+	{name: "canary", title: "A canary that fails is rolled back",
+		isOnlyQuorate: true, prepare: withTwoWorkers, happen: (*shop).rollBackCanary, goals: keepsSessions},
+	{name: "roll", title: "`quorate workers roll` restarts two Tomcats",
+		isOnlyQuorate: true, prepare: withShortSessions, happen: (*shop).roll, goals: unnoticed},
+}
+
+func (s *shop) redeploy() {
+	w := s.workers[0]
+	w.endSessions(func() { w.tomcat.Do("reload /shop") })
+	s.awaitReturn(w)
+}
+
+func (s *shop) undeploy() {
+	w := s.workers[0]
+	w.endSessions(func() { w.tomcat.Do("undeploy /shop") })
+	time.Sleep(registrationTime)
+}
+
+func (s *shop) replaceVersion() {
+	s.deploySecondVersion()
+	s.undeployFirstVersion()
+}
+
+func (s *shop) replaceVersionAfterReset() {
+	s.deploySecondVersion()
+	s.resetMCMPConnections(s.workers[0])
+	s.undeployFirstVersion()
+}
+
+func (s *shop) deploySecondVersion() {
+	w := s.workers[0]
+	w.tomcat.Do("start-version /shop##2")
+	w.tomcat.Do("await-status")
+}
+
+func (s *shop) undeployFirstVersion() {
+	w := s.workers[0]
+	s.markRepaired()
+	w.endSessions(func() { w.tomcat.Do("undeploy /shop") })
+	time.Sleep(missingPath + sitetest.JavaStatusInterval)
+}
+
+// rollBackCanary starts a version that passes its health check, and fails all its users.
+func (s *shop) rollBackCanary() {
+	s.runCommand("rollout", "start", "/shop", "--to", "green", "--steps", "50,100", "--no-wait")
+	canary := &worker{route: "canary", site: shopSite, options: []string{"-Ddomain=green", "-DbrokenPage=/session"}}
+	s.workers = append(s.workers, canary)
+	s.startWorkers(canary)
+	s.markRepaired()
+	time.Sleep(time.Minute)
+}
+
+func withShortSessions(s *shop) {
+	withTwoWorkers(s)
+	s.hasOnlyVisitors = true
+}
+
+// A rollStep is the request of one cluster's roll to restart a worker.
+type rollStep struct {
+	route string
+	done  chan struct{}
+}
+
+// roll runs a roll in each cluster. They share the workers, so one restarts only when every roll that
+// is still running waits for its script.
+func (s *shop) roll() {
+	args := []string{"workers", "roll", "--context", "/shop", "--idle", "3s", "--settle", "3s", "--deadline", "3m", "--"}
+	steps := make(chan rollStep)
+	ended := make(chan error)
+	for _, c := range s.clusters {
+		run := func(script []string) { c.runCommand(slices.Concat(args, script)...) }
+		awaitRestart := func(route string) error {
+			step := rollStep{route, make(chan struct{})}
+			steps <- step
+			<-step.done
+			return nil
+		}
+		go func() { ended <- localcluster.Deploy(run, awaitRestart) }()
+	}
+	var waiting []rollStep
+	for running := len(s.clusters); running > 0; {
+		select {
+		case step := <-steps:
+			waiting = append(waiting, step)
+		case err := <-ended:
+			s.must(err)
+			running--
+		}
+		if len(waiting) == running {
+			s.completeSteps(waiting)
+			waiting = nil
+		}
+	}
+	time.Sleep(checkInterval)
+	for _, w := range s.workers {
+		if len(w.sessionEnds) != 1 {
+			s.t.Errorf("%s has restarted %d times, want once", w.route, len(w.sessionEnds))
+		}
+		s.probeWorker(w)
+	}
+}
+
+func (s *shop) completeSteps(steps []rollStep) {
+	for _, w := range s.workers {
+		if slices.ContainsFunc(steps, func(step rollStep) bool { return step.route == w.route }) {
+			s.stopTomcat(w)
+			s.restartTomcats(w)
+		}
+	}
+	for _, step := range steps {
+		close(step.done)
+	}
+}

@@ -1,0 +1,60 @@
+//go:build check
+
+package scorecard
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/testutil/appserver"
+)
+
+// withShopOnWildFly replaces the Tomcats with two WildFlys that have shop.war.
+func withShopOnWildFly(s *shop) { s.useWildFly("shop", s.t.TempDir()) }
+
+// withRootOnWildFly is like withShopOnWildFly, but for ROOT.war.
+func withRootOnWildFly(s *shop) {
+	s.context = ""
+	s.useWildFly("ROOT", s.t.TempDir())
+}
+
+// withSecondHostOnWildFly is like withShopOnWildFly, but the shop has a virtual host of its own.
+func withSecondHostOnWildFly(s *shop) {
+	war := s.t.TempDir()
+	s.must(os.Mkdir(filepath.Join(war, "WEB-INF"), 0o755))
+	s.must(os.WriteFile(filepath.Join(war, "WEB-INF", "jboss-web.xml"), []byte("<jboss-web><virtual-host>shop</virtual-host></jboss-web>"), 0o644))
+	s.useWildFly("shop", war)
+
+	const defaultHost = `<host name="default-host" alias="localhost">`
+	const shopHost = `<host name="shop" alias="` + shopSite + `" default-web-module="none.war"/>`
+	for _, w := range s.workers {
+		file := filepath.Join(w.wildflyHome, "standalone", "configuration", "standalone-ha.xml")
+		text := appserver.ReplaceOnce(s.t, appserver.ReadText(s.t, file), [2]string{defaultHost, shopHost + defaultHost})
+		s.must(os.WriteFile(file, []byte(text), 0o644))
+	}
+}
+
+// useWildFly makes two WildFlys the shop's workers. Their archive has the given name, the shop's
+// servlet, and the files in a directory.
+func (s *shop) useWildFly(name, dir string) {
+	first := appserver.CloneWildFly(s.t, s.plan.WildFlyHome)
+	appserver.BuildWar(s.t, first, name, dir, appserver.ShopSource)
+	s.workers = []*worker{
+		{route: "w1", site: shopSite, wildflyHome: first},
+		{route: "w2", site: shopSite, wildflyHome: appserver.CloneWildFly(s.t, first)},
+	}
+}
+
+// bootWildFly starts a WildFly, and returns when it has deployed the application. It registers its
+// AJP listener, as by default.
+func (s *shop) bootWildFly(w *worker) {
+	w.host.Run(func() {
+		w.wildfly = appserver.StartWildFly(s.t, w.wildflyHome, w.route, "ajp", s.proxyList(), appserver.WildFlyPorts{}, "-Djboss.bind.address="+w.address)
+	})
+}
+
+// reloadWildFly restarts all services of a WildFly within its process.
+func (s *shop) reloadWildFly(w *worker) {
+	w.wildfly.Ports["management.http"] = "9990"
+	w.endSessions(func() { w.host.Run(w.wildfly.Reload) })
+}

@@ -1,0 +1,270 @@
+//go:build check
+
+package scorecard
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/scoring"
+	"github.com/quorate/quorate/internal/testutil/sitetest"
+)
+
+const (
+	// restartDelay is how long a service manager waits before it restarts a crashed worker.
+	restartDelay = 2 * time.Second
+	// onlyWorkerRate is the number of requests per second if the shop has one worker, and serves them.
+	onlyWorkerRate = replicaCount + 2*visitorsPerSecond
+	// strangerSeconds is how long a server at a dead worker's address may answer: 30 s from the first
+	// check that it passes.
+	strangerSeconds = 30 + int(checkInterval/time.Second)
+)
+
+var workerEvents = []event{
+	{name: "one-killed", title: "One of three Tomcats is killed", happen: (*shop).killWorker, goals: unnoticed},
+	{name: "one-restarts", title: "One of three crashes and restarts", happen: (*shop).crashAndRestart, goals: unnoticed},
+	{name: "only-restarts", title: "The only Tomcat crashes and restarts",
+		prepare: withOnlyWorker, happen: (*shop).crashOnlyWorker, expectedStatus: someProblem},
+	{name: "only-restarts-beside-site", title: "The same, beside another site's Tomcat",
+		prepare: withOtherSite, happen: (*shop).crashOnlyWorker},
+	{name: "stranger", title: "An unregistered server has the only Tomcat's address for 50 s",
+		prepare: withOnlyWorker, happen: (*shop).lendAddressToStranger,
+		trade: scoring.Trade{Improves: "only-restarts", Price: scoring.Figures{WrongSite: strangerSeconds * onlyWorkerRate}}},
+	{name: "graceful-restart", title: "One of three restarts gracefully", happen: (*shop).restartGracefully, goals: unnoticed},
+	{name: "one-moves", title: "One of three crashes, and returns on another host", happen: (*shop).crashAndMove, goals: unnoticed},
+	{name: "one-joins", title: "A third Tomcat joins",
+		prepare: withTwoWorkers, happen: (*shop).addWorker, goals: unnoticed, expectedStatus: alwaysHealthy},
+	{name: "one-reconnects", title: "A Tomcat's connections to the replicas are reset",
+		prepare: withTwoWorkers, happen: (*shop).reconnectWorker, goals: unnoticed, expectedStatus: alwaysHealthy},
+	{name: "short-pause", title: "One of three pauses for 5 s", happen: pauseWorker(5 * time.Second), goals: keepsSessions},
+	{name: "one-paused", title: "One of three pauses for 30 s", happen: pauseWorker(30 * time.Second), goals: keepsSessions},
+	{name: "one-failing", title: "The application responds with 500 on one of three", happen: (*shop).breakApplication},
+	{name: "new-address", title: "A Tomcat's host name gets another address",
+		prepare: withNames, happen: (*shop).changeAddress, goals: unnoticed},
+	{name: "wildfly-boots", title: "One of two WildFlys is killed and boots",
+		usesWildFly: true, prepare: withShopOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
+	{name: "wildfly-boots-root", title: "The same, with `ROOT.war`",
+		usesWildFly: true, prepare: withRootOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
+	{name: "wildfly-boots-second-host", title: "The same, with a second virtual host",
+		usesWildFly: true, prepare: withSecondHostOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
+	{name: "wildfly-reloads", title: "One of two WildFlys reloads",
+		usesWildFly: true, prepare: withShopOnWildFly, happen: (*shop).reloadOneWildFly},
+}
+
+func withOnlyWorker(s *shop) { s.workers = tomcats("w1") }
+
+func withTwoWorkers(s *shop) { s.workers = tomcats("w1", "w2") }
+
+// withOtherSite gives the shop and another site one worker each, with the same port and context.
+func withOtherSite(s *shop) {
+	s.workers = append(tomcats("w1"), &worker{route: "intranet", site: otherSite})
+}
+
+func withNames(s *shop) { s.registersNames = true }
+
+// A dead worker gets no grace: the very next request of each session is served by another.
+func (s *shop) killWorker() {
+	s.workers[0].kill()
+	time.Sleep(detectionTime)
+}
+
+func (s *shop) crashAndRestart() {
+	w := s.workers[0]
+	w.kill()
+	time.Sleep(restartDelay)
+	s.restartTomcats(w)
+	s.awaitReturn(w)
+}
+
+// awaitReturn gives a worker that has registered time to return to service, and records whether it has.
+func (s *shop) awaitReturn(w *worker) {
+	time.Sleep(returnTime)
+	s.probeWorker(w)
+}
+
+func (s *shop) crashOnlyWorker() {
+	w := s.workers[0]
+	w.kill()
+	time.Sleep(restartDelay)
+	s.relaunchTomcats(w)
+	s.markRepaired()
+	w.awaitRegistration()
+	time.Sleep(checkInterval)
+}
+
+// lendAddressToStranger is what happens if a container gets the address of one that has crashed.
+func (s *shop) lendAddressToStranger() {
+	w := s.workers[0]
+	w.kill()
+	time.Sleep(restartDelay)
+	stranger := &worker{route: "stranger", site: otherSite, isUnregistered: true, host: w.host, address: w.address}
+	s.relaunchTomcats(stranger)
+	time.Sleep(50 * time.Second)
+	stranger.kill()
+	s.crashOnlyWorker()
+}
+
+func (s *shop) restartGracefully() {
+	w := s.workers[0]
+	s.stopTomcat(w)
+	s.restartTomcats(w)
+	s.awaitReturn(w)
+}
+
+func (s *shop) crashAndMove() {
+	w := s.workers[0]
+	w.kill()
+	time.Sleep(restartDelay)
+	s.placeOn(w, s.network.AddHost(workerSite))
+	s.restartTomcats(w)
+	s.awaitReturn(w)
+}
+
+func (s *shop) addWorker() {
+	joining := tomcats("w3")
+	s.workers = append(s.workers, joining...)
+	s.startWorkers(joining...)
+	s.haproxy.reloadAll()
+	s.awaitReturn(joining[0])
+}
+
+func (s *shop) reconnectWorker() {
+	s.resetMCMPConnections(s.workers[0])
+	time.Sleep(2*sitetest.JavaStatusInterval + checkInterval)
+}
+
+func pauseWorker(lasts time.Duration) func(*shop) {
+	return func(s *shop) {
+		w := s.workers[0]
+		s.must(w.tomcat.Signal(syscall.SIGSTOP))
+		ended := time.After(lasts)
+		time.Sleep(visitInterval) // a signal is asynchronous
+		s.wantOutOfOrder(w)
+		<-ended
+		s.must(w.tomcat.Signal(syscall.SIGCONT))
+		s.markRepaired()
+		time.Sleep(faultAftermath)
+	}
+}
+
+// New sessions avoid a worker as soon as it fails its check, and its own leave after the grace period.
+func (s *shop) breakApplication() {
+	// The fault begins anywhere between two checks, whose interval jitter and a busy host can change.
+	// Sessions move with the first check that fails after the grace period.
+	const (
+		minInterval = checkInterval * 8 / 10
+		maxInterval = checkInterval * 12 / 10
+
+		latestDetection = checkFall*maxInterval + visitInterval
+		earliestMove    = (checkFall-1)*minInterval + sessionGrace
+		latestMove      = latestDetection + sessionGrace + maxInterval
+	)
+	victim := s.workers[0]
+	began := time.Now()
+	victim.tomcat.Do("break /shop")
+	time.Sleep(latestMove + checkInterval)
+
+	c := s.candidate()
+	records := c.records()
+	for _, u := range c.shoppers {
+		own := records.Where(func(r loadgen.Record) bool { return r.Session == u.session })
+		moved := own.Moved()
+		switch {
+		case u.worker != victim:
+			if len(moved)+len(own.Failed()) > 0 {
+				s.t.Errorf("%s has disturbed the session %s: %s", u.address, u.session, own)
+			}
+		case len(moved) == 0:
+			s.t.Errorf("%s never moved the session %s", u.address, u.session)
+		default:
+			after := moved[0].Sent.Sub(began)
+			if after < earliestMove || after > latestMove {
+				s.t.Errorf("%s moved a session after %s, want %s to %s", u.address, after, earliestMove, latestMove)
+			}
+			if failed := own.Between(moved[0].Sent, time.Now()).Failed(); len(failed) > 0 {
+				s.t.Errorf("%s failed requests after it had moved the session: %s", u.address, failed)
+			}
+		}
+	}
+	late := records.Between(began.Add(latestDetection), time.Now())
+	if failed := late.Where(func(r loadgen.Record) bool { return r.Session == "" }).Failed(); len(failed) > 0 {
+		s.t.Errorf("new sessions failed later than %s after the fault: %s", latestDetection, failed)
+	}
+}
+
+// The old address keeps working at first, so that only DNS tells the replicas about the new one.
+// It is removed afterwards, which would expose any probe that still used it.
+func (s *shop) changeAddress() {
+	w := s.workers[0]
+	old := w.address
+	s.moveToNewAddress(w)
+	removal := time.After(detectionTime)
+	s.awaitNewAddress(w)
+	<-removal
+	w.host.RemoveAddress(old)
+	time.Sleep(faultAftermath)
+	s.must(s.candidate().CheckWorkerStatus(w.route, "up"))
+}
+
+// awaitNewAddress waits until the requests and the checks of the candidate's replicas use the address
+// of w. The checks must not do so before the requests, and must follow with their next run.
+func (s *shop) awaitNewAddress(w *worker) {
+	const pollInterval = 200 * time.Millisecond
+	replicas := s.candidate().addresses
+	changed := time.Now()
+	requestsFrom, checksFrom := map[string]time.Duration{}, map[string]time.Duration{}
+	e2ekit.WaitFor(s.t, 2*e2ekit.Timeout, "all replicas to use "+w.address, func() error {
+		time.Sleep(pollInterval)
+		for _, replica := range replicas {
+			_, check := s.usedAddresses(replica, w)
+			request, _ := s.usedAddresses(replica, w) // certainly sent after that check
+			now := time.Since(changed).Round(time.Millisecond)
+			if request == w.address && requestsFrom[replica] == 0 {
+				requestsFrom[replica] = now
+			}
+			if check == w.address && checksFrom[replica] == 0 {
+				checksFrom[replica] = now
+			}
+		}
+		if len(requestsFrom) < len(replicas) || len(checksFrom) < len(replicas) {
+			return fmt.Errorf("only the requests of %v and the checks of %v", requestsFrom, checksFrom)
+		}
+		return nil
+	})
+	for _, replica := range replicas {
+		if lag := checksFrom[replica] - requestsFrom[replica]; lag < 0 || lag > checkInterval*3/2 {
+			s.t.Errorf("the requests of %s followed after %s, but its checks after %s", replica, requestsFrom[replica], checksFrom[replica])
+		}
+	}
+}
+
+// usedAddresses returns the addresses at which w receives a request through a replica, and has
+// received that replica's last health check.
+func (s *shop) usedAddresses(replica string, w *worker) (request, check string) {
+	r := s.probe(replica, "none."+w.route, loadgen.Request{Host: shopSite, Path: "/shop/addresses"}, patience)
+	if !r.IsServed() || r.Worker != w.route {
+		s.t.Fatalf("want status 200 from %s: %s", w.route, r)
+	}
+	request, check, _ = strings.Cut(r.Body, " ")
+	return request, check
+}
+
+func (s *shop) crashWildFly() {
+	w := s.workers[0]
+	w.kill()
+	time.Sleep(restartDelay)
+	s.bootWildFly(w)
+	time.Sleep(sitetest.JavaStatusInterval)
+	s.awaitReturn(w)
+}
+
+func (s *shop) reloadOneWildFly() {
+	w := s.workers[0]
+	s.reloadWildFly(w)
+	time.Sleep(sitetest.JavaStatusInterval)
+	s.awaitReturn(w)
+}
