@@ -56,25 +56,34 @@ func New(lookup LookupFunc) *Cache {
 	return &Cache{lookup: lookup, entries: map[string]*entry{}, pruneSize: minPruneSize}
 }
 
-// lookUp queries DNS, and reports whether every part of the query succeeded.
+// A result is the outcome of Cache.lookUp.
+type result struct {
+	addresses []netip.Addr
+	err       error // why there are no addresses
+	strictErr error // nil if every part of the lookup has succeeded
+}
+
+// lookUp queries DNS.
 //
-// A lookup consists of a query for each address family and search domain. If one fails, Go's resolver
-// normally returns the result of the others, which can lack the usable address or belong to another host.
-// Some networks always fail one of them, so such a result is acceptable until a name has had a complete one.
-func (c *Cache) lookUp(ctx context.Context, host string, acceptsPartial bool) (list []netip.Addr, isComplete bool, err error) {
-	if !acceptsPartial || c.lenientLookup == nil {
-		list, err = Query(ctx, c.lookup, host)
-		return list, err == nil, err
-	}
+// A lookup consists of a query for each address family and search domain. If one fails, Go's
+// resolver normally returns the result of the others, which can lack the usable address or belong
+// to another host. Some networks always fail one of them, so the caller can ask for such a partial
+// result; see entry.query.
+func (c *Cache) lookUp(ctx context.Context, host string, wantsPartial bool) result {
 	// The lookups run at the same time, because each can have to wait for a timeout.
+	var partial result
 	var lenient sync.WaitGroup
-	lenient.Go(func() { list, err = Query(ctx, c.lenientLookup, host) })
-	complete, strictErr := Query(ctx, c.lookup, host)
-	lenient.Wait()
-	if strictErr == nil {
-		return complete, true, nil
+	isLenient := wantsPartial && c.lenientLookup != nil
+	if isLenient {
+		lenient.Go(func() { partial.addresses, partial.err = Query(ctx, c.lenientLookup, host) })
 	}
-	return list, false, err
+	addresses, err := Query(ctx, c.lookup, host)
+	lenient.Wait()
+	if err == nil || !isLenient {
+		return result{addresses: addresses, err: err, strictErr: err}
+	}
+	partial.strictErr = err
+	return partial
 }
 
 func (c *Cache) entryFor(host string) *entry {

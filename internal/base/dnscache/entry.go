@@ -51,7 +51,7 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 	e.mu.Lock()
 	if e.done == nil {
 		e.done, e.queried = make(chan struct{}), time.Now()
-		go e.query(e.addresses == nil || !e.isComplete)
+		go e.query(e.addresses == nil || !e.isComplete || e.err != nil)
 	}
 	done := e.done
 	var late <-chan time.Time
@@ -78,19 +78,31 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 	return e.addresses, nil
 }
 
-func (e *entry) query(acceptsPartial bool) {
+// query looks the name up, and stores the result.
+//
+// A partial result replaces a complete one only if it has all known addresses. That shows that the
+// failing query, such as one in an unrelated search domain, does not concern this name. Later
+// partial results can then change the addresses.
+func (e *entry) query(wantsPartial bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
-	addresses, isComplete, err := e.cache.lookUp(ctx, e.host, acceptsPartial)
+	found := e.cache.lookUp(ctx, e.host, wantsPartial)
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	close(e.done)
 	e.done = nil
+	err := found.err
+	isOmitted := func(a netip.Addr) bool { return !slices.Contains(found.addresses, a) }
+	if e.isComplete && slices.ContainsFunc(e.addresses, isOmitted) {
+		err = found.strictErr // the error of a partial lookup can look like a deletion
+	}
 	if err == nil {
-		e.err, e.isComplete, e.missingSince = nil, isComplete, time.Time{}
+		e.err = nil
+		e.isComplete = found.strictErr == nil
+		e.missingSince = time.Time{}
 		e.cache.resolved.Store(time.Now().UnixNano())
-		e.setAddresses(addresses)
+		e.setAddresses(found.addresses)
 		return
 	}
 	if e.err == nil {

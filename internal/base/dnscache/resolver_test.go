@@ -87,3 +87,36 @@ func TestPartialFailureCountsOnceANameHasResolvedCompletely(t *testing.T) {
 		}
 	}
 }
+
+func TestFailingQueryIsIgnoredOnceItHasProvedUnrelated(t *testing.T) {
+	failing := failWith(&net.DNSError{Err: "server misbehaving"})
+	missing := failWith(nil)
+	old := answer("127.0.0.1", 0)
+	other := answer("127.0.0.2", 0)
+	for name, c := range map[string]struct {
+		lenient  []LookupFunc // the results, in order, while strict lookups fail
+		want     string
+		failures int
+	}{
+		"an unrelated search domain":       {[]LookupFunc{old, old, other}, "[127.0.0.2]", 0},
+		"a wildcard in the next domain":    {[]LookupFunc{other, other, other}, "[127.0.0.1]", 1},
+		"no such name in the other domain": {[]LookupFunc{missing, missing, missing}, "[127.0.0.1]", 1},
+		"a total outage":                   {[]LookupFunc{failing, failing, failing}, "[127.0.0.1]", 1},
+		"a total outage later":             {[]LookupFunc{old, old, failing}, "[127.0.0.1]", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(f *fixture) {
+				f.server = failing
+				for _, lookup := range c.lenient {
+					f.lenientLookup = lookup
+					f.Resolve(f.t.Context(), "worker")
+					f.RecordDial("worker", "8080", syscall.ECONNREFUSED) // forgets a deleted name
+				}
+				f.want(c.want, 0)
+				if got := f.Failures(); len(got) != c.failures {
+					f.t.Errorf("the failures are %v", got)
+				}
+			})
+		})
+	}
+}
