@@ -83,7 +83,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 // nextStep returns the suggested next step for a worker.
 func nextStep(w *admin.Worker) string {
 	if w.Awaited && w.Hold == nil {
-		return "A running worker returns by itself, at the latest with its next STATUS. If it does not, check what listens at its address."
+		return "A running worker returns by itself, normally with its next STATUS. If it does not, check what listens at its address."
 	}
 	if len(w.Unasked) > 0 {
 		return "Check the network to " + strings.Join(w.Unasked, ", ") + " before you stop or remove the worker, which may still be in use."

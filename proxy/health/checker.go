@@ -47,7 +47,7 @@ type Config struct {
 	PreserveHost    bool                                // requests carry the client's Host header, not the worker's address
 	Carries         func(typ string) bool               // reports whether requests are routed to workers of this type
 	Cluster         func() string                       // returns the cluster ID for loop detection headers; "" until one is assigned
-	Recovered       func()                              // called when a worker becomes reachable again
+	Recovered       func()                              // called when a worker becomes reachable again, or a last resort
 	Log             *slog.Logger
 	Now             func() time.Time
 

@@ -2,16 +2,28 @@ package health
 
 import (
 	"context"
+	"slices"
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/restartgate"
 )
 
-// ErrAwaitingStatus is the error of a restarted worker that this replica reaches, but does not use yet.
+// ErrAwaitingStatus is the error of a restarted worker that this replica reaches, but uses at most
+// as a last resort.
 var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but is not known to have sent STATUS since it refused one, " +
 	"so it may still be starting, or another server has its address"}
+
+// errBooting replaces ErrAwaitingStatus once the worker has sent STATUS.
+var errBooting = bootingError{&AnswerError{problem: "accepts connections again after it refused one, " +
+	"but all applications of one of its virtual hosts are stopped, so it may still be starting"}}
+
+// A bootingError has its own text, but matches ErrAwaitingStatus.
+type bootingError struct{ *AnswerError }
+
+func (e bootingError) Unwrap() []error { return []error{e.AnswerError, ErrAwaitingStatus} }
 
 // errSeenDead is the error of a worker between AdoptDeath and its next probe.
 var errSeenDead = &AnswerError{problem: "is not known to have sent STATUS since it refused a connection"}
@@ -24,11 +36,34 @@ func (w *Worker) recordRefusal(err error) {
 	}
 }
 
+// recordBooting tells the gate of an unreachable worker whether all contexts of one of its virtual
+// hosts are stopped. WildFly registers like that early in its boot. It says nothing about the hosts
+// that have yet to start, so their contexts from before a crash are still enabled. Call it whenever
+// the gate learns of a STATUS, which follows those stops. w.mu must be held.
+func (w *Worker) recordBooting() {
+	w.restart.RecordBooting(w.node.Suspect() && slices.ContainsFunc(w.node.Record().AsRegistered().VHosts, isStopped))
+}
+
+// isStopped reports whether a virtual host has contexts, and all of them are stopped.
+func isStopped(v fsm.VHost) bool {
+	isStarted := func(c fsm.Context) bool { return c.Status != fsm.Stopped }
+	return len(v.Contexts) > 0 && !slices.ContainsFunc(v.Contexts, isStarted)
+}
+
+// waitError returns why the gate does not admit a worker whose address responds. w.mu must be held.
+func (w *Worker) waitError() error {
+	if w.restart.LacksStatus() {
+		return ErrAwaitingStatus
+	}
+	return errBooting
+}
+
 // CheckAfterStatus is Check for a worker that has just sent an MCMP STATUS or PING message.
 func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 	w.mu.Lock()
 	w.lastStatus = time.Now()
 	w.restart.RecordStatus(w.checker.Now())
+	w.recordBooting()
 	w.mu.Unlock()
 	return w.Check(ctx)
 }
@@ -37,13 +72,23 @@ func (w *Worker) CheckAfterStatus(ctx context.Context) error {
 // it is probed immediately.
 func (w *Worker) RecordStatus(s restartgate.Status) {
 	w.mu.Lock()
-	needsProbe := w.restart.Update(s)
+	wasClosed := w.restart.IsClosed()
+	wasBarred := w.restart.IsBarred(w.checker.Now())
+	w.recordBooting()
+	hasRunSince := w.restart.Update(s)
 	isClosed := w.restart.IsClosed()
+	isLastResort := isClosed && !w.restart.IsBarred(w.checker.Now())
+	if isClosed {
+		w.publishFailure()
+	}
 	w.mu.Unlock()
+	if wasBarred && isLastResort {
+		w.checker.Recovered()
+	}
 	switch {
-	case needsProbe && isClosed: // a single refusal must count, because the worker may be shutting down
+	case isClosed && hasRunSince: // a single refusal must count, because the worker may be shutting down
 		w.checker.goProbe(func() { w.runOrJoinProbe(w.checker.ctx, 1) })
-	case needsProbe:
+	case wasClosed && !isClosed:
 		w.RecheckIfSuspect()
 	}
 }

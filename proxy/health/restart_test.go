@@ -1,13 +1,18 @@
 package health
 
 import (
+	"errors"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 func TestRestartedWorkerWaitsForStatus(t *testing.T) {
@@ -58,5 +63,63 @@ func TestRestartedWorkerWaitsForStatus(t *testing.T) {
 				t.Errorf("Reachable() = %t, %v; want %t", ok, err, tc.want)
 			}
 		})
+	}
+}
+
+func TestStatusDoesNotAdmitARestartedWorkerWithAStoppedVirtualHost(t *testing.T) {
+	app := func(op fsm.Op, alias string, path fsm.Path) fsm.Command {
+		return fsm.Command{Op: op, Route: "w1", Aliases: []string{alias}, Contexts: []fsm.Path{path}}
+	}
+	stoppedHost := app(fsm.OpStop, "localhost", "/")
+	stoppedContext := app(fsm.OpStop, "shop.example", "/old")
+	for name, c := range map[string]struct {
+		failure error
+		change  fsm.Command
+		waits   bool
+	}{
+		"WildFly boots":                          {syscall.ECONNREFUSED, stoppedHost, true},
+		"Tomcat restarts with a stopped context": {syscall.ECONNREFUSED, stoppedContext, false},
+		"disabled host":                          {syscall.ECONNREFUSED, app(fsm.OpDisable, "localhost", "/"), false},
+		"deliberate stop and a network failure":  {syscall.EHOSTUNREACH, stoppedHost, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			host, port := split(listen(t, func(net.Conn) {}))
+			state := statetest.MustApply(t, statetest.Newest(t),
+				fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "ajp", Host: host, Port: port}},
+				app(fsm.OpEnable, "shop.example", "/shop"), c.change)
+			checker := newChecker(t, Settings{Probe: "tcp"})
+			now := time.Unix(1e9, 0)
+			checker.Now = func() time.Time { return now }
+			w := checker.Worker(route.Compile(state, route.Options{Carries: anyType}).Node("w1"))
+			w.Suspect(c.failure)
+			now = now.Add(time.Second)
+			err := w.CheckAfterStatus(t.Context())
+			if errors.Is(err, ErrAwaitingStatus) != c.waits || (err != nil) != c.waits {
+				t.Fatalf("after STATUS: %v", err)
+			}
+			if c.waits && !strings.Contains(describeFailure(err), "virtual host") {
+				t.Errorf("the reason is %q", describeFailure(err))
+			}
+			now = now.Add(restartgate.MaxWait)
+			err = w.Check(t.Context())
+			if err != nil {
+				t.Errorf("after the wait: %v", err)
+			}
+		})
+	}
+}
+
+func TestWaitingRequestsAreWokenWhenAWorkerBecomesALastResort(t *testing.T) {
+	c := newChecker(t, Settings{})
+	wakeUps := 0
+	c.Recovered = func() { wakeUps++ }
+	w := register(t, c, "http", "127.0.0.1:1")
+	w.Suspect(syscall.ECONNREFUSED)
+	w.RecordStatus(restartgate.Status{})
+	for range 2 {
+		w.RecordStatus(restartgate.Status{Rivals: restartgate.Rivals{AreAbsent: true}})
+	}
+	if wakeUps != 1 {
+		t.Errorf("%d wake-ups, want 1", wakeUps)
 	}
 }

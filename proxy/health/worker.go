@@ -89,7 +89,7 @@ func (w *Worker) markSuspect(err error) {
 		w.node.SilentSince.Store(nil)
 	}
 	w.node.Failure.Fail(w.kindOf(err), time.Now(), w.checker.settings().Interval)
-	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica) || w.restart.IsClosed())
+	changed := w.publishFailure()
 	var wrong *AnswerError
 	w.badResponse.Store(errors.As(err, &wrong))
 	if changed {
@@ -98,6 +98,17 @@ func (w *Worker) markSuspect(err error) {
 	if changed && !w.retired.Load() {
 		w.checker.Log.Warn("worker unreachable", "worker", w.node.Route, "address", w.url(), "error", err.Error())
 	}
+}
+
+// publishFailure marks the node as unreachable because of w.err, and decides whether it remains a
+// last resort. It reports whether the node was reachable before. w.mu must be held.
+func (w *Worker) publishFailure() (changed bool) {
+	why := describeFailure(w.err)
+	isBarred := isResponseKind(w.err, replica) || w.restart.IsBarred(w.checker.Now())
+	if isBarred && w.err == ErrAwaitingStatus {
+		why += "; it is not even a last resort"
+	}
+	return w.node.Doubt(why, isBarred)
 }
 
 // kindOf returns what the error of a probe or a dial shows about the worker. w.mu must be held.
@@ -122,10 +133,10 @@ func (w *Worker) markReachable() {
 	isAdmitted := w.restart.Admit(now)
 	if !isAdmitted {
 		if w.checker.settings().Probe != "none" { // otherwise nothing has shown that it accepts connections
-			w.err = ErrAwaitingStatus
+			w.err = w.waitError()
 		}
 		w.badResponse.Store(true)
-		w.node.Doubt(describeFailure(w.err), true)
+		w.publishFailure()
 		w.mu.Unlock()
 		return
 	}

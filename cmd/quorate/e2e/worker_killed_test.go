@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -63,6 +64,35 @@ func TestWorkerKillFailsNoGET(t *testing.T) {
 	}
 	if n := w1.Served.Load() + w3.Served.Load(); n == 0 {
 		t.Error("the others served nothing")
+	}
+}
+
+// Like Tomcat, the restarted worker listens before it registers.
+func TestOnlyWorkerServesAgainBeforeItRegisters(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	crashed := c.StartWorker("w1", "/shop")
+	awaitStatus := func(want int) {
+		for _, r := range c.Replicas {
+			e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprint("status ", want, " from ", r.Name), func() error {
+				got := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(r.Traffic, loadgen.Request{Path: "/shop/"})
+				if got.Status != want {
+					return fmt.Errorf("status %d, error %v", got.Status, got.Err)
+				}
+				return nil
+			})
+		}
+	}
+	crashed.Kill()
+	awaitStatus(http.StatusServiceUnavailable)
+	e2ekit.NewWorker(t, localcluster.WorkerConfig{
+		Name: "w1", Contexts: []string{"/shop"}, Listen: crashed.Address.String(), Balancers: []string{c.Replicas[0].MCMP},
+	})
+	awaitStatus(http.StatusOK)
+	for i, r := range c.Replicas {
+		if w := c.WorkerAt(i, "w1"); !w.Awaited {
+			t.Errorf("%s does not wait for the worker, which is %s: %s", r.Name, w.Status, w.Why)
+		}
 	}
 }
 

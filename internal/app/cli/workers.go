@@ -452,7 +452,7 @@ func userOf(source string) string {
 	return source
 }
 
-const awaitedAdvice = "A running worker returns by itself, at the latest with its next STATUS. If it does not, check what listens at its address."
+const awaitedAdvice = "A running worker returns by itself, normally with its next STATUS. If it does not, check what listens at its address."
 
 // restartAdvice returns advice for one or more workers that no responding replica can reach. The
 // unasked replicas may still be using them.

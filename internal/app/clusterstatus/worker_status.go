@@ -227,12 +227,13 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 	slices.SortFunc(yes, textfmt.Natural)
 	slices.SortFunc(no, textfmt.Natural)
 	if w.isAwaited(n.Route) {
-		return route.StatusSuspect, "in use only on " + strings.Join(yes, ", ") + ": it is not known to have sent STATUS since it refused a connection"
+		return route.StatusSuspect, "in service only on " + strings.Join(yes, ", ") + ": it " + w.probeOf(n.Route).Err.Error()
 	}
 	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, w.Members), strings.Join(yes, ", "))
 }
 
-// isAwaited reports whether this replica reaches a worker's address, but waits for its STATUS.
+// isAwaited reports whether this replica reaches a worker's address, but waits for its STATUS or
+// for the end of its boot.
 func (w View) isAwaited(r fsm.JVMRoute) bool {
 	return errors.Is(w.probeOf(r).Err, health.ErrAwaitingStatus)
 }

@@ -242,3 +242,10 @@ func TestOnlyAWorkerWhoseAddressRespondsIsAwaited(t *testing.T) {
 		wantEqual(t, "in the status", Build(in).Workers.Trouble[0].Awaited, want)
 	}
 }
+
+func TestWorkerThatOnlyThisReplicaAwaitsHasTheReasonOfItsCheck(t *testing.T) {
+	in := inputOf(shop.state(t))
+	loseWorkers(in, 0, "w1")
+	in.Probes["w1"] = Probe{Unreachable: true, Err: health.ErrAwaitingStatus}
+	wantEqual(t, "reason", firstWorker(in).Why, "in service only on lb2: it "+health.ErrAwaitingStatus.Error())
+}

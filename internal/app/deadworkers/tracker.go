@@ -1,5 +1,6 @@
 // Package deadworkers supplies a replica's restart gates with what its own health checks cannot know: the
-// STATUS messages that any replica has received, and the deaths that were seen before it started.
+// STATUS messages that any replica has received, the deaths that were seen before it started, and
+// whether another site's worker may have received a dead worker's address.
 package deadworkers
 
 import (
@@ -53,19 +54,20 @@ func (t *Tracker) Update() {
 	}
 }
 
-// confirmRunning seeks proof that the workers for which some replica waits have never stopped.
+// confirmRunning seeks proof that the workers for which some replica waits have never stopped, and
+// that their rivals have not either.
 func (t *Tracker) confirmRunning(peers []raftnode.Member) {
-	for _, n := range t.Proxy.Table().NodesThat((*route.Node).Suspect) {
-		if t.Proxy.HealthOf(n).Gate().IsClosed() {
-			t.ConfirmRunning(fsm.JVMRoute(n.Route))
-		}
-	}
+	awaited := t.Proxy.Table().NodesThat(t.IsAwaited)
 	for _, m := range peers {
 		for _, d := range m.Report.Deaths {
-			if t.nodeOf(d.Registration) != nil {
-				t.ConfirmRunning(fsm.JVMRoute(d.Route))
+			n := t.nodeOf(d.Registration)
+			if n != nil {
+				awaited = append(awaited, n)
 			}
 		}
+	}
+	for _, n := range slices.Concat(awaited, t.contenders(awaited)) {
+		t.ConfirmRunning(fsm.JVMRoute(n.Route))
 	}
 }
 
@@ -76,12 +78,14 @@ func (t *Tracker) recordStatuses(nodes []*route.Node) {
 	}
 	peers, isAnyMissing := t.reachablePeers()
 	all := t.lastMessages(nodes, peers)
+	rivals := t.rivalsOfAwaited(peers)
 	for _, n := range nodes {
 		m := all[fsm.JVMRoute(n.Route)]
 		m.IsIncomplete = m.IsIncomplete || isAnyMissing
 		if m.Cadence == restartgate.Unknown && m.latest.Before(t.Started) {
 			m.Cadence = t.Proxy.HealthOf(n).Gate().Cadence() // nothing is newer than the file
 		}
+		m.Rivals = rivals[n]
 		t.Proxy.HealthOf(n).RecordStatus(m.Status)
 	}
 }
@@ -190,7 +194,7 @@ func (t *Tracker) Check(ctx context.Context, r fsm.JVMRoute) error {
 	if n := t.Proxy.Table().Node(string(r)); n != nil && n.Suspect() {
 		gate := t.Proxy.HealthOf(n).Gate()
 		gate.RecordStatus(t.lastMessages([]*route.Node{n}, nil)[r].Last)
-		if gate.IsClosed() {
+		if gate.LacksStatus() {
 			return t.Proxy.Check(ctx, r)
 		}
 	}
@@ -207,8 +211,14 @@ func Deaths(p *proxy.Proxy) (list []restartgate.Death) {
 	return list
 }
 
-// IsAwaited reports whether p sends a worker no requests for lack of a STATUS.
-func IsAwaited(p *proxy.Proxy, r fsm.JVMRoute) bool {
+// IsAwaited reports whether this replica waits for a worker that has refused a connection.
+func (t *Tracker) IsAwaited(n *route.Node) bool {
+	return n.Suspect() && t.Proxy.HealthOf(n).Gate().IsClosed()
+}
+
+// IsBarred reports whether the history must record that p does not even use a worker as a last
+// resort, for lack of a STATUS.
+func IsBarred(p *proxy.Proxy, r fsm.JVMRoute) bool {
 	n := p.Table().Node(string(r))
-	return n != nil && p.HealthOf(n).Gate().IsClosed()
+	return n != nil && p.HealthOf(n).Gate().StaysBarred(time.Now())
 }

@@ -54,7 +54,7 @@ func (r *replica) die() {
 
 func (r *replica) wantWait(t *testing.T, when string, want bool) {
 	t.Helper()
-	if got := IsAwaited(r.Proxy, "w1"); got != want {
+	if got := r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).Gate().IsClosed(); got != want {
 		t.Errorf("%s: the replica waits: %t, want %t", when, got, want)
 	}
 }

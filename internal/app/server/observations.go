@@ -106,7 +106,7 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 		}
 	}
 	for _, r := range unreachable {
-		if deadworkers.IsAwaited(s.proxy, r) {
+		if deadworkers.IsBarred(s.proxy, r) {
 			conditions = append(conditions, admin.Event{Op: observation.Awaited, Route: string(r)})
 		}
 	}

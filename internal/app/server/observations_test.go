@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/observation"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -134,6 +136,20 @@ func TestViewListsUncheckedWorkersInOrder(t *testing.T) {
 		f.addWorker("w2", "a")
 		f.addWorker("w1", "a")
 		wantEqual(t, "conditions", f.currentView(nil).Conditions, []admin.Event{{Op: observation.Unchecked, Route: "w1"}, {Op: observation.Unchecked, Route: "w2"}})
+	})
+}
+
+func TestViewListsARestartedWorkerOnlyWhileItIsNoLastResort(t *testing.T) {
+	withLeader(t, func(t *testing.T, f *fixture) {
+		f.addWorker("w1", "a")
+		isListed := func() bool {
+			return slices.ContainsFunc(f.currentView(nil).Conditions, func(e admin.Event) bool { return e.Op == observation.Awaited })
+		}
+		w1 := f.proxy.HealthOf(f.proxy.Table().Node("w1"))
+		w1.Suspect(syscall.ECONNREFUSED)
+		wantEqual(t, "with unknown rivals", isListed(), true)
+		w1.RecordStatus(restartgate.Status{Rivals: restartgate.Rivals{AreAbsent: true}})
+		wantEqual(t, "without rivals", isListed(), false)
 	})
 }
 
