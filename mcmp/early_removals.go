@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"context"
+	"crypto/rand"
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
@@ -62,12 +63,30 @@ func (s *Server) applyPostponed(ctx context.Context, from *conn, next fsm.Comman
 		if err := s.checkPostponed(ctx, from.postponedBy, c); err != nil {
 			return err
 		}
-		_, err := s.handleApp(ctx, s.senderOf(c, &request{worker: true, workerConn: from}), c)
+		err := s.applyEarlyRemoval(ctx, from, c)
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// applyEarlyRemoval applies a postponed removal. The contexts of a removed worker normally linger
+// for their sessions, unless they were stopped. A worker that has restarted has no sessions, and
+// WildFly sends this removal while it boots, so the contexts of such a worker are stopped first.
+func (s *Server) applyEarlyRemoval(ctx context.Context, from *conn, c fsm.Command) error {
+	req := &request{worker: true, workerConn: from}
+	if c.Whole && s.cfg.Restarted != nil && s.cfg.Restarted(c.Route) {
+		stop := c
+		stop.Op = fsm.OpStop
+		rand.Read(stop.ID[:])
+		_, err := s.handleApp(ctx, s.senderOf(stop, req), stop)
+		if err != nil {
+			return err
+		}
+	}
+	_, err := s.handleApp(ctx, s.senderOf(c, req), c)
+	return err
 }
 
 // stateShownTo returns the local copy if the INFO of a registration in progress came from it, and otherwise the

@@ -99,3 +99,40 @@ func TestLocalCopyIsShownOnlyToAnUnconfirmedRegistration(t *testing.T) {
 		}
 	}
 }
+
+func TestContextsOfARestartedWorkerDoNotLinger(t *testing.T) {
+	for name, c := range map[string]struct {
+		isRestarted bool
+		hasQuorum   bool
+		want        int
+	}{
+		"restart":                  {true, true, 0},
+		"restart without a quorum": {true, false, 0},
+		"reconnection":             {false, true, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newStubReplica(t, configA, enableShop)
+			r.cfg.Restarted = func(fsm.JVMRoute) bool { return c.isRestarted }
+			if !c.hasQuorum {
+				r.commitErr = ErrNoLeader
+			}
+			from := newSilentConn(r.Server)
+			r.send(from, "INFO")
+			deliver(r.Server, from, hostA, "REMOVE-APP", "/*", "JVMRoute=w1")
+			if _, ok := r.send(from, configA); !ok {
+				t.Fatal("CONFIG has failed")
+			}
+			n := r.cfg.Local().Node("w1")
+			if len(n.Linger) != c.want || len(n.VHosts) > 0 {
+				t.Errorf("the worker has %v, and %v lingers", n.VHosts, n.Linger)
+			}
+		})
+	}
+}
+
+func TestRestartedWorkerKeepsTheContextsThatItDoesNotRemove(t *testing.T) {
+	r, from := postponeRemoval(t)
+	r.cfg.Restarted = func(fsm.JVMRoute) bool { return true }
+	r.send(from, configA)
+	r.wantProposed(fsm.OpRemove, fsm.OpConfig)
+}

@@ -93,6 +93,9 @@ type Config struct {
 	// Gone reports whether a worker is silent on every replica (see Server.Silent) or unreachable.
 	// Another worker can then take over its route and address.
 	Gone func(r fsm.JVMRoute) bool
+	// Restarted reports whether a worker's address has refused a connection, and the worker has not
+	// returned to service since. It can be nil.
+	Restarted func(r fsm.JVMRoute) bool
 	// Override applies a command that could not be committed to this replica's local copy of the state.
 	// Server.KeepExpired passes an fsm.OpExpire, which must suspend the removal of the node.
 	Override func(c fsm.Command)

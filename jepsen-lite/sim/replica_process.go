@@ -122,7 +122,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Propose:   cluster.Propose,
 		State:     cluster.State,
 		Read:      cluster.Read,
-		Check:     func(ctx context.Context, worker fsm.JVMRoute) error { return p.router.checkWorker(ctx, string(worker)) },
+		Check:     p.router.checkAfterStatus,
 		CheckAddress: func(ctx context.Context, _, host string, port int) error {
 			return p.router.connect(ctx, host, port)
 		},
@@ -132,6 +132,9 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Counters: func(fsm.JVMRoute) mcmp.Counters { return mcmp.Counters{} },
 		Gone: func(worker fsm.JVMRoute) bool {
 			return cluster.Gone(p.router.table.Load(), worker, p.mcmp.Silent, p.router.isReachable)
+		},
+		Restarted: func(worker fsm.JVMRoute) bool {
+			return cluster.Restarted(p.router.table.Load(), worker, p.router.isAwaited)
 		},
 		Override:  p.router.override,
 		Local:     func() *fsm.State { return p.router.table.Load().LocalState() },

@@ -2,9 +2,11 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -19,6 +21,10 @@ type router struct {
 	net   *memnet.Process
 	born  time.Time
 	table atomic.Pointer[route.Table]
+
+	// awaited has the nodes that have refused a health check's connection, and have sent no STATUS
+	// since. It stands in for the restart gates, but does not affect routing.
+	awaited sync.Map
 
 	mu       sync.Mutex // serializes changes to table
 	follower route.Updater
@@ -64,7 +70,21 @@ func (r *router) checkWorker(ctx context.Context, worker string) error {
 	c := n.Record().Config
 	err := r.connect(ctx, c.Host, c.Port)
 	t.SetSuspect(n, err != nil)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		r.awaited.Store(n, true)
+	}
 	return err
+}
+
+// checkAfterStatus is checkWorker for a worker that has just sent STATUS.
+func (r *router) checkAfterStatus(ctx context.Context, worker fsm.JVMRoute) error {
+	r.awaited.Delete(r.table.Load().Node(string(worker)))
+	return r.checkWorker(ctx, string(worker))
+}
+
+func (r *router) isAwaited(n *route.Node) bool {
+	_, ok := r.awaited.Load(n)
+	return ok
 }
 
 // runHealthChecks checks the workers every 5 s until ctx is done, as the proxy does. Static workers

@@ -45,6 +45,7 @@ func (s *Server) openMCMP() error {
 		Gone: func(r fsm.JVMRoute) bool {
 			return s.cluster.Gone(s.proxy.Table(), r, s.mcmp.Silent, func(r fsm.JVMRoute) bool { ok, _ := s.proxy.Reachable(r); return ok })
 		},
+		Restarted: func(r fsm.JVMRoute) bool { return s.cluster.Restarted(s.proxy.Table(), r, s.deadWorkers.IsAwaited) },
 		Override:  s.override,
 		Agreed:    s.endOverride,
 		Local:     func() *fsm.State { return s.proxy.Table().LocalState() },

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -124,6 +125,19 @@ func (c Cluster) Gone(t *route.Table, r fsm.JVMRoute, silent, reached func(fsm.J
 		isReached = isReached || !m.Report.IsUnreachable(r)
 	}
 	return isSilent || !isReached
+}
+
+// Restarted implements mcmp.Config.Restarted. The isAwaited callback provides this replica's own
+// view, and t is its routing table. The peers count too, because a replica without traffic can
+// miss a quick restart.
+func (c Cluster) Restarted(t *route.Table, r fsm.JVMRoute, isAwaited func(*route.Node) bool) bool {
+	n := t.Node(string(r))
+	if n == nil {
+		return false
+	}
+	isOwnDeath := func(d restartgate.Death) bool { return d.Route == n.Route && d.Number == n.Number }
+	hasSeenDeath := func(m raftnode.Member) bool { return m.Reachable && slices.ContainsFunc(m.Report.Deaths, isOwnDeath) }
+	return isAwaited(n) || slices.ContainsFunc(c.Peers(), hasSeenDeath)
 }
 
 // PeerDoubt implements mcmp.Config.PeerDoubt.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp"
@@ -135,6 +136,41 @@ func TestWorkerIsGoneUnlessSomeReplicaHearsAndReachesIt(t *testing.T) {
 		testenv.Eventually(t, "no peer responds", func() bool { return countReachable(c) == 0 })
 		if !isGone(stored, false) {
 			t.Error("the last report of an unreachable replica still counts")
+		}
+	})
+}
+
+func TestWorkerHasRestartedIfSomeReplicaHasSeenItDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var report atomic.Pointer[raftnode.Report]
+		report.Store(&raftnode.Report{})
+		c, _, _ := startCluster(t, &report)
+		table := route.Compile(c.State().PreviewAll([]fsm.Command{registration("w1")}), route.Options{})
+		deathOf := func(name string, number int64) raftnode.Report {
+			r := restartgate.Registration{Route: name, Number: number, URL: "http://w1:8080"}
+			return raftnode.Report{Deaths: []restartgate.Death{{Registration: r}}}
+		}
+		number := table.Node("w1").Number
+		for name, x := range map[string]struct {
+			isDeadHere bool
+			peers      raftnode.Report
+			want       bool
+		}{
+			"dead here":            {true, raftnode.Report{}, true},
+			"dead elsewhere":       {false, deathOf("w1", number), true},
+			"merely unreachable":   {false, raftnode.Report{Unreachable: []fsm.JVMRoute{"w1"}}, false},
+			"another worker":       {false, deathOf("w2", number), false},
+			"another registration": {false, deathOf("w1", number+1), false},
+		} {
+			report.Store(&x.peers)
+			c.Ask(t.Context())
+			got := c.Restarted(table, "w1", func(*route.Node) bool { return x.isDeadHere })
+			if got != x.want {
+				t.Errorf("%s: got %t", name, got)
+			}
+		}
+		if c.Restarted(table, "unknown", func(*route.Node) bool { return true }) {
+			t.Error("an unknown worker has restarted")
 		}
 	})
 }
