@@ -16,7 +16,7 @@ type Why struct {
 	NoContext   bool   `json:"-"` // no worker has an application for the path
 	Failover    string `json:"-"` // for example "session moved from app-1"
 	Problem     string `json:"-"` // the selected worker's problem, such as "is unreachable"
-	Consequence string `json:"-"` // effect of Problem, such as "503 unless it recovers"
+	Consequence string `json:"-"` // effect of Problem, such as "503 unless it responds"
 }
 
 // Step is one stage of a routing decision and its result. The first step, "at", gives the index and

@@ -115,7 +115,7 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 		{healthy, "why /shop/ -H api_key:1", "setting  traffic.underscores_in_headers (api_key): "},
 		{healthy, "why /shop/ -H Cookie:JSESSIONID=8F.w2", "JSESSIONID has route w2"},
 		{held, "why /shop/", "held on w1, held on w2; the other workers are unreachable; weighted round-robin: w3\n"},
-		{held, "why /shop/", "503 unless it recovers\nTo end a drain or hold: quorate release w1 w2 --addr lb1\n"},
+		{held, "why /shop/", "503 unless it responds\nTo end a drain or hold: quorate release w1 w2 --addr lb1\n"},
 		{held, "hold w1 w2", "/shop has no other available worker: new sessions will fail, as will the existing sessions on w1\n"},
 		{held, "hold w1 w2", "\nTo release: quorate release w2 --addr lb1\n"},
 		{held, "release w1 w2", "w2 released: "},

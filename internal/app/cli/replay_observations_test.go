@@ -48,7 +48,7 @@ func TestReplayCommandsUseTheObservations(t *testing.T) {
 		{"diff @21:02:00Z @21:03:30Z", 0, "+ observed app-1 unreachable: connection refused (seen by lb1, lb2)", "No change"},
 		{"diff @21:03:30Z @21:05:00Z", 0, "- observed /shop unavailable", "+"},
 		{"diff @21:03:30Z @21:30:00Z", 0, "unknown which workers were reachable", "- observed"},
-		{"why --at @21:03:30Z http://localhost/shop/", 0, "lb1, lb2 could not reach app-1, app-2|app-1 unreachable|503 unless it recovers", ""},
+		{"why --at @21:03:30Z http://localhost/shop/", 0, "lb1, lb2 could not reach app-1, app-2|app-1 unreachable|503 unless it responds", ""},
 		{`bisect --when usable("/shop")==0`, 0, "first true at 4, 21:03:12 UTC: LOST app-2 connection refused, seen by lb2", ""},
 		{`bisect --when usable("/blog")==0`, 0, "first true at 5, 21:06:00 UTC: HOLD blog-1", ""},
 		{`bisect --when unavailable("/shop")`, 0, "21:03:10 UTC: UNAVAILABLE /shop", ""},

@@ -96,7 +96,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	case n == nil:
 		why.Status = &x.Decision.Status
 	case n.Suspect():
-		why.Problem, why.Consequence = "is unreachable", "503 unless it recovers"
+		why.Problem, why.Consequence = "is unreachable", "503 unless it responds"
 	case x.Decision.Context.Health() != nil && x.Decision.Context.Health().State == route.HealthFailing:
 		why.Problem, why.Consequence = "fails the health check", "the request may fail"
 	case n.Slow():

@@ -27,7 +27,7 @@ func TestExplainReportsUnhealthyWorker(t *testing.T) {
 		want    string
 	}{
 		{func(*route.Node) {}, "w1"},
-		{func(n *route.Node) { n.Doubt("connection refused", false) }, "w1, but it is unreachable: 503 unless it recovers"},
+		{func(n *route.Node) { n.Doubt("connection refused", false) }, "w1, but it is unreachable: 503 unless it responds"},
 		{func(n *route.Node) { n.SetSlow(true) }, "w1, but it responds slowly: 504 if it does not respond"},
 		{func(n *route.Node) { n.Doubt("this is a replica", true) }, "503, no available worker"},
 	} {
