@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -12,9 +13,10 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Two registered workers are rivals if they have the same port, but different sites. Containers
-// keep their ports when they swap addresses, so each could then respond for the other. The work is
-// done once for each port, because a power cut leaves many dead workers with many rivals.
+// Two registered workers are rivals if they have different sites, but the same port or the same
+// host. Containers keep their ports when they swap IP addresses, and processes with dynamic ports
+// keep their host, so each could then respond for the other. The work is done once for each port
+// and host, because a power cut leaves many dead workers with many rivals.
 
 // A siteID is equal for workers that have the same balancer, aliases and context paths.
 type siteID uint64
@@ -39,31 +41,39 @@ func siteOf(n *route.Node) siteID {
 	return siteID(sum)
 }
 
-func portOf(n *route.Node) int { return n.Record().Config.Port }
+// A pool is a set of addresses that workers can swap: those with one port, or those of one host.
+type pool struct {
+	host string // empty for all hosts
+	port int    // 0 for all ports
+}
 
-// contenders returns the registered workers on the ports of the given ones. It omits the ports that
+func poolsOf(n *route.Node) [2]pool {
+	config := &n.Record().Config
+	return [2]pool{{port: config.Port}, {host: strings.ToLower(config.Host)}}
+}
+
+// contenders returns the registered workers in the pools of the given ones. It omits the pools that
 // have only one site.
-func (t *Tracker) contenders(nodes []*route.Node) (list []*route.Node) {
+func (t *Tracker) contenders(nodes []*route.Node) map[pool][]*route.Node {
 	if len(nodes) == 0 {
 		return nil
 	}
-	byPort := map[int][]*route.Node{}
+	byPool := map[pool][]*route.Node{}
 	for _, n := range nodes {
-		byPort[portOf(n)] = nil
+		for _, p := range poolsOf(n) {
+			byPool[p] = nil
+		}
 	}
 	for _, n := range t.Proxy.Table().Nodes() {
-		port := portOf(n)
-		others, isWanted := byPort[port]
-		if isWanted && !n.Record().Config.Fixed {
-			byPort[port] = append(others, n)
+		for _, p := range poolsOf(n) {
+			others, isWanted := byPool[p]
+			if isWanted && !n.Record().Config.Fixed {
+				byPool[p] = append(others, n)
+			}
 		}
 	}
-	for _, group := range byPort {
-		if hasSeveralSites(group) {
-			list = append(list, group...)
-		}
-	}
-	return list
+	maps.DeleteFunc(byPool, func(_ pool, members []*route.Node) bool { return !hasSeveralSites(members) })
+	return byPool
 }
 
 func hasSeveralSites(nodes []*route.Node) bool {
@@ -74,54 +84,63 @@ func hasSeveralSites(nodes []*route.Node) bool {
 	return slices.ContainsFunc(nodes[1:], func(n *route.Node) bool { return siteOf(n) != first })
 }
 
+// membersOf lists the workers of all pools. A worker can appear twice.
+func membersOf(byPool map[pool][]*route.Node) []*route.Node {
+	return slices.Concat(slices.Collect(maps.Values(byPool))...)
+}
+
 // rivalsOfAwaited describes the rivals of each worker for which this replica waits.
 func (t *Tracker) rivalsOfAwaited(peers []raftnode.Member) map[*route.Node]restartgate.Rivals {
 	awaited := t.Proxy.Table().NodesThat(t.IsAwaited)
-	sites := t.sitesByPort(t.contenders(awaited), peers)
+	contenders := t.contenders(awaited)
+	sites := map[pool][]siteState{}
+	if len(contenders) > 0 {
+		heard := t.lastMessages(membersOf(contenders), peers)
+		for p, members := range contenders {
+			sites[p] = groupBySite(members, heard)
+		}
+	}
 	rivals := map[*route.Node]restartgate.Rivals{}
 	for _, n := range awaited {
-		own := siteOf(n)
-		onPort := sites[portOf(n)]
-		i := slices.IndexFunc(onPort, func(s siteState) bool { return s.id != own })
-		if i < 0 {
-			rivals[n] = restartgate.Rivals{AreAbsent: true}
-		} else {
-			rivals[n] = restartgate.Rivals{Running: onPort[i].running}
-		}
+		rivals[n] = rivalsOf(n, sites)
 	}
 	return rivals
 }
 
-// A siteState summarizes the workers of a site on one port.
+// A siteState summarizes the workers of a site in one pool.
 type siteState struct {
 	id      siteID
 	running time.Time // when all were last known to run; zero if one is unreachable
 }
 
-// sitesByPort groups workers into sites. On each port, the site with the oldest proof comes first.
-func (t *Tracker) sitesByPort(nodes []*route.Node, peers []raftnode.Member) map[int][]siteState {
-	if len(nodes) == 0 {
-		return nil
-	}
-	messages := t.lastMessages(nodes, peers)
-	byPort := map[int]map[siteID]siteState{}
+// groupBySite returns the sites of the given workers. The one with the oldest proof comes first.
+func groupBySite(nodes []*route.Node, heard map[fsm.JVMRoute]*messages) []siteState {
+	sites := map[siteID]siteState{}
 	for _, n := range nodes {
 		next := siteState{id: siteOf(n)}
 		if !n.Suspect() {
-			next.running = messages[fsm.JVMRoute(n.Route)].Running
+			next.running = heard[fsm.JVMRoute(n.Route)].Running
 		}
-		port := portOf(n)
-		if byPort[port] == nil {
-			byPort[port] = map[siteID]siteState{}
-		}
-		known, isKnown := byPort[port][next.id]
+		known, isKnown := sites[next.id]
 		if !isKnown || next.running.Before(known.running) {
-			byPort[port][next.id] = next
+			sites[next.id] = next
 		}
 	}
-	sorted := map[int][]siteState{}
-	for port, sites := range byPort {
-		sorted[port] = slices.SortedFunc(maps.Values(sites), func(a, b siteState) int { return a.running.Compare(b.running) })
+	return slices.SortedFunc(maps.Values(sites), func(a, b siteState) int { return a.running.Compare(b.running) })
+}
+
+// rivalsOf summarizes the other sites in a worker's pools, given the results of groupBySite.
+func rivalsOf(n *route.Node, sites map[pool][]siteState) restartgate.Rivals {
+	own := siteOf(n)
+	var proofs []time.Time
+	for _, p := range poolsOf(n) {
+		oldest := slices.IndexFunc(sites[p], func(s siteState) bool { return s.id != own })
+		if oldest >= 0 {
+			proofs = append(proofs, sites[p][oldest].running)
+		}
 	}
-	return sorted
+	if len(proofs) == 0 {
+		return restartgate.Rivals{AreAbsent: true}
+	}
+	return restartgate.Rivals{Running: slices.MinFunc(proofs, time.Time.Compare)}
 }

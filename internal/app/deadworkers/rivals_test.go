@@ -1,6 +1,7 @@
 package deadworkers
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"syscall"
@@ -19,11 +20,12 @@ type site struct {
 	alias    string
 	path     fsm.Path
 	port     int
+	host     string // default: one of its own
 }
 
 var (
-	shop     = site{"blue", "shop.example", "/app", 8009}
-	intranet = site{"blue", "intranet.example", "/app", 8009}
+	shop     = site{"blue", "shop.example", "/app", 8009, ""}
+	intranet = site{"blue", "intranet.example", "/app", 8009, ""}
 )
 
 // replicaWith returns a replica with the workers w1, w2 and so on.
@@ -31,7 +33,8 @@ func replicaWith(t *testing.T, sites ...site) *replica {
 	var commands []fsm.Command
 	for i, s := range sites {
 		name := fsm.JVMRoute(fmt.Sprint("w", i+1))
-		config := &fsm.NodeConfig{Type: "ajp", Host: fmt.Sprint("127.0.0.", i+1), Port: s.port, Balancer: s.balancer}
+		host := cmp.Or(s.host, fmt.Sprint("127.0.0.", i+1))
+		config := &fsm.NodeConfig{Type: "ajp", Host: host, Port: s.port, Balancer: s.balancer}
 		commands = append(commands,
 			fsm.Command{Op: fsm.OpConfig, Route: name, Config: config},
 			fsm.Command{Op: fsm.OpEnable, Route: name, Aliases: []string{s.alias}, Contexts: []fsm.Path{s.path}},
@@ -67,16 +70,18 @@ func (r *replica) wantBar(t *testing.T, when string, want bool) {
 	}
 }
 
-func TestOnlyAWorkerWithTheSamePortAndOtherApplicationsIsARival(t *testing.T) {
+func TestOnlyAWorkerWithTheSamePortOrHostAndOtherApplicationsIsARival(t *testing.T) {
 	for name, c := range map[string]struct {
 		other   site
 		isRival bool
 	}{
-		"twin":           {shop, false},
-		"other alias":    {intranet, true},
-		"other context":  {site{"blue", "shop.example", "/blog", 8009}, true},
-		"other balancer": {site{"green", "shop.example", "/app", 8009}, true},
-		"other port":     {site{"blue", "intranet.example", "/app", 8010}, false},
+		"twin":                  {shop, false},
+		"other alias":           {intranet, true},
+		"other context":         {site{"blue", "shop.example", "/blog", 8009, ""}, true},
+		"other balancer":        {site{"green", "shop.example", "/app", 8009, ""}, true},
+		"other port":            {site{"blue", "intranet.example", "/app", 8010, ""}, false},
+		"same host":             {site{"blue", "intranet.example", "/app", 8010, "127.0.0.1"}, true},
+		"twin on the same host": {site{"blue", "shop.example", "/app", 8010, "127.0.0.1"}, false},
 	} {
 		r := replicaWith(t, shop, c.other)
 		r.die()
@@ -102,12 +107,15 @@ func TestEveryRivalMustBeRunningAndReachable(t *testing.T) {
 	r.Update()
 	r.wantBar(t, "unreachable rival", true)
 
-	for _, running := range []fsm.JVMRoute{"w2", "w3"} {
-		r = replicaWith(t, shop, intranet, intranet)
-		r.keepRunning(running)
-		r.die()
-		r.Update()
-		r.wantBar(t, "only "+string(running)+" runs", true)
+	neighbor := site{"blue", "blog.example", "/app", 8010, "127.0.0.1"}
+	for _, third := range []site{intranet, neighbor} {
+		for _, running := range []fsm.JVMRoute{"w2", "w3"} {
+			r = replicaWith(t, shop, intranet, third)
+			r.keepRunning(running)
+			r.die()
+			r.Update()
+			r.wantBar(t, fmt.Sprintf("w3 serves %s, and only %s runs", third.alias, running), true)
+		}
 	}
 }
 
@@ -149,7 +157,7 @@ func TestRivalsAreUnknownAfterAPowerCut(t *testing.T) {
 func TestUpdateVisitsEachWorkerAFixedNumberOfTimes(t *testing.T) {
 	var sites []site
 	for i := range 50 {
-		sites = append(sites, site{"blue", fmt.Sprintf("site%d.example", i), "/app", 8009})
+		sites = append(sites, site{"blue", fmt.Sprintf("site%d.example", i), "/app", 8009, ""})
 	}
 	r := replicaWith(t, sites...)
 	calls := 0

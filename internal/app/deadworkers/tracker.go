@@ -66,7 +66,7 @@ func (t *Tracker) confirmRunning(peers []raftnode.Member) {
 			}
 		}
 	}
-	for _, n := range slices.Concat(awaited, t.contenders(awaited)) {
+	for _, n := range slices.Concat(awaited, membersOf(t.contenders(awaited))) {
 		t.ConfirmRunning(fsm.JVMRoute(n.Route))
 	}
 }

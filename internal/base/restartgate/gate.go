@@ -39,9 +39,9 @@ type Status struct {
 	Rivals Rivals // needed only while the gate is closed
 }
 
-// Rivals describes the registered workers that have a worker's port, but other applications. One
-// that has restarted may have received the worker's address. The zero value means that
-// nothing is known.
+// Rivals describes the registered workers that have a worker's port or host, but other
+// applications. One that has restarted may have received the worker's address. The zero value means
+// that nothing is known.
 type Rivals struct {
 	AreAbsent bool
 	Running   time.Time // when all were last known to run at their own addresses
