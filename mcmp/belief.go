@@ -17,6 +17,7 @@ type belief struct {
 	node     *fsm.Node // only the route and the configuration
 	contexts []believedContext
 
+	isAssumed   bool      // it is only a copy of this replica's state, which can lag, for a sender's first message
 	unconfirmed bool      // it rests on a reply that no quorum has confirmed
 	checked     int64     // the last doubt after which it has agreed with the log
 	conn        uint64    // the number of the connection of the last message

@@ -121,7 +121,7 @@ func (s *Server) recordCommit(ctx context.Context, x *sender, c fsm.Command) {
 	s.doubtUnidentified(x, st)
 	// This replica can learn only with the commit that the route has changed hands.
 	holder := localstate.Live(st, c.Route)
-	if holder != nil && x.node != nil && !localstate.SameInstance(x.node, holder) && !holder.Config.Fixed && !planted.TrustedRoute.On() {
+	if holder != nil && !x.mayBe(holder) && !holder.Config.Fixed && !planted.TrustedRoute.On() {
 		_ = s.commitOwn(ctx, fsm.RequestRegistration(holder)) // the doubt remains if this fails
 	}
 }

@@ -2,8 +2,10 @@ package mcmp
 
 import (
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -29,6 +31,9 @@ func forEachClusterSize(t *testing.T, test func(*world, *instance)) {
 
 func (l *link) fail() { l.isOK, l.conn = false, nil }
 
+// isAboutToReconnect reports whether the next message of any kind is the first on a new connection.
+func (l *link) isAboutToReconnect() bool { return l.isOK && l.conn == nil }
+
 func (x *instance) undeployVersion(p fsm.Path) { x.broadcast("REMOVE-APP", "/", appFields(p)) }
 
 func (w *world) runScript(method string, p fsm.Path) {
@@ -49,6 +54,10 @@ func (w *world) wantEffective(p fsm.Path, want ...fsm.Effective) {
 			w.t.Fatalf("%s is %v at %s, want %v", p, got, r.cfg.Name, want)
 		}
 	}
+}
+
+func (w *world) isMissingAnywhere(p fsm.Path) bool {
+	return slices.ContainsFunc(w.replicas, func(r *replica) bool { return w.contextsAt(r, "w1")[p] == 0 })
 }
 
 // wantInIntervals checks the status of a context after each of the next status intervals.
@@ -74,6 +83,83 @@ func TestUndeployedVersionLeavesTheOtherInService(t *testing.T) {
 		x.undeployVersion("/a")
 		w.wantEffective("/a", fsm.EffEnabled)
 		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
+
+func TestPathReturnsAfterAnUndeploymentThatOpensAConnection(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		x.reconnect()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", notDeployed)
+		w.wantInIntervals("/a", notDeployed, fsm.EffEnabled)
+		x.wantSettled("/a", fsm.EffEnabled, len(x.links))
+	})
+}
+
+func TestPathReturnsDespiteAnotherInterruption(t *testing.T) {
+	for name, interrupt := range map[string]func(w *world, x *instance, dataDir string){
+		"the connection closes again": func(_ *world, x *instance, _ string) { x.reconnect() },
+		"the replica restarts":        func(w *world, _ *instance, dataDir string) { w.restart(w.replicas[0], dataDir) },
+		"the rejection is lost": func(w *world, x *instance, _ string) {
+			w.passInterval()
+			x.links[0].isOK = true
+		},
+		"the removal is repeated at another replica": func(w *world, x *instance, _ string) {
+			x.links[0].to = w.replicas[1]
+			x.reconnect()
+			x.undeployVersion("/a")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWorld(t, func(w *world) {
+				x := w.startTomcat(3)
+				x.links = x.links[:1]
+				dataDir := w.t.TempDir()
+				w.restart(w.replicas[0], dataDir)
+				x.undeployVersion("/a")
+				interrupt(w, x, dataDir)
+				w.passInterval()
+				w.passInterval()
+				w.wantInIntervals("/a", fsm.EffEnabled)
+				x.wantSettled("/a", fsm.EffEnabled, x.errors)
+			})
+		})
+	}
+}
+
+func TestPathReturnsWithoutTheReplicaThatRemovedIt(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(3)
+		x.links[0].conn = nil
+		x.undeployVersion("/a")
+		x.links = x.links[1:]
+		w.wantInIntervals("/a", notDeployed, fsm.EffEnabled)
+		x.wantSettled("/a", fsm.EffEnabled, 1)
+	})
+}
+
+func TestRemovalOfAStoppedContextOnANewConnectionIsFinal(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		x.stop("/a")
+		x.reconnect()
+		delete(x.contexts, "/a")
+		x.undeployVersion("/a")
+		x.wantSettled("/a", notDeployed, 0)
+	})
+}
+
+func TestRemovalThatAwaitsConfirmationIsLogged(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		var logged strings.Builder
+		w.replicas[0].Server.log = slog.New(slog.NewTextHandler(&logged, nil))
+		x.undeploy("/b")
+		x.undeployVersion("/a")
+		const want = `msg="removal awaits confirmation; a script must send STOP-APP before REMOVE-APP" worker=w1 context=/a source=10.0.0.1`
+		if got := logged.String(); !strings.Contains(got, want) || strings.Count(got, "\n") != 1 {
+			w.t.Errorf("the log has %q, want only %q", got, want)
+		}
 	})
 }
 
@@ -218,6 +304,8 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 	forEachSequence(t, func(w *world, random *rand.Rand) {
 		x := w.startTomcat(pick(random, 1, 2, 3, 5))
 		paths := []fsm.Path{"/a", "/b"}
+		// An undeployment that opens a connection removes its path until the worker has registered again.
+		mayBeMissing := map[fsm.Path]bool{}
 		for range 30 {
 			p, l := pick(random, paths...), pick(random, x.links...)
 			pick(random, w.passInterval, w.passInterval, l.fail, x.reconnect,
@@ -226,10 +314,16 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 				func() { w.setCut(w.replicas[0], random.IntN(3) == 0) },
 				func() {
 					x.idleVersions[p] = false
+					mayBeMissing[p] = mayBeMissing[p] || slices.ContainsFunc(x.links, (*link).isAboutToReconnect)
 					x.undeployVersion(p)
 				},
 			)()
 			for _, p := range paths {
+				if mayBeMissing[p] && w.isMissingAnywhere(p) {
+					w.wantEffective(p, fsm.EffEnabled, fsm.EffDisabled, notDeployed)
+					continue
+				}
+				mayBeMissing[p] = false
 				w.wantEffective(p, fsm.EffEnabled, fsm.EffDisabled)
 			}
 		}

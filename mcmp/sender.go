@@ -62,6 +62,7 @@ func (s *Server) senderOf(c fsm.Command, req *request) *sender {
 	holder := localstate.Live(s.cfg.Local(), c.Route)
 	switch {
 	case x.node != nil:
+		x.isAssumed = false
 	case x.isRegistering() && (c.Op == fsm.OpConfig || c.Op == fsm.OpRemove):
 		if shown := localstate.Live(x.from.info, c.Route); shown != nil {
 			x.belief = believe(shown)
@@ -69,8 +70,10 @@ func (s *Server) senderOf(c fsm.Command, req *request) *sender {
 		x.unconfirmed = x.from.infoStale
 	case last.node != nil && last.outlastsConnection(c.Source, holder):
 		x.belief = last
+		x.isAssumed = false
 	case holder != nil:
 		x.belief = believe(holder)
+		x.isAssumed = true
 	}
 	return x
 }
@@ -83,7 +86,14 @@ func (b belief) outlastsConnection(source string, holder *fsm.Node) bool {
 		return b.unconfirmed
 	}
 	isElsewhere := hasHost(b.node, source) && !isAtSource(holder, source)
-	return !localstate.SameInstance(b.node, holder) && (isElsewhere || b.heard.UnixMilli() > holder.Since)
+	hasOutlivedItsRoute := !b.isAssumed && b.heard.UnixMilli() > holder.Since
+	return !localstate.SameInstance(b.node, holder) && (isElsewhere || hasOutlivedItsRoute)
+}
+
+// mayBe reports whether nothing distinguishes the sender from the holder. An assumed belief can
+// have the previous address of a worker that has just sent CONFIG to another replica.
+func (x *sender) mayBe(holder *fsm.Node) bool {
+	return x.node == nil || localstate.SameInstance(x.node, holder) || (x.isAssumed && isAtSource(holder, x.source))
 }
 
 // isRegistering reports whether the sender is between the INFO and the STATUS of a registration.
@@ -107,7 +117,7 @@ func (s *Server) checkSender(x *sender, op fsm.Op, st *fsm.State) error {
 		return duplicateRouteError(holder)
 	}
 	switch {
-	case x.node == nil || localstate.SameInstance(x.node, holder):
+	case x.mayBe(holder):
 		return nil
 	case x.sentConfig || (hasHost(x.node, x.source) && !isAtSource(holder, x.source)):
 		return duplicateRouteError(holder)

@@ -63,6 +63,9 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 		st = s.cfg.Local()
 	}
 	holder := localstate.Live(st, c.Route)
+	if isUnsettled && x.isAssumed && localstate.SameInstance(x.node, holder) {
+		x.belief = believe(holder) // what a replica without lag would have assumed
+	}
 	facts := statusFacts{state: known.state(), belief: x.belief, isDoubted: isDoubted, hasQuorum: !rep.stale, holder: holder}
 	if rep.stale {
 		facts.seeksMajority = s.advanceSearch(ctx, x, holder)
