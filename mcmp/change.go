@@ -55,7 +55,7 @@ func (s *Server) handleConfig(ctx context.Context, x *sender, c fsm.Command) (re
 		s.startInventory(x)
 	}
 	if !x.isLate { // a late CONFIG starts no registration
-		s.registrations.setRequested(c.Route, false)
+		s.registrations.endRequests(c.Route)
 	}
 	return rep, nil
 }
@@ -133,7 +133,10 @@ func (s *Server) doubtUnidentified(x *sender, st *fsm.State) {
 	if x.from != nil && !x.isIdentifiedAs(localstate.Live(st, x.route)) && !isPlanted {
 		s.raiseDoubt(x.route)
 	}
-	if x.isLate {
+	switch {
+	case x.isLate && x.from.first: // the concurrent messages of a script can overtake each other
+		s.registrations.deferRequest(x.route)
+	case x.isLate:
 		s.registrations.setRequested(x.route, true)
 	}
 }

@@ -25,6 +25,7 @@ type statusFacts struct {
 	holder    *fsm.Node // from the log with a quorum, and otherwise from the local copy; can be nil
 
 	seeksMajority bool // an attempt of the majoritySearch is due
+	isDeferredDue bool // a request has been deferred, and the STATUS is not the first message on its connection
 }
 
 // A statusDecision is the effect of a STATUS on its sender's registration.
@@ -43,7 +44,7 @@ func decideStatus(f statusFacts) statusDecision {
 	switch {
 	case mustCompare && isHolder && !f.belief.agreesWith(f.holder):
 		return startRequest
-	case f.seeksMajority:
+	case f.seeksMajority || f.isDeferredDue:
 		return startRequest
 	case f.state == stateRequested:
 		return repeatRequest

@@ -29,9 +29,13 @@ type contextName struct {
 	path  fsm.Path
 }
 
+func namesOneContext(c fsm.Command) bool {
+	return !c.Whole && len(c.Contexts) == 1 && len(c.Aliases) > 0
+}
+
 // contextNamedBy returns the context of n that c names, or nil. The node can be nil.
 func contextNamedBy(c fsm.Command, n *fsm.Node) (contextName, *fsm.Context) {
-	if n == nil || c.Whole || len(c.Contexts) != 1 || len(c.Aliases) == 0 {
+	if n == nil || !namesOneContext(c) {
 		return contextName{}, nil
 	}
 	n = n.AsRegistered()
@@ -72,11 +76,13 @@ func (s *Server) handleFirstStop(ctx context.Context, x *sender, c fsm.Command) 
 	return s.handleApp(ctx, x, c)
 }
 
-// handleRemoval replaces the REMOVE-APP of a context that has not been stopped with a request to register again.
-// That registration stops or removes the context if no version runs.
+// handleRemoval replaces the REMOVE-APP of a context that has not been stopped with a request to
+// register again. That registration stops or removes the context if no version runs.
+//
+// A REMOVE-APP that opens its connection applies at once, because it usually comes from a script.
+// It can also come from a worker that has just reconnected, for which the request is deferred.
 func (s *Server) handleRemoval(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
-	_, named := contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
-	if !mayRun(named) {
+	if !x.mayStillRun(c, localstate.Live(s.cfg.Local(), c.Route)) {
 		return s.handleApp(ctx, x, c)
 	}
 	st, rep := s.readState(ctx) // the STOP-APP may have reached only another replica
@@ -84,25 +90,48 @@ func (s *Server) handleRemoval(ctx context.Context, x *sender, c fsm.Command) (r
 		st = s.cfg.Local()
 	}
 	n := localstate.Live(st, c.Route)
-	_, named = contextNamedBy(c, n)
-	if !mayRun(named) || !s.canConfirm(x, n) || st.Schema() < registrationRequestSchema {
+	if !x.mayStillRun(c, n) || !s.canConfirm(n) || st.Schema() < registrationRequestSchema {
 		return s.handleApp(ctx, x, c)
 	}
+	if x.from.first {
+		s.registrations.deferRequest(c.Route)
+		return s.handleApp(ctx, x, c)
+	}
+	s.log.InfoContext(ctx, "removal awaits confirmation; a script must send STOP-APP before REMOVE-APP",
+		"worker", string(c.Route), "context", string(c.Contexts[0]), "source", c.Source)
 	x.setVersions(func(v *versionDialog) { v.hasRemovedVersion = true })
 	return rep, s.requestConfirmation(ctx, x, n)
 }
 
-// canConfirm reports whether the sender is the worker n, and would compare its contexts with INFO after a rejected
-// STATUS. A script that only copies the User-Agent of the mod_cluster client would not.
-func (s *Server) canConfirm(x *sender, n *fsm.Node) bool {
-	isWorker := isAtSource(n, x.source) || !x.from.first
-	return isWorker && !n.New && !n.Config.Fixed && !s.registrations.get(x.route).skippedInfo
+// mayStillRun reports whether the sender may have another running version of the context that the
+// REMOVE-APP c names. The worker n can be nil. If n lacks the context, another replica may have
+// applied a copy of c, and may fail before it has requested a registration.
+func (x *sender) mayStillRun(c fsm.Command, n *fsm.Node) bool {
+	if n == nil || !namesOneContext(c) {
+		return false
+	}
+	_, named := contextNamedBy(c, n)
+	if named != nil {
+		return mayRun(named)
+	}
+	return x.from.first || slices.ContainsFunc(x.contexts, func(b believedContext) bool {
+		return b.path == c.Contexts[0] && b.hasAlias(c.Aliases[0]) && b.status == fsm.Enabled
+	})
+}
+
+// canConfirm reports whether the worker n would compare its contexts with INFO after a rejected
+// STATUS. A script that has registered it without INFO would not.
+func (s *Server) canConfirm(n *fsm.Node) bool {
+	return !n.New && !n.Config.Fixed && !s.registrations.get(n.Route).skippedInfo
 }
 
 // handleInventoryItem handles an *-APP message between the CONFIG and the STATUS of a registration.
 func (s *Server) handleInventoryItem(ctx context.Context, x *sender, c fsm.Command) (reply, error) {
 	inventory := x.versions().inventory
 	name, named := contextNamedBy(c, localstate.Live(s.cfg.Local(), c.Route))
+	if named == nil && c.Op == fsm.OpStop { // only the local record may lack it, after a removal without a quorum
+		name, named = contextNamedBy(c, localstate.Live(s.cfg.State(), c.Route))
+	}
 	switch {
 	case c.Op == fsm.OpStop && mayRun(named) && inventory.running[name]:
 		return reply{stale: x.from.infoStale}, nil

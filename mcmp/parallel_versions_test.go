@@ -43,21 +43,31 @@ func (w *world) runScript(method string, p fsm.Path) {
 // notDeployed is the effective status of a context that the worker does not have.
 const notDeployed fsm.Effective = 0
 
+func (w *world) effectiveAt(r *replica, p fsm.Path) fsm.Effective {
+	n := w.tableOf(r).Record("w1")
+	c := n.Context("", p)
+	if c == nil {
+		return notDeployed
+	}
+	return n.Effective(c)
+}
+
 func (w *world) wantEffective(p fsm.Path, want ...fsm.Effective) {
 	w.t.Helper()
 	for _, r := range w.replicas {
-		n, got := w.tableOf(r).Record("w1"), notDeployed
-		if c := n.Context("", p); c != nil {
-			got = n.Effective(c)
-		}
+		got := w.effectiveAt(r, p)
 		if !slices.Contains(want, got) {
 			w.t.Fatalf("%s is %v at %s, want %v", p, got, r.cfg.Name, want)
 		}
 	}
 }
 
-func (w *world) isMissingAnywhere(p fsm.Path) bool {
-	return slices.ContainsFunc(w.replicas, func(r *replica) bool { return w.contextsAt(r, "w1")[p] == 0 })
+// isServedEverywhere reports whether every replica routes at least the sessions of a context.
+func (w *world) isServedEverywhere(p fsm.Path) bool {
+	return !slices.ContainsFunc(w.replicas, func(r *replica) bool {
+		status := w.effectiveAt(r, p)
+		return status != fsm.EffEnabled && status != fsm.EffDisabled
+	})
 }
 
 // wantInIntervals checks the status of a context after each of the next status intervals.
@@ -134,7 +144,23 @@ func TestPathReturnsWithoutTheReplicaThatRemovedIt(t *testing.T) {
 		x.undeployVersion("/a")
 		x.links = x.links[1:]
 		w.wantInIntervals("/a", notDeployed, fsm.EffEnabled)
-		x.wantSettled("/a", fsm.EffEnabled, 1)
+		x.wantSettled("/a", fsm.EffEnabled, len(x.links))
+	})
+}
+
+// The local record lacks the path, but INFO shows it as enabled once the quorum has returned.
+func TestPathThatIsRemovedWithoutQuorumReturnsBesideAnIdleVersion(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		w.setCut(w.replicas[0], true)
+		x.reconnect()
+		x.undeployVersion("/a")
+		x.idleVersions["/a"] = true
+		w.passInterval()
+		w.setCut(w.replicas[0], false)
+		w.passInterval()
+		w.passInterval()
+		x.wantSettled("/a", fsm.EffEnabled, 2)
 	})
 }
 
@@ -304,7 +330,7 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 	forEachSequence(t, func(w *world, random *rand.Rand) {
 		x := w.startTomcat(pick(random, 1, 2, 3, 5))
 		paths := []fsm.Path{"/a", "/b"}
-		// An undeployment that opens a connection removes its path until the worker has registered again.
+		// An undeployment that opens a connection removes its path until the next registration.
 		mayBeMissing := map[fsm.Path]bool{}
 		for range 30 {
 			p, l := pick(random, paths...), pick(random, x.links...)
@@ -319,8 +345,7 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 				},
 			)()
 			for _, p := range paths {
-				if mayBeMissing[p] && w.isMissingAnywhere(p) {
-					w.wantEffective(p, fsm.EffEnabled, fsm.EffDisabled, notDeployed)
+				if mayBeMissing[p] && !w.isServedEverywhere(p) {
 					continue
 				}
 				mayBeMissing[p] = false

@@ -18,6 +18,7 @@ type registration struct {
 
 	isRequested bool // every STATUS fails until a CONFIG arrives
 	requests    int  // the number of STATUS messages that have failed since the last CONFIG
+	isDeferred  bool // a request starts with the next STATUS on a kept connection; see deferRequest
 
 	search majoritySearch
 
@@ -47,7 +48,7 @@ type registrations struct {
 	mu      sync.Mutex // also held while Config.Override or Config.Agreed is called
 	byRoute map[fsm.JVMRoute]*registration
 
-	mustSave chan struct{} // signals a new unconfirmed belief
+	mustSave chan struct{} // signals a new unconfirmed belief or deferred request
 }
 
 func newRegistrations() *registrations {
@@ -92,6 +93,23 @@ func (w *registrations) setRequested(r fsm.JVMRoute, isRequested bool) {
 	w.update(r, func(x *registration) { x.isRequested, x.requests = isRequested, 0 })
 }
 
+// deferRequest requests a registration once a STATUS arrives that is not the first message on its
+// connection. The mod_cluster client keeps its connection, so it soon sends such a STATUS.
+// A script with a connection for each message never does, and so never gets an error.
+func (w *registrations) deferRequest(r fsm.JVMRoute) {
+	w.update(r, func(x *registration) { x.isDeferred = true })
+	w.signalSave()
+}
+
+// endRequests is called when a worker registers.
+func (w *registrations) endRequests(r fsm.JVMRoute) {
+	w.update(r, func(x *registration) {
+		x.isRequested = false
+		x.requests = 0
+		x.isDeferred = false
+	})
+}
+
 // maxRequests is how often a replica asks a worker to register again. Once is not enough, because the client
 // silently repeats a message whose reply is lost. A load balancer can pass every CONFIG to another replica.
 const maxRequests = 4
@@ -119,10 +137,14 @@ func (w *registrations) lastBelief(r fsm.JVMRoute, source string) belief {
 func (w *registrations) setBelief(r fsm.JVMRoute, source string, b belief) {
 	w.update(r, func(x *registration) { x.beliefs[source] = b })
 	if b.unconfirmed {
-		select {
-		case w.mustSave <- struct{}{}:
-		default:
-		}
+		w.signalSave()
+	}
+}
+
+func (w *registrations) signalSave() {
+	select {
+	case w.mustSave <- struct{}{}:
+	default:
 	}
 }
 

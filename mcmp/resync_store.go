@@ -29,6 +29,9 @@ func (s *Server) loadResyncs() {
 	for _, r := range saved.Workers {
 		s.registrations.setRequested(r, true)
 	}
+	for _, r := range saved.Deferred {
+		s.registrations.deferRequest(r)
+	}
 	s.stopDisplaced(saved.Displaced)
 	s.savedResyncs = saved
 }
@@ -78,7 +81,11 @@ func (s *Server) startSavingResyncs() (stop func()) {
 
 // saveResyncs writes the list if it has changed since the last successful write.
 func (s *Server) saveResyncs() {
-	content := resyncfile.Content{Workers: s.unconfirmedWorkers(), Displaced: s.findDisplaced(s.savedResyncs.Displaced)}
+	content := resyncfile.Content{
+		Workers:   s.unconfirmedWorkers(),
+		Deferred:  s.registrations.routesThat(func(x *registration) bool { return x.isDeferred }),
+		Displaced: s.findDisplaced(s.savedResyncs.Displaced),
+	}
 	if content.Equal(s.savedResyncs) {
 		return
 	}

@@ -2,7 +2,11 @@ package mcmp
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // A script copies the User-Agent of the mod_cluster client, and opens a connection for each message.
@@ -51,6 +55,35 @@ func (w *world) lagBehind(follower *replica, change func()) {
 	w.setCut(follower, false)
 }
 
+func TestScriptRemovesThroughAnyReplica(t *testing.T) {
+	for name, prepare := range map[string]func(script, *replica){
+		"has never heard the route": func(script, *replica) {},
+		"has restarted":             func(x script, r *replica) { x.w.restart(r, "") },
+		"receives a periodic STATUS": func(x script, r *replica) {
+			for range 3 {
+				x.w.passInterval()
+				x.send(r, "STATUS", "&Load=50")
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWorld(t, func(w *world) {
+				x := w.startScript()
+				x.register(w.replicas[0])
+				prepare(x, w.replicas[1])
+				x.send(w.replicas[1], "REMOVE-APP", appFields("/a"))
+				for range 3 {
+					w.wantEffective("/a", notDeployed)
+					for _, r := range w.replicas {
+						x.send(r, "STATUS", "&Load=50")
+					}
+					w.passInterval()
+				}
+			})
+		})
+	}
+}
+
 func TestStatusOfAScriptSucceedsAtALaggingFollower(t *testing.T) {
 	runWorld(t, func(w *world) {
 		x := w.startScript()
@@ -75,4 +108,77 @@ func TestScriptChangesItsPortBesideALaggingFollower(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A periodic STATUS from a background loop can overtake another message, which then looks late.
+func TestStatusOfAScriptMayOvertakeItsChange(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startScript()
+		r := w.replicas[0]
+		x.register(r)
+		overtaken := newSilentConn(r.Server)
+		x.send(r, "STATUS", "&Load=50")
+		x.sendOn(overtaken, r, "ENABLE-APP", appFields("/b"))
+		x.send(r, "STATUS", "&Load=50")
+		w.wantEffective("/b", fsm.EffEnabled)
+	})
+}
+
+func TestScriptWithOneConnectionAndNoInfoRemovesAtOnce(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startScript()
+		r := w.replicas[0]
+		x.register(r)
+		x.send(r, "ENABLE-APP", appFields("/b"))
+		kept := newSilentConn(r.Server)
+		for _, p := range []fsm.Path{"/a", "/b"} {
+			x.sendOn(kept, r, "REMOVE-APP", appFields(p))
+			w.wantEffective(p, notDeployed)
+			x.sendOn(kept, r, "STATUS", "&Load=50")
+		}
+	})
+}
+
+func TestEveryMessageOfAScriptSucceedsAndTakesEffect(t *testing.T) {
+	statusAfter := map[string]fsm.Status{"ENABLE-APP": fsm.Enabled, "DISABLE-APP": fsm.Disabled, "STOP-APP": fsm.Stopped}
+	forEachSequence(t, func(w *world, random *rand.Rand) {
+		x := w.startScript()
+		x.source = pick(random, "10.0.0.1", "10.0.0.9")
+		x.register(w.replicas[0])
+		want := map[fsm.Path]fsm.Status{"/a": fsm.Enabled}
+		for range 40 {
+			r := pick(random, w.replicas...)
+			p := pick(random, propertyPaths...)
+			method := pick(random, "ENABLE-APP", "ENABLE-APP", "DISABLE-APP", "STOP-APP")
+			step := pick(random, w.passInterval,
+				func() { w.restart(r, "") },
+				func() { x.send(r, "INFO", "") },
+				func() { x.send(r, "CONFIG", configAtPort(pick(random, 8080, 8081))) },
+				func() { x.send(r, "STATUS", pick(random, "&Load=50", "&Load=60")) },
+				func() { x.send(r, "STATUS", "&Load=50") },
+				func() {
+					x.send(r, method, appFields(p))
+					want[p] = statusAfter[method]
+				},
+				func() {
+					x.send(r, "REMOVE-APP", appFields(p))
+					delete(want, p)
+				},
+			)
+			follower := pick(random, w.replicas...)
+			if follower == r {
+				step()
+			} else {
+				w.lagBehind(follower, step)
+			}
+			stored := r.log.states[len(r.log.results)].Node("w1")
+			got := map[fsm.Path]fsm.Status{}
+			for _, c := range contextsOf(stored) {
+				got[c.path] = c.status
+			}
+			if !maps.Equal(got, want) {
+				w.t.Fatalf("the log has %v, want %v", got, want)
+			}
+		}
+	})
 }

@@ -67,13 +67,17 @@ func (s *Server) applyStatus(ctx context.Context, x *sender, c fsm.Command, canC
 		x.belief = believe(holder) // what a replica without lag would have assumed
 	}
 	facts := statusFacts{state: known.state(), belief: x.belief, isDoubted: isDoubted, hasQuorum: !rep.stale, holder: holder}
+	facts.isDeferredDue = known.isDeferred && x.from != nil && !x.from.first
 	if rep.stale {
 		facts.seeksMajority = s.advanceSearch(ctx, x, holder)
 	}
 	var request error
 	switch decideStatus(facts) {
 	case startRequest:
-		s.registrations.update(c.Route, func(known *registration) { s.requestRegistration(c.Route, known) })
+		s.registrations.update(c.Route, func(known *registration) {
+			s.requestRegistration(c.Route, known)
+			known.isDeferred = false
+		})
 		request = mustRegisterError(c.Route)
 		if x.unconfirmed {
 			request = memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)

@@ -27,6 +27,11 @@ var transitions = []struct {
 		m.raiseDoubt("w1")
 		m.status()
 	}},
+	{"STATUS on a kept connection after a removal that opened it", stateStored, stateRequested, "/shop", func(m *minority) {
+		m.conn = nil
+		m.send("REMOVE-APP", "/", appFields("/blog"))
+		m.status()
+	}},
 	{"second STATUS through a load balancer without a quorum", stateLocal, stateRequested, "/blog", func(m *minority) {
 		m.proxy = sharedAddress
 		m.setAlone(true)

@@ -21,6 +21,7 @@ const Name = "resync.json"
 // Content is what the file stores.
 type Content struct {
 	Workers   []fsm.JVMRoute `json:"workers"`
+	Deferred  []fsm.JVMRoute `json:"deferred,omitempty"` // asked only on a connection that they keep open
 	Displaced []Displaced    `json:"displaced,omitempty"`
 }
 
@@ -34,7 +35,7 @@ type Displaced struct {
 
 // Equal reports whether both have the same lists.
 func (c Content) Equal(other Content) bool {
-	return slices.Equal(c.Workers, other.Workers) && slices.Equal(c.Displaced, other.Displaced)
+	return slices.Equal(c.Workers, other.Workers) && slices.Equal(c.Deferred, other.Deferred) && slices.Equal(c.Displaced, other.Displaced)
 }
 
 // Read returns the content of the file in a data directory. A missing file counts as empty.
