@@ -32,7 +32,7 @@ type Goals struct {
 // A Trade permits the candidate to be worse than a release in one row, for the sake of another.
 type Trade struct {
 	Improves string  // the name of the other row
-	Price    Figures // the worst figures that are accepted; those that are zero are not traded
+	Price    Figures // how much worse each figure may be
 }
 
 // A Row is an event and its results.
@@ -79,10 +79,10 @@ func (r *Row) Shortfalls(columns Columns) (list []string) {
 	return append(list, r.Goals.missedBy(candidate, peer)...)
 }
 
-// compare lists the figures in which the candidate exceeds both those of a release and a price.
+// compare lists the figures in which the candidate exceeds those of a release by more than a price.
 func compare(candidate, release, price Figures) (list []string) {
 	compareCount := func(what string, count func(Figures) int, limit func(int) int) {
-		if count(candidate) > max(limit(count(release)), count(price)) {
+		if count(candidate) > limit(count(release))+count(price) {
 			list = append(list, fmt.Sprintf("%d %s, against %d", count(candidate), what, count(release)))
 		}
 	}
@@ -98,7 +98,7 @@ func compare(candidate, release, price Figures) (list []string) {
 
 	// A long recovery usually waits for a periodic check, whose phase differs between replicas.
 	maxRecovery := release.Recovery + max(minRecoveryMargin, release.Recovery/4)
-	if candidate.Recovery > max(maxRecovery, price.Recovery) {
+	if candidate.Recovery > maxRecovery+price.Recovery {
 		list = append(list, fmt.Sprintf("recovery after %s, against %s", formatSeconds(candidate.Recovery), formatSeconds(release.Recovery)))
 	}
 	if candidate.HasWrongStatus && !release.HasWrongStatus {

@@ -79,12 +79,12 @@ func TestMedianOfEachFigureDecides(t *testing.T) {
 func TestTradeCoversOnlyItsPrice(t *testing.T) {
 	trade := Trade{Price: Figures{WrongSite: 100, Recovery: 20 * time.Second}}
 	for candidate, wantShortfalls := range map[Figures]int{
-		{WrongSite: 100, Recovery: 20 * time.Second}: 0,
-		{WrongSite: 101}:             1,
-		{Recovery: 21 * time.Second}: 1,
+		{WrongSite: 105, Recovery: 22 * time.Second}: 0,
+		{WrongSite: 106}:             1,
+		{Recovery: 23 * time.Second}: 1,
 		{LostSessions: 1}:            1,
 	} {
-		row := Row{Trade: trade, Runs: []Run{{"new": candidate, "0.1.0": {}}}}
+		row := Row{Trade: trade, Runs: []Run{{"new": candidate, "0.1.0": {WrongSite: 5}}}}
 		if got := row.Shortfalls(columns); len(got) != wantShortfalls {
 			t.Errorf("%v: got %q, want %d shortfalls", candidate, got, wantShortfalls)
 		}

@@ -11,8 +11,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
-// missingPath is how long a path is missing if its removal was taken for that of a script.
-const missingPath = 2*sitetest.JavaStatusInterval + time.Second
+const (
+	// missingPath is how long a path is missing if its removal was taken for that of a script.
+	missingPath = 2*sitetest.JavaStatusInterval + time.Second
+	// rollbackTime is ample time for a rollout to notice that a version fails all its users.
+	rollbackTime = 30 * time.Second
+)
 
 var deploymentEvents = []event{
 	{name: "redeploy", title: "One of two Tomcats reloads the application", prepare: withTwoWorkers, happen: (*shop).redeploy, goals: unnoticed},
@@ -21,7 +25,7 @@ var deploymentEvents = []event{
 		prepare: withOnlyWorker, happen: (*shop).replaceVersion, goals: unnoticed},
 	{name: "parallel-version-reconnects", title: "The same, right after its connections to the replicas were reset",
 		prepare: withOnlyWorker, happen: (*shop).replaceVersionAfterReset,
-		trade: scoring.Trade{Improves: "script-removes", Price: scoring.Figures{Failed: int(missingPath.Seconds()) * onlyWorkerRate, Recovery: missingPath}}},
+		trade: scoring.Trade{Improves: "script-removes", Price: outageOf(missingPath)}},
 	{name: "script-registers", title: "A script registers 20 workers, through the replicas in turn",
 		isOnlyQuorate: true, prepare: withOnlyWorker, happen: (*shop).registerByScript, goals: unnoticed},
 	{name: "script-removes", title: "A script removes applications, through the replicas in turn",
@@ -77,8 +81,9 @@ func (s *shop) rollBackCanary() {
 	canary := &worker{route: "canary", site: shopSite, options: []string{"-Ddomain=green", "-DbrokenPage=/session"}}
 	s.workers = append(s.workers, canary)
 	s.startWorkers(canary)
-	s.markRepaired()
-	time.Sleep(time.Minute)
+	time.Sleep(rollbackTime)
+	s.markRepaired() // until then, chance decides which visitor is the last to fail
+	time.Sleep(checkInterval)
 }
 
 func withShortSessions(s *shop) {

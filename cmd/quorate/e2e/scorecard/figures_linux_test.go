@@ -21,7 +21,7 @@ const (
 // figures evaluates what the column's clients have seen of an event that ended at the given time.
 func (c *column) figures(s *shop, ended time.Time) scoring.Figures {
 	records := c.records()
-	f := scoring.Figures{Requests: len(records), LostSessions: s.countLostSessions(records)}
+	f := scoring.Figures{Requests: len(records), LostSessions: len(s.sessionLosses(records))}
 	for _, r := range records {
 		isWrongSite := s.isFromWrongSite(r)
 		if isWrongSite {
@@ -32,7 +32,7 @@ func (c *column) figures(s *shop, ended time.Time) scoring.Figures {
 			f.Failed++
 			f.Recovery = max(f.Recovery, r.Sent.Sub(s.repaired))
 			f.IsUnrecovered = ended.Sub(r.Sent) < finalPeriod
-		case r.Took > slowResponse:
+		case isSlow(r):
 			f.Slow++
 		}
 	}
@@ -48,8 +48,9 @@ func (s *shop) isFromWrongSite(r loadgen.Record) bool {
 	return r.Request.Host == shopSite && r.Worker != "" && s.findWorker(r.Worker) == nil
 }
 
-// countLostSessions counts the sessions that another worker has served while their own still had them.
-func (s *shop) countLostSessions(records loadgen.Records) int {
+// sessionLosses returns, for each lost session, the first request that another worker has served while
+// the session's own still had it.
+func (s *shop) sessionLosses(records loadgen.Records) (losses loadgen.Records) {
 	created := map[string]time.Time{} // the shoppers' sessions are older than all records
 	lost := map[string]bool{}
 	for _, r := range records {
@@ -59,20 +60,29 @@ func (s *shop) countLostSessions(records loadgen.Records) int {
 		_, route, _ := strings.Cut(r.Session, ".")
 		owner := s.findWorker(route)
 		hasMoved := r.IsServed() && owner != nil && r.Worker != route
-		if hasMoved && owner.hasKeptSessions(period{created[r.Session], r.Sent.Add(r.Took)}) {
+		if hasMoved && !lost[r.Session] && owner.hasKeptSessions(period{created[r.Session], r.Sent.Add(r.Took)}) {
 			lost[r.Session] = true
+			losses = append(losses, r)
 		}
 	}
-	return len(lost)
+	return losses
 }
 
-// describeFailures returns a line for the first and the last failed request, for the log.
-func (c *column) describeFailures(repaired time.Time) (text string) {
-	failed := c.records().Failed()
-	for i, r := range failed {
-		if i == 0 || i == len(failed)-1 {
-			text += fmt.Sprintf("\n%+.1f s: %.330s", r.Sent.Sub(repaired).Seconds(), strings.Join(strings.Fields(r.String()), " "))
+// describeHarm returns a line for the first and the last request of each kind of harm, for the log.
+func (c *column) describeHarm(s *shop) (text string) {
+	describe := func(kind string, records loadgen.Records) {
+		for i, r := range records {
+			if i == 0 || i == len(records)-1 {
+				line := strings.Join(strings.Fields(r.String()), " ")
+				text += fmt.Sprintf("\n%s at %+.1f s: %.300s", kind, r.Sent.Sub(s.repaired).Seconds(), line)
+			}
 		}
 	}
+	records := c.records()
+	describe("failed", records.Failed())
+	describe("slow", records.Served().Where(isSlow))
+	describe("lost", s.sessionLosses(records))
 	return text
 }
+
+func isSlow(r loadgen.Record) bool { return r.Took > slowResponse }

@@ -28,6 +28,7 @@ listen shop
  timeout connect 3s
  timeout client 60s
  timeout server 60s
+ timeout tunnel 1h
  timeout check 2s
  option redispatch 1
  retry-on conn-failure empty-response

@@ -27,7 +27,7 @@ const (
 
 	// concurrentEvents is the number of events that run at once. They mostly wait, and this many leave
 	// two cores idle for a part of the time.
-	concurrentEvents = 5
+	concurrentEvents = 4
 	// runsAfterFailure is the number of runs of a row whose first run has failed.
 	runsAfterFailure = 3
 	// startSpacing keeps the first events from starting all their processes at once.

@@ -114,10 +114,10 @@ func (x *script) disconnect() {
 // path returns the context path of one of the worker's applications.
 func (w scriptedWorker) path(application string) string { return "/" + w.route + "-" + application }
 
-// register registers a worker with the applications "old" and "new", and calls pause between the messages.
+// register registers a worker with three applications, and calls pause between the messages.
 func (x *script) register(w scriptedWorker, pause func()) {
 	x.send("CONFIG", fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%d&StickySessionForce=No&Type=http", w.route, x.host.Address, w.port))
-	for _, application := range []string{"old", "new"} {
+	for _, application := range []string{"old", "admin", "new"} {
 		pause()
 		x.send("ENABLE-APP", e2ekit.AppBody(w.route, w.path(application)))
 	}

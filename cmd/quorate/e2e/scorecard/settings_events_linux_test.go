@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/loadgen"
@@ -39,9 +40,13 @@ func (s *shop) applySettings(lines string) {
 	s.runCommand("config", "apply", file)
 }
 
+func declareSite(hosts ...string) string {
+	return fmt.Sprintf("  sites: [{hosts: [%s], balancer: shop}]\n", strings.Join(hosts, ", "))
+}
+
 func withDeclaredSite(s *shop) {
 	withTwoWorkers(s)
-	s.settings = []string{"shared.sites[0].hosts=" + shopSite, "shared.sites[0].balancer=shop"}
+	s.appliedSettings = declareSite(shopSite)
 	for _, w := range s.workers {
 		w.options = []string{"-Dbalancer=shop"}
 	}
@@ -50,7 +55,7 @@ func withDeclaredSite(s *shop) {
 func (s *shop) addHostName() {
 	request := s.sessionRequest()
 	request.Host = "www." + shopSite
-	s.applySettings(fmt.Sprintf("  sites: [{hosts: [%s, %s], balancer: shop}]\n", shopSite, request.Host))
+	s.applySettings(declareSite(shopSite, request.Host))
 	time.Sleep(changeTime)
 	s.probeAll("", request)
 	time.Sleep(returnTime)
@@ -66,7 +71,7 @@ type certificate struct {
 
 // issue writes a new certificate, and returns the files for quorate.
 func (c *certificate) issue(s *shop) (certFile, keyFile string) {
-	c.current = c.authority.Issue(shopSite)
+	c.current = c.authority.IssueUntil(time.Now().AddDate(0, 3, 0), shopSite)
 	certFile, keyFile, err := c.current.Write(c.dir, "shop")
 	s.must(err, os.WriteFile(c.bundleFile, slices.Concat(c.current.CertPEM(), c.current.KeyPEM()), 0o600))
 	return certFile, keyFile

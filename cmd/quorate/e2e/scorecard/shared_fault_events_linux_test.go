@@ -36,6 +36,8 @@ var sharedFaultEvents = slices.Concat([]event{
 	{name: "search-domain", title: "One DNS search domain fails, and a Tomcat gets another address",
 		prepare: withSearchDomains, happen: (*shop).failSearchDomain, goals: unnoticed},
 	{name: "sites-swap", title: "Two sites' Tomcats crash, and swap their addresses", prepare: withOtherSite, happen: (*shop).swapAddresses},
+	{name: "sites-restart", title: "The same, but they keep their addresses", prepare: withOtherSite, happen: (*shop).crashBothSites,
+		trade: scoring.Trade{Improves: "sites-swap", Price: outageOf(registrationDelay + checkInterval)}},
 	{name: "power-cut", title: "A power cut; the load balancers boot first", prepare: withTwoWorkers, happen: (*shop).bootBalancersFirst},
 	{name: "power-cut-workers-first", title: "A power cut; the Tomcats boot first", prepare: withTwoWorkers, happen: (*shop).bootWorkersFirst},
 	{name: "power-cut-swap", title: "A power cut, after which two sites swap their addresses", prepare: withOtherSite, happen: (*shop).bootWithSwappedAddresses},
@@ -214,11 +216,21 @@ func (s *shop) failSearchDomain() {
 	time.Sleep(faultAftermath)
 }
 
-func (s *shop) swapAddresses() {
+// killWorkers kills all workers, and waits until their service managers would restart them.
+func (s *shop) killWorkers() {
 	for _, w := range s.workers {
 		w.kill()
 	}
 	time.Sleep(restartDelay)
+}
+
+func (s *shop) crashBothSites() {
+	s.killWorkers()
+	s.bootWorkers()
+}
+
+func (s *shop) swapAddresses() {
+	s.killWorkers()
 	s.swapHosts()
 	s.bootWorkers()
 }
@@ -243,10 +255,7 @@ func (s *shop) bootWorkers() {
 // cutPower kills the load balancers, and then the workers, so that no load balancer sees a worker fail.
 func (s *shop) cutPower() {
 	s.killBalancers(0, 1, 2)
-	for _, w := range s.workers {
-		w.kill()
-	}
-	time.Sleep(restartDelay)
+	s.killWorkers()
 }
 
 func (s *shop) bootBalancersFirst() {

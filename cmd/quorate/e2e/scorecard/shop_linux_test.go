@@ -48,6 +48,7 @@ type shop struct {
 	workers          []*worker      // by default, the Tomcats w1, w2 and w3
 	context          string         // the application's context path, without a final slash
 	settings         []string       // in addition to those of the production checklist
+	appliedSettings  string         // shared settings that are applied at the start, and are in no replica's file
 	layout           []sitenet.Site // the site of each replica; only the first replicaCount start
 	registersNames   bool           // workers register host names instead of IP addresses
 	hasOnlyVisitors  bool           // there are no lasting sessions or connections
@@ -107,7 +108,7 @@ func (s *shop) run() scoring.Run {
 		figures := c.figures(s, ended)
 		figures.HasWrongStatus = hasWrongStatus[c.name]
 		run[c.name] = figures
-		s.t.Logf("%s: %s%s", c.name, figures, c.describeFailures(s.repaired))
+		s.t.Logf("%s: %s%s", c.name, figures, c.describeHarm(s))
 	}
 	return run
 }
@@ -120,6 +121,9 @@ func (s *shop) start() {
 	}
 	for _, c := range s.clusters {
 		c.AwaitHealthy(0, 1, 2)
+	}
+	if s.appliedSettings != "" {
+		s.applySettings(s.appliedSettings)
 	}
 	s.startWorkers(s.workers...)
 	if !s.event.isOnlyQuorate {

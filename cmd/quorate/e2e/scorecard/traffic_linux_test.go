@@ -129,11 +129,9 @@ func (c *column) startTraffic(s *shop) {
 		client.Send(get)
 	}
 	c.shopperLoad = loadgen.Start(s.t, shoppers)
-	if !s.event.usesWildFly {
-		// Most events concern the first worker, so the WebSockets are those of bystanders.
-		for _, u := range c.shoppers[len(c.shoppers)-len(c.addresses):] {
-			c.webSockets = append(c.webSockets, s.openWebSocket(u))
-		}
+	// Most events concern the first worker, so WebSockets to the last are those of bystanders.
+	for _, u := range c.shoppers[len(c.shoppers)-len(c.addresses):] {
+		c.webSockets = append(c.webSockets, s.openWebSocket(u))
 	}
 }
 

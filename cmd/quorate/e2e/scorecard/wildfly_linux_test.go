@@ -9,13 +9,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 )
 
-// withShopOnWildFly replaces the Tomcats with two WildFlys that have shop.war.
-func withShopOnWildFly(s *shop) { s.useWildFly("shop", s.t.TempDir()) }
+// withShopOnWildFly gives the shop a WildFly with shop.war, beside a Tomcat.
+func withShopOnWildFly(s *shop) { s.useWildFly("shop", s.t.TempDir(), "default-host") }
 
 // withRootOnWildFly is like withShopOnWildFly, but for ROOT.war.
 func withRootOnWildFly(s *shop) {
 	s.context = ""
-	s.useWildFly("ROOT", s.t.TempDir())
+	s.useWildFly("ROOT", s.t.TempDir(), "default-host")
 }
 
 // withSecondHostOnWildFly is like withShopOnWildFly, but the shop has a virtual host of its own.
@@ -23,25 +23,24 @@ func withSecondHostOnWildFly(s *shop) {
 	war := s.t.TempDir()
 	s.must(os.Mkdir(filepath.Join(war, "WEB-INF"), 0o755))
 	s.must(os.WriteFile(filepath.Join(war, "WEB-INF", "jboss-web.xml"), []byte("<jboss-web><virtual-host>shop</virtual-host></jboss-web>"), 0o644))
-	s.useWildFly("shop", war)
+	s.useWildFly("shop", war, shopSite)
 
 	const defaultHost = `<host name="default-host" alias="localhost">`
 	const shopHost = `<host name="shop" alias="` + shopSite + `" default-web-module="none.war"/>`
-	for _, w := range s.workers {
-		file := filepath.Join(w.wildflyHome, "standalone", "configuration", "standalone-ha.xml")
-		text := appserver.ReplaceOnce(s.t, appserver.ReadText(s.t, file), [2]string{defaultHost, shopHost + defaultHost})
-		s.must(os.WriteFile(file, []byte(text), 0o644))
-	}
+	file := filepath.Join(s.workers[0].wildflyHome, "standalone", "configuration", "standalone-ha.xml")
+	text := appserver.ReplaceOnce(s.t, appserver.ReadText(s.t, file), [2]string{defaultHost, shopHost + defaultHost})
+	s.must(os.WriteFile(file, []byte(text), 0o644))
 }
 
-// useWildFly makes two WildFlys the shop's workers. Their archive has the given name, the shop's
-// servlet, and the files in a directory.
-func (s *shop) useWildFly(name, dir string) {
-	first := appserver.CloneWildFly(s.t, s.plan.WildFlyHome)
-	appserver.BuildWar(s.t, first, name, dir, appserver.ShopSource)
+// useWildFly makes a WildFly the shop's first worker. Its archive has the given name, the shop's servlet,
+// and the files in a directory. The worker that stays healthy is a Tomcat with the same alias, which
+// needs a tenth of the CPU time to start.
+func (s *shop) useWildFly(name, dir, alias string) {
+	home := appserver.CloneWildFly(s.t, s.plan.WildFlyHome)
+	appserver.BuildWar(s.t, home, name, dir, appserver.ShopSource)
 	s.workers = []*worker{
-		{route: "w1", site: shopSite, wildflyHome: first},
-		{route: "w2", site: shopSite, wildflyHome: appserver.CloneWildFly(s.t, first)},
+		{route: "w1", site: shopSite, wildflyHome: home},
+		{route: "w2", site: shopSite, alias: alias},
 	}
 }
 

@@ -45,14 +45,19 @@ var workerEvents = []event{
 	{name: "one-failing", title: "The application responds with 500 on one of three", happen: (*shop).breakApplication},
 	{name: "new-address", title: "A Tomcat's host name gets another address",
 		prepare: withNames, happen: (*shop).changeAddress, goals: unnoticed},
-	{name: "wildfly-boots", title: "One of two WildFlys is killed and boots",
+	{name: "wildfly-boots", title: "A WildFly is killed, and boots beside a healthy worker",
 		usesWildFly: true, prepare: withShopOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
 	{name: "wildfly-boots-root", title: "The same, with `ROOT.war`",
 		usesWildFly: true, prepare: withRootOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
 	{name: "wildfly-boots-second-host", title: "The same, with a second virtual host",
 		usesWildFly: true, prepare: withSecondHostOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
-	{name: "wildfly-reloads", title: "One of two WildFlys reloads",
+	{name: "wildfly-reloads", title: "A WildFly reloads beside a healthy worker",
 		usesWildFly: true, prepare: withShopOnWildFly, happen: (*shop).reloadOneWildFly},
+}
+
+// outageOf returns the figures of an outage of the shop's only worker.
+func outageOf(lasts time.Duration) scoring.Figures {
+	return scoring.Figures{Failed: int(lasts.Seconds()) * onlyWorkerRate, Recovery: lasts}
 }
 
 func withOnlyWorker(s *shop) { s.workers = tomcats("w1") }

@@ -3,6 +3,7 @@
 package scorecard
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"slices"
@@ -24,6 +25,7 @@ const registrationDelay = 10 * time.Second
 type worker struct {
 	route          string
 	site           string
+	alias          string   // of a Tomcat's virtual host; by default, the site
 	options        []string // further options of a Tomcat's JVM
 	isUnregistered bool     // it has no proxy list
 	wildflyHome    string   // empty for a Tomcat
@@ -100,7 +102,7 @@ func (s *shop) moveToNewAddress(w *worker) {
 
 // launchTomcat starts a Tomcat that registers after a delay, and does not wait for it.
 func (s *shop) launchTomcat(w *worker, delay time.Duration) {
-	options := []string{"-Daddress=" + w.address, "-Dport=8080", "-Daliases=" + w.site, fmt.Sprint("-DregistrationDelay=", delay.Milliseconds())}
+	options := []string{"-Daddress=" + w.address, "-Dport=8080", "-Daliases=" + cmp.Or(w.alias, w.site), fmt.Sprint("-DregistrationDelay=", delay.Milliseconds())}
 	if s.registersNames {
 		options = append(options, "-DhostName="+w.name())
 	}
