@@ -55,7 +55,7 @@ func (s *shop) candidate() *cluster { return s.clusters[0] }
 // proxyList returns the MCMP addresses of all clusters. A worker goes through them in this order, so
 // the clusters alternate, and none always gets a message first.
 func (s *shop) proxyList() (addresses []string) {
-	for i := range replicaCount {
+	for i := range s.listedReplicas {
 		for k := range s.clusters {
 			c := s.clusters[(i+k)%len(s.clusters)]
 			addresses = append(addresses, c.Replicas[i].MCMP)

@@ -28,8 +28,9 @@ const (
 	// warmUp is the time for as many successful checks as HAProxy needs before it tolerates checkFall
 	// failed ones.
 	warmUp = (checkFall - 1) * checkInterval
-	// leadIn is the time for which the traffic flows before the event.
-	leadIn = 2 * time.Second
+	// leadIn is the time for which the traffic flows before the event. It ends between the
+	// arrivals of two visitors, because no load balancer can save a POST whose worker is killed.
+	leadIn = 2350 * time.Millisecond
 )
 
 // workerSite holds the workers.
@@ -50,7 +51,9 @@ type shop struct {
 	settings         []string       // in addition to those of the production checklist
 	appliedSettings  string         // shared settings that are applied at the start, and are in no replica's file
 	layout           []sitenet.Site // the site of each replica; only the first replicaCount start
+	listedReplicas   int            // how many replicas of each cluster are in the workers' proxy lists
 	registersNames   bool           // workers register host names instead of IP addresses
+	lacksHealthCheck bool           // quorate has no health_check for the application; HAProxy still needs its own
 	hasOnlyVisitors  bool           // there are no lasting sessions or connections
 	certificate      *certificate   // if set, the traffic uses TLS
 	configureCluster func(*cluster)
@@ -75,6 +78,7 @@ func newShop(t *testing.T, p plan) *shop {
 	}
 	s.nameServer = s.network.StartNameServer()
 	s.workers = tomcats("w1", "w2", "w3")
+	s.listedReplicas = replicaCount
 	if s.event.prepare != nil {
 		s.event.prepare(s)
 	}
@@ -147,11 +151,11 @@ func (s *shop) markRepaired() { s.repaired = time.Now() }
 
 // applicationSettings returns what the production checklist asks for.
 func (s *shop) applicationSettings() []string {
-	return []string{
-		"shared.applications[0].context=" + s.contextPath(),
-		"shared.applications[0].session_timeout=30m",
-		"shared.applications[0].health_check.path=" + s.context + "/health",
+	settings := []string{"shared.applications[0].context=" + s.contextPath(), "shared.applications[0].session_timeout=30m"}
+	if !s.lacksHealthCheck {
+		settings = append(settings, "shared.applications[0].health_check.path="+s.context+"/health")
 	}
+	return settings
 }
 
 func (s *shop) contextPath() string {

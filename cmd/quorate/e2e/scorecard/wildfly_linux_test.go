@@ -12,8 +12,10 @@ import (
 // withShopOnWildFly gives the shop a WildFly with shop.war, beside a Tomcat.
 func withShopOnWildFly(s *shop) { s.useWildFly("shop", s.t.TempDir(), "default-host") }
 
-// withRootOnWildFly is like withShopOnWildFly, but for ROOT.war.
+// withRootOnWildFly is like withShopOnWildFly, but for ROOT.war. The workers have one proxy address, because
+// a WildFly that boots hides a mistake of one replica by registering with the next.
 func withRootOnWildFly(s *shop) {
+	s.listedReplicas = 1
 	s.context = ""
 	s.useWildFly("ROOT", s.t.TempDir(), "default-host")
 }
@@ -38,6 +40,7 @@ func withSecondHostOnWildFly(s *shop) {
 func (s *shop) useWildFly(name, dir, alias string) {
 	home := appserver.CloneWildFly(s.t, s.plan.WildFlyHome)
 	appserver.BuildWar(s.t, home, name, dir, appserver.ShopSource)
+	s.lacksHealthCheck = true // it is optional, and would hide a part of the boot
 	s.workers = []*worker{
 		{route: "w1", site: shopSite, wildflyHome: home},
 		{route: "w2", site: shopSite, alias: alias},

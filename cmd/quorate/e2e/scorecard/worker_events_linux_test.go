@@ -19,9 +19,9 @@ const (
 	restartDelay = 2 * time.Second
 	// onlyWorkerRate is the number of requests per second if the shop has one worker, and serves them.
 	onlyWorkerRate = replicaCount + 2*visitorsPerSecond
-	// strangerSeconds is how long a server at a dead worker's address may answer: 30 s from the first
-	// check that it passes.
-	strangerSeconds = 30 + int(checkInterval/time.Second)
+	// strangerResponses is how many requests a server at a dead worker's address may receive. It is a last
+	// resort for 30 s from the first check that it passes.
+	strangerResponses = (30 + int(checkInterval/time.Second)) * onlyWorkerRate
 )
 
 var workerEvents = []event{
@@ -33,7 +33,7 @@ var workerEvents = []event{
 		prepare: withOtherSite, happen: (*shop).crashOnlyWorker},
 	{name: "stranger", title: "An unregistered server has the only Tomcat's address for 50 s",
 		prepare: withOnlyWorker, happen: (*shop).lendAddressToStranger,
-		trade: scoring.Trade{Improves: "only-restarts", Price: scoring.Figures{WrongSite: strangerSeconds * onlyWorkerRate}}},
+		trade: scoring.Trade{Improves: "only-restarts", Price: scoring.Figures{Failed: strangerResponses, WrongSite: strangerResponses}}},
 	{name: "graceful-restart", title: "One of three restarts gracefully", happen: (*shop).restartGracefully, goals: unnoticed},
 	{name: "one-moves", title: "One of three crashes, and returns on another host", happen: (*shop).crashAndMove, goals: unnoticed},
 	{name: "one-joins", title: "A third Tomcat joins",
@@ -47,7 +47,7 @@ var workerEvents = []event{
 		prepare: withNames, happen: (*shop).changeAddress, goals: unnoticed},
 	{name: "wildfly-boots", title: "A WildFly is killed, and boots beside a healthy worker",
 		usesWildFly: true, prepare: withShopOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
-	{name: "wildfly-boots-root", title: "The same, with `ROOT.war`",
+	{name: "wildfly-boots-root", title: "The same, with `ROOT.war` and one proxy address",
 		usesWildFly: true, prepare: withRootOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
 	{name: "wildfly-boots-second-host", title: "The same, with a second virtual host",
 		usesWildFly: true, prepare: withSecondHostOnWildFly, happen: (*shop).crashWildFly, goals: unnoticed},
@@ -110,7 +110,9 @@ func (s *shop) lendAddressToStranger() {
 	s.relaunchTomcats(stranger)
 	time.Sleep(50 * time.Second)
 	stranger.kill()
-	s.crashOnlyWorker()
+	s.restartTomcats(w)
+	s.markRepaired()
+	time.Sleep(checkInterval)
 }
 
 func (s *shop) restartGracefully() {
