@@ -106,6 +106,18 @@ func TestPathReturnsAfterAnUndeploymentThatOpensAConnection(t *testing.T) {
 	})
 }
 
+func TestRegistrationEndsADeferredRequest(t *testing.T) {
+	runWorld(t, func(w *world) {
+		x := w.startTomcat(1)
+		x.reconnect()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", notDeployed)
+		x.reconnect()
+		x.register(x.links[0])
+		x.wantSettled("/a", fsm.EffEnabled, 0)
+	})
+}
+
 func TestPathReturnsDespiteAnotherInterruption(t *testing.T) {
 	for name, interrupt := range map[string]func(w *world, x *instance, dataDir string){
 		"the connection closes again": func(_ *world, x *instance, _ string) { x.reconnect() },
