@@ -18,7 +18,7 @@ var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but is
 
 // errBooting replaces ErrAwaitingStatus once the worker has sent STATUS.
 var errBooting = bootingError{&AnswerError{problem: "accepts connections again after it refused one, " +
-	"but all applications of one of its virtual hosts are stopped, so it may still be starting"}}
+	"but has since stopped all applications of one of its virtual hosts, so it may still be starting; it returns within " + restartgate.MaxWait.String()}}
 
 // A bootingError has its own text, but matches ErrAwaitingStatus.
 type bootingError struct{ *AnswerError }
@@ -32,16 +32,36 @@ var errSeenDead = &AnswerError{problem: "is not known to have sent STATUS since 
 // worker has no gate, because it sends no STATUS. w.mu must be held.
 func (w *Worker) recordRefusal(err error) {
 	if oserr.Is(err, syscall.ECONNREFUSED) && !w.node.Record().Config.Fixed {
+		w.rememberStoppedHosts()
 		w.restart.RecordRefusal(w.checker.Now())
 	}
 }
 
+// rememberStoppedHosts is called before the gate learns of a refusal, and acts only before the first.
+// w.mu must be held.
+func (w *Worker) rememberStoppedHosts() {
+	if !w.restart.HasRefusal() {
+		w.stoppedBefore = w.stoppedHosts()
+	}
+}
+
 // recordBooting tells the gate of an unreachable worker whether all contexts of one of its virtual
-// hosts are stopped. WildFly registers like that early in its boot. It says nothing about the hosts
-// that have yet to start, so their contexts from before a crash are still enabled. Call it whenever
-// the gate learns of a STATUS, which follows those stops. w.mu must be held.
+// hosts have been stopped since its first refusal. WildFly registers like that early in its boot. It
+// says nothing about the hosts that have yet to start, so their contexts from before a crash are still
+// enabled. Call it whenever the gate learns of a STATUS, which follows those stops. w.mu must be held.
 func (w *Worker) recordBooting() {
-	w.restart.RecordBooting(w.node.Suspect() && slices.ContainsFunc(w.node.Record().AsRegistered().VHosts, isStopped))
+	isNew := func(host string) bool { return !slices.Contains(w.stoppedBefore, host) }
+	w.restart.RecordBooting(w.node.Suspect() && slices.ContainsFunc(w.stoppedHosts(), isNew))
+}
+
+// stoppedHosts returns the aliases of the worker's virtual hosts whose contexts are all stopped.
+func (w *Worker) stoppedHosts() (aliases []string) {
+	for _, v := range w.node.Record().AsRegistered().VHosts {
+		if isStopped(v) {
+			aliases = append(aliases, v.Aliases...)
+		}
+	}
+	return aliases
 }
 
 // isStopped reports whether a virtual host has contexts, and all of them are stopped.
@@ -56,6 +76,14 @@ func (w *Worker) waitError() error {
 		return ErrAwaitingStatus
 	}
 	return errBooting
+}
+
+// describeBar explains why a worker that responds is not even a last resort. w.mu must be held.
+func (w *Worker) describeBar() string {
+	if w.restart.IsOverdue(w.checker.Now()) {
+		return "it is not even a last resort, because its address has responded for " + restartgate.MaxWait.String()
+	}
+	return "it is not even a last resort, because a worker with other applications and the same port or host may have restarted too"
 }
 
 // CheckAfterStatus is Check for a worker that has just sent an MCMP STATUS or PING message.
@@ -98,6 +126,7 @@ func (w *Worker) RecordStatus(s restartgate.Status) {
 func (w *Worker) AdoptDeath(at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.rememberStoppedHosts()
 	hasClosed := w.restart.Adopt(at)
 	if hasClosed {
 		w.markSuspect(errSeenDead)

@@ -70,28 +70,37 @@ func TestStatusDoesNotAdmitARestartedWorkerWithAStoppedVirtualHost(t *testing.T)
 	app := func(op fsm.Op, alias string, path fsm.Path) fsm.Command {
 		return fsm.Command{Op: op, Route: "w1", Aliases: []string{alias}, Contexts: []fsm.Path{path}}
 	}
+	runningHost := app(fsm.OpEnable, "localhost", "/")
 	stoppedHost := app(fsm.OpStop, "localhost", "/")
+	otherStoppedHost := app(fsm.OpStop, "admin.example", "/old")
 	stoppedContext := app(fsm.OpStop, "shop.example", "/old")
 	for name, c := range map[string]struct {
+		before  fsm.Command
 		failure error
-		change  fsm.Command
+		after   fsm.Command
 		waits   bool
 	}{
-		"WildFly boots":                          {syscall.ECONNREFUSED, stoppedHost, true},
-		"Tomcat restarts with a stopped context": {syscall.ECONNREFUSED, stoppedContext, false},
-		"disabled host":                          {syscall.ECONNREFUSED, app(fsm.OpDisable, "localhost", "/"), false},
-		"deliberate stop and a network failure":  {syscall.EHOSTUNREACH, stoppedHost, false},
+		"WildFly boots":                          {runningHost, syscall.ECONNREFUSED, stoppedHost, true},
+		"WildFly boots beside a stopped host":    {otherStoppedHost, syscall.ECONNREFUSED, stoppedHost, true},
+		"host was stopped before the refusal":    {stoppedHost, syscall.ECONNREFUSED, stoppedHost, false},
+		"Tomcat restarts with a stopped context": {runningHost, syscall.ECONNREFUSED, stoppedContext, false},
+		"disabled host":                          {runningHost, syscall.ECONNREFUSED, app(fsm.OpDisable, "localhost", "/"), false},
+		"deliberate stop and a network failure":  {runningHost, syscall.EHOSTUNREACH, stoppedHost, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			host, port := split(listen(t, func(net.Conn) {}))
 			state := statetest.MustApply(t, statetest.Newest(t),
 				fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "ajp", Host: host, Port: port}},
-				app(fsm.OpEnable, "shop.example", "/shop"), c.change)
+				app(fsm.OpEnable, "shop.example", "/shop"), c.before)
 			checker := newChecker(t, Settings{Probe: "tcp"})
 			now := time.Unix(1e9, 0)
 			checker.Now = func() time.Time { return now }
-			w := checker.Worker(route.Compile(state, route.Options{Carries: anyType}).Node("w1"))
+			table := route.Compile(state, route.Options{Carries: anyType})
+			w := checker.Worker(table.Node("w1"))
 			w.Suspect(c.failure)
+			now = now.Add(time.Second)
+			table.Update(statetest.MustApply(t, state, c.after), []fsm.JVMRoute{"w1"}, nil, false)
+			w.Suspect(c.failure) // a later refusal must not hide the change
 			now = now.Add(time.Second)
 			err := w.CheckAfterStatus(t.Context())
 			if errors.Is(err, ErrAwaitingStatus) != c.waits || (err != nil) != c.waits {
@@ -122,4 +131,25 @@ func TestWaitingRequestsAreWokenWhenAWorkerBecomesALastResort(t *testing.T) {
 	if wakeUps != 1 {
 		t.Errorf("%d wake-ups, want 1", wakeUps)
 	}
+}
+
+func TestBarNamesItsCause(t *testing.T) {
+	c := newChecker(t, Settings{Probe: "tcp"})
+	now := time.Unix(1e9, 0)
+	c.Now = func() time.Time { return now }
+	w := register(t, c, "ajp", listen(t, func(net.Conn) {}))
+	wantCause := func(want string) {
+		t.Helper()
+		w.Check(t.Context())
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if got := w.describeBar(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to mention %q", got, want)
+		}
+	}
+	w.Suspect(syscall.ECONNREFUSED)
+	w.RecordStatus(restartgate.Status{Cadence: restartgate.Periodic})
+	wantCause("the same port or host")
+	now = now.Add(restartgate.MaxWait)
+	wantCause("has responded for 30s")
 }

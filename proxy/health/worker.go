@@ -43,6 +43,7 @@ type Worker struct {
 	since              time.Time // when the worker last became reachable or unreachable
 	lastStatus         time.Time // when this replica last received STATUS from the worker
 	restart            restartgate.Gate
+	stoppedBefore      []string // the result of stoppedHosts at the gate's first refusal
 	connect            *connectAttempt
 
 	timer *time.Timer // starts the next periodic probe; nil if there is none; guarded by Checker.mu
@@ -106,7 +107,7 @@ func (w *Worker) publishFailure() (changed bool) {
 	why := describeFailure(w.err)
 	isBarred := isResponseKind(w.err, replica) || w.restart.IsBarred(w.checker.Now())
 	if isBarred && w.err == ErrAwaitingStatus {
-		why += "; it is not even a last resort"
+		why += "; " + w.describeBar()
 	}
 	return w.node.Doubt(why, isBarred)
 }

@@ -126,15 +126,18 @@ func (g *Gate) IsClosed() bool { return g.LacksStatus() || g.isBooting() }
 // LacksStatus reports whether the gate is closed because no STATUS has followed the last refusal.
 func (g *Gate) LacksStatus() bool { return g.lacksStatusSince(g.lastRefusal) }
 
+// HasRefusal reports whether the worker has refused a connection since it was last admitted.
+func (g *Gate) HasRefusal() bool { return !g.firstRefusal.IsZero() }
+
 // isBooting reports whether the worker has refused a connection, and may still be booting.
 func (g *Gate) isBooting() bool {
-	return g.mayBeBooting && !g.firstRefusal.IsZero() && g.status.Cadence != Once
+	return g.mayBeBooting && g.HasRefusal() && g.status.Cadence != Once
 }
 
 // IsBarred reports whether the worker is not even a last resort, because another server may have
 // its address. A gate that has just closed is barred until Update supplies the rivals.
 func (g *Gate) IsBarred(now time.Time) bool {
-	return g.LacksStatus() && (g.mayBeSwapped() || g.isOverdue(now))
+	return g.LacksStatus() && (g.mayBeSwapped() || g.IsOverdue(now))
 }
 
 // StaysBarred is like IsBarred, but does not alternate while the address of a worker with rivals
@@ -151,9 +154,9 @@ func (g *Gate) mayBeSwapped() bool {
 	return !g.rivals.AreAbsent && !g.rivals.Running.After(g.lastRefusal)
 }
 
-// isOverdue reports whether the address has responded for so long that the worker would have
+// IsOverdue reports whether the address has responded for so long that the worker would have
 // registered. That does not apply if the limit of the wait expires at the same time.
-func (g *Gate) isOverdue(now time.Time) bool {
+func (g *Gate) IsOverdue(now time.Time) bool {
 	if g.firstResponse.IsZero() || g.limitStart.Equal(g.firstResponse) {
 		return false
 	}
