@@ -36,6 +36,7 @@ type entry struct {
 	addresses    []netip.Addr  // replaced rather than modified; nil if none is known
 	err          *net.DNSError // of the last query
 	isComplete   bool          // the addresses come from a lookup without a partial failure
+	wasComplete  bool          // the name has had such a lookup
 	failingSince time.Time
 	missingSince time.Time     // when the name was first found not to exist; zero if it has resolved since
 	queried      time.Time     // when the last query started
@@ -82,7 +83,7 @@ func (e *entry) resolve(ctx context.Context) ([]netip.Addr, error) {
 //
 // A partial result replaces a complete one only if it has all known addresses. That shows that the
 // failing query, such as one in an unrelated search domain, does not concern this name. Later
-// partial results can then change the addresses.
+// partial results can then change the addresses, but not delete them.
 func (e *entry) query(wantsPartial bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
@@ -94,12 +95,14 @@ func (e *entry) query(wantsPartial bool) {
 	e.done = nil
 	err := found.err
 	isOmitted := func(a netip.Addr) bool { return !slices.Contains(found.addresses, a) }
-	if e.isComplete && slices.ContainsFunc(e.addresses, isOmitted) {
+	isContradicted := e.isComplete && slices.ContainsFunc(e.addresses, isOmitted)
+	if isContradicted || (e.wasComplete && err != nil) {
 		err = found.strictErr // the error of a partial lookup can look like a deletion
 	}
 	if err == nil {
 		e.err = nil
 		e.isComplete = found.strictErr == nil
+		e.wasComplete = e.wasComplete || e.isComplete
 		e.missingSince = time.Time{}
 		e.cache.resolved.Store(time.Now().UnixNano())
 		e.setAddresses(found.addresses)

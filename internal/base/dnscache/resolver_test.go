@@ -102,6 +102,7 @@ func TestFailingQueryIsIgnoredOnceItHasProvedUnrelated(t *testing.T) {
 		"a wildcard in the next domain":    {[]LookupFunc{other, other, other}, "[127.0.0.1]", 1},
 		"no such name in the other domain": {[]LookupFunc{missing, missing, missing}, "[127.0.0.1]", 1},
 		"a total outage":                   {[]LookupFunc{failing, failing, failing}, "[127.0.0.1]", 1},
+		"intermittent failures":            {[]LookupFunc{old, old, missing}, "[127.0.0.1]", 1},
 		"a total outage later":             {[]LookupFunc{old, old, failing}, "[127.0.0.1]", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
