@@ -62,9 +62,9 @@ func (r *Row) Figures(column string) (Figures, bool) {
 // Shortfalls lists each figure in which the candidate is worse than a release, or misses a goal.
 // The row passes if there is none.
 func (r *Row) Shortfalls(columns Columns) (list []string) {
-	candidate, hasRun := r.Figures(columns.Candidate)
-	if !hasRun {
-		return []string{"it has no figures"}
+	candidate, _ := r.Figures(columns.Candidate)
+	if candidate.Requests == 0 {
+		return []string{"the candidate has received no requests"}
 	}
 	for _, name := range columns.Releases {
 		release, hasRun := r.Figures(name)
@@ -100,6 +100,9 @@ func compare(candidate, release, price Figures) (list []string) {
 	maxRecovery := release.Recovery + max(minRecoveryMargin, release.Recovery/4)
 	if candidate.Recovery > maxRecovery+price.Recovery {
 		list = append(list, fmt.Sprintf("recovery after %s, against %s", formatSeconds(candidate.Recovery), formatSeconds(release.Recovery)))
+	}
+	if candidate.IsUnrecovered && !release.IsUnrecovered {
+		list = append(list, "no recovery, against one")
 	}
 	if candidate.HasWrongStatus && !release.HasWrongStatus {
 		list = append(list, "a wrong status, against the right one")

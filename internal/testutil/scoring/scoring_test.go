@@ -28,9 +28,11 @@ func TestCandidateIsComparedWithTheBestRelease(t *testing.T) {
 		"recovery beyond 2 s":      {candidate: Figures{Recovery: 3100 * time.Millisecond}, release: Figures{Recovery: time.Second}, want: "recovery after 3.1 s, against 1.0 s"},
 		"within a quarter":         {candidate: Figures{Recovery: 25 * time.Second}, release: Figures{Recovery: 20 * time.Second}},
 		"beyond a quarter":         {candidate: Figures{Recovery: 26 * time.Second}, release: Figures{Recovery: 20 * time.Second}, want: "recovery after 26.0 s, against 20.0 s"},
+		"no recovery":              {candidate: Figures{IsUnrecovered: true}, want: "no recovery, against one"},
 		"wrong status":             {candidate: Figures{HasWrongStatus: true}, want: "a wrong status, against the right one"},
 		"both have a wrong status": {candidate: Figures{HasWrongStatus: true}, release: Figures{HasWrongStatus: true}},
 	} {
+		c.candidate.Requests = 100
 		// The newer release is as bad as the candidate, and the peer is perfect. Neither must matter.
 		row := Row{Runs: []Run{{"new": c.candidate, "0.2.0": c.candidate, "0.1.0": c.release, "peer": {}}}}
 		var want []string
@@ -44,15 +46,17 @@ func TestCandidateIsComparedWithTheBestRelease(t *testing.T) {
 }
 
 func TestReleaseWithoutTheFeatureIsNotCompared(t *testing.T) {
-	row := Row{Runs: []Run{{"new": {Failed: 5}, "0.2.0": {Failed: 5}}}}
+	row := Row{Runs: []Run{{"new": {Requests: 100, Failed: 5}, "0.2.0": {Failed: 5}}}}
 	if got := row.Shortfalls(columns); len(got) > 0 {
 		t.Errorf("got %q, want none", got)
 	}
 }
 
-func TestRowWithoutFiguresFails(t *testing.T) {
-	if len(new(Row).Shortfalls(columns)) == 0 {
-		t.Error("the row has passed")
+func TestRowWithoutRequestsFails(t *testing.T) {
+	for _, row := range []Row{{}, {Runs: []Run{{"new": {}, "0.1.0": {}}}}} {
+		if len(row.Shortfalls(columns)) == 0 {
+			t.Errorf("%v has passed", row.Runs)
+		}
 	}
 }
 
@@ -84,6 +88,7 @@ func TestTradeCoversOnlyItsPrice(t *testing.T) {
 		{Recovery: 23 * time.Second}: 1,
 		{LostSessions: 1}:            1,
 	} {
+		candidate.Requests = 1000
 		row := Row{Trade: trade, Runs: []Run{{"new": candidate, "0.1.0": {WrongSite: 5}}}}
 		if got := row.Shortfalls(columns); len(got) != wantShortfalls {
 			t.Errorf("%v: got %q, want %d shortfalls", candidate, got, wantShortfalls)
@@ -103,6 +108,7 @@ func TestGoalsApplyEvenIfAllReleasesMissThem(t *testing.T) {
 		{Goals{MatchesPeer: true}, Figures{Failed: 70, IsUnrecovered: true}, Figures{Failed: 71}},
 	} {
 		for figures, want := range map[Figures]int{c.meets: 0, c.miss: 1} {
+			figures.Requests = 100
 			row := Row{Goals: c.goals, Runs: []Run{{"new": figures, "0.1.0": figures, "peer": {Failed: 50}}}}
 			if got := row.Shortfalls(columns); len(got) != want {
 				t.Errorf("%+v with %v: got %q, want %d shortfalls", c.goals, figures, got, want)
