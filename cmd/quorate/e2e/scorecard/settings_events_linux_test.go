@@ -127,7 +127,7 @@ func (s *shop) applyAndRevertRule() {
 		}
 		s.probeAll("", request)
 	}
-	before := time.Now().UTC().Format(time.RFC3339)
+	before := time.Now().Add(-leadIn).UTC().Format(time.RFC3339) // a time stands for its whole second
 	s.applySettings("  rules: [{response_headers: {set: {X-Rule: applied}}}]\n")
 	s.haproxy.rules = " http-response set-header X-Rule applied\n"
 	wantHeader("applied")
