@@ -32,31 +32,36 @@ var errSeenDead = &AnswerError{problem: "is not known to have sent STATUS since 
 // worker has no gate, because it sends no STATUS. w.mu must be held.
 func (w *Worker) recordRefusal(err error) {
 	if oserr.Is(err, syscall.ECONNREFUSED) && !w.node.Record().Config.Fixed {
-		w.rememberStoppedHosts()
+		w.rememberRecord()
 		w.restart.RecordRefusal(w.checker.Now())
 	}
 }
 
-// rememberStoppedHosts is called before the gate learns of a refusal, and acts only before the first.
+// rememberRecord is called before the gate learns of a refusal, and acts only before the first.
 // w.mu must be held.
-func (w *Worker) rememberStoppedHosts() {
+func (w *Worker) rememberRecord() {
 	if !w.restart.HasRefusal() {
-		w.stoppedBefore = w.stoppedHosts()
+		w.recordAtRefusal = w.node.Record()
 	}
 }
 
-// recordBooting tells the gate of an unreachable worker whether all contexts of one of its virtual
-// hosts have been stopped since its first refusal. WildFly registers like that early in its boot. It
-// says nothing about the hosts that have yet to start, so their contexts from before a crash are still
-// enabled. Call it whenever the gate learns of a STATUS, which follows those stops. w.mu must be held.
+// recordBooting tells the gate whether all contexts of one of the worker's virtual hosts have been
+// stopped since its first refusal. WildFly registers like that early in its boot. It does not
+// mention the hosts that have yet to start, so their contexts from before a crash are still
+// enabled. Call it whenever the gate learns of a STATUS, which follows those stops. w.mu must be
+// held.
 func (w *Worker) recordBooting() {
-	isNew := func(host string) bool { return !slices.Contains(w.stoppedBefore, host) }
-	w.restart.RecordBooting(w.node.Suspect() && slices.ContainsFunc(w.stoppedHosts(), isNew))
+	if !w.restart.HasRefusal() {
+		return
+	}
+	before := stoppedHosts(w.recordAtRefusal)
+	isNew := func(alias string) bool { return !slices.Contains(before, alias) }
+	w.restart.RecordBooting(slices.ContainsFunc(stoppedHosts(w.node.Record()), isNew))
 }
 
-// stoppedHosts returns the aliases of the worker's virtual hosts whose contexts are all stopped.
-func (w *Worker) stoppedHosts() (aliases []string) {
-	for _, v := range w.node.Record().AsRegistered().VHosts {
+// stoppedHosts returns the aliases of a worker's virtual hosts whose contexts are all stopped.
+func stoppedHosts(n *fsm.Node) (aliases []string) {
+	for _, v := range n.AsRegistered().VHosts {
 		if isStopped(v) {
 			aliases = append(aliases, v.Aliases...)
 		}
@@ -126,7 +131,7 @@ func (w *Worker) RecordStatus(s restartgate.Status) {
 func (w *Worker) AdoptDeath(at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.rememberStoppedHosts()
+	w.rememberRecord()
 	hasClosed := w.restart.Adopt(at)
 	if hasClosed {
 		w.markSuspect(errSeenDead)

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/failure"
 	"github.com/quorate/quorate/internal/base/restartgate"
 	"github.com/quorate/quorate/proxy/route"
@@ -43,7 +44,7 @@ type Worker struct {
 	since              time.Time // when the worker last became reachable or unreachable
 	lastStatus         time.Time // when this replica last received STATUS from the worker
 	restart            restartgate.Gate
-	stoppedBefore      []string // the result of stoppedHosts at the gate's first refusal
+	recordAtRefusal    *fsm.Node // the worker's record at the gate's first refusal
 	connect            *connectAttempt
 
 	timer *time.Timer // starts the next periodic probe; nil if there is none; guarded by Checker.mu
