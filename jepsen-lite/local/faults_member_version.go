@@ -1,15 +1,13 @@
 package local
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/testutil/buildcache"
 )
 
 func requireOldVersion(c Config) error {
@@ -43,28 +41,9 @@ func (l *localRunner) buildOld(ctx context.Context) error {
 	if l.Old == "" {
 		return nil
 	}
-	dir, err := os.MkdirTemp("", "jepsen-lite-old-")
+	program, err := buildcache.Commit(ctx, l.Old, "-ldflags=-X main.version="+l.Old)
 	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	root, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
-	if err != nil {
-		return fmt.Errorf("--old requires a git repository: %w", err)
-	}
-	sources, err := exec.CommandContext(ctx, "git", "-C", strings.TrimSpace(string(root)), "archive", l.Old).Output()
-	if err != nil {
-		return fmt.Errorf("--old: git archive %s: %w", l.Old, err)
-	}
-	program := childproc.BinaryPath(l.Dir, "quorate-old")
-	unpack := exec.CommandContext(ctx, "tar", "-x", "-C", dir)
-	unpack.Stdin = bytes.NewReader(sources)
-	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-pgo=off", "-ldflags=-X main.version="+l.Old, "-o", program, "./cmd/quorate")
-	build.Dir = dir
-	for _, cmd := range []*exec.Cmd{unpack, build} {
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("--old: %v: %w\n%s", cmd, err, out)
-		}
+		return fmt.Errorf("--old: %w", err)
 	}
 	for _, r := range l.replicas {
 		l.programs[r.Name] = program

@@ -28,20 +28,17 @@ var sourceDir = filepath.Join(e2ekit.Root, "internal/testutil/appserver/testdata
 // ShopSource is the servlet of the shop application for WildFly.
 var ShopSource = filepath.Join(sourceDir, "wildfly", "Shop.java")
 
-// UnpackProduct runs a Maven project whose directory is named after a product, and returns the
-// directory that it has unpacked.
+// UnpackProduct runs a Maven project whose directory is named after a product, and returns a copy of
+// the directory that it has unpacked.
 func UnpackProduct(t *testing.T, project string) string {
 	t.Helper()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(project)); err != nil {
-		t.Fatal(err)
-	}
-	javatest.Maven(t, dir)
-	homes, err := filepath.Glob(filepath.Join(dir, "target", filepath.Base(project)+"-*"))
+	homes, err := filepath.Glob(filepath.Join(javatest.Maven(t, project), filepath.Base(project)+"-*"))
 	if err != nil || len(homes) != 1 {
 		t.Fatalf("unpacked: %v, %v", homes, err)
 	}
-	return homes[0]
+	home := filepath.Join(t.TempDir(), filepath.Base(homes[0]))
+	Must(t, os.CopyFS(home, os.DirFS(homes[0])))
+	return home
 }
 
 // BuildWar compiles sources into dir and deploys the contents of dir as a WAR file.

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -18,28 +19,47 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/testutil/buildcache"
 )
 
 // timeout bounds the wait for a program's next line or exit. Tomcat can need a minute to start on a
 // busy host.
 const timeout = 3 * time.Minute
 
-// mavenMu serializes Maven runs, which would otherwise download the same files concurrently.
-var mavenMu sync.Mutex
-
-// Maven runs `mvn package` in dir.
-func Maven(t testing.TB, dir string) {
+// Maven packages the Maven project in source, and returns the directory target of the result. Each
+// version of a project is built once on a host, so the caller must not change that directory.
+func Maven(t testing.TB, source string) (target string) {
 	t.Helper()
-	mavenMu.Lock()
-	defer mavenMu.Unlock()
-	cmd := exec.Command("mvn", "-q", "-B", "-Dmaven.wagon.http.retryHandler.count=3", "package")
-	cmd.Dir = dir
-	// Maven runs only for seconds, so JIT optimization costs more than it saves.
-	cmd.Env = append(os.Environ(), "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("mvn package: %v\n%s", err, out)
+	files, err := buildcache.Fingerprint(os.DirFS(source))
+	if err != nil {
+		t.Fatal(err)
 	}
+	compiler, err := javacVersion()
+	if err != nil {
+		t.Fatalf("javac -version: %v\n%s", err, compiler)
+	}
+	dir, err := buildcache.Dir("maven", string(compiler)+files, func(dir string) error {
+		if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
+			return err
+		}
+		cmd := exec.Command("mvn", "-q", "-B", "-Dmaven.wagon.http.retryHandler.count=3", "package")
+		cmd.Dir = dir
+		// Maven runs only for seconds, so JIT optimization costs more than it saves.
+		cmd.Env = append(os.Environ(), "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("mvn package: %w\n%s", err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "target")
 }
+
+var javacVersion = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("javac", "-version").Output()
+})
 
 // Build copies the Maven project from the source directory, applies the changes (pairs of old and
 // new text) and packages it. It returns the class path: the project's jar and the jars in
@@ -59,8 +79,8 @@ func Build(t testing.TB, source string, changes ...string) (classes string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	Maven(t, dir)
-	return filepath.Join(dir, "target", "*") + ":" + filepath.Join(dir, "target", "lib", "*")
+	target := Maven(t, dir)
+	return filepath.Join(target, "*") + ":" + filepath.Join(target, "lib", "*")
 }
 
 // Program is a running Java program. It prints one line when it is ready and one for each command

@@ -16,7 +16,6 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
@@ -43,7 +42,6 @@ func TestCheckClientCertificateReachesApplications(t *testing.T) {
 	}
 	k.matrix = newMatrix(t, dir, set...)
 
-	javatest.Maven(t, dir)
 	for _, version := range []string{"9", "11"} {
 		ports := k.start(version, k.compile(version))
 		for i, connector := range connectors {

@@ -41,7 +41,6 @@ func TestCheckConnectorsPassRequestSuite(t *testing.T) {
 	}
 	m := newMatrix(t, dir, "upstream.tls.ca_file="+cert, "upstream.tls.server_name=localhost",
 		"upstream.ajp.secret_file="+filepath.Join(dir, "secret"))
-	javatest.Maven(t, dir)
 	for _, container := range []string{"9", "10.1", "11"} {
 		m.testTomcat(container)
 	}
@@ -105,7 +104,7 @@ func routeOf(version, connector string) string {
 // the javax package names.
 func (m *matrix) compile(version string) string {
 	m.t.Helper()
-	jars, dir := filepath.Join(m.dir, "target", version, "*"), filepath.Join(m.dir, version)
+	jars, dir := filepath.Join(javatest.Maven(m.t, "testdata/connectors"), version, "*"), filepath.Join(m.dir, version)
 	var sources []string
 	for _, name := range []string{"App.java", "Connectors.java"} {
 		text, err := os.ReadFile(filepath.Join(m.dir, name))
