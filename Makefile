@@ -120,7 +120,7 @@ PROXY_PROTOCOLS = ^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)
 GRPC            = ^TestCheckGRPC
 LATENCY         = ^TestCheckLatency
 SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
-CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v
+CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v $(if $(SHORT),-short)
 
 # A plus sign joins suites that run at the same time. One of each pair mostly waits.
 gate: STEPS ?= lint test test-e2e test-race self-test every-fault check-interop check-cluster+check-packaging \

@@ -15,12 +15,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // drain counts each session once across the replicas, and waits for session_timeout.
 func TestDrainCountsSessions(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	var created atomic.Int64
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

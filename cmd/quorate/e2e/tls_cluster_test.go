@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // getOverTLS sends a request on a new connection, and returns the status and whether the session
@@ -59,7 +58,6 @@ func sessionClients(t *testing.T, address string, certs ...tls.Certificate) (cli
 }
 
 func TestTLSSessionResumesOnEveryReplica(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	cert, key := e2ekit.WriteCertificate(t, "shop.example")
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"traffic.listeners[1].tls.cert_file=" + cert, "traffic.listeners[1].tls.key_file=" + key}})
@@ -94,7 +92,6 @@ func TestTLSSessionResumesOnEveryReplica(t *testing.T) {
 
 // Each listener applies its own CAs and CRLs to full handshakes and to resumed sessions.
 func TestClientCertificatesAreCheckedOnResumption(t *testing.T) {
-	testenv.SkipIfShort(t)
 	t.Parallel()
 	ca, dir := testcert.New("ours"), t.TempDir()
 	alice, crlDir := ca.Issue("alice"), t.TempDir()

@@ -26,14 +26,9 @@ import (
 // binary that Main builds.
 var Binary = os.Getenv("QUORATE_BINARY")
 
-// Main builds Binary if necessary, runs the tests and checks for leaked goroutines. Under -short it
-// skips all tests without building anything.
+// Main builds Binary if necessary, runs the tests and checks for leaked goroutines.
 func Main(m *testing.M) {
 	flag.Parse()
-	if testing.Short() {
-		fmt.Println("skipping the end-to-end tests in short mode")
-		return
-	}
 	remove := func() {}
 	if listOnly := flag.Lookup("test.list").Value.String() != ""; Binary == "" && !listOnly {
 		var err error
@@ -53,10 +48,15 @@ const runMain = "QUORATE_TEST_RUN_MAIN"
 
 // MainInProcess is like Main for the package of the quorate command, whose main function it takes.
 // The test binary then serves as Binary. Nothing else is built, and Go's test cache notices every
-// change to the code.
+// change to the code. Under -short it skips all tests.
 func MainInProcess(m *testing.M, main func()) {
 	if os.Getenv(runMain) != "" {
 		main()
+		return
+	}
+	flag.Parse()
+	if testing.Short() {
+		fmt.Println("skipping the end-to-end tests in short mode")
 		return
 	}
 	var err error

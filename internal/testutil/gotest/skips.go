@@ -6,6 +6,9 @@ var allowedSkips = []string{
 	// Allocations are counted in the run without the race detector.
 	"the race detector makes sync.Pool drop items",
 
+	// The full form of a suite runs the tests that its short form leaves out.
+	"too slow for -short",
+
 	// `make test` needs only Go, and Debian has no package of Autobahn.
 	"curl is not installed",
 	"git is not installed",

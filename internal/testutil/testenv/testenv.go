@@ -27,13 +27,23 @@ func EventuallyWithin(t testing.TB, timeout time.Duration, what string, conditio
 	}
 }
 
-// SkipIfShort skips the test under -short. Call it from tests that take more than about half a
-// second, typically because they start a process or wait for a real election or timeout.
+// SkipIfShort skips the test under -short. In the package tests, call it from those that take more
+// than about half a second, typically because they start a process or wait for a real election or
+// timeout. In a slow suite, it leaves the test out of the short form, which the release check runs.
 func SkipIfShort(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("slow test; make test runs it")
+		t.Skip("too slow for -short")
 	}
+}
+
+// IfShort returns the first value under -short, and otherwise the second. A slow suite uses it for
+// the durations, sizes and lists of cases of its short form.
+func IfShort[T any](short, full T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
 }
 
 // SkipIfRace skips a test that counts allocations, if the race detector is enabled.

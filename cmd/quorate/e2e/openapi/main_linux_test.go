@@ -23,7 +23,7 @@ const isolatedVariable = "QUORATE_TEST_ISOLATED"
 // generated requests can make a replica connect to any address.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	runsTests := !testing.Short() && flag.Lookup("test.list").Value.String() == ""
+	runsTests := flag.Lookup("test.list").Value.String() == ""
 	if runsTests && os.Getenv(isolatedVariable) == "" {
 		fmt.Fprintln(os.Stderr, "cannot create a network namespace:", restartIsolated())
 		os.Exit(1)
