@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -52,7 +52,7 @@ func TestRestoreIsAtomicOnAllReplicas(t *testing.T) {
 	run(follower, "Restored at index ", "restore", file, "--yes")
 	took := time.Since(began)
 	run(follower, "No change.", "restore", file, "--yes")
-	checkSameState(c)
+	c.CheckSameState()
 	if w := c.WorkerAt(follower, "w7"); w == nil || w.Hold == nil || w.Hold.Reason != "broken disk" {
 		t.Errorf("w7 was held: %+v", w)
 	}

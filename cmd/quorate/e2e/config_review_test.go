@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -13,44 +13,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
-
-// writeShared writes a file with a shared section, and returns its name.
-func writeShared(c *e2ekit.Cluster, format string, args ...any) string {
-	file := filepath.Join(c.T.TempDir(), "shared.yaml")
-	c.WriteFile(file, "shared: {"+fmt.Sprintf(format, args...)+"}\n")
-	return file
-}
-
-// baseIndex returns the index that a dry run prints.
-func baseIndex(c *e2ekit.Cluster) string {
-	var would admin.Settings
-	_, out, _ := c.RunCLI(0, "config", "apply", writeShared(c, ""), "--dry-run", "-o", "json")
-	c.Must(json.Unmarshal([]byte(out), &would))
-	return fmt.Sprint(would.BaseIndex)
-}
 
 func TestSettingsAreReviewedAndUndone(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	const rules = "rules: [{path_prefix: /admin, allow_clients: [%s], request_headers: {set: {Authorization: %s}}}]"
-	first := writeShared(c, rules+`, no_context_status: 410, workers: [{name: api, url: "http://%s"}]`, "10.0.0.0/8", "hush1", e2ekit.FreeAddress(t))
-	wantOutput(c, "config apply --reason first "+first, 0)
-	good := baseIndex(c)
+	first := c.WriteShared(rules+`, no_context_status: 410, workers: [{name: api, url: "http://%s"}]`, "10.0.0.0/8", "hush1", e2ekit.FreeAddress(t))
+	c.WantOutput("config apply --reason first "+first, 0)
+	good := c.BaseIndex()
 
-	second := writeShared(c, rules, "all", "hush2")
-	wantOutput(c, "config apply --dry-run --prune "+second, 3, "-      allow_clients: [10.0.0.0/8]\n+      allow_clients: [all]\n", `+          Authorization: "*"`,
+	second := c.WriteShared(rules, "all", "hush2")
+	c.WantOutput("config apply --dry-run --prune "+second, 3, "-      allow_clients: [10.0.0.0/8]\n+      allow_clients: [all]\n", `+          Authorization: "*"`,
 		"-  no_context_status: 410", "-    - name: api", "--if-index "+good)
-	wantOutput(c, "config apply --prune --reason second --if-index "+good+" "+second, 0, "config revert --to "+good)
-	wantOutput(c, "config print --cluster --at "+good, 0, "10.0.0.0/8", "name: api")
-	wantOutput(c, "config history", 0, "second", "rules[0]: allow_cli", "first", "cluster formed")
-	wantOutput(c, "config history --diff --limit 1", 0, "+      allow_clients: [all]", "Earlier changes")
-	wantOutput(c, "config revert --to "+good, 1, "+      allow_clients: [10.0.0.0/8]", "--yes")
-	wantOutput(c, "config revert --yes --to "+good, 0, "Applied at index")
-	wantOutput(c, "config apply --dry-run --prune "+first, 0, "No change.")
+	c.WantOutput("config apply --prune --reason second --if-index "+good+" "+second, 0, "config revert --to "+good)
+	c.WantOutput("config print --cluster --at "+good, 0, "10.0.0.0/8", "name: api")
+	c.WantOutput("config history", 0, "second", "rules[0]: allow_cli", "first", "cluster formed")
+	c.WantOutput("config history --diff --limit 1", 0, "+      allow_clients: [all]", "Earlier changes")
+	c.WantOutput("config revert --to "+good, 1, "+      allow_clients: [10.0.0.0/8]", "--yes")
+	c.WantOutput("config revert --yes --to "+good, 0, "Applied at index")
+	c.WantOutput("config apply --dry-run --prune "+first, 0, "No change.")
 
 	if err := c.Replicas[0].Order(t.Context(), http.MethodPost, "/api/v1/settings?prune=true", `{"shared": {"no_context_status": 411}, "dry_run": true}`); err == nil {
 		t.Error("a misplaced dry_run was ignored")
@@ -60,11 +44,11 @@ func TestSettingsAreReviewedAndUndone(t *testing.T) {
 	}
 
 	// After a restart, only the history has the old rule, without its secret.
-	wantOutput(c, "config apply --prune "+second, 0)
+	c.WantOutput("config apply --prune "+second, 0)
 	c.StopReplica(0)
 	c.StartReplica(0)
 	c.AwaitHealthy(0)
-	wantOutput(c, "config revert --yes --to "+good, 1, "shared.rules[0].request_headers.set.Authorization", "config print --cluster --at "+good)
+	c.WantOutput("config revert --yes --to "+good, 1, "shared.rules[0].request_headers.set.Authorization", "config print --cluster --at "+good)
 }
 
 func TestConcurrentPipelines(t *testing.T) {
@@ -73,7 +57,7 @@ func TestConcurrentPipelines(t *testing.T) {
 	both := func(settings [2]string, flags ...string) (codes [2]int, errs [2]string) {
 		var group sync.WaitGroup
 		for i, text := range settings {
-			file := writeShared(c, "%s", text)
+			file := c.WriteShared("%s", text)
 			group.Go(func() { codes[i], _, errs[i] = c.RunCLI(i+1, append([]string{"config", "apply", file}, flags...)...) })
 		}
 		group.Wait()
@@ -81,14 +65,14 @@ func TestConcurrentPipelines(t *testing.T) {
 	}
 	for round := range 10 {
 		settings := [2]string{fmt.Sprint("no_context_status: ", 410+round), fmt.Sprint("unavailable_status: ", 510+round)}
-		codes, errs := both(settings, "--if-index", baseIndex(c))
+		codes, errs := both(settings, "--if-index", c.BaseIndex())
 		if winner := codes[0]; codes[0]+codes[1] != 1 || !strings.Contains(errs[1-winner], "+  "+settings[winner]) {
 			t.Fatalf("exit codes %v:\n%s", codes, errs)
 		}
 		// Without --if-index, neither change is lost.
 		settings = [2]string{fmt.Sprint("no_context_status: ", 430+round), fmt.Sprint("unavailable_status: ", 530+round)}
 		both(settings)
-		wantOutput(c, "config apply --dry-run "+writeShared(c, "%s, %s", settings[0], settings[1]), 0)
+		c.WantOutput("config apply --dry-run "+c.WriteShared("%s, %s", settings[0], settings[1]), 0)
 	}
 }
 
@@ -103,9 +87,9 @@ func TestHeaderValueFromAFile(t *testing.T) {
 		}}).Register()
 	c.AwaitWorkersUp("w1")
 	file := filepath.Join(dir, "key")
-	wantOutput(c, "config apply "+writeShared(c, "rules: [{path_prefix: /key, action: files, root: %s}, {request_header_files: {X-Key: %s}}]", dir, file), 0)
-	checkResponseStatus(t, c, "/", http.StatusServiceUnavailable)
-	awaitCLI(t, c, "status", 0, "request_header_files.X-Key")
+	c.WantOutput("config apply "+c.WriteShared("rules: [{path_prefix: /key, action: files, root: %s}, {request_header_files: {X-Key: %s}}]", dir, file), 0)
+	e2ekit.CheckResponseStatus(t, c, "/", http.StatusServiceUnavailable)
+	e2ekit.AwaitCLI(t, c, "status", 0, "request_header_files.X-Key")
 	for _, value := range []string{"hush1", "Bearer $hush2"} {
 		c.WriteFile(file, value+"\r\n")
 		e2ekit.WaitFor(t, e2ekit.Timeout, "the value", func() error {
@@ -115,8 +99,8 @@ func TestHeaderValueFromAFile(t *testing.T) {
 			return nil
 		})
 	}
-	wantOutput(c, "why /", 0, "w1", "X-Key")
-	checkResponseStatus(t, c, "/key/key", http.StatusNotFound)
+	c.WantOutput("why /", 0, "w1", "X-Key")
+	e2ekit.CheckResponseStatus(t, c, "/key/key", http.StatusNotFound)
 }
 
 func TestTokenIsRevokedDuringAPartition(t *testing.T) {
@@ -133,9 +117,9 @@ func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 		c.StartReplica(i)
 	}
 	asOps := " --token-file " + dir + "/ops"
-	awaitCLI(t, c, "status --wait 1s"+asOps, 0)
+	e2ekit.AwaitCLI(t, c, "status --wait 1s"+asOps, 0)
 	add := func(flags string) string {
-		awaitCLI(t, c, "upgrade finalize"+asOps, 0, "Nothing to finalize")
+		e2ekit.AwaitCLI(t, c, "upgrade finalize"+asOps, 0, "Nothing to finalize")
 		_, token, _ := c.RunCLI(0, strings.Fields("tokens add "+flags+asOps)...)
 		return strings.TrimSpace(token)
 	}
@@ -177,13 +161,13 @@ func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 	if r := get(0, "/api/v1/tokens", alice); r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("the view role lists tokens: %s", r.Status)
 	}
-	awaitCLI(t, c, "tokens list"+asOps, 0, "alice", " ago", "file")
-	wantOutput(c, "tokens revoke ops"+asOps, 1, "admin.tokens_file")
-	wantOutput(c, "backup "+dir+"/backup"+asOps, 0)
-	awaitCLI(t, c, "replicas transfer lb1"+asOps, 0)
+	e2ekit.AwaitCLI(t, c, "tokens list"+asOps, 0, "alice", " ago", "file")
+	c.WantOutput("tokens revoke ops"+asOps, 1, "admin.tokens_file")
+	c.WantOutput("backup "+dir+"/backup"+asOps, 0)
+	e2ekit.AwaitCLI(t, c, "replicas transfer lb1"+asOps, 0)
 
 	network.Set(localcluster.CutOff("lb3"))
-	wantOutput(c, "tokens revoke alice"+asOps, 0, "not confirmed by lb3")
+	c.WantOutput("tokens revoke alice"+asOps, 0, "not confirmed by lb3")
 	want(0, alice, http.StatusUnauthorized)
 	want(1, alice, http.StatusUnauthorized)
 	await(streams[0])
@@ -192,10 +176,10 @@ func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 	await(streams[1])
 	want(2, alice, http.StatusUnauthorized)
 
-	awaitCLI(t, c, "restore --yes "+dir+"/backup"+asOps, 0, "not restored: token alice")
+	e2ekit.AwaitCLI(t, c, "restore --yes "+dir+"/backup"+asOps, 0, "not restored: token alice")
 	want(0, alice, http.StatusUnauthorized)
 	c.WriteFile(dir+"/self", add("self --role admin"))
-	wantOutput(c, "tokens revoke self --token-file "+dir+"/self", 0, "Revoked self")
+	c.WantOutput("tokens revoke self --token-file "+dir+"/self", 0, "Revoked self")
 	brief := add("brief --role view --expires 5s")
 	await(stream(0, brief))
 	want(0, brief, http.StatusUnauthorized)

@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,49 +18,12 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// wantOutput runs a command, and checks its exit code and that its output contains each text.
-func wantOutput(c *e2ekit.Cluster, command string, code int, texts ...string) {
-	c.T.Helper()
-	got, stdout, stderr := c.RunCLI(0, strings.Fields(command)...)
-	for _, text := range append(texts, "") {
-		if got != code || !strings.Contains(stdout+stderr, text) {
-			c.T.Fatalf("%s: exit code %d, want %d and %q:\n%s%s", command, got, code, text, stdout, stderr)
-		}
-	}
-}
-
-// startInDomain starts a worker of /shop whose domain is its name without the last character. It responds
-// with 500 while the returned flag is set.
-func startInDomain(c *e2ekit.Cluster, name string) (*localcluster.Worker, *atomic.Bool) {
-	_, mcmp := c.Addresses()
-	broken := new(atomic.Bool)
-	w := e2ekit.NewWorker(c.T, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop"}, Balancers: mcmp,
-		Registration: func(conf *client.Config) { conf.Node.Domain = name[:len(name)-1] },
-		Intercept: func(w http.ResponseWriter, _ *http.Request) bool {
-			if !broken.Load() {
-				return false
-			}
-			w.WriteHeader(http.StatusInternalServerError)
-			return true
-		}})
-	w.Register()
-	e2ekit.WaitFor(c.T, e2ekit.Timeout, name+" to register", func() error {
-		for i := range c.Replicas {
-			if got := c.WorkerAt(i, name); got == nil || got.Port != w.Address.Port || len(got.Contexts) == 0 || got.Status == "new" {
-				return fmt.Errorf("%+v", got)
-			}
-		}
-		return nil
-	})
-	return w, broken
-}
-
 func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	workers := map[string]*localcluster.Worker{}
 	for _, name := range []string{"app1", "app2", "app3", "app4"} {
-		workers[name], _ = startInDomain(c, name)
+		workers[name], _ = c.StartInDomain(name)
 	}
 	traffic, _ := c.Addresses()
 	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 50, Visit: loadgen.Get("/shop/")})
@@ -75,13 +37,13 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 			code, out, errs = c.RunCLI(1, append(strings.Fields("workers roll --context /shop --idle 500ms --settle 0s "+flags+" --"), command...)...)
 		}, func(name string) error {
 			if order = append(order, name); strings.Contains(meanwhile, " ") {
-				wantOutput(c, meanwhile, 0)
+				c.WantOutput(meanwhile, 0)
 			}
 			c.Must(workers[name].Leave(t.Context()))
 			if workers[name].Kill(); name == meanwhile {
 				return errors.New("no such version")
 			}
-			workers[name], _ = startInDomain(c, name)
+			workers[name], _ = c.StartInDomain(name)
 			return nil
 		}))
 		if got := strings.Join(order, " "); code != wantCode || got != wantOrder || !strings.Contains(out+errs, wantText) {
@@ -93,11 +55,11 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	roll("--keep 4", "", 1, "", "must keep 4")
 	roll("", "app2", 1, "app1 app2", "Still drained: app2")
 	roll("", "", 1, "", "--resume")
-	workers["app2"], _ = startInDomain(c, "app2")
+	workers["app2"], _ = c.StartInDomain("app2")
 	roll("--resume", "", 0, "app2 app3 app4", "to 3 workers")
 	roll("--parallel 9 --keep 3 --workers app1,app2", "", 0, "app1 app2", "[1/2] app1: draining")
 	roll("--workers app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
-	wantOutput(c, "release app4", 0)
+	c.WantOutput("release app4", 0)
 	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "another command has taken over")
 	users.Stop()
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
@@ -113,7 +75,7 @@ func TestRollDuringMaintenanceOfASite(t *testing.T) {
   sites: [{hosts: [shop.example, www.shop.example], balancer: shop}]
   applications: [{context: /shop, health_check: {path: /shop/}}]
 `)
-	wantOutput(c, "config apply "+file, 0)
+	c.WantOutput("config apply "+file, 0)
 	_, mcmp := c.Addresses()
 	workers := map[string]*localcluster.Worker{}
 	start := func(name string, status int) {
@@ -128,7 +90,7 @@ func TestRollDuringMaintenanceOfASite(t *testing.T) {
 	start("app1", http.StatusOK)
 	start("app2", http.StatusOK)
 	c.AwaitWorkersUp("app1", "app2")
-	wantOutput(c, "release app1 app2 --wait", 0)
+	c.WantOutput("release app1 app2 --wait", 0)
 	// The new version responds to its health check with the given status.
 	roll := func(flags string, status, wantCode int, wantTexts ...string) {
 		t.Helper()
@@ -147,16 +109,16 @@ func TestRollDuringMaintenanceOfASite(t *testing.T) {
 			return err
 		}))
 	}
-	wantOutput(c, "hold --context shop.example/shop", 0)
+	c.WantOutput("hold --context shop.example/shop", 0)
 	deployed := []string{"to 2 workers", "shop.example/shop stays held", "not judged by real traffic"}
 	roll("--timeout 8s", http.StatusNotFound, 1, "fails its health check", "Still drained: app1")
 	roll("--resume", http.StatusOK, 0, deployed...)
 	roll("--only-context", http.StatusOK, 0, deployed...)
-	wantOutput(c, "drain app1 --context /shop --no-wait", 0)
+	c.WantOutput("drain app1 --context /shop --no-wait", 0)
 	roll("--only-context", http.StatusOK, 1, "app1 is out of service")
-	wantOutput(c, "contexts", 0, "on all workers")
-	wantOutput(c, "release --context shop.example/shop", 0)
-	wantOutput(c, "why http://shop.example/shop/", 0, "app2")
+	c.WantOutput("contexts", 0, "on all workers")
+	c.WantOutput("release --context shop.example/shop", 0)
+	c.WantOutput("why http://shop.example/shop/", 0, "app2")
 }
 
 func TestDrainAndReleaseInScripts(t *testing.T) {
@@ -164,13 +126,13 @@ func TestDrainAndReleaseInScripts(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
 		"shared.applications[0].health_check.path=/shop/", "shared.applications[0].health_check.interval=1h"}})
 	c.StartAll()
-	_, broken := startInDomain(c, "blue1")
-	startInDomain(c, "blue2")
-	wantOutput(c, "release --domain blue --wait", 0, "blue1 released", "blue2 released")
+	_, broken := c.StartInDomain("blue1")
+	c.StartInDomain("blue2")
+	c.WantOutput("release --domain blue --wait", 0, "blue1 released", "blue2 released")
 
-	wantOutput(c, "drain --domain blue --keep 1 --no-wait", 1, "must keep 1")
-	wantOutput(c, "hold blue1 --keep 1 --dry-run", 0, "Dry run")
-	wantOutput(c, "drain --domain green", 1, `"green"`)
+	c.WantOutput("drain --domain blue --keep 1 --no-wait", 1, "must keep 1")
+	c.WantOutput("hold blue1 --keep 1 --dry-run", 0, "Dry run")
+	c.WantOutput("drain --domain green", 1, `"green"`)
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
 		t.Fatalf("out of service: %+v", holds)
 	}
@@ -184,44 +146,44 @@ func TestDrainAndReleaseInScripts(t *testing.T) {
 		if both.Wait(); codes[0]+codes[1] != 1 {
 			t.Fatalf("two concurrent drains exit with %v", codes)
 		}
-		wantOutput(c, "release --domain blue --wait", 0)
+		c.WantOutput("release --domain blue --wait", 0)
 	}
 
 	// The last periodic check has passed, but it tested the previous version.
-	wantOutput(c, "drain blue1 --no-wait", 0)
+	c.WantOutput("drain blue1 --no-wait", 0)
 	if _, _, err := e2ekit.Get(c.Replicas[2].Traffic, "/shop/", "F00D.blue1"); err != nil {
 		t.Fatal(err)
 	}
-	wantOutput(c, "drain blue1 --idle 1m --timeout 3s", 1, "127.0.0.1")
+	c.WantOutput("drain blue1 --idle 1m --timeout 3s", 1, "127.0.0.1")
 	broken.Store(true)
-	wantOutput(c, "release blue1 --wait --timeout 1s", 1, "fails its health check")
-	wantOutput(c, "release nobody --wait --timeout 1s", 1, "not registered")
+	c.WantOutput("release blue1 --wait --timeout 1s", 1, "fails its health check")
+	c.WantOutput("release nobody --wait --timeout 1s", 1, "not registered")
 }
 
 func TestRolloutCompletesOrIsRolledBack(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
-	startInDomain(c, "blue1")
+	c.StartInDomain("blue1")
 	traffic, _ := c.Addresses()
 	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, Visit: loadgen.Get("/shop/"), Sessions: true, MaxSessionAge: 500 * time.Millisecond})
-	wantOutput(c, "rollout start /shop --to green --steps 5,50", 2, "must be ascending percentages that end with 100")
-	wantOutput(c, "rollout start /shoq --to green", 2, "/shop")
-	wantOutput(c, "rollout start /shop --to green --steps 50,100 --interval 1s --min-requests 30 --no-wait", 0, "running at 0% to green")
-	_, broken := startInDomain(c, "green1")
-	wantOutput(c, "rollout status /shop --wait", 0, "complete at 100% to green")
-	wantOutput(c, "why /shop/", 0, "green1", "new version")
-	wantOutput(c, "rollout rollback /shop --reason slow", 0, "rolled back from green", "slow")
-	wantOutput(c, "why /shop/", 0, "blue1")
-	wantOutput(c, "rollout promote /shop", 1, "rolled back")
-	wantOutput(c, "rollout finish /shop", 0, "green1")
+	c.WantOutput("rollout start /shop --to green --steps 5,50", 2, "must be ascending percentages that end with 100")
+	c.WantOutput("rollout start /shoq --to green", 2, "/shop")
+	c.WantOutput("rollout start /shop --to green --steps 50,100 --interval 1s --min-requests 30 --no-wait", 0, "running at 0% to green")
+	_, broken := c.StartInDomain("green1")
+	c.WantOutput("rollout status /shop --wait", 0, "complete at 100% to green")
+	c.WantOutput("why /shop/", 0, "green1", "new version")
+	c.WantOutput("rollout rollback /shop --reason slow", 0, "rolled back from green", "slow")
+	c.WantOutput("why /shop/", 0, "blue1")
+	c.WantOutput("rollout promote /shop", 1, "rolled back")
+	c.WantOutput("rollout finish /shop", 0, "green1")
 	if seen := users.Stop(); len(seen.Moved()) > 0 || len(seen.ServedBy("green1")) < 60 {
 		t.Errorf("%s; %d sessions changed their version", seen, len(seen.Moved()))
 	}
 
 	broken.Store(true)
 	loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, MayFail: true, Visit: loadgen.Get("/shop/")})
-	wantOutput(c, "rollout start /shop --to green --steps 50,100 --min-requests 30 --reuse-workers", 1, "Rolled back by quorate")
-	wantOutput(c, "events", 0, "rolled back")
+	c.WantOutput("rollout start /shop --to green --steps 50,100 --min-requests 30 --reuse-workers", 1, "Rolled back by quorate")
+	c.WantOutput("events", 0, "rolled back")
 	problems := c.Status(0).Problems
 	if len(problems) == 0 || !strings.Contains(fmt.Sprint(problems), "rollout_rolled_back") {
 		t.Errorf("problems: %+v", problems)

@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -66,7 +66,7 @@ func TestFourthReplicaJoins(t *testing.T) {
 		}
 		return nil
 	})
-	checkSameState(c)
+	c.CheckSameState()
 	t.Logf("figure: a fourth replica with join and secret alone: non-voter that serves after %s", took.Round(time.Millisecond))
 }
 

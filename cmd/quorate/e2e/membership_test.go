@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -55,21 +55,21 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		c.AddReplica("lb4")
 		c.AddReplica("lb5")
 		c.AwaitHealthy(0, 1, 2, 3, 4)
-		waitStatusOutput(c, 4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
+		c.WaitStatusOutput(4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("3 -> 5 voters", func() {
 		mustRunCLI(c, 1, "config apply "+writeVotersConfig(c, 5), "--- before")
-		waitStatusOutput(c, 0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
+		c.WaitStatusOutput(0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
 	})
 	step("5 -> 3 voters", func() {
 		mustRunCLI(c, 0, "config apply "+writeVotersConfig(c, 3), "--- before")
-		waitStatusOutput(c, 1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
+		c.WaitStatusOutput(1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
 		mustRunCLI(c, 0, "replicas transfer lb1", "lb1 ") // if lb3 were the leader, killing it would also cause an election
 		old := c.Status(2).Replica.ID
 		c.KillReplica(2)
-		waitStatusOutput(c, 0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
+		c.WaitStatusOutput(0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
 		// A replica samples its peers once a second, and could miss a loss that is repaired faster.
 		e2ekit.WaitFor(t, e2ekit.Timeout, "lb2 to record the loss", func() error {
 			if _, out, _ := c.RunCLI(1, "events", "--op", "LOST"); !strings.Contains(out, "replica lb3") {
@@ -131,7 +131,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	if len(got.Moved()) > 0 {
 		t.Errorf("%d sessions moved, want none", len(got.Moved()))
 	}
-	checkSameState(c)
+	c.CheckSameState()
 }
 
 // mustRunCLI runs a quorate command against replica i. The command must succeed, and its output

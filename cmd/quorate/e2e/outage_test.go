@@ -1,9 +1,8 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,34 +10,11 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// awaitCLI waits until a command exits with the given code and prints all of the given texts.
-func awaitCLI(t *testing.T, c *e2ekit.Cluster, command string, code int, texts ...string) {
-	t.Helper()
-	e2ekit.WaitFor(t, e2ekit.Timeout, "quorate "+command, func() error {
-		got, out, errs := c.RunCLI(0, strings.Fields(command)...)
-		ok := got == code
-		for _, text := range texts {
-			ok = ok && strings.Contains(out+errs, text)
-		}
-		if !ok {
-			return fmt.Errorf("want exit code %d and %q, got %d:\n%s%s", code, texts, got, out, errs)
-		}
-		return nil
-	})
-}
-
-func checkResponseStatus(t *testing.T, c *e2ekit.Cluster, path string, want int) {
-	t.Helper()
-	if got, _, err := e2ekit.Get(c.Replicas[0].Traffic, path, ""); got != want {
-		t.Errorf("GET %s: %d (%v), want %d", path, got, err, want)
-	}
-}
-
 func TestOutageOutlastsTheWorker(t *testing.T) {
 	t.Parallel()
 	c, _, _ := e2ekit.StartStandalone(t, "upstream.health.remove_after=1s", "upstream.health.interval=200ms")
 	c.StartWorker("w1", "/shop", "/wiki").Kill()
-	awaitCLI(t, c, "status", 3, "no available worker for /shop (its last worker, w1, expired)")
+	e2ekit.AwaitCLI(t, c, "status", 3, "no available worker for /shop (its last worker, w1, expired)")
 
 	c.StopReplica(0)
 	for command, want := range map[string]string{
@@ -51,31 +27,31 @@ func TestOutageOutlastsTheWorker(t *testing.T) {
 		}
 	}
 	c.StartReplica(0)
-	awaitCLI(t, c, "contexts", 0, "/shop", "outage: its last worker, w1, expired")
-	checkResponseStatus(t, c, "/shop/", 503)
-	awaitCLI(t, c, "why /shop/cart", 0, "quorate contexts forget /shop")
+	e2ekit.AwaitCLI(t, c, "contexts", 0, "/shop", "outage: its last worker, w1, expired")
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 503)
+	e2ekit.AwaitCLI(t, c, "why /shop/cart", 0, "quorate contexts forget /shop")
 	if problems, outage := c.Metric(0, "quorate_problems", `code="no_usable_worker"`), c.Metric(0, "quorate_context_outage", `context="/shop"`); problems != 1 || outage != 1 {
 		t.Errorf("quorate_problems is %v and quorate_context_outage is %v, want 1", problems, outage)
 	}
 
 	c.StartWorker("w2", "/wiki")
-	checkResponseStatus(t, c, "/wiki/", 200)
-	awaitCLI(t, c, "contexts forget /wiki", 1, "still has a registered worker")
-	awaitCLI(t, c, "contexts forget /shp", 1, `no outage of "/shp"`, "/shop")
-	awaitCLI(t, c, "contexts forget /shop/ --reason retired", 0, "/shop is forgotten")
-	checkResponseStatus(t, c, "/shop/", 404)
-	awaitCLI(t, c, "status", 0)
-	awaitCLI(t, c, "events", 0, "OUTAGE", "RECOVER", "FORGET-APP", "retired")
+	e2ekit.CheckResponseStatus(t, c, "/wiki/", 200)
+	e2ekit.AwaitCLI(t, c, "contexts forget /wiki", 1, "still has a registered worker")
+	e2ekit.AwaitCLI(t, c, "contexts forget /shp", 1, `no outage of "/shp"`, "/shop")
+	e2ekit.AwaitCLI(t, c, "contexts forget /shop/ --reason retired", 0, "/shop is forgotten")
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 404)
+	e2ekit.AwaitCLI(t, c, "status", 0)
+	e2ekit.AwaitCLI(t, c, "events", 0, "OUTAGE", "RECOVER", "FORGET-APP", "retired")
 }
 
 func TestRemovingFailedWorkerKeepsOutage(t *testing.T) {
 	t.Parallel()
 	c, _, _ := e2ekit.StartStandalone(t, "upstream.health.interval=200ms")
 	c.StartWorker("w1", "/shop").Kill()
-	awaitCLI(t, c, "status", 3, "w1 unreachable")
-	awaitCLI(t, c, "workers remove w1", 0, "quorate contexts forget /shop")
-	awaitCLI(t, c, "status", 3, "was removed while unreachable")
-	checkResponseStatus(t, c, "/shop/", 503)
+	e2ekit.AwaitCLI(t, c, "status", 3, "w1 unreachable")
+	e2ekit.AwaitCLI(t, c, "workers remove w1", 0, "quorate contexts forget /shop")
+	e2ekit.AwaitCLI(t, c, "status", 3, "was removed while unreachable")
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 503)
 }
 
 func TestMinWorkers(t *testing.T) {
@@ -83,19 +59,19 @@ func TestMinWorkers(t *testing.T) {
 	c, _, _ := e2ekit.StartStandalone(t)
 	file := filepath.Join(t.TempDir(), "shared.yaml")
 	c.WriteFile(file, "shared:\n  applications:\n    - {context: /shop, min_workers: 2}\n")
-	awaitCLI(t, c, "config apply "+file, 0)
-	checkResponseStatus(t, c, "/shop/", 503)
-	awaitCLI(t, c, "status", 3, "no available worker for /shop (0 available, min_workers is 2)")
-	awaitCLI(t, c, "contexts forget /shop", 1, "min_workers")
+	e2ekit.AwaitCLI(t, c, "config apply "+file, 0)
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 503)
+	e2ekit.AwaitCLI(t, c, "status", 3, "no available worker for /shop (0 available, min_workers is 2)")
+	e2ekit.AwaitCLI(t, c, "contexts forget /shop", 1, "min_workers")
 
 	c.StartWorker("w1", "/shop")
-	checkResponseStatus(t, c, "/shop/", 200)
-	awaitCLI(t, c, "status", 3, "too few workers for /shop")
-	awaitCLI(t, c, "contexts", 0, "1 available, min_workers is 2")
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 200)
+	e2ekit.AwaitCLI(t, c, "status", 3, "too few workers for /shop")
+	e2ekit.AwaitCLI(t, c, "contexts", 0, "1 available, min_workers is 2")
 	c.StartWorker("w2", "/shop")
-	awaitCLI(t, c, "status", 0)
-	awaitCLI(t, c, "drain w2 --no-wait", 0)
-	awaitCLI(t, c, "status", 3, "too few workers for /shop")
-	awaitCLI(t, c, "hold --context /shop", 0)
-	awaitCLI(t, c, "status", 0)
+	e2ekit.AwaitCLI(t, c, "status", 0)
+	e2ekit.AwaitCLI(t, c, "drain w2 --no-wait", 0)
+	e2ekit.AwaitCLI(t, c, "status", 3, "too few workers for /shop")
+	e2ekit.AwaitCLI(t, c, "hold --context /shop", 0)
+	e2ekit.AwaitCLI(t, c, "status", 0)
 }

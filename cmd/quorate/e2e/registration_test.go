@@ -1,11 +1,10 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -25,7 +24,7 @@ func TestRegistrationIsRoutedByAll(t *testing.T) {
 	if median := measureRegistrationLag(c); median > limit {
 		t.Errorf("half of the registrations took %s or more, want at most %s", median, limit)
 	}
-	checkSameState(c)
+	c.CheckSameState()
 }
 
 // measureRegistrationLag makes 500 registrations, three at a time and each through one replica. It
@@ -132,52 +131,6 @@ func timeUntilRouted(me *localcluster.User, path string, once bool, since time.T
 	}
 }
 
-var counterPattern = regexp.MustCompile(`(Elected|Read|Transfered|Connected): \d+`)
-
-// checkSameState checks that the running replicas have the same state hash at the same index, and
-// the same INFO output apart from local counters.
-func checkSameState(c *e2ekit.Cluster) {
-	c.T.Helper()
-	var infos []string
-	e2ekit.WaitFor(c.T, e2ekit.Timeout, "equal indexes", func() error {
-		infos = nil
-		index, hash := uint64(0), ""
-		for i, r := range c.Replicas {
-			if !r.Running() {
-				continue
-			}
-			infos = append(infos, counterPattern.ReplaceAllString(c.Info(i), "$1: -"))
-			s, err := c.TryStatus(i)
-			switch {
-			case err != nil:
-				return err
-			case len(s.Replica.StateHash) != 32:
-				c.T.Fatalf("%s: state hash %q", r.Name, s.Replica.StateHash)
-			case hash == "":
-				index, hash = s.Replica.AppliedIndex, s.Replica.StateHash
-			case s.Replica.AppliedIndex != index:
-				return fmt.Errorf("%s is at %d, another at %d", r.Name, s.Replica.AppliedIndex, index)
-			case s.Replica.StateHash != hash:
-				c.T.Fatalf("index %d: %s has state %s, another %s", index, r.Name, s.Replica.StateHash, hash)
-			}
-		}
-		c.T.Logf("figure: INFO of %d bytes equal on %d replicas but for counters: %v; state %s at index %d on all", len(infos[0]), len(infos), allEqual(infos), hash, index)
-		return nil
-	})
-	if !allEqual(infos) {
-		c.T.Errorf("INFO differs:\n%s", infos)
-	}
-}
-
-func allEqual(s []string) bool {
-	for _, x := range s {
-		if x != s[0] {
-			return false
-		}
-	}
-	return true
-}
-
 // A worker sends the same message to every proxy that it knows. The replicas form one cluster, so
 // only the first copy changes the state.
 func TestDuplicateMessageChangesStateOnce(t *testing.T) {
@@ -274,5 +227,5 @@ func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 		}
 	}
 	t.Logf("figure: %d messages through 3 replicas at once: one record and one event each, %d entries", rounds, entries)
-	checkSameState(c)
+	c.CheckSameState()
 }

@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -27,14 +27,6 @@ import (
 
 // This file tests the effects of a configuration reload on clients.
 
-// signalReplica sends a signal to the first replica.
-func signalReplica(c *e2ekit.Cluster, s syscall.Signal) {
-	c.T.Helper()
-	if err := c.Replicas[0].Process().Signal(s); err != nil {
-		c.T.Fatal(err)
-	}
-}
-
 // reloadWith inserts lines, each of the form "section:\nline", into the first replica's
 // configuration file, sends SIGHUP and waits for the reload. It returns the changed keys and those
 // that need a restart.
@@ -51,7 +43,7 @@ func reloadWith(c *e2ekit.Cluster, lines ...string) (changed, restart []any) {
 	}
 	c.WriteFile(r.File, string(text))
 	before := len(c.LogLines(0, "configuration reloaded"))
-	signalReplica(c, syscall.SIGHUP)
+	c.SignalReplica(syscall.SIGHUP)
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the reload", func() error {
 		all := c.LogLines(0, "configuration reloaded")
 		if len(all) == before {
@@ -264,7 +256,7 @@ func TestClientsAreRefusedAtFileLimit(t *testing.T) {
 	c.StartAll()
 	c.StartWorker("w1", "/shop")
 	told := c.LogLines(0, "open files")
-	if len(told) != 1 || told[0]["lowered_to"] != float64(connectionsFor(files)) {
+	if len(told) != 1 || told[0]["lowered_to"] != float64(e2ekit.ConnectionsFor(files)) {
 		t.Fatalf("open files: %v", told)
 	}
 	const request = "GET /shop/ HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n"
@@ -305,7 +297,7 @@ func TestClientsAreRefusedAtFileLimit(t *testing.T) {
 			t.Fatalf("%q, %v", b, err)
 		}
 	}
-	if least := 2*files - connectionsFor(files); turnedAway < least {
+	if least := 2*files - e2ekit.ConnectionsFor(files); turnedAway < least {
 		t.Errorf("%d of %d users were turned away, want %d", turnedAway, len(users), least)
 	}
 	hangUp()

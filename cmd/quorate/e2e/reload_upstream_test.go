@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -86,7 +86,7 @@ func TestReloadUpstreamCertificate(t *testing.T) {
 
 	c.ExpectedError = "configuration not reloaded"
 	c.WriteFile(ca, "not a certificate")
-	signalReplica(c, syscall.SIGHUP)
+	c.SignalReplica(syscall.SIGHUP)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the reload to fail", func() error {
 		if !strings.Contains(fmt.Sprint(c.LogLines(0, "configuration not reloaded")), "upstream.tls") {
 			return errors.New(c.LastLogLine(0))

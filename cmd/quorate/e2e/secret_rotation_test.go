@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -78,5 +78,5 @@ func TestSecretRotationKeepsClusterHealthy(t *testing.T) {
 	c.StopReplica(i)
 	c.StartReplica(i)
 	c.AwaitHealthy(0, 1, 2)
-	checkSameState(c)
+	c.CheckSameState()
 }

@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e || check
 
 package e2e
 
@@ -86,7 +86,7 @@ func TestRolloutsOfTwoSitesEndSeparately(t *testing.T) {
 	}
 	t.Logf("figure: %d requests to the good site", requests)
 	for host, want := range map[string]string{"git.example": "git-green", "sso.example": "sso-blue"} {
-		wantOutput(c, "rollout finish "+host+"/", 0)
+		c.WantOutput("rollout finish "+host+"/", 0)
 		for _, address := range traffic {
 			_, worker, err := getSite(address, host)
 			if worker != want {

@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 package e2e
 
@@ -92,7 +92,7 @@ func TestStaticAndDynamicWorkersShareApplication(t *testing.T) {
 		}
 	}
 	c.AwaitWorkersUp("app-1", "api-1", "api-2")
-	checkSameState(c)
+	c.CheckSameState()
 
 	// New clients are spread over all three workers, and clients of a static worker stick to that
 	// worker.

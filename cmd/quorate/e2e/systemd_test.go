@@ -1,4 +1,4 @@
-//go:build (e2e || check || soak) && unix
+//go:build e2e && unix
 
 package e2e
 
@@ -75,7 +75,7 @@ func TestSystemdServiceLifecycle(t *testing.T) {
 
 	// A service gets SIGABRT when systemd finds it hung, and aborts itself on a Go panic. It must
 	// die from the signal instead of exiting with code 2, which means a configuration error.
-	signalReplica(c, syscall.SIGABRT)
+	c.SignalReplica(syscall.SIGABRT)
 	<-r.Process().Ended()
 	if w := r.Process().State().Sys().(syscall.WaitStatus); !w.Signaled() || w.Signal() != syscall.SIGABRT {
 		t.Errorf("after SIGABRT: %s", r.Process().State())

@@ -1,8 +1,11 @@
 package e2ekit
 
 import (
+	"bufio"
 	"fmt"
+	"net"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -46,4 +49,43 @@ func SendWithID(me *localcluster.User, method, path, id string) error {
 		return fmt.Errorf("%s %s: %s %q, want %q", method, id, resp.Status, got, want)
 	}
 	return nil
+}
+
+// Fetch sends a GET request with header lines, and returns the response without its body.
+func Fetch(t testing.TB, address, target string, headers ...string) *http.Response {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\n%s\r\n", target, strings.Join(append(headers, "Host: localhost\r\n"), "\r\n"))
+	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resp
+}
+
+// CheckResponseStatus requests path from the first replica, and checks the status code.
+func CheckResponseStatus(t *testing.T, c *Cluster, path string, want int) {
+	t.Helper()
+	if got, _, err := Get(c.Replicas[0].Traffic, path, ""); got != want {
+		t.Errorf("GET %s: %d (%v), want %d", path, got, err, want)
+	}
+}
+
+// CheckHostStatus requests /shop/ from the first replica under a host name, and checks the
+// status code.
+func CheckHostStatus(t *testing.T, c *Cluster, host string, want int) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.Replicas[0].Traffic+"/shop/", nil)
+	c.Must(err)
+	request.Host, request.Close = host, true
+	response, err := http.DefaultClient.Do(request)
+	c.Must(err)
+	response.Body.Close()
+	if response.StatusCode != want {
+		t.Errorf("%s: status %d, want %d", host, response.StatusCode, want)
+	}
 }

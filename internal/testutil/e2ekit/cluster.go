@@ -285,3 +285,15 @@ func StartStandalone(t testing.TB, set ...string) (c *Cluster, secure string, au
 	c.StartAll()
 	return c, secure, &tls.Config{RootCAs: cert.Pool(), ServerName: "localhost", NextProtos: []string{"http/1.1"}}
 }
+
+// OtherReplica returns the index of a replica other than i.
+func (c *Cluster) OtherReplica(i int) int { return (i + 1) % len(c.Replicas) }
+
+// Restart stops replica i gracefully, starts it again, and waits until the cluster is healthy.
+func (c *Cluster) Restart(i int) {
+	c.T.Helper()
+	c.StopReplica(i)
+	c.StartReplica(i)
+	c.AwaitHealthy(i)
+	c.AwaitHealthy(0, 1, 2)
+}

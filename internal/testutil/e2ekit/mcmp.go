@@ -61,3 +61,27 @@ func AppBody(name, path string) string {
 
 // StatusBody returns the body of a STATUS message with the load factor n.
 func StatusBody(name string, n int) string { return fmt.Sprintf("JVMRoute=%s&Load=%d", name, n) }
+
+// RegisterWorker registers a worker with every running replica, as mod_cluster would.
+func (c *Cluster) RegisterWorker(name string, port int, contexts ...string) {
+	c.T.Helper()
+	for _, r := range c.Replicas {
+		if !r.Running() {
+			continue
+		}
+		MustSendMCMP(c.T, r.MCMP, "CONFIG", "/", ConfigBody(name, port))
+		for _, path := range contexts {
+			MustSendMCMP(c.T, r.MCMP, "ENABLE-APP", "/", AppBody(name, path))
+		}
+		MustSendMCMP(c.T, r.MCMP, "STATUS", "/", StatusBody(name, 100))
+	}
+}
+
+// RegisterAndStopSite registers a worker that has /shop on its own host name, and removes it.
+func RegisterAndStopSite(t *testing.T, c *Cluster, host string) {
+	t.Helper()
+	mcmp := c.Replicas[0].MCMP
+	MustSendMCMP(t, mcmp, "CONFIG", "/", ConfigBody("site", StartStubWorkers(t, 1)[0]))
+	MustSendMCMP(t, mcmp, "ENABLE-APP", "/", "JVMRoute=site&Context=/shop&Alias="+host)
+	MustSendMCMP(t, mcmp, "REMOVE-APP", "/*", "JVMRoute=site")
+}

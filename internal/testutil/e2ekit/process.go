@@ -3,6 +3,7 @@ package e2ekit
 import (
 	"fmt"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/procstat"
@@ -39,4 +40,12 @@ func (c *Cluster) OpenFDs(i int) int {
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", c.Replicas[i].PID()))
 	c.Must(err)
 	return len(list)
+}
+
+// SignalReplica sends a signal to the first replica.
+func (c *Cluster) SignalReplica(s syscall.Signal) {
+	c.T.Helper()
+	if err := c.Replicas[0].Process().Signal(s); err != nil {
+		c.T.Fatal(err)
+	}
 }

@@ -36,3 +36,13 @@ func Scale(d time.Duration) time.Duration {
 	}
 	return d
 }
+
+// SleepUnlessStopped sleeps for d and returns true, or returns false as soon as stop is closed.
+func SleepUnlessStopped(stop <-chan struct{}, d time.Duration) bool {
+	select {
+	case <-stop:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -9,10 +9,12 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // StartWorker starts a worker that registers with all replicas, and waits until the running
@@ -95,4 +97,30 @@ func StartStubWorkers(t testing.TB, n int) (ports []int) {
 		group.Wait()
 	})
 	return ports
+}
+
+// StartInDomain starts a worker of /shop whose domain is its name without the last character.
+// It responds with 500 while the returned flag is set.
+func (c *Cluster) StartInDomain(name string) (*localcluster.Worker, *atomic.Bool) {
+	_, mcmp := c.Addresses()
+	broken := new(atomic.Bool)
+	w := NewWorker(c.T, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop"}, Balancers: mcmp,
+		Registration: func(conf *client.Config) { conf.Node.Domain = name[:len(name)-1] },
+		Intercept: func(w http.ResponseWriter, _ *http.Request) bool {
+			if !broken.Load() {
+				return false
+			}
+			w.WriteHeader(http.StatusInternalServerError)
+			return true
+		}})
+	w.Register()
+	WaitFor(c.T, Timeout, name+" to register", func() error {
+		for i := range c.Replicas {
+			if got := c.WorkerAt(i, name); got == nil || got.Port != w.Address.Port || len(got.Contexts) == 0 || got.Status == "new" {
+				return fmt.Errorf("%+v", got)
+			}
+		}
+		return nil
+	})
+	return w, broken
 }

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e
 
-package e2e
+package acme
 
 import (
 	"archive/tar"
@@ -158,7 +158,7 @@ func TestACMECertificateSurvivesSecretRotation(t *testing.T) {
 func (c *acmeCluster) awaitReencryption() {
 	c.T.Helper()
 	c.awaitLogLines("private keys re-encrypted", 1, 0, 1, 2)
-	checkSameState(c.Cluster)
+	c.CheckSameState()
 }
 
 func TestACMESecretInUseCannotBeDropped(t *testing.T) {

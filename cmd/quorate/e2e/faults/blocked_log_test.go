@@ -1,6 +1,6 @@
-//go:build (e2e || check || soak) && unix
+//go:build (e2e || check) && unix
 
-package e2e
+package faults
 
 import (
 	"errors"
@@ -197,7 +197,7 @@ func TestSIGUSR1ReopensLogs(t *testing.T) {
 	c.StartAll()
 	file := c.Replicas[0].AccessLog
 	c.Must(os.Rename(file, file+".1"))
-	signalReplica(c, syscall.SIGUSR1)
+	c.SignalReplica(syscall.SIGUSR1)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the new access log", func() error {
 		_, err := os.Stat(file)
 		return err

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package faults
 
 import (
 	"errors"
@@ -111,7 +111,7 @@ func TestCheckNoDiskSpaceStillServes(t *testing.T) {
 	}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the replica to be ready again", func() error { return c.CheckReady(full) })
 	c.AwaitHealthy(0, 1, 2)
-	checkSameState(c)
+	c.CheckSameState()
 }
 
 // fillDisk writes to a file until the disk is full.

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package faults
 
 import (
 	"errors"
@@ -19,10 +19,10 @@ import (
 // clients, and the cluster recovers without an operator.
 func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	t.Parallel()
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
-	m := newMachines(t)
+	m := e2ekit.NewMachines(t)
 	const broken = 0 // the replica whose disk fails
 	disk := newDisk(t, m.Replicas[broken].Dir)
 	var logs []*logPipe
@@ -36,7 +36,7 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 		}
 	}
 
-	m.setDNS(true)
+	m.SetDNS(true)
 	startAll()
 	m.AwaitHealthy(all...)
 	w := localcluster.WorkerConfig{Name: "w1", Contexts: []string{"/shop"}, Listen: "192.0.2.254:0"}
@@ -49,7 +49,7 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	for i := range m.Replicas {
 		m.KillReplica(i)
 	}
-	m.setDNS(false)
+	m.SetDNS(false)
 	startAll()
 	for _, r := range m.Replicas {
 		e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to accept", func() error {
@@ -60,9 +60,9 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 			return err
 		})
 	}
-	m.injectFault("all boot without DNS", all, all, func() {
+	injectFault(m, "all boot without DNS", all, all, func() {
 		time.Sleep(2 * time.Second)
-		m.setDNS(true)
+		m.SetDNS(true)
 	})
 
 	m.AwaitHealthy(all...)
@@ -72,19 +72,19 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 		}
 	}
 	others := []int{1, 2}
-	m.injectFault("the leader's disk is read-only", all, others, func() { disk.fail(t) })
+	injectFault(m, "the leader's disk is read-only", all, others, func() { disk.fail(t) })
 	if a := e2ekit.SendMCMP(t, m.Replicas[broken].MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/refused")); a.Status != http.StatusInternalServerError {
 		t.Errorf("a registration at the replica that cannot write: %v", a)
 	}
-	m.injectFault("nobody reads the logs", all, others, func() {
+	injectFault(m, "nobody reads the logs", all, others, func() {
 		for _, log := range logs {
 			log.fill(t)
 		}
 	})
 	for i := range m.Replicas {
-		m.setAddress(i, fmt.Sprintf("192.0.2.%d", i+11))
+		m.SetAddress(i, fmt.Sprintf("192.0.2.%d", i+11))
 	}
-	m.injectFault("all have new addresses", all, others, func() { m.setDNS(true) })
+	injectFault(m, "all have new addresses", all, others, func() { m.SetDNS(true) })
 
 	// When its disk is replaced, the replica exits and its service manager restarts it. Wait until
 	// it reports not ready first, so that clients would have moved to other replicas.
@@ -100,7 +100,7 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 		<-r.Process().Ended()
 		again <- r.Start()
 	}(m.Replicas[broken])
-	m.injectFault("the disk is mounted again", others, all, func() { disk.repair(t) })
+	injectFault(m, "the disk is mounted again", others, all, func() { disk.repair(t) })
 	m.Must(<-again)
 	m.AwaitHealthy(all...)
 }
@@ -108,7 +108,7 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 // injectFault calls begin() to cause a fault while clients send requests. No request may fail. The
 // asked argument lists the replicas that receive the requests; the whole argument lists the
 // replicas that must recover before injectFault returns.
-func (m *machines) injectFault(what string, asked, whole []int, begin func()) {
+func injectFault(m *e2ekit.Machines, what string, asked, whole []int, begin func()) {
 	m.T.Helper()
 	c := loadgen.Config{Clients: 6, Rate: 100, Visit: loadgen.Get("/shop/"), Fresh: true}
 	for _, i := range asked {
@@ -117,7 +117,7 @@ func (m *machines) injectFault(what string, asked, whole []int, begin func()) {
 	u := loadgen.Start(m.T, c)
 	begin()
 	began := time.Now()
-	m.waitRecovered(whole)
+	waitRecovered(m, whole)
 	took := roundedSince(began)
 	u.WaitRequests(50)
 	seen := u.Stop()
@@ -126,7 +126,7 @@ func (m *machines) injectFault(what string, asked, whole []int, begin func()) {
 
 // waitRecovered waits until each of the replicas has a leader and reaches all others, and a
 // registration at any of them takes effect on all of them.
-func (m *machines) waitRecovered(replicas []int) {
+func waitRecovered(m *e2ekit.Machines, replicas []int) {
 	m.T.Helper()
 	for _, i := range replicas {
 		r := m.Replicas[i]

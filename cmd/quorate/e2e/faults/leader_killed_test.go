@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || check
 
-package e2e
+package faults
 
 import (
 	"fmt"
@@ -84,26 +84,11 @@ func measureLeaderKill(t *testing.T) time.Duration {
 			return nil
 		})
 	}
-	waitStatusOutput(c, next, 3, "Degraded: 2/3 voters, failure tolerance 0. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
+	c.WaitStatusOutput(next, 3, "Degraded: 2/3 voters, failure tolerance 0. Leader "+c.Replicas[next].Name+" for ", "- "+c.Replicas[leader].Name+" unreachable for ")
 	c.StartReplica(leader)
 	c.AwaitHealthy(0, 1, 2)
-	waitStatusOutput(c, leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
+	c.WaitStatusOutput(leader, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader "+c.Replicas[next].Name+" for ")
 	c.AwaitWorkersUp("w1", "w2")
-	checkSameState(c)
+	c.CheckSameState()
 	return max(answers[0].Took, answers[1].Took)
-}
-
-// waitStatusOutput waits until `quorate status` for replica i exits with the given code and its
-// output has a line starting with each of the given prefixes.
-func waitStatusOutput(c *e2ekit.Cluster, i, code int, lines ...string) {
-	c.T.Helper()
-	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the right words", func() error {
-		got, out, complaints := c.RunCLI(i, "status")
-		for _, l := range lines {
-			if got != code || !strings.Contains("\n"+out, "\n"+l) {
-				return fmt.Errorf("exit %d, want %d and %q:\n%s%s", got, code, l, out, complaints)
-			}
-		}
-		return nil
-	})
 }

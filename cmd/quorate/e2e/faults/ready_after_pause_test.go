@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || check
 
-package e2e
+package faults
 
 import (
 	"fmt"

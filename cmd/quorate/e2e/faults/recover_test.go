@@ -1,6 +1,6 @@
-//go:build (e2e || check || soak) && unix
+//go:build e2e && unix
 
-package e2e
+package faults
 
 import (
 	"fmt"
@@ -46,7 +46,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		}
 	}
 	c.StartReplica(2)
-	waitStatusOutput(c, 2, 3, "Degraded: 1/1 voter, failure tolerance 0. Leader lb3 for ", "- 1 of 3 voters")
+	c.WaitStatusOutput(2, 3, "Degraded: 1/1 voter, failure tolerance 0. Leader lb3 for ", "- 1 of 3 voters")
 	if status, worker, err := e2ekit.Get(c.Replicas[2].Traffic, "/shop/", ""); status != 200 || worker != "w1" {
 		t.Errorf("the survivor answers %d from %q, %v", status, worker, err)
 	}
@@ -84,14 +84,14 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	if is := c.Status(0).Cluster.ID; is == was {
 		t.Errorf("the cluster still is %s", is)
 	}
-	waitStatusOutput(c, 0, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader lb3 for ")
+	c.WaitStatusOutput(0, 0, "Healthy: 3/3 voters, failure tolerance 1. Leader lb3 for ")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "lb1 to route by what only lb3 was told", func() error {
 		if status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/new/", ""); status != 200 {
 			return fmt.Errorf("%d, %v", status, err)
 		}
 		return nil
 	})
-	checkSameState(c)
+	c.CheckSameState()
 	// The recovery leaves a gap in the history.
 	out = e2ekit.Run(t, "replay", "bisect", "--dir", c.Replicas[2].Dir, "--when", `worker("raw").exists`)
 	if !strings.HasPrefix(out, "first true at ") || !strings.Contains(out, " raw ") || !strings.HasSuffix(out, " are missing: the search started after the gap\n") {

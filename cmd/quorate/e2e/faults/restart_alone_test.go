@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e
 
-package e2e
+package faults
 
 import (
 	"context"
@@ -74,7 +74,7 @@ func TestLoneReplicaRoutesByLastKnownState(t *testing.T) {
 			t.Errorf("%s alone: new CONFIG: %v after %s, want 500 MEM at once", r.Name, refused, refused.Took)
 		}
 
-		waitStatusOutput(c, i, 3, "No quorum: 1/3 voters, 2 needed. No leader", "Still routing traffic with the last known state (index ")
+		c.WaitStatusOutput(i, 3, "No quorum: 1/3 voters, 2 needed. No leader", "Still routing traffic with the last known state (index ")
 
 		// A registered worker continues unaffected.
 		w := workers[i]
@@ -119,7 +119,7 @@ func TestLoneReplicaRoutesByLastKnownState(t *testing.T) {
 	// Restarted together, the replicas form a cluster again and nothing is lost. A replica that was
 	// killed before it received the last entry gets it from the leader.
 	c.StartAll()
-	checkSameState(c)
+	c.CheckSameState()
 	for _, r := range c.Replicas {
 		for n := range c.Replicas {
 			path := fmt.Sprintf("/last%d", n)

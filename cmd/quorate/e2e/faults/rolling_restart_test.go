@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || check
 
-package e2e
+package faults
 
 import (
 	"errors"
@@ -76,7 +76,7 @@ func (x rollingRestart) run(t *testing.T) {
 	if handed == 0 {
 		t.Error("no leader was stopped")
 	}
-	checkSameState(c)
+	c.CheckSameState()
 }
 
 // wasResetInBacklog reports whether the kernel accepted a new connection that the replica never served.
@@ -89,11 +89,11 @@ func wasResetInBacklog(r loadgen.Record) bool {
 func restartUnderLoad(c *e2ekit.Cluster, i int, u *loadgen.Load) (handed int) {
 	c.T.Helper()
 	r, led := c.Replicas[i], c.LeaderIndex() == i
-	before := c.Status(otherReplica(c, i)).Cluster.Term
+	before := c.Status(c.OtherReplica(i)).Cluster.Term
 	asked := time.Now()
 	handOver := make(chan time.Duration, 1)
 	if led {
-		go func() { handOver <- timeUntilNewLeader(c, otherReplica(c, i), r.Name, asked) }()
+		go func() { handOver <- timeUntilNewLeader(c, c.OtherReplica(i), r.Name, asked) }()
 	}
 	c.StopReplica(i)
 	took := time.Since(asked)
@@ -104,7 +104,7 @@ func restartUnderLoad(c *e2ekit.Cluster, i int, u *loadgen.Load) (handed int) {
 		if d == 0 {
 			c.T.Errorf("%s led, and nobody took over before it had ended", r.Name)
 		}
-		if now := c.Status(otherReplica(c, i)).Cluster.Term; now <= before {
+		if now := c.Status(c.OtherReplica(i)).Cluster.Term; now <= before {
 			c.T.Errorf("term %d, was %d", now, before)
 		}
 		handed = 1
@@ -141,7 +141,7 @@ func TestGracefulShutdownTransfersLeadershipFirst(t *testing.T) {
 	go w.Serve(l)
 	defer w.Close()
 	i := c.LeaderIndex()
-	r, other := c.Replicas[i], otherReplica(c, i)
+	r, other := c.Replicas[i], c.OtherReplica(i)
 	e2ekit.MustSendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody("w1", l.Addr().(*net.TCPAddr).Port))
 	e2ekit.MustSendMCMP(t, r.MCMP, "STATUS", "/", e2ekit.StatusBody("w1", 100))
 	e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/shop"))
@@ -201,9 +201,6 @@ func TestGracefulShutdownTransfersLeadershipFirst(t *testing.T) {
 		return nil
 	})
 }
-
-// otherReplica returns the index of a replica other than i.
-func otherReplica(c *e2ekit.Cluster, i int) int { return (i + 1) % len(c.Replicas) }
 
 // timeUntilNewLeader waits until replica i reports a different leader, and returns the time elapsed
 // from the since argument. It returns 0 if the old leader exits first.

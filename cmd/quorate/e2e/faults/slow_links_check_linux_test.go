@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package faults
 
 import (
 	"fmt"

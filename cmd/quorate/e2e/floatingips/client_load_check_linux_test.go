@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package floatingips
 
 import (
 	"bytes"
@@ -40,9 +40,9 @@ type loadedCluster struct {
 // startLoadedCluster starts the cluster with further settings. The test fails if an election or a
 // move of the address follows.
 func startLoadedCluster(t *testing.T, settings ...string) *loadedCluster {
-	c := &loadedCluster{sharedAddressCluster: &sharedAddressCluster{newMachines(t), byQuorate}}
-	c.Set = slices.Concat(c.Set, settings, []string{"shared.floating_ips=" + sharedAddresses[0]})
-	c.setDNS(true)
+	c := &loadedCluster{sharedAddressCluster: &sharedAddressCluster{e2ekit.NewMachines(t), byQuorate}}
+	c.Set = slices.Concat(c.Set, settings, []string{"shared.floating_ips=" + e2ekit.SharedAddresses[0]})
+	c.SetDNS(true)
 	c.StartAll()
 	_, balancers := c.Addresses()
 	c.worker = e2ekit.NewWorker(t, localcluster.WorkerConfig{
@@ -53,8 +53,8 @@ func startLoadedCluster(t *testing.T, settings ...string) *loadedCluster {
 	c.AwaitHealthy(0, 1, 2)
 	c.leader = c.LeaderIndex()
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the leader to hold the address", func() error {
-		c.RunCLI(c.leader, "floating-ips", "move", sharedAddresses[0], c.Replicas[c.leader].Name)
-		if holders := c.holders()[0]; !slices.Equal(holders, []int{c.leader}) {
+		c.RunCLI(c.leader, "floating-ips", "move", e2ekit.SharedAddresses[0], c.Replicas[c.leader].Name)
+		if holders := c.Holders()[0]; !slices.Equal(holders, []int{c.leader}) {
 			return fmt.Errorf("the holders are %v", holders)
 		}
 		return requestOnce(new(net.Dialer), floatingAddress("8080"))
@@ -73,7 +73,7 @@ func startLoadedCluster(t *testing.T, settings ...string) *loadedCluster {
 	return c
 }
 
-func floatingAddress(port string) string { return net.JoinHostPort(sharedAddresses[0], port) }
+func floatingAddress(port string) string { return net.JoinHostPort(e2ekit.SharedAddresses[0], port) }
 
 // largeText is a megabyte that gzip reduces by about half.
 var largeText = sync.OnceValue(func() []byte {
@@ -94,7 +94,7 @@ func serveLargeText(w http.ResponseWriter, r *http.Request) bool {
 // Thousands of clients start an RSA handshake with the leader at once, as after a failover. A connected
 // client waits at most three times as long as with HAProxy, in the median round and in the worst.
 func TestCheckLatencyDuringHandshakeBurst(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	const rounds = 5
@@ -128,7 +128,7 @@ func TestCheckLatencyDuringHandshakeBurst(t *testing.T) {
 // Hundreds of clients at once make the leader hash passwords, compress responses or read its history.
 // A connected client is served in between, instead of after all of them.
 func TestCheckLatencyDuringExpensiveRequests(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	users := filepath.Join(t.TempDir(), "users")

@@ -1,12 +1,14 @@
 //go:build soak
 
-package e2e
+package floatingips
 
 import (
 	"fmt"
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // A busy host is not a failed host: ten minutes with every core saturated move no address.
@@ -16,8 +18,8 @@ func TestSoakFloatingIPsStayUnderCPULoad(t *testing.T) {
 	for _, manager := range addressManagers {
 		t.Run(manager, func(t *testing.T) {
 			t.Parallel()
-			if !inNamespaces() {
-				t.Log(outputInNamespaces(t, duration+5*time.Minute))
+			if !e2ekit.InNamespaces() {
+				t.Log(e2ekit.OutputInNamespaces(t, duration+5*time.Minute))
 				return
 			}
 			c := startSharedAddressCluster(t, manager)
@@ -25,7 +27,7 @@ func TestSoakFloatingIPsStayUnderCPULoad(t *testing.T) {
 			before := c.acquisitions()
 			if manager == byQuorate { // the load affects both clusters
 				for i := range runtime.NumCPU() {
-					c.startDaemon(fmt.Sprint("load", i), "sh", "-c", "while :; do :; done")
+					startDaemon(c.Machines, fmt.Sprint("load", i), "sh", "-c", "while :; do :; done")
 				}
 			}
 			stats := c.observe(func() { time.Sleep(duration) })

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package floatingips
 
 import (
 	"cmp"
@@ -15,6 +15,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
 // faultDuration is how long a fault lasts. It includes the expiry of the address on a crashed holder.
@@ -40,16 +42,16 @@ var addressFaults = []addressFault{
 		c.StartReplica(holder)
 	}},
 	{name: "restart", leader: true, planned: true, inject: func(c *sharedAddressCluster, holder int, _ *faultResult) {
-		c.restart(holder)
+		c.Restart(holder)
 	}},
 	{name: "move", quorateOnly: true, planned: true, inject: func(c *sharedAddressCluster, holder int, _ *faultResult) {
-		for _, address := range sharedAddresses {
+		for _, address := range e2ekit.SharedAddresses {
 			c.mustRunCLI(holder, "floating-ips", "move", address, c.Replicas[(holder+1)%3].Name)
 		}
 	}},
 	{name: "rolling restart", planned: true, inject: func(c *sharedAddressCluster, holder int, _ *faultResult) {
 		for i := range 3 {
-			c.restart((holder + i) % 3)
+			c.Restart((holder + i) % 3)
 		}
 	}},
 	{name: "kill -9", asKeepalived: true, inject: killHolder},
@@ -76,9 +78,9 @@ func (c *sharedAddressCluster) killForAWhile(replicas ...int) {
 }
 
 func unplugHolder(c *sharedAddressCluster, holder int, _ *faultResult) {
-	c.ip("link set %s down", c.Replicas[holder].Name)
+	c.RunIP("link set %s down", c.Replicas[holder].Name)
 	time.Sleep(faultDuration)
-	c.ip("link set %s up", c.Replicas[holder].Name)
+	c.RunIP("link set %s up", c.Replicas[holder].Name)
 }
 
 // neverYields is how long partitionHolder waits for the holder to give up the addresses.
@@ -89,8 +91,8 @@ const neverYields = 7 * time.Second
 func partitionHolder(c *sharedAddressCluster, holder int, result *faultResult) {
 	forEachDirection := func(format string) {
 		for _, other := range []int{(holder + 1) % 3, (holder + 2) % 3} {
-			c.ip(format, c.Replicas[holder].Name, c.addresses[other])
-			c.ip(format, c.Replicas[other].Name, c.addresses[holder])
+			c.RunIP(format, c.Replicas[holder].Name, c.IPs[other])
+			c.RunIP(format, c.Replicas[other].Name, c.IPs[holder])
 		}
 	}
 	start := time.Now()
@@ -98,7 +100,7 @@ func partitionHolder(c *sharedAddressCluster, holder int, result *faultResult) {
 	result.Yield = [2]time.Duration{neverYields, neverYields}
 	for time.Since(start) < neverYields && slices.Contains(result.Yield[:], neverYields) {
 		time.Sleep(100 * time.Millisecond)
-		for family, hosts := range c.holders() {
+		for family, hosts := range c.Holders() {
 			if len(hosts) == 1 && hosts[0] != holder {
 				result.Yield[family] = min(result.Yield[family], time.Since(start))
 			}
@@ -165,18 +167,18 @@ func TestCheckLatencyAgainstKeepalived(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var results []faultResult
-	if !inNamespaces() {
+	if !e2ekit.InNamespaces() {
 		t.Cleanup(func() { reportFaults(t, results) }) // runs after the parallel subtests
 	}
 	for run := range runs {
 		for _, manager := range addressManagers {
 			t.Run(fmt.Sprint(manager, run+1), func(t *testing.T) {
 				t.Parallel()
-				if inNamespaces() {
+				if e2ekit.InNamespaces() {
 					measureFaults(t, manager)
 					return
 				}
-				output := outputInNamespaces(t, 10*time.Minute)
+				output := e2ekit.OutputInNamespaces(t, 10*time.Minute)
 				if t.Failed() {
 					t.Log(output)
 				}

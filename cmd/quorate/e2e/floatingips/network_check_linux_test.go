@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package floatingips
 
 import (
 	"fmt"
@@ -30,14 +30,14 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 	for cluster := range clusters {
 		t.Run(fmt.Sprint("cluster", cluster+1), func(t *testing.T) {
 			t.Parallel()
-			if !runInNamespaces(t) {
+			if !e2ekit.RunInNamespaces(t) {
 				return
 			}
 			c := startSharedAddressCluster(t, byQuorate)
 			holder := c.settle()
 			acquisitions := c.acquisitions()
 			var loads [2]*loadgen.Load
-			for family, address := range sharedAddresses {
+			for family, address := range e2ekit.SharedAddresses {
 				loads[family] = loadgen.Start(t, loadgen.Config{
 					Targets: []string{net.JoinHostPort(address, "8080")}, Clients: 1, Rate: 100, Visit: loadgen.Get("/shop/plain"),
 				})
@@ -47,13 +47,13 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 				// The steps are logarithmic, because most of the agent's timers are short.
 				gap := time.Duration(float64(minGap) * math.Pow(float64(maxGap/minGap), float64(i)/(gaps-1)))
 				standby := c.Replicas[(holder+1+i%2)%3].Name
-				c.ip("link set %s nomaster", standby)
+				c.RunIP("link set %s nomaster", standby)
 				time.Sleep(gap)
-				c.ip("link set %s master lan", standby)
+				c.RunIP("link set %s master lan", standby)
 				time.Sleep(2 * time.Second) // a standby does harm when it returns
 				c.AwaitHealthy(0, 1, 2)
 				if n := c.acquisitions() - acquisitions; n > 0 {
-					t.Fatalf("%d acquisitions after a gap of %s at %s; the holders are %v", n, gap, standby, c.holders())
+					t.Fatalf("%d acquisitions after a gap of %s at %s; the holders are %v", n, gap, standby, c.Holders())
 				}
 			}
 			for family, load := range loads {
@@ -80,21 +80,21 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 // The addresses are on a network that carries no cluster traffic, and whose switch returns broadcasts
 // to their sender. They leave each holder that loses this network, and the status names those replicas.
 func TestCheckFloatingIPClientNetwork(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	c := startSharedAddressCluster(t, byQuorate)
 	c.settle()
-	c.ip("link add name front address 02:00:00:00:01:fe up type bridge")
-	c.ip("addr add 203.0.113.254/24 dev front")
-	c.ip("addr add 2001:db8:1::254/64 dev front nodad")
+	c.RunIP("link add name front address 02:00:00:00:01:fe up type bridge")
+	c.RunIP("addr add 203.0.113.254/24 dev front")
+	c.RunIP("addr add 2001:db8:1::254/64 dev front nodad")
 	for i, r := range c.Replicas {
-		c.ip("link add name front-%s master front up type veth peer name eth1 netns %[1]s", r.Name)
-		c.ip("link set front-%s type bridge_slave hairpin on", r.Name)
-		c.ip("netns exec %s sysctl -q -w net.ipv6.conf.eth1.accept_dad=0", r.Name)
-		c.ip("-n %s addr add 203.0.113.%d/24 dev eth1", r.Name, i+1)
-		c.ip("-n %s addr add 2001:db8:1::%d/64 dev eth1 nodad", r.Name, i+1)
-		c.ip("-n %s link set eth1 up", r.Name)
+		c.RunIP("link add name front-%s master front up type veth peer name eth1 netns %[1]s", r.Name)
+		c.RunIP("link set front-%s type bridge_slave hairpin on", r.Name)
+		c.RunIP("netns exec %s sysctl -q -w net.ipv6.conf.eth1.accept_dad=0", r.Name)
+		c.RunIP("-n %s addr add 203.0.113.%d/24 dev eth1", r.Name, i+1)
+		c.RunIP("-n %s addr add 2001:db8:1::%d/64 dev eth1 nodad", r.Name, i+1)
+		c.RunIP("-n %s link set eth1 up", r.Name)
 	}
 	addresses := []string{"203.0.113.10", "2001:db8:1::10"}
 	file := filepath.Join(c.Dir, "shared.yaml")
@@ -130,11 +130,11 @@ func TestCheckFloatingIPClientNetwork(t *testing.T) {
 	for range 2 { // the second time, only one standby is left
 		holder := await(cutOff...).FloatingIPs[len(cutOff)].Holder
 		cutOff = append(cutOff, holder)
-		c.ip("link set front-%s nomaster", holder)
+		c.RunIP("link set front-%s nomaster", holder)
 	}
 	await(cutOff...)
 	for _, name := range cutOff {
-		c.ip("link set front-%s master front", name)
+		c.RunIP("link set front-%s master front", name)
 	}
 	await()
 }

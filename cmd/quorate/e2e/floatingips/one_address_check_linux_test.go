@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package floatingips
 
 import (
 	"net"
@@ -20,19 +20,19 @@ import (
 // workers see the client's address, a rolling restart fails no request, and neither do new
 // connections after a crash. TestCheckLatencyAgainstKeepalived runs the guide's keepalived file.
 func TestCheckHAProxyInFront(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	const client, frontEnd = "192.0.2.200", "192.0.2.254:80"
-	m := newMachines(t)
-	m.ip("addr add %s/24 dev lan", client)
+	m := e2ekit.NewMachines(t)
+	m.RunIP("addr add %s/24 dev lan", client)
 	for _, r := range m.Replicas {
 		text, err := os.ReadFile(r.File)
 		m.Must(err)
 		m.WriteFile(r.File, strings.Replace(string(text), "traffic:\n  listeners: [\":8080\"]\n", guideBlock(t, "traffic:"), 1))
 	}
 	var wrongClient atomic.Value
-	m.startWithWorker(func(r *http.Request) func() {
+	startWithWorker(m, func(r *http.Request) func() {
 		if got := r.Header.Get("X-Forwarded-For"); r.URL.Path == "/shop/plain" && got != client {
 			wrongClient.Store(got)
 		}
@@ -40,7 +40,7 @@ func TestCheckHAProxyInFront(t *testing.T) {
 	})
 	file := filepath.Join(m.Dir, "haproxy.cfg")
 	m.WriteFile(file, guideBlock(t, "defaults"))
-	m.startDaemon("haproxy", "/usr/sbin/haproxy", "-db", "-f", file)
+	startDaemon(m, "haproxy", "/usr/sbin/haproxy", "-db", "-f", file)
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(client)}}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a response through HAProxy", func() error { return requestOnce(dialer, frontEnd) })
 
@@ -52,7 +52,7 @@ func TestCheckHAProxyInFront(t *testing.T) {
 	}
 	expectNoFailure("rolling restart", func() {
 		for i := range m.Replicas {
-			m.restart(i)
+			m.Restart(i)
 		}
 	})
 	m.KillReplica(0)

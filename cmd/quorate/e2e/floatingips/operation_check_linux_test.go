@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package floatingips
 
 import (
 	"context"
@@ -27,11 +27,11 @@ import (
 func (c *sharedAddressCluster) awaitOnlyHolder(i int) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, c.Replicas[i].Name+" to hold both addresses", func() error {
-		for family, hosts := range c.holders() {
+		for family, hosts := range c.Holders() {
 			if !slices.Equal(hosts, []int{i}) {
-				return fmt.Errorf("the holders of %s are %v", sharedAddresses[family], hosts)
+				return fmt.Errorf("the holders of %s are %v", e2ekit.SharedAddresses[family], hosts)
 			}
-			if err := requestOnce(new(net.Dialer), net.JoinHostPort(sharedAddresses[family], "8080")); err != nil {
+			if err := requestOnce(new(net.Dialer), net.JoinHostPort(e2ekit.SharedAddresses[family], "8080")); err != nil {
 				return err
 			}
 		}
@@ -42,11 +42,11 @@ func (c *sharedAddressCluster) awaitOnlyHolder(i int) {
 // A move waits for slow requests, and neither breaks nor waits for keep-alive connections of clients
 // and workers. It appears in the history.
 func TestCheckFloatingIPMoveWithOpenConnections(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	c := startSharedAddressCluster(t, byQuorate)
-	holder, address := c.settle(), sharedAddresses[0]
+	holder, address := c.settle(), e2ekit.SharedAddresses[0]
 	from, to := c.Replicas[holder], c.Replicas[(holder+1)%3]
 
 	l, err := net.Listen("tcp", "192.0.2.254:9000")
@@ -115,14 +115,14 @@ func TestCheckFloatingIPMoveWithOpenConnections(t *testing.T) {
 // A deleted address is restored, an address leaves a hung holder, and a replica takes the addresses
 // when it starts alone.
 func TestCheckFloatingIPLifetime(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	c := startSharedAddressCluster(t, byQuorate)
 	holder := c.settle()
 	r := c.Replicas[holder]
-	c.ip("-n %s addr del %s/32 dev eth0", r.Name, sharedAddresses[0])
-	c.ip("-n %s addr del %s/128 dev eth0", r.Name, sharedAddresses[1])
+	c.RunIP("-n %s addr del %s/32 dev eth0", r.Name, e2ekit.SharedAddresses[0])
+	c.RunIP("-n %s addr del %s/128 dev eth0", r.Name, e2ekit.SharedAddresses[1])
 	c.awaitOnlyHolder(holder)
 
 	c.KillReplica((holder + 2) % 3)
@@ -136,7 +136,7 @@ func TestCheckFloatingIPLifetime(t *testing.T) {
 }
 
 func TestCheckFloatingIPProblems(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	c := startSharedAddressCluster(t, byQuorate)
@@ -146,10 +146,10 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 		cmd.Args = append([]string{"setpriv", "--bounding-set", "-net_admin,-net_raw"}, cmd.Args...)
 		enter(cmd)
 	}
-	c.restart(2)
-	c.ip("addr add 192.0.2.11/24 dev lan")
-	c.ip("addr add 2001:db8::11/64 dev lan nodad")
-	c.ip("-n lb2 addr add 192.0.2.12/32 dev eth0")
+	c.Restart(2)
+	c.RunIP("addr add 192.0.2.11/24 dev lan")
+	c.RunIP("addr add 2001:db8::11/64 dev lan nodad")
+	c.RunIP("-n lb2 addr add 192.0.2.12/32 dev eth0")
 	file := filepath.Join(c.Dir, "shared.yaml")
 	c.WriteFile(file, `shared: {floating_ips: [192.0.2.10, 192.0.2.11, "2001:db8::11", 192.0.2.12, 203.0.113.1]}`)
 	c.mustRunCLI(0, "config", "apply", file)
@@ -170,12 +170,12 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 			return nil
 		})
 	}
-	if hosts := c.holders()[1]; len(hosts) > 0 {
+	if hosts := c.Holders()[1]; len(hosts) > 0 {
 		t.Errorf("the hosts %v have an address that was removed from the setting", hosts)
 	}
-	c.ip("addr del 192.0.2.11/24 dev lan")
+	c.RunIP("addr del 192.0.2.11/24 dev lan")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a replica to take the address that is now free", func() error { return requestOnce(new(net.Dialer), "192.0.2.11:8080") })
-	if c.StopReplica(1); !strings.Contains(c.ip("-n lb2 addr show eth0"), "192.0.2.12/32") {
+	if c.StopReplica(1); !strings.Contains(c.RunIP("-n lb2 addr show eth0"), "192.0.2.12/32") {
 		t.Error("lb2 deleted its permanent address")
 	}
 }
@@ -183,26 +183,26 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 // A host that forwards packets, as Docker hosts do, must not remember the previous holder. Otherwise the
 // two hosts would pass a SYN back and forth during the next move, and the client would get an ICMP error.
 func TestCheckFloatingIPMovesBetweenForwardingHosts(t *testing.T) {
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
 	c := startSharedAddressCluster(t, byQuorate)
 	for _, r := range c.Replicas {
-		c.ip("netns exec %s sysctl -q -w net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1", r.Name)
+		c.RunIP("netns exec %s sysctl -q -w net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1", r.Name)
 	}
 	holder := c.settle()
 	next := (holder + 1) % 3
 	var loads [2]*loadgen.Load
-	for family, address := range sharedAddresses {
+	for family, address := range e2ekit.SharedAddresses {
 		loads[family] = loadgen.Start(t, connectingLoad(new(net.Dialer), net.JoinHostPort(address, "8080")))
 	}
 	for range 10 {
-		for _, address := range sharedAddresses {
+		for _, address := range e2ekit.SharedAddresses {
 			// This is the entry that a host has after it has forwarded a packet to the holder.
-			mac := strings.Fields(c.ip("-n %s -brief link show eth0", c.Replicas[holder].Name))[2]
-			c.ip("-n %s neigh replace %s dev eth0 lladdr %s nud stale", c.Replicas[next].Name, address, mac)
+			mac := strings.Fields(c.RunIP("-n %s -brief link show eth0", c.Replicas[holder].Name))[2]
+			c.RunIP("-n %s neigh replace %s dev eth0 lladdr %s nud stale", c.Replicas[next].Name, address, mac)
 			c.mustRunCLI(holder, "floating-ips", "move", address, c.Replicas[next].Name)
-			if entry := c.ip("-n %s neigh show %s", c.Replicas[next].Name, address); strings.Contains(entry, mac) {
+			if entry := c.RunIP("-n %s neigh show %s", c.Replicas[next].Name, address); strings.Contains(entry, mac) {
 				t.Errorf("the new holder still has a neighbor entry for the previous one: %s", entry)
 			}
 		}

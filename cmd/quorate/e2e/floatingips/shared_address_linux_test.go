@@ -1,6 +1,6 @@
 //go:build check || soak
 
-package e2e
+package floatingips
 
 import (
 	"fmt"
@@ -28,7 +28,6 @@ const (
 
 var (
 	addressManagers = []string{byQuorate, byKeepalived}
-	sharedAddresses = [2]string{"192.0.2.10", "2001:db8::10"}
 	addressFamilies = [2]string{"IPv4", "IPv6"}
 )
 
@@ -49,9 +48,9 @@ func guideBlock(t testing.TB, prefix string) string {
 }
 
 // startWithWorker starts the replicas and a worker for /shop. arrived can be nil.
-func (m *machines) startWithWorker(arrived func(*http.Request) func()) {
+func startWithWorker(m *e2ekit.Machines, arrived func(*http.Request) func()) {
 	m.T.Helper()
-	m.setDNS(true)
+	m.SetDNS(true)
 	m.StartAll()
 	_, balancers := m.Addresses()
 	e2ekit.NewWorker(m.T, localcluster.WorkerConfig{
@@ -61,7 +60,7 @@ func (m *machines) startWithWorker(arrived func(*http.Request) func()) {
 }
 
 // startDaemon runs a command until the test ends. A failed test prints the end of its output.
-func (m *machines) startDaemon(name string, command ...string) {
+func startDaemon(m *e2ekit.Machines, name string, command ...string) {
 	m.T.Helper()
 	p, err := localcluster.Start(exec.Command(command[0], command[1:]...), filepath.Join(m.Dir, name+".log"))
 	m.Must(err)
@@ -73,58 +72,34 @@ func (m *machines) startDaemon(name string, command ...string) {
 	})
 }
 
-// ip runs ip(8) with the formatted arguments, and returns its output.
-func (m *machines) ip(format string, args ...any) string {
-	m.T.Helper()
-	line := fmt.Sprintf(format, args...)
-	out, err := exec.Command("ip", strings.Fields(line)...).CombinedOutput()
-	if err != nil {
-		m.T.Fatalf("ip %s: %v: %s", line, err, out)
-	}
-	return string(out)
-}
-
-// A sharedAddressCluster is three hosts, one of which holds both sharedAddresses.
+// A sharedAddressCluster is three hosts, one of which holds both e2ekit.SharedAddresses.
 type sharedAddressCluster struct {
-	*machines
+	*e2ekit.Machines
 	manager string
 }
 
 // startSharedAddressCluster must be called in namespaces of the test's own.
 func startSharedAddressCluster(t *testing.T, manager string) *sharedAddressCluster {
 	t.Helper()
-	c := &sharedAddressCluster{newMachines(t), manager}
-	c.ip("addr add 2001:db8::254/64 dev lan nodad")
+	c := &sharedAddressCluster{e2ekit.NewMachines(t), manager}
+	c.RunIP("addr add 2001:db8::254/64 dev lan nodad")
 	for i, r := range c.Replicas {
-		c.ip("-n %s addr add 2001:db8::%d/64 dev eth0 nodad", r.Name, i+1)
+		c.RunIP("-n %s addr add 2001:db8::%d/64 dev eth0 nodad", r.Name, i+1)
 	}
 	if manager == byQuorate {
-		c.Set = append(c.Set, "shared.floating_ips="+strings.Join(sharedAddresses[:], ","))
+		c.Set = append(c.Set, "shared.floating_ips="+strings.Join(e2ekit.SharedAddresses[:], ","))
 	}
-	c.startWithWorker(nil)
+	startWithWorker(c.Machines, nil)
 	if manager == byKeepalived {
 		for _, r := range c.Replicas {
 			name := r.Name + "-keepalived"
 			base := filepath.Join(c.Dir, name)
 			c.WriteFile(base+".conf", guideBlock(t, "global_defs"))
-			c.startDaemon(name, "nsenter", "--net=/run/netns/"+r.Name, "/usr/sbin/keepalived", "--vrrp", "--dont-fork",
+			startDaemon(c.Machines, name, "nsenter", "--net=/run/netns/"+r.Name, "/usr/sbin/keepalived", "--vrrp", "--dont-fork",
 				"--log-console", "--no-syslog", "--use-file", base+".conf", "--pid", base+".pid", "--vrrp_pid", base+"-vrrp.pid")
 		}
 	}
 	return c
-}
-
-// holders returns, for each address, the hosts whose interface has it.
-func (c *sharedAddressCluster) holders() (hosts [2][]int) {
-	for i, r := range c.Replicas {
-		configured := c.ip("-n %s -brief addr show eth0", r.Name)
-		for family, address := range sharedAddresses {
-			if strings.Contains(configured, " "+address+"/") {
-				hosts[family] = append(hosts[family], i)
-			}
-		}
-	}
-	return hosts
 }
 
 // settle waits until the cluster is healthy and one host serves both addresses, and returns that host.
@@ -133,17 +108,17 @@ func (c *sharedAddressCluster) settle() (holder int) {
 	c.AwaitHealthy(0, 1, 2)
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "one holder of both addresses", func() error {
 		time.Sleep(200 * time.Millisecond) // each attempt starts several processes
-		hosts := c.holders()
+		hosts := c.Holders()
 		if len(hosts[0]) != 1 || len(hosts[1]) != 1 {
 			return fmt.Errorf("the holders are %v", hosts)
 		}
 		if holder = hosts[0][0]; hosts[1][0] != holder {
 			if c.manager == byQuorate { // quorate spreads the addresses over the replicas
-				c.RunCLI(holder, "floating-ips", "move", sharedAddresses[1], c.Replicas[holder].Name)
+				c.RunCLI(holder, "floating-ips", "move", e2ekit.SharedAddresses[1], c.Replicas[holder].Name)
 			}
 			return fmt.Errorf("the holders are %v", hosts)
 		}
-		for _, address := range sharedAddresses {
+		for _, address := range e2ekit.SharedAddresses {
 			if err := requestOnce(new(net.Dialer), net.JoinHostPort(address, "8080")); err != nil {
 				return err
 			}
@@ -154,26 +129,11 @@ func (c *sharedAddressCluster) settle() (holder int) {
 }
 
 // acquisitions returns how often a host has acquired an address so far.
-func (c *sharedAddressCluster) acquisitions() (n int) {
-	suffix, message := ".log", "floating IP acquired"
+func (c *sharedAddressCluster) acquisitions() int {
 	if c.manager == byKeepalived {
-		suffix, message = "-keepalived.log", "Entering MASTER STATE"
+		return c.CountInLogs("-keepalived.log", "Entering MASTER STATE")
 	}
-	for _, r := range c.Replicas {
-		log, err := os.ReadFile(filepath.Join(c.Dir, r.Name+suffix))
-		c.Must(err)
-		n += strings.Count(string(log), message)
-	}
-	return n
-}
-
-// restart stops replica i gracefully, starts it again, and waits until the cluster is healthy.
-func (m *machines) restart(i int) {
-	m.T.Helper()
-	m.StopReplica(i)
-	m.StartReplica(i)
-	m.AwaitHealthy(i)
-	m.AwaitHealthy(0, 1, 2)
+	return c.Acquisitions()
 }
 
 // connectingTimeout allows for retransmitted SYNs.
@@ -230,7 +190,7 @@ func startConnecting(t testing.TB, address string) (stop func() clientStats) {
 // observe runs f while clients connect to both addresses.
 func (c *sharedAddressCluster) observe(f func()) (stats [2]clientStats) {
 	var stops [2]func() clientStats
-	for family, address := range sharedAddresses {
+	for family, address := range e2ekit.SharedAddresses {
 		stops[family] = startConnecting(c.T, net.JoinHostPort(address, "8080"))
 	}
 	f()

@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package footprint
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -72,7 +71,7 @@ func testClientDisconnect(t *testing.T, each int, limit time.Duration) {
 			}
 			return nil
 		})
-		if n := stopApp(c, "w1", apps[i]); n != each {
+		if n := c.StopApp("w1", apps[i]); n != each {
 			t.Errorf("%s: STOP-APP counts %d requests, want %d", k.name, n, each)
 		}
 		began := time.Now()
@@ -86,7 +85,7 @@ func testClientDisconnect(t *testing.T, each int, limit time.Duration) {
 			}
 		}
 		e2ekit.WaitFor(t, e2ekit.Timeout, "STOP-APP to count none", func() error {
-			if n := stopApp(c, "w1", apps[i]); n != 0 {
+			if n := c.StopApp("w1", apps[i]); n != 0 {
 				return errors.New("it counts " + fmt.Sprint(n))
 			}
 			return nil
@@ -171,16 +170,4 @@ func startOnStreams(t *testing.T, each int, url string, how *tls.Config, reading
 		cancel()
 		asked.Wait()
 	}
-}
-
-// stopApp sends STOP-APP and returns the number of in-flight requests in the reply.
-func stopApp(c *e2ekit.Cluster, worker, path string) int {
-	c.T.Helper()
-	a := e2ekit.MustSendMCMP(c.T, c.Replicas[0].MCMP, "STOP-APP", "/", e2ekit.AppBody(worker, path))
-	_, tail, ok := strings.Cut(a.Body, "&Requests=")
-	n := -1
-	if _, err := fmt.Sscan(tail, &n); err != nil || !ok {
-		c.T.Fatalf("STOP-APP: %v", a)
-	}
-	return n
 }

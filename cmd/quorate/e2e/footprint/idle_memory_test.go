@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package footprint
 
 import (
 	"crypto/tls"
@@ -21,8 +21,8 @@ func TestIdleConnectionsUseLittleMemory(t *testing.T) { testIdleMemory(t, 3000, 
 
 // testIdleMemory compares the replica's memory with and without n idle connections.
 func testIdleMemory(t *testing.T, n int, rest time.Duration) {
-	files := openFileLimit(t)
-	if most := connectionsFor(files) - 100; n > most {
+	files := e2ekit.OpenFileLimit(t)
+	if most := e2ekit.ConnectionsFor(files) - 100; n > most {
 		t.Logf("%d open files carry no %d connections: %d are made", files, n, most)
 		n = most
 	}
@@ -127,4 +127,10 @@ func memoryInUse(c *e2ekit.Cluster, i int) float64 {
 		least = min(least, c.Metric(i, "go_memstats_heap_inuse_bytes")+c.Metric(i, "go_memstats_stack_inuse_bytes"))
 	}
 	return least
+}
+
+// getH2 sends a GET request on c and reads the response, with a deadline.
+func getH2(c *h2test.Conn, path string, fields ...string) (*h2test.Response, error) {
+	c.SetDeadline(time.Now().Add(e2ekit.Timeout))
+	return c.Get(path, fields...)
 }

@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package footprint
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package footprint
 
 import (
 	"bufio"
@@ -63,7 +63,7 @@ func BenchmarkRegistrations(b *testing.B) {
 		b.ReportMetric(syncs, "fdatasync/s")
 		b.ReportMetric(float64((totalCPUTime(c)-before).Microseconds())/(workers*(contexts+1)), "replicas'-cpu-µs/registration")
 		b.ReportMetric(float64(again.Load()), "repeated")
-		checkSameState(c)
+		c.CheckSameState()
 		for i, r := range c.Replicas {
 			if s := c.Status(i).Workers; s.Total != workers || s.Contexts != workers*contexts {
 				b.Errorf("%s has %d workers with %d contexts", r.Name, s.Total, s.Contexts)

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package footprint
 
 import (
 	"fmt"
@@ -48,7 +48,7 @@ func TestCheckMemoryWithHundredWorkers(t *testing.T) {
 	close(queue)
 	group.Wait()
 	last := time.Now()
-	checkSameState(c)
+	c.CheckSameState()
 	for i, r := range c.Replicas {
 		if s := c.Status(i); s.Workers.Usable != workers || s.Workers.Contexts != workers*contexts {
 			t.Errorf("%s: %+v, want %d workers and %d contexts", r.Name, s.Workers, workers, workers*contexts)

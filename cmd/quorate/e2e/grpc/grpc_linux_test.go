@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package grpc
 
 import (
 	"crypto/rand"
@@ -351,31 +351,31 @@ func TestCheckGRPCWorkerRestarts(t *testing.T) {
 
 func TestCheckGRPCReplicaRestarts(t *testing.T) {
 	p := newGRPCPeers(t)
-	if !runInNamespaces(t) {
+	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
-	c, port := &sharedAddressCluster{newMachines(t), byQuorate}, 9000
-	c.Set = append(c.Set, cleartextH2, "shared.floating_ips="+sharedAddresses[0])
-	c.setDNS(true)
+	c, port := e2ekit.NewMachines(t), 9000
+	c.Set = append(c.Set, cleartextH2, "shared.floating_ips="+e2ekit.SharedAddresses[0])
+	c.SetDNS(true)
 	c.StartAll()
 	p.startThreeWorkers(c.Cluster, func() string { port++; return fmt.Sprint("192.0.2.254:", port) })
 	awaitHolder := func() int {
 		e2ekit.WaitFor(t, e2ekit.Timeout, "a holder", func() error {
-			if hosts := c.holders()[0]; len(hosts) != 1 {
+			if hosts := c.Holders()[0]; len(hosts) != 1 {
 				return fmt.Errorf("the holders are %v", hosts)
 			}
 			return nil
 		})
-		return c.holders()[0][0]
+		return c.Holders()[0][0]
 	}
 	holder := awaitHolder()
 	var steps []func()
 	for i := range 3 {
-		steps = append(steps, func() { c.restart((holder + i) % 3) })
+		steps = append(steps, func() { c.Restart((holder + i) % 3) })
 	}
-	steps = append(steps, slices.Repeat([]func(){func() { c.restart(awaitHolder()) }}, 3)...)
-	p.checkNoCallFails("rolling restart of 3 replicas, then 3 restarts of the holder", "http://"+sharedAddresses[0]+":8080", steps...)
-	if n := c.acquisitions(); n < 5 {
+	steps = append(steps, slices.Repeat([]func(){func() { c.Restart(awaitHolder()) }}, 3)...)
+	p.checkNoCallFails("rolling restart of 3 replicas, then 3 restarts of the holder", "http://"+e2ekit.SharedAddresses[0]+":8080", steps...)
+	if n := c.Acquisitions(); n < 5 {
 		t.Errorf("the address was acquired %d times, want at least 5", n)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build check
 
-package h2workers
+package grpc
 
 import (
 	"context"

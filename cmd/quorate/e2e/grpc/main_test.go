@@ -1,8 +1,8 @@
 //go:build check
 
-// Package h2workers tests HTTP/2 to real Tomcat and WildFly servers.
-// Run it with `make check-grpc`.
-package h2workers
+// Package grpc tests gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to real Tomcat and WildFly
+// servers. Run it with `make check-grpc`.
+package grpc
 
 import (
 	"testing"

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package grpc
 
 import (
 	"bufio"
@@ -60,7 +60,7 @@ type grpcPeers struct {
 func newGRPCPeers(t *testing.T) *grpcPeers {
 	t.Helper()
 	const classes = "QUORATE_E2E_GRPC_CLASSES"
-	if !inNamespaces() {
+	if !e2ekit.InNamespaces() {
 		t.Setenv(classes, javatest.Build(t, "testdata/grpc"))
 	}
 	cache, _ := os.UserCacheDir()

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e
 
-package e2e
+package history
 
 import (
 	"encoding/json"
@@ -25,7 +25,7 @@ func startCompactingCluster(t *testing.T) *e2ekit.Cluster {
 // applyStatus sets no_context_status through replica i, and returns the index of the change.
 func applyStatus(c *e2ekit.Cluster, i, status int, reason string) uint64 {
 	c.T.Helper()
-	code, out, errs := c.RunCLI(i, "config", "apply", writeShared(c, "no_context_status: %d", status), "--reason", reason, "-o", "json")
+	code, out, errs := c.RunCLI(i, "config", "apply", c.WriteShared("no_context_status: %d", status), "--reason", reason, "-o", "json")
 	if code != 0 {
 		c.T.Fatalf("config apply: exit code %d\n%s%s", code, out, errs)
 	}

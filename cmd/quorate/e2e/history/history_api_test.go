@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e
 
-package e2e
+package history
 
 import (
 	"context"
@@ -23,7 +23,7 @@ func TestHistorySurvivesRestart(t *testing.T) {
 	c.StartAll()
 	c.StartWorker("w1", "/app", "/api")
 	before := c.Status(0).Replica.AppliedIndex
-	stopApp(c, "w1", "/api")
+	c.StopApp("w1", "/api")
 	if code, out, complaints := c.RunCLI(0, "hold", "w1", "--reason", "update"); code != 0 {
 		t.Fatalf("hold: exit %d, %s%s", code, out, complaints)
 	}

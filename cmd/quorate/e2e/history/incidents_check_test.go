@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package history
 
 import (
 	"encoding/json"
@@ -139,9 +139,9 @@ func TestCheckBundleExplainsCrashedWorkers(t *testing.T) {
 func TestCheckBundleExplainsFailingHealthPage(t *testing.T) {
 	t.Parallel()
 	c := startObservedCluster(t, localcluster.Config{})
-	_, first := startInDomain(c, "app1")
-	_, second := startInDomain(c, "app2")
-	awaitCLI(t, c, "config apply "+writeShared(c, "applications: [{context: /shop, health_check: {path: /shop/ready, interval: 200ms}}]"), 0)
+	_, first := c.StartInDomain("app1")
+	_, second := c.StartInDomain("app2")
+	e2ekit.AwaitCLI(t, c, "config apply "+c.WriteShared("applications: [{context: /shop, health_check: {path: /shop/ready, interval: 200ms}}]"), 0)
 	awaitShopStatus(c, http.StatusOK)
 	first.Store(true)
 	second.Store(true)
@@ -156,7 +156,7 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 	c := startObservedCluster(t, localcluster.Config{})
 	c.StartWorker("w1", "/shop")
 	awaitShopStatus(c, http.StatusOK)
-	awaitCLI(t, c, "config apply --reason lockdown "+writeShared(c, "rules: [{path_prefix: /shop, allow_clients: [10.0.0.0/8]}]"), 0)
+	e2ekit.AwaitCLI(t, c, "config apply --reason lockdown "+c.WriteShared("rules: [{path_prefix: /shop, allow_clients: [10.0.0.0/8]}]"), 0)
 	for range 6 { // the history has no earlier minute to compare with, so most requests must be refused
 		awaitShopStatus(c, http.StatusForbidden)
 	}
@@ -170,7 +170,7 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 // One of the replicas has release 0.5.0, which records no outcomes, but still reads the bundle.
 func TestCheckBundleExplainsSlowWorkerInAMixedCluster(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, schema6Release)
+	old := e2ekit.BuildCommit(t, e2ekit.Schema6Release)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	c.Replicas[2].Command = func(cmd *exec.Cmd) { cmd.Path = old }
 	c.StartAll()
@@ -199,13 +199,13 @@ func TestCheckBundleExplainsSlowWorkerInAMixedCluster(t *testing.T) {
 func TestCheckBundleExplainsBadCanary(t *testing.T) {
 	t.Parallel()
 	c := startObservedCluster(t, localcluster.Config{})
-	startInDomain(c, "blue1")
-	awaitCLI(t, c, "rollout start /shop --to green --steps 50,100 --min-requests 30 --no-wait", 0)
-	_, broken := startInDomain(c, "green1")
+	c.StartInDomain("blue1")
+	e2ekit.AwaitCLI(t, c, "rollout start /shop --to green --steps 50,100 --min-requests 30 --no-wait", 0)
+	_, broken := c.StartInDomain("green1")
 	broken.Store(true)
 	traffic, _ := c.Addresses()
 	users := loadgen.Start(t, loadgen.Config{Targets: traffic, Clients: 20, Rate: 100, MayFail: true, Visit: loadgen.Get("/shop/")})
-	wantOutput(c, "rollout status /shop --wait", 1, "Rolled back by quorate")
+	c.WantOutput("rollout status /shop --wait", 1, "Rolled back by quorate")
 	users.Stop()
 
 	collectBundle(t, c).wantReplay("report", `/shop: [1-9]\d* of \d+ requests failed`, `rollout: started to green`,
@@ -254,7 +254,7 @@ func TestCheckBundleExplainsForgottenHold(t *testing.T) {
 	c := startObservedCluster(t, localcluster.Config{})
 	c.StartWorker("w1", "/shop")
 	last := c.StartWorker("w2", "/shop")
-	wantOutput(c, "hold w1 --reason kernel-update", 0)
+	c.WantOutput("hold w1 --reason kernel-update", 0)
 	awaitShopStatus(c, http.StatusOK)
 	from := time.Now().Truncate(time.Second).Add(time.Second)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the start of the report's period", func() error {

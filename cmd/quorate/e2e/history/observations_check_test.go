@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package history
 
 import (
 	"bytes"
@@ -98,8 +98,8 @@ func TestCheckDamagedObservationsLeaveAGap(t *testing.T) {
 				}
 				return nil
 			})
-			wantOutput(c, "workers remove first", 0)
-			wantOutput(c, "contexts forget /first", 0)
+			c.WantOutput("workers remove first", 0)
+			c.WantOutput("contexts forget /first", 0)
 			c.KillReplica(0)
 			files, _ := filepath.Glob(filepath.Join(dir, "observations", "*.obs"))
 			content, err := os.ReadFile(files[0])
@@ -133,7 +133,7 @@ func TestCheckDamagedObservationsLeaveAGap(t *testing.T) {
 // ignores the files after a downgrade.
 func TestCheckObservationsAllowADowngrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, schema5Release)
+	old := e2ekit.BuildCommit(t, e2ekit.Schema5Release)
 	released := func(cmd *exec.Cmd) { cmd.Path = old }
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	for _, r := range c.Replicas {
@@ -142,21 +142,21 @@ func TestCheckObservationsAllowADowngrade(t *testing.T) {
 	c.StartAll()
 	c.StartWorker("w1", "/shop")
 
-	upgradeReplica(c, 0)
-	upgradeReplica(c, 1)
+	c.UpgradeReplica(0)
+	c.UpgradeReplica(1)
 	awaitRecorded(c, "START", 2) // lb1 has asked both of the others for their observations
 	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
 	_, out, errs := c.RunCLI(0, "doctor", "--config", c.Replicas[0].File, "--bundle", bundle)
 	t.Log(out, errs)
 	supportBundle{t, bundle}.wantReplay("report", `Observed by lb1, lb2\.`)
 
-	upgradeReplica(c, 2)
+	c.UpgradeReplica(2)
 	awaitObservation(c, "START", 2)
 	for i := range c.Replicas {
-		restartWith(c, i, released)
+		c.RestartWith(i, released)
 	}
-	checkSameState(c)
-	checkResponseStatus(t, c, "/shop/", 200)
+	c.CheckSameState()
+	e2ekit.CheckResponseStatus(t, c, "/shop/", 200)
 	verify := []string{"replay", "verify"}
 	for i, r := range c.Replicas {
 		c.StopReplica(i)

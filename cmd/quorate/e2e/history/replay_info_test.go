@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package history
 
 import (
 	"errors"
@@ -79,7 +79,7 @@ func testReplayMatchesINFO(t *testing.T, changes, compared int) {
 	}
 }
 
-func withoutCounters(info string) string { return counterPattern.ReplaceAllString(info, "$1: 0") }
+func withoutCounters(info string) string { return e2ekit.InfoCounters.ReplaceAllString(info, "$1: 0") }
 
 // randomMessage returns a random MCMP message for one of twelve workers.
 func randomMessage(r *rand.Rand) (command, target, body string) {

@@ -1,6 +1,6 @@
 //go:build soak
 
-package e2e
+package history
 
 import (
 	"bufio"
@@ -26,7 +26,7 @@ func TestSoakOneFailureAmongMillion(t *testing.T) {
 	e2ekit.DialMany(t, 16, r.Traffic, nil).Do(t, 1_000_000, e2ekit.Request("GET", "/raw/bytes/10", nil), 10)
 	timed := func(limit time.Duration, command string, texts ...string) {
 		start := time.Now()
-		wantOutput(c, command, 0, texts...)
+		c.WantOutput(command, 0, texts...)
 		took := time.Since(start)
 		if t.Logf("figure: %s: %s", command, took.Round(time.Millisecond)); took > limit {
 			t.Errorf("%s took %s, want at most %s", command, took, limit)

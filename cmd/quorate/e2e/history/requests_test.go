@@ -1,9 +1,8 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package history
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"net"
@@ -23,28 +22,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/otlptest"
 )
 
-// fetch sends a GET request with header lines, and returns the response without its body.
-func fetch(t testing.TB, address, target string, headers ...string) *http.Response {
-	t.Helper()
-	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\n%s\r\n", target, strings.Join(append(headers, "Host: localhost\r\n"), "\r\n"))
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp
-}
-
 // failOnce makes a request to lb3 time out on the worker w2, and returns its ID.
 func failOnce(c *e2ekit.Cluster) string {
 	c.T.Helper()
-	wantOutput(c, "config apply "+writeShared(c, "rules: [{path_prefix: /shop/late, response_timeout: 100ms}]"), 0)
+	c.WantOutput("config apply "+c.WriteShared("rules: [{path_prefix: /shop/late, response_timeout: 100ms}]"), 0)
 	c.AwaitHealthy(0, 1, 2)
-	resp := fetch(c.T, c.Replicas[2].Traffic, "/shop/late;jsessionid=PLANTED.w2?do=slow&for=5s&token=PLANTED", "Cookie: JSESSIONID=PLANTED.w2", "Authorization: Bearer PLANTED")
+	resp := e2ekit.Fetch(c.T, c.Replicas[2].Traffic, "/shop/late;jsessionid=PLANTED.w2?do=slow&for=5s&token=PLANTED", "Cookie: JSESSIONID=PLANTED.w2", "Authorization: Bearer PLANTED")
 	if resp.StatusCode != 504 {
 		c.T.Fatalf("got %s", resp.Status)
 	}
@@ -61,21 +44,21 @@ func TestRequestsAreFoundOnAnyReplica(t *testing.T) {
 	c.StartWorker("w1", "/shop")
 	c.StartWorker("w2", "/shop")
 	id := failOnce(c)
-	awaitCLI(t, c, "why "+id, 0, append(timedOutOnW2, "memory of lb3")...)
-	wantOutput(c, "requests --status 5xx", 0, id, "lb3", " w2 ", "/shop/late (timed out")
-	wantOutput(c, "requests --top errors", 0, "/shop/late")
-	wantOutput(c, "requests --status 4xx", 0, "No requests match")
-	wantOutput(c, "why "+id[:25]+"_", 0) // a host name
-	wantOutput(c, "why "+id[:25], 1, "no replica has a request with the ID", "incomplete", "lb2: not in memory, and not in ")
-	wantOutput(c, "requests --slower 2", 2, `--slower "2": must be a duration`)
+	e2ekit.AwaitCLI(t, c, "why "+id, 0, append(timedOutOnW2, "memory of lb3")...)
+	c.WantOutput("requests --status 5xx", 0, id, "lb3", " w2 ", "/shop/late (timed out")
+	c.WantOutput("requests --top errors", 0, "/shop/late")
+	c.WantOutput("requests --status 4xx", 0, "No requests match")
+	c.WantOutput("why "+id[:25]+"_", 0) // a host name
+	c.WantOutput("why "+id[:25], 1, "no replica has a request with the ID", "incomplete", "lb2: not in memory, and not in ")
+	c.WantOutput("requests --slower 2", 2, `--slower "2": must be a duration`)
 
 	// The text after the dot of a token is not a route, and hostile text stays short and inert.
-	fetch(t, c.Replicas[1].Traffic, "/shop/", "Cookie: JSESSIONID=PLANTED.PLANTED")
-	awaitCLI(t, c, "requests --replica lb2", 0, "the session's route names no known worker")
-	wantOutput(c, "requests --replica lb9", 1, `no replica is named "lb9"`)
-	hostile := fetch(t, c.Replicas[1].Traffic, "/shop/<b>\u009b31m\u202e"+strings.Repeat("x", 7000)+"?do=status&code=500").Header.Get("X-Request-Id")
-	fetch(t, c.Replicas[1].Traffic, "http://user:PLANTED@host/\x1b[31m?PLANTED")
-	awaitCLI(t, c, "requests --replica lb2 --status 400", 0, " 400 ")
+	e2ekit.Fetch(t, c.Replicas[1].Traffic, "/shop/", "Cookie: JSESSIONID=PLANTED.PLANTED")
+	e2ekit.AwaitCLI(t, c, "requests --replica lb2", 0, "the session's route names no known worker")
+	c.WantOutput("requests --replica lb9", 1, `no replica is named "lb9"`)
+	hostile := e2ekit.Fetch(t, c.Replicas[1].Traffic, "/shop/<b>\u009b31m\u202e"+strings.Repeat("x", 7000)+"?do=status&code=500").Header.Get("X-Request-Id")
+	e2ekit.Fetch(t, c.Replicas[1].Traffic, "http://user:PLANTED@host/\x1b[31m?PLANTED")
+	e2ekit.AwaitCLI(t, c, "requests --replica lb2 --status 400", 0, " 400 ")
 	for _, command := range []string{"requests", "requests -o json", "requests --top", "why " + id, "why -o json " + id, "why " + hostile} {
 		code, out, errs := c.RunCLI(0, strings.Fields(command)...)
 		text := out + errs
@@ -93,14 +76,14 @@ func TestRequestsAreFoundOnAnyReplica(t *testing.T) {
 	c.Must(err)
 	defer hanging.Close()
 	fmt.Fprint(hanging, "GET /shop/hangs;jsessionid=PLANTED?do=slow&for=50s HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=PLANTED.w1\r\n\r\n")
-	awaitCLI(t, c, "requests --in-flight --worker w1 --slower 1500ms", 0, "lb2", " response ", "/shop/hangs\n") // parked by then
-	wantOutput(c, "requests --in-flight --path /shop/hangs;jsessionid=P", 0, "No requests match")
+	e2ekit.AwaitCLI(t, c, "requests --in-flight --worker w1 --slower 1500ms", 0, "lb2", " response ", "/shop/hangs\n") // parked by then
+	c.WantOutput("requests --in-flight --path /shop/hangs;jsessionid=P", 0, "No requests match")
 	hanging.Close()
 
 	c.StopReplica(2)
-	wantOutput(c, "why "+id, 1, "lb3 did not respond")
+	c.WantOutput("why "+id, 1, "lb3 did not respond")
 	c.StartReplica(2)
-	awaitCLI(t, c, "why "+id, 0, append(timedOutOnW2, "access log of lb3")...)
+	e2ekit.AwaitCLI(t, c, "why "+id, 0, append(timedOutOnW2, "access log of lb3")...)
 	if _, out, _ := c.RunCLI(0, "why", id, "-o", "json"); strings.Contains(out, "PLANTED") {
 		t.Errorf("the access log's secrets are shown: %s", out)
 	}
@@ -149,15 +132,15 @@ func TestTraceContextAndExportFailures(t *testing.T) {
 		rw.Header().Set("X-Parent", r.Header.Get("Traceparent"))
 	}))
 	defer auth.Close()
-	wantOutput(c, "config apply "+writeShared(c, "rules: [{path_prefix: /shop/quiet, trace: false}, {path_prefix: /shop/private, auth: {type: forward, url: %q, identity_headers: [X-Parent]}}]", auth.URL), 0)
+	c.WantOutput("config apply "+c.WriteShared("rules: [{path_prefix: /shop/quiet, trace: false}, {path_prefix: /shop/private, auth: {type: forward, url: %q, identity_headers: [X-Parent]}}]", auth.URL), 0)
 	original, err := os.ReadFile(c.Replicas[0].File)
 	c.Must(err)
 	configure := func(more string) {
 		c.WriteFile(c.Replicas[0].File, fmt.Sprintf("%s\ntracing: {endpoint: %q, attributes: {deployment.environment.name: test}, %s}\n", original, collector.URL, more))
-		wantOutput(c, "reload", 0)
+		c.WantOutput("reload", 0)
 	}
 	send := func(path string, headers ...string) (gotParent, gotState string) {
-		fetch(t, c.Replicas[0].Traffic, path, append(headers, "Traceparent: "+parent, "tracestate: a=b")...)
+		e2ekit.Fetch(t, c.Replicas[0].Traffic, path, append(headers, "Traceparent: "+parent, "tracestate: a=b")...)
 		return strings.Join(seen.Load().Values("Traceparent"), ","), seen.Load().Get("Tracestate")
 	}
 	unchanged := func(when, path string) {
@@ -186,7 +169,7 @@ func TestTraceContextAndExportFailures(t *testing.T) {
 	if send("/shop/events"); collector.Await(5)[3].Values["url.path"] != "/shop/events" {
 		t.Error("the spans of an open stream were not exported")
 	}
-	status := fetch(t, c.Replicas[0].Traffic, "/shop/events?cut", "Traceparent: "+parent).Status
+	status := e2ekit.Fetch(t, c.Replicas[0].Traffic, "/shop/events?cut", "Traceparent: "+parent).Status
 	if got := collector.Await(7)[5].Values["http.response.status_code"]; got != status[:3] {
 		t.Errorf("the client got %s, but the span has %s", status, got)
 	}
@@ -201,8 +184,8 @@ func TestTraceContextAndExportFailures(t *testing.T) {
 		return true
 	}))
 	send("/shop/")
-	awaitCLI(t, c, "status", 0, "cannot export traces: the collector responded with status 401")
-	awaitCLI(t, c, "doctor", 0, "cannot export to "+collector.URL)
+	e2ekit.AwaitCLI(t, c, "status", 0, "cannot export traces: the collector responded with status 401")
+	e2ekit.AwaitCLI(t, c, "doctor", 0, "cannot export to "+collector.URL)
 	file := filepath.Join(t.TempDir(), "headers")
 	c.WriteFile(file, "X-Key: secret\r\n")
 	configure("headers_file: " + strconv.Quote(file))

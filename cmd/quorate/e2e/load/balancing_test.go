@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || check
 
-package e2e
+package load
 
 import (
 	"math"
@@ -90,7 +90,7 @@ func TestWeightOverride(t *testing.T) {
 	if w1, w3 := c.WorkerAt(0, "w1").Weight, c.WorkerAt(0, "w3").Weight; w1 != nil || w3 == nil || w3.Reason != "canary" {
 		t.Errorf("weights after the restore: %+v and %+v", w1, w3)
 	}
-	checkSameState(c)
+	c.CheckSameState()
 }
 
 func TestSlowStartSurvivesReplicaRestart(t *testing.T) {

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e
 
-package e2e
+package load
 
 import (
 	"fmt"
@@ -48,7 +48,7 @@ func TestDescriptorExhaustionSparesAdminAPI(t *testing.T) {
 			kept = append(kept, me)
 		}
 	}
-	awaitCLI(t, c, "status", 3, "descriptors")
+	e2ekit.AwaitCLI(t, c, "status", 3, "descriptors")
 	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d", c.OpenFDs(0), at))
 	watched := w.finish()
 	for _, me := range kept {

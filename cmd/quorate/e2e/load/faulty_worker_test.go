@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package load
 
 import (
 	"bytes"
@@ -106,7 +106,7 @@ func testBlackHole(t *testing.T, p workerProtocol, connect, lasts time.Duration)
 	before := loadgen.Run(t, users, time.Second)
 	w4 := startOrigin(c, "w4", helloHandler, "/shop")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "w4 to receive requests", func() error { // with h2, only after its first check
-		if name := fetch(t, addr, "/shop/").Header.Get("X-Worker"); name != "w4" {
+		if name := e2ekit.Fetch(t, addr, "/shop/").Header.Get("X-Worker"); name != "w4" {
 			return fmt.Errorf("%s responded", name)
 		}
 		return nil

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build check || soak
 
-package e2e
+package load
 
 import (
 	"bufio"
@@ -161,7 +161,7 @@ func (f *flooder) start(addr string) (stop func()) {
 	var group sync.WaitGroup
 	for _, kind := range floodKinds {
 		group.Go(func() {
-			for sleepUnlessStopped(done, rand.N(400*time.Millisecond)) {
+			for e2ekit.SleepUnlessStopped(done, rand.N(400*time.Millisecond)) {
 				f.floodConnection(addr, kind)
 			}
 		})
@@ -227,7 +227,7 @@ func startFloodSink(t *testing.T) (addr string) {
 					}
 					r.Discard(9 + int(head[0])<<16 + int(head[1])<<8 + int(head[2]))
 				}
-				sleepUnlessStopped(over, time.Second)
+				e2ekit.SleepUnlessStopped(over, time.Second)
 			})
 		}
 	})
@@ -266,7 +266,7 @@ func (s *h2SlowReaders) startStepping() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup
 	group.Go(func() {
-		for i := 0; sleepUnlessStopped(done, 2*time.Second/time.Duration(len(s.all))); i = (i + 2) % len(s.all) {
+		for i := 0; e2ekit.SleepUnlessStopped(done, 2*time.Second/time.Duration(len(s.all))); i = (i + 2) % len(s.all) {
 			if err := s.all[i].WriteWindowUpdate(1, 1); err != nil {
 				s.t.Errorf("a slow reader: %v", err)
 				return

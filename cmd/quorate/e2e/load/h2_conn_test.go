@@ -1,10 +1,9 @@
 //go:build e2e || check || soak
 
-package e2e
+package load
 
 import (
 	"crypto/tls"
-	"time"
 
 	"golang.org/x/net/http2"
 
@@ -20,10 +19,4 @@ func dialH2(addr string, secure *tls.Config, settings ...http2.Setting) (*h2test
 		return nil, err
 	}
 	return h2test.Handshake(p.Conn, settings...)
-}
-
-// getH2 sends a GET request on c and reads the response, with a deadline.
-func getH2(c *h2test.Conn, path string, fields ...string) (*h2test.Response, error) {
-	c.SetDeadline(time.Now().Add(e2ekit.Timeout))
-	return c.Get(path, fields...)
 }

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package load
 
 import (
 	"context"
@@ -109,11 +109,11 @@ func median(list []int) int {
 // the number of kills. It pauses between kills, because starting a process takes CPU time away from
 // the clients.
 func (m *mixedLoad) killReplicasRepeatedly(stop <-chan struct{}) (n int) {
-	for n == 0 || sleepUnlessStopped(stop, 3*time.Second) {
+	for n == 0 || e2ekit.SleepUnlessStopped(stop, 3*time.Second) {
 		r := m.c.Replicas[1+n%2]
 		n++
 		err := r.Kill()
-		sleepUnlessStopped(stop, 300*time.Millisecond)
+		e2ekit.SleepUnlessStopped(stop, 300*time.Millisecond)
 		if err == nil {
 			err = r.Start()
 		}
@@ -154,7 +154,7 @@ func (m *mixedLoad) runH2Connection(home, k, n int, stop <-chan struct{}) {
 	for i := range n {
 		group.Go(func() {
 			u := &mixedClient{m: m, h2: &http.Client{Transport: transport, Timeout: e2ekit.Timeout}, site: "http://" + m.c.Replicas[home].Traffic}
-			for x := 0; sleepUnlessStopped(stop, rand.N(100*time.Millisecond)); x++ {
+			for x := 0; e2ekit.SleepUnlessStopped(stop, rand.N(100*time.Millisecond)); x++ {
 				kind := h2Kinds[rand.IntN(len(h2Kinds))]
 				u.id = fmt.Sprintf("%s-%d-%d-%d", strings.ReplaceAll(kind.name, " ", ""), k, i, x)
 				phase := m.phase.Load()

@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package load
 
 import (
 	"fmt"
@@ -75,7 +75,7 @@ func startOrigin(c *e2ekit.Cluster, name string, h http.Handler, contexts ...str
 		c.T.Fatal(err)
 	}
 	o := serveOrigin(c.T, name, l, h)
-	registerWorker(c, name, o.port, contexts...)
+	c.RegisterWorker(name, o.port, contexts...)
 	return o
 }
 
@@ -192,21 +192,6 @@ func (o *origin) becomeBlackHole(t testing.TB) {
 		t.Cleanup(func() { c.Close() })
 	}
 	t.Skip("this kernel does not drop a SYN when the queue is full")
-}
-
-// registerWorker registers a worker with every running replica, as mod_cluster would.
-func registerWorker(c *e2ekit.Cluster, name string, port int, contexts ...string) {
-	c.T.Helper()
-	for _, r := range c.Replicas {
-		if !r.Running() {
-			continue
-		}
-		e2ekit.MustSendMCMP(c.T, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody(name, port))
-		for _, path := range contexts {
-			e2ekit.MustSendMCMP(c.T, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody(name, path))
-		}
-		e2ekit.MustSendMCMP(c.T, r.MCMP, "STATUS", "/", e2ekit.StatusBody(name, 100))
-	}
 }
 
 // steadyLoad describes requests that start on schedule, on an idle connection or a new one. Each run

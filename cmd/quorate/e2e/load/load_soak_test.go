@@ -1,6 +1,6 @@
 //go:build soak
 
-package e2e
+package load
 
 import (
 	"testing"
@@ -35,4 +35,8 @@ func TestSoakHTTP2Trouble(t *testing.T) {
 // for 10 s while none are.
 func TestSoakHTTP2MixedLoad(t *testing.T) {
 	testHTTP2MixedLoad(t, "auto", latencyComparison{minRounds: 30, maxRounds: 30, limit: 1.2, slack: 500 * time.Microsecond}, 10*time.Second)
+}
+
+func TestSoakServerSentEvents(t *testing.T) {
+	testEventLatency(t, 500, 20, 5*time.Millisecond, 10*time.Second)
 }

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package load
 
 import (
 	"bytes"
@@ -112,7 +112,7 @@ func (m *mixedLoad) runClient(k int, stop <-chan struct{}) {
 		m.mu.Unlock()
 		phase := m.phase.Load()
 		m.recordResult(kind.name, phase, kind.make(u))
-		if !sleepUnlessStopped(stop, rand.N(8*time.Millisecond)) {
+		if !e2ekit.SleepUnlessStopped(stop, rand.N(8*time.Millisecond)) {
 			return
 		}
 	}

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package load
 
 import (
 	"bufio"
@@ -181,23 +181,13 @@ func (m *mixedLoad) runLoad(lasts time.Duration) (memory [2]int) {
 	return memory
 }
 
-// sleepUnlessStopped sleeps for d and returns true, or returns false as soon as stop is closed.
-func sleepUnlessStopped(stop <-chan struct{}, d time.Duration) bool {
-	select {
-	case <-stop:
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // killWorkerRepeatedly kills a worker at random intervals and restarts it on the same address. The
 // every argument is the average interval.
 func (m *mixedLoad) killWorkerRepeatedly(stop <-chan struct{}, every time.Duration) {
 	o := m.dying
 	defer func() { m.dying = o }()
 	address := o.listener.Addr().String()
-	for sleepUnlessStopped(stop, every/2+rand.N(every)) {
+	for e2ekit.SleepUnlessStopped(stop, every/2+rand.N(every)) {
 		m.phase.Add(1)
 		if rand.IntN(2) == 0 {
 			o.resetOnClose()
@@ -227,7 +217,7 @@ func (m *mixedLoad) reloadRepeatedly(stop <-chan struct{}) {
 	}
 	defer m.c.WriteFile(r.File, string(text))
 	other := bytes.Replace(text, []byte("\ntraffic:\n"), []byte("\ntraffic:\n  timeouts: {idle: 70s, body: 50s}\n  limits: {headers: 90}\n"), 1)
-	for n := 1; sleepUnlessStopped(stop, 300*time.Millisecond+rand.N(500*time.Millisecond)); n++ {
+	for n := 1; e2ekit.SleepUnlessStopped(stop, 300*time.Millisecond+rand.N(500*time.Millisecond)); n++ {
 		m.c.WriteFile(r.File, string([][]byte{text, other}[n%2]))
 		if err := r.Process().Signal(syscall.SIGHUP); err != nil {
 			m.t.Error(err)

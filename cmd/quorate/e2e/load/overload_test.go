@@ -1,6 +1,6 @@
 //go:build e2e || check || soak
 
-package e2e
+package load
 
 import (
 	"bytes"
@@ -238,14 +238,14 @@ func TestLowFileLimitLowersConnectionLimit(t *testing.T) {
 	var kept []*localcluster.User
 	var group sync.WaitGroup
 	group.Go(func() { y, kept = connectBurst(t, c.Replicas[0].Traffic, "/shop/", comers, e2ekit.Timeout) })
-	limit := connectionsFor(files)
+	limit := e2ekit.ConnectionsFor(files)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a busy replica", func() error {
 		if n := c.Status(0).Traffic.InFlight; int(n) < limit {
 			return fmt.Errorf("%d in flight", n)
 		}
 		return nil
 	})
-	awaitCLI(t, c, "status", 3, "traffic.limits.connections")
+	e2ekit.AwaitCLI(t, c, "status", 3, "traffic.limits.connections")
 	most := c.OpenFDs(0)
 	checkNotSpinning(c, t, fmt.Sprintf("with %d descriptors of %d, a worker's for each user", most, files))
 	close(release)
@@ -291,7 +291,7 @@ func testStalledHandshakes(t *testing.T, n int, header time.Duration) {
 		"traffic.listeners[0].tls.cert_file=" + cert, "traffic.listeners[0].tls.key_file=" + key,
 		"traffic.timeouts.header=" + header.String(),
 	}})
-	if files := openFileLimit(t); files < n+1000 {
+	if files := e2ekit.OpenFileLimit(t); files < n+1000 {
 		t.Logf("figure: the limit of open files, %d, allows fewer than %d hellos", files, n)
 		n = files / 2
 	}

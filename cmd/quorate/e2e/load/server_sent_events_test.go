@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build check || soak
 
-package e2e
+package load
 
 import (
 	"bufio"

@@ -1,6 +1,6 @@
-//go:build e2e || check || soak
+//go:build e2e || soak
 
-package e2e
+package load
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package load
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func TestCheckStalledUploadsStayWithinTheWindowBudget(t *testing.T) {
 		stalled <- err
 		<-release
 	}))
-	registerWorker(c, "sink", sink.port, "/sink")
+	c.RegisterWorker("sink", sink.port, "/sink")
 	startOrigin(c, "shop", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n, _ := io.Copy(io.Discard, r.Body)
 		if n > 0 {

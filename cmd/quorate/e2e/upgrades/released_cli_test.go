@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package upgrades
 
 import (
 	"os/exec"
@@ -106,12 +106,12 @@ func runReleasedCommands(t *testing.T, released string, upgradeServers bool) {
 	t.Parallel()
 	c := e2ekit.NewCluster(t, localcluster.Config{Program: released})
 	c.StartAll()
-	awaitCLI(t, c, "upgrade finalize", 0)
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0)
 	cli := e2ekit.Binary
 	if upgradeServers { // without finalizing, after which the released CLI could not verify a backup
 		cli = released
 		for i := range c.Replicas {
-			restartWith(c, i, func(cmd *exec.Cmd) { cmd.Path = e2ekit.Binary })
+			c.RestartWith(i, func(cmd *exec.Cmd) { cmd.Path = e2ekit.Binary })
 		}
 	}
 	c.StartWorker("w1", "/shop")

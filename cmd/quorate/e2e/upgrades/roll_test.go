@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package upgrades
 
 import (
 	"os"
@@ -26,7 +26,7 @@ func resumeAtEachStage(t *testing.T, commit string) {
 	released := releasedBinary(t, commit)
 	upgrade := func(c *e2ekit.Cluster) {
 		for i := range c.Replicas {
-			upgradeReplica(c, i)
+			c.UpgradeReplica(i)
 		}
 	}
 	t.Run("released servers", func(t *testing.T) { resumeReleasedRoll(t, released, func(*e2ekit.Cluster) {}) })
@@ -34,7 +34,7 @@ func resumeAtEachStage(t *testing.T, commit string) {
 	t.Run("after finalizing", func(t *testing.T) {
 		resumeReleasedRoll(t, released, func(c *e2ekit.Cluster) {
 			upgrade(c)
-			awaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
+			e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
 		})
 	})
 }
@@ -50,7 +50,7 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	for _, name := range []string{"w1", "w2", "w3", "w4"} {
 		c.StartWorker(name, "/shop")
 	}
-	awaitCLI(t, c, "drain w1 --keep 1 --dry-run", 0) // waits for log schema 5
+	e2ekit.AwaitCLI(t, c, "drain w1 --keep 1 --dry-run", 0) // waits for log schema 5
 	targets, _ := c.Addresses()
 	clients := loadgen.Start(t, loadgen.Config{Targets: targets, Clients: 20, Rate: 100, Failover: true, Visit: loadgen.Get("/shop/")})
 
@@ -95,33 +95,33 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 // of that release's backup, and its unfinished roll continues.
 func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
 	t.Parallel()
-	resumeReleasedRoll(t, releasedBinary(t, schema6Release), func(c *e2ekit.Cluster) {
+	resumeReleasedRoll(t, releasedBinary(t, e2ekit.Schema6Release), func(c *e2ekit.Cluster) {
 		start := func(name, domain string) {
 			cfg := localcluster.WorkerConfig{Name: name, Contexts: []string{"/news"}, Registration: func(r *client.Config) { r.Node.Domain = domain }}
 			for _, r := range c.Replicas {
 				cfg.Balancers = append(cfg.Balancers, r.MCMP)
 			}
 			e2ekit.NewWorker(t, cfg).Register()
-			awaitCLI(t, c, "workers "+name, 0, "/news")
+			e2ekit.AwaitCLI(t, c, "workers "+name, 0, "/news")
 		}
 		start("blue1", "blue")
 		start("green1", "green")
-		awaitCLI(t, c, "rollout start /news --to green --manual --no-wait", 0)
-		wantOutput(c, "rollout rollback /news", 0)
+		e2ekit.AwaitCLI(t, c, "rollout start /news --to green --manual --no-wait", 0)
+		c.WantOutput("rollout rollback /news", 0)
 		backup := filepath.Join(t.TempDir(), "backup")
-		wantOutput(c, "backup "+backup, 0)
+		c.WantOutput("backup "+backup, 0)
 		for i := range c.Replicas {
-			upgradeReplica(c, i)
-			awaitCLI(t, c, "workers green1", 0, "rolled back")
-			checkSameState(c)
+			c.UpgradeReplica(i)
+			e2ekit.AwaitCLI(t, c, "workers green1", 0, "rolled back")
+			c.CheckSameState()
 		}
 		for _, command := range []string{"upgrade finalize", "restore --yes " + backup, "rollout finish /news"} {
-			awaitCLI(t, c, command, 0)
-			wantOutput(c, "workers green1", 0, "rolled back")
+			e2ekit.AwaitCLI(t, c, command, 0)
+			c.WantOutput("workers green1", 0, "rolled back")
 		}
 		start("green2", "green")
-		wantOutput(c, "workers green2", 0, "rolled back")
-		wantOutput(c, "release --domain green --context /news", 0)
-		checkSameState(c)
+		c.WantOutput("workers green2", 0, "rolled back")
+		c.WantOutput("release --domain green --context /news", 0)
+		c.CheckSameState()
 	})
 }

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package upgrades
 
 import (
 	"errors"
@@ -28,7 +28,7 @@ func TestCheckUpgradeDowngradeAndUpgradeLosesNothing(t *testing.T) {
 func testUpgradeRoundTrip(t *testing.T, commit string) {
 	c, clients := startReleasedCluster(t, commit, "cluster.snapshot_threshold=20")
 	released := c.Replicas[0].Command
-	registerWorker(c, "busy", e2ekit.StartStubWorkers(t, 1)[0])
+	c.RegisterWorker("busy", e2ekit.StartStubWorkers(t, 1)[0])
 	stopRegistering := startRegisteringContexts(c, "busy")
 	defer stopRegistering()
 
@@ -37,13 +37,13 @@ func testUpgradeRoundTrip(t *testing.T, commit string) {
 		for i, r := range c.Replicas {
 			clients.WaitRequests(400)
 			awaitNewSnapshot(t, r)
-			restartWith(c, i, binary)
+			c.RestartWith(i, binary)
 			reason := fmt.Sprintf("stage-%d-%s", stage, r.Name)
 			reasons = append(reasons, reason)
-			awaitCLI(t, c, fmt.Sprintf("workers weight busy %d%% --reason %s", 10*len(reasons), reason), 0)
+			e2ekit.AwaitCLI(t, c, fmt.Sprintf("workers weight busy %d%% --reason %s", 10*len(reasons), reason), 0)
 		}
 	}
-	awaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
 	clients.WaitRequests(400)
 	contexts := stopRegistering()
 	checkUpgraded(t, c, clients, commit)
@@ -100,7 +100,7 @@ func startRegisteringContexts(c *e2ekit.Cluster, worker string) (stop func() []s
 	var group sync.WaitGroup
 	done := make(chan struct{})
 	group.Go(func() {
-		for n := 0; sleepUnlessStopped(done, 100*time.Millisecond); n++ {
+		for n := 0; e2ekit.SleepUnlessStopped(done, 100*time.Millisecond); n++ {
 			path := fmt.Sprint("/app", n)
 			err := enable(path, n)
 			if err != nil {

@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package upgrades
 
 import (
 	"encoding/json"
@@ -57,7 +57,7 @@ func buildPatched(t *testing.T, name string, files map[string][]string) (binary 
 		t.Fatal(err)
 	}
 	binary = filepath.Join(dir, "quorate")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-overlay", overlay, "-ldflags=-X main.version="+name, "-o", binary, "..")
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-overlay", overlay, "-ldflags=-X main.version="+name, "-o", binary, filepath.Join(e2ekit.Root, "cmd", "quorate"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}
@@ -131,7 +131,7 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 		}
 		return nil
 	})
-	checkSameState(c)
+	c.CheckSameState()
 	for i, r := range c.Replicas {
 		if n := c.Metric(i, "quorate_state_differs"); n != 0 {
 			t.Errorf("%s: a state differs", r.Name)
@@ -164,14 +164,14 @@ func TestCheckTwoVersions(t *testing.T) {
 		c.StopReplica(i)
 		c.StartReplica(i)
 		c.AwaitHealthy(0, 1, 2)
-		if code, text, _ := c.RunCLI(otherReplica(c, i), "status", "--wait", "60s"); code != 0 {
+		if code, text, _ := c.RunCLI(c.OtherReplica(i), "status", "--wait", "60s"); code != 0 {
 			t.Errorf("status --wait, two versions being there: exit %d\n%s", code, text)
 		}
 		for _, r := range c.Replicas {
 			apps++
 			e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", e2ekit.AppBody("raw", "/app"+strconv.Itoa(apps)))
 		}
-		checkSameState(c)
+		c.CheckSameState()
 	}
 	raised := func() error {
 		for i := range c.Replicas {
@@ -192,7 +192,7 @@ func TestCheckTwoVersions(t *testing.T) {
 	for i := range c.Replicas {
 		to(i, run)
 	}
-	awaitCLI(t, c, "upgrade finalize", 0, "Finalized")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "Finalized")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "all to raise the log's version", raised)
 
 	got := u.Stop()

@@ -1,4 +1,4 @@
-"""The grpcio server and client. grpc_peers_check_linux_test.go describes their commands."""
+"""The grpcio server and client. peers_linux_test.go describes their commands."""
 
 import base64
 import queue

@@ -14,7 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** The grpc-java server and client. grpc_peers_check_linux_test.go describes their commands. */
+/** The grpc-java server and client. peers_linux_test.go describes their commands. */
 public final class Peer {
     static final int MAX_MESSAGE = 64 << 20;
     static final Metadata.Key<String> TEXT = Metadata.Key.of("x-text", Metadata.ASCII_STRING_MARSHALLER);

@@ -1,0 +1,13 @@
+//go:build e2e || soak
+
+// Package acme tests how a cluster orders, shares and renews certificates, with a test CA.
+// Run it with `make test-e2e` and `make check-acme`.
+package acme
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

@@ -1,0 +1,14 @@
+//go:build check || soak
+
+// Package floatingips tests one address for all clients on simulated hosts: floating IP addresses,
+// keepalived, and HAProxy in front. It needs root. Run it with `make check-floating-ips`,
+// `make check-latency` and `make soak-tests`.
+package floatingips
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

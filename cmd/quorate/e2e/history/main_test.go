@@ -1,0 +1,14 @@
+//go:build e2e || check || soak
+
+// Package history tests what a cluster records about its past: events, observations, requests,
+// traffic, support bundles and replays. Run it with `make test-e2e`, `make check-cluster` and
+// `make soak-tests`.
+package history
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }

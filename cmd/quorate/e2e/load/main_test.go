@@ -1,0 +1,14 @@
+//go:build e2e || check || soak
+
+// Package load tests balancing, and that responses stay correct and prompt under mixed load,
+// overload, slow or abusive clients and faulty workers. Run it with `make test-e2e`,
+// `make check-cluster`, `make check-latency` and `make soak-tests`.
+package load
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestMain(m *testing.M) { e2ekit.Main(m) }
