@@ -10,6 +10,10 @@ var exceptions = []exception{
 }
 
 func TestCheckManyCompanies(t *testing.T) {
+	if testing.Short() { // some exceptions are too rare for so few companies
+		runScenarios(t, 500)
+		return
+	}
 	counts := runScenarios(t, 20_000)
 	for _, e := range exceptions {
 		if counts["exception: "+string(e)] == 0 {

@@ -2,6 +2,12 @@
 
 package deploymatrix
 
-import "testing"
+import (
+	"testing"
 
-func TestCheckEveryDeployment(t *testing.T) { runMatrix(t, len(allConditions())) }
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func TestCheckEveryDeployment(t *testing.T) {
+	runMatrix(t, testenv.IfShort(3, len(allConditions())))
+}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // This file simulates separate hosts. Each replica has its own network namespace, with an address
@@ -48,7 +49,7 @@ func OutputInNamespaces(t *testing.T, timeout time.Duration) string {
 	}
 	runtime.LockOSThread() // the kernel kills the child when this thread exits
 	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(t.Context(), self, "-test.v", "-test.timeout="+timeout.String(), "-test.run=^"+t.Name()+"$")
+	cmd := exec.CommandContext(t.Context(), self, append(testenv.RerunFlags(t), "-test.timeout="+timeout.String())...)
 	cmd.Env = append(os.Environ(), namespacesVariable+"=1", "QUORATE_BINARY="+Binary, "TMPDIR="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()

@@ -3,13 +3,12 @@ package sitenet
 import (
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // namespacesVariable is set in the process that RunInNamespaces starts.
@@ -28,8 +27,7 @@ func RunInNamespaces(t *testing.T, env ...string) {
 	}
 	runtime.LockOSThread() // the kernel kills the child when this thread exits
 	defer runtime.UnlockOSThread()
-	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := exec.CommandContext(t.Context(), self, "-test.v", "-test.run="+pattern)
+	cmd := exec.CommandContext(t.Context(), self, testenv.RerunFlags(t)...)
 	cmd.Env = append(cmd.Environ(), namespacesVariable+"=1", "QUORATE_BINARY="+e2ekit.Binary, "TMPDIR="+t.TempDir())
 	// A JVM names a file in /tmp after its process ID, which another namespace can also use.
 	cmd.Env = append(append(cmd.Env, "JAVA_TOOL_OPTIONS=-XX:-UsePerfData"), env...)

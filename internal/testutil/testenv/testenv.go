@@ -3,6 +3,9 @@
 package testenv
 
 import (
+	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -44,6 +47,13 @@ func IfShort[T any](short, full T) T {
 		return short
 	}
 	return full
+}
+
+// RerunFlags returns the flags with which the test binary runs only the given test again, verbosely
+// and in the same form.
+func RerunFlags(t testing.TB) []string {
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	return []string{"-test.v", "-test.run=" + pattern, fmt.Sprint("-test.short=", testing.Short())}
 }
 
 // SkipIfRace skips a test that counts allocations, if the race detector is enabled.

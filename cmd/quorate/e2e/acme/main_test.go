@@ -1,4 +1,4 @@
-//go:build e2e || soak
+//go:build e2e || check
 
 // Package acme tests how a cluster orders, shares and renews certificates, with a test CA.
 // Run it with `make test-e2e` and `make check-acme`.

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const (
@@ -136,6 +137,7 @@ func (l *trial) check(t *testing.T, name string, peak int) {
 }
 
 func TestCheckLatencyUnderOverload(t *testing.T) {
+	testenv.SkipIfShort(t)
 	s := withVirtualThreads(t, springBoot(t, "tomcat"))
 	c := startCluster(t, 3, fmt.Sprint(withCookie, " shared.applications[0].outlier_detection=true shared.applications[0].concurrency.per_worker=", perWorker))
 	var workers []*worker

@@ -9,9 +9,11 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/releasetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCheckSpringBootReleasesContainAHangingOne(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	boot := springBoot(t, "tomcat")
 	s := releasetest.Server{HealthPath: boot.ready, Settings: strings.Fields(withCookie)}

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/base/procstat"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 var java = []string{"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-jar"}
@@ -52,7 +53,7 @@ func TestCheckRollingRestarts(t *testing.T) {
 		},
 		"Express": express,
 	} {
-		t.Run(name, func(t *testing.T) { testRollingRestarts(t, newServer(t), 10) })
+		t.Run(name, func(t *testing.T) { testRollingRestarts(t, newServer(t), testenv.IfShort(1, 10)) })
 	}
 }
 
@@ -94,6 +95,7 @@ func TestCheckSaturatedWorkerGetsFewerSessions(t *testing.T) {
 }
 
 func TestCheckIdleAgentIsSmall(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: the test sleeps for two minutes
 	w := goServer.worker(startCluster(t, 3, ""), "w1").up()
 	cpuTime := func() (sum time.Duration) { // more precise than /proc/PID/stat

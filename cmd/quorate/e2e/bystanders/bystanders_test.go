@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/bystander"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCheckBystandersTomcat(t *testing.T) {
@@ -27,6 +28,7 @@ func TestCheckBystandersTomcat(t *testing.T) {
 }
 
 func TestCheckBystandersWildFly(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	var http, ajp [2]string
 	for i, name := range bystander.Workers {

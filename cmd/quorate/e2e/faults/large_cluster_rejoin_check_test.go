@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A replica rejoins a cluster of 1,000 workers with 50 contexts each: after a freeze, after a stop,
@@ -16,6 +17,7 @@ import (
 // Clients send requests as soon as it reports ready, and none may get a wrong response or lose a
 // session.
 func TestCheckBackAmongManyWorkers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"traffic.ready_path=/.ready", "replica.ready_delay=0s", "mcmp.rate.per_source=100000/s", "mcmp.rate.burst=100000", "log.level=warn",
 		// All workers share one process, which is slow on a busy host. These settings keep the
 		// replicas from marking the workers unreachable.

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCheckLatencyOfLeaderFailover(t *testing.T) {
-	const kills, maxMedian = 10, 3 * time.Second
+	const maxMedian = 3 * time.Second
+	kills := testenv.IfShort(3, 10)
 	waits := make([]time.Duration, kills)
 	for i := range waits {
 		t.Run(fmt.Sprint("kill ", i+1), func(t *testing.T) { waits[i] = measureLeaderKill(t).Round(time.Millisecond) })

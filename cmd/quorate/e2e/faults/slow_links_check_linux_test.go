@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // One voter of a 2+1 cluster is down, so the leader's lease depends on the link between the sites. The
 // cluster is idle, which is the worst case: no entries renew the lease.
 func TestCheckSlowLinksCauseNoElection(t *testing.T) {
-	const duration = 2 * time.Minute
+	duration := testenv.IfShort(20*time.Second, 2*time.Minute)
 	for _, link := range []struct {
 		roundTrip   time.Duration
 		lossPercent int32

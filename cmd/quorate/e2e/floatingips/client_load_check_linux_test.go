@@ -28,6 +28,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A loadedCluster is a trio whose leader holds the floating IP address. Its tests must run in namespaces.
@@ -108,7 +109,7 @@ func TestCheckLatencyDuringHandshakeBurst(t *testing.T) {
 	peer := c.StartHAProxy(fmt.Sprintf(" bind %s ssl crt %s\n server w1 %s\n", peerSecure, keyPair, c.worker.Address))
 	hello := recordClientHello()
 
-	for _, clients := range []int{1500, 5000} {
+	for _, clients := range testenv.IfShort([]int{1500}, []int{1500, 5000}) {
 		var ours, theirs []time.Duration
 		for range rounds {
 			ours = append(ours, longestWait(t, floatingAddress("8080"), func() error { return burst(floatingAddress("8443"), hello, clients) }))
@@ -128,6 +129,7 @@ func TestCheckLatencyDuringHandshakeBurst(t *testing.T) {
 // Hundreds of clients at once make the leader hash passwords, compress responses or read its history.
 // A connected client is served in between, instead of after all of them.
 func TestCheckLatencyDuringExpensiveRequests(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}

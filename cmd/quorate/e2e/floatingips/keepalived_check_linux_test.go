@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // faultDuration is how long a fault lasts. It includes the expiry of the address on a crashed holder.
@@ -161,7 +162,8 @@ func measureFaults(t *testing.T, manager string) {
 // clients open a connection every 10 ms. Every run has its own cluster and network namespaces.
 // QUORATE_RUNS sets the number of runs. The time limits assume an otherwise idle machine.
 func TestCheckLatencyAgainstKeepalived(t *testing.T) {
-	runs, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_RUNS"), "2"))
+	t.Parallel()
+	runs, err := strconv.Atoi(cmp.Or(os.Getenv("QUORATE_RUNS"), testenv.IfShort("1", "2")))
 	if err != nil || runs < 1 {
 		t.Fatalf("QUORATE_RUNS is %q, want a positive number", os.Getenv("QUORATE_RUNS"))
 	}

@@ -17,12 +17,14 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // The switch port of a standby passes no frames for 0.2 to 10 s, 50 times, while its carrier stays
 // up. The holder keeps the addresses and its busy connections. Afterward, a crash of the holder
 // interrupts the service for less than a second, which assumes an otherwise idle machine.
 func TestCheckFloatingIPStandbyGaps(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const (
 		clusters, gaps = 5, 50
 		minGap, maxGap = 200 * time.Millisecond, 10 * time.Second
@@ -80,6 +82,7 @@ func TestCheckFloatingIPStandbyGaps(t *testing.T) {
 // The addresses are on a network that carries no cluster traffic, and whose switch returns broadcasts
 // to their sender. They leave each holder that loses this network, and the status names those replicas.
 func TestCheckFloatingIPClientNetwork(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}

@@ -20,6 +20,7 @@ import (
 // workers see the client's address, a rolling restart fails no request, and neither do new
 // connections after a crash. TestCheckLatencyAgainstKeepalived runs the guide's keepalived file.
 func TestCheckHAProxyInFront(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}

@@ -42,6 +42,7 @@ func (c *sharedAddressCluster) awaitOnlyHolder(i int) {
 // A move waits for slow requests, and neither breaks nor waits for keep-alive connections of clients
 // and workers. It appears in the history.
 func TestCheckFloatingIPMoveWithOpenConnections(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
@@ -115,6 +116,7 @@ func TestCheckFloatingIPMoveWithOpenConnections(t *testing.T) {
 // A deleted address is restored, an address leaves a hung holder, and a replica takes the addresses
 // when it starts alone.
 func TestCheckFloatingIPLifetime(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
@@ -136,6 +138,7 @@ func TestCheckFloatingIPLifetime(t *testing.T) {
 }
 
 func TestCheckFloatingIPProblems(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}
@@ -183,6 +186,7 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 // A host that forwards packets, as Docker hosts do, must not remember the previous holder. Otherwise the
 // two hosts would pass a SYN back and forth during the next move, and the client would get an ICMP error.
 func TestCheckFloatingIPMovesBetweenForwardingHosts(t *testing.T) {
+	t.Parallel()
 	if !e2ekit.RunInNamespaces(t) {
 		return
 	}

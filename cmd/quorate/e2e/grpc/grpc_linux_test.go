@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const (
@@ -119,6 +120,7 @@ func (tc grpcCase) run(start grpcClient, url string, w *grpcWorker) (string, err
 // Each client calls each server directly, and then through a replica that has no settings for gRPC.
 // It must print the same, whether or not the client and the worker use TLS.
 func TestCheckGRPCBehavesAsWithoutProxy(t *testing.T) {
+	t.Parallel()
 	p := newGRPCPeers(t)
 	type path struct {
 		name   string
@@ -132,7 +134,7 @@ func TestCheckGRPCBehavesAsWithoutProxy(t *testing.T) {
 		clients[name] = p.startClient(name)
 	}
 	for _, library := range grpcLibraries {
-		for _, scheme := range []string{"http", "https"} {
+		for _, scheme := range testenv.IfShort([]string{"https"}, []string{"http", "https"}) {
 			secure := e2ekit.FreeAddress(t)
 			c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{cleartextH2, "upstream.tls.ca_file=" + p.cert,
 				"traffic.listeners[1].address=" + secure, "traffic.listeners[1].tls.cert_file=" + p.cert, "traffic.listeners[1].tls.key_file=" + p.key}})
@@ -163,6 +165,9 @@ func TestCheckGRPCBehavesAsWithoutProxy(t *testing.T) {
 		}
 	}
 	quick, silent := grpcCases()
+	if testing.Short() {
+		silent = nil
+	}
 	var background sync.WaitGroup
 	for _, p := range paths {
 		compare(quick[0], p) // connect before the host is busy
@@ -176,8 +181,8 @@ func TestCheckGRPCBehavesAsWithoutProxy(t *testing.T) {
 		}
 	}
 	background.Wait()
-	t.Logf("figure: %d of %d calls through quorate behave as direct ones: %d cases, 3 clients, 2 servers, with and without TLS on each side",
-		same.get("calls"), 2*len(paths)*(len(quick)+len(silent)), len(quick)+len(silent))
+	t.Logf("figure: %d of %d calls through quorate behave as direct ones: %d cases on %d paths",
+		same.get("calls"), 2*len(paths)*(len(quick)+len(silent)), len(quick)+len(silent), len(paths))
 }
 
 // A tally counts words. It is safe for concurrent use.
@@ -233,6 +238,7 @@ func callInTurn(client grpcClient, n int, url, request string) map[string]int {
 }
 
 func TestCheckGRPCSpreadsOneConnection(t *testing.T) {
+	t.Parallel()
 	p, workers, url := startGRPCReplica(t)
 	c := workers[0].c
 	open := func() float64 { return c.Metric(0, "quorate_client_connections", c.Replicas[0].Traffic) }
@@ -249,6 +255,7 @@ func TestCheckGRPCSpreadsOneConnection(t *testing.T) {
 
 // Only w2 fails, either with a trailers-only response or with trailers that follow the headers.
 func TestCheckGRPCEjectsUnavailableWorker(t *testing.T) {
+	t.Parallel()
 	for name, request := range map[string]string{"trailers-only": "unavailable:w2;name", "trailers": "headers;unavailable:w2;name"} {
 		t.Run(name, func(t *testing.T) {
 			p, workers, url := startGRPCReplica(t, "shared.applications[0].context=/", "shared.applications[0].outlier_detection=true")
@@ -350,6 +357,7 @@ func TestCheckGRPCWorkerRestarts(t *testing.T) {
 }
 
 func TestCheckGRPCReplicaRestarts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	p := newGRPCPeers(t)
 	if !e2ekit.RunInNamespaces(t) {
 		return

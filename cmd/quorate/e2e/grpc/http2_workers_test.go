@@ -17,17 +17,20 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.applications[0].protocol=h2"}
 
 func TestCheckH2WorkerTomcat(t *testing.T) {
+	t.Parallel()
 	const anchor = "tomcat.setConnector(connector);"
 	classes := appserver.BuildTomcat(t, anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
 	checkHTTP2Worker(t, func(mcmp []string) { appserver.StartTomcat(t, classes, "w1", mcmp) })
 }
 
 func TestCheckH2WorkerWildFly(t *testing.T) {
+	testenv.SkipIfShort(t)
 	home := appserver.UnpackWildFly(t)
 	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	for _, listener := range []string{"http", "https"} {
@@ -120,6 +123,7 @@ func concurrently(n int, f func()) {
 
 // With protocol: h2, status and why explain a Tomcat that cannot use HTTP/2. Its other application still works.
 func TestCheckH2WorkerUnsupported(t *testing.T) {
+	t.Parallel()
 	classes := appserver.BuildTomcat(t)
 	for protocol, cause := range map[string]string{"HTTP/1.1": "does not accept HTTP/2", "AJP/1.3": "AJP cannot carry HTTP/2"} {
 		t.Run(protocol, func(t *testing.T) {

@@ -56,16 +56,13 @@ type grpcPeers struct {
 }
 
 // newGRPCPeers builds the Java program. A child process in other namespaces, which cannot download
-// anything, inherits it.
+// anything, finds it in the cache.
 func newGRPCPeers(t *testing.T) *grpcPeers {
 	t.Helper()
-	const classes = "QUORATE_E2E_GRPC_CLASSES"
-	if !e2ekit.InNamespaces() {
-		t.Setenv(classes, javatest.Build(t, "testdata/grpc"))
-	}
+	classes := javatest.Build(t, "testdata/grpc")
 	cache, _ := os.UserCacheDir()
 	p := &grpcPeers{t: t, commands: map[string][]string{
-		"grpc-java": {"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", os.Getenv(classes), "Peer"},
+		"grpc-java": {"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", classes, "Peer"},
 		"grpcio":    {filepath.Join(cache, "quorate/grpcio-1.85.1/bin/python"), "-Xutf8", "testdata/grpc/peer.py"},
 		"grpcurl":   {filepath.Join(cache, "quorate/grpcurl-1.9.4/grpcurl")},
 	}}

@@ -17,10 +17,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Follows docs/sites.md: three teams in the default balancer adopt declared sites, one at a time.
 func TestCheckAdoptionOfDeclaredSites(t *testing.T) {
+	testenv.SkipIfShort(t)
 	k := &adoption{deployScenario: newDeployScenario(t), classes: appserver.BuildTomcat(t), stops: map[string]func() error{}, wildflies: map[string]*appserver.WildFly{}}
 	defer k.Print()
 	shop := &team{name: "shop", hosts: []string{"shop.example"}, path: "/", context: "/app", selector: "shop.example/app", start: k.startTomcat}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const (
@@ -56,6 +57,7 @@ func TestCheckAlarmsWithTomcat(t *testing.T) {
 }
 
 func TestCheckAlarmsWithWildFly(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // mostly idle
 	home, good, bad := appserver.UnpackWildFly(t), t.TempDir(), t.TempDir()
 	appserver.BuildWar(t, home, "shop", good, appserver.ShopSource)

@@ -12,12 +12,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Generated configurations have several hosts with balancers of the same names, and with slow, sick
 // and stopped members. No request may reach a server of another host. Without the manual steps,
 // each request must reach the same servers as with httpd, except as a warning states.
-func TestCheckGeneratedBalancers(t *testing.T) { testGeneratedBalancers(t, 1, 32) }
+func TestCheckGeneratedBalancers(t *testing.T) {
+	testGeneratedBalancers(t, 1, testenv.IfShort[uint64](8, 32))
+}
 
 func TestSoakGeneratedBalancers(t *testing.T) {
 	testGeneratedBalancers(t, uint64(time.Now().Unix()), 1000)

@@ -13,10 +13,12 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Two workers move to a balancer with a bound token under load, as in docs/security.md.
 func TestCheckBoundTokens(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const finalTokens = "old-secret\nshop-secret balancer=shop\nblog-secret balancer=blog\n"
 	for _, kind := range []serverKind{

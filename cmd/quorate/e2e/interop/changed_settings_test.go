@@ -14,11 +14,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Two workers restart in turn with a changed node setting and a changed balancer setting. The run with
 // a quorum is the control: it shows which failures the server itself causes.
 func TestCheckRestartWithChangedSettings(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, kind := range []serverKind{
 		{name: "Tomcat", install: installRestartableTomcat},

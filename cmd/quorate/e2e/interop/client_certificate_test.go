@@ -17,11 +17,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Applications behind Tomcat's SSLValve and WildFly's certificate-forwarding see a valid client
 // certificate, but neither a revoked one nor one from a forged header.
 func TestCheckClientCertificateReachesApplications(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	dir, ca := t.TempDir(), testcert.New("clients")
 	k := &certificateScenario{valid: ca.Issue("alice"), revoked: ca.Issue("bob"), required: e2ekit.FreeAddress(t)}

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -41,10 +42,11 @@ func TestCheckConnectorsPassRequestSuite(t *testing.T) {
 	}
 	m := newMatrix(t, dir, "upstream.tls.ca_file="+cert, "upstream.tls.server_name=localhost",
 		"upstream.ajp.secret_file="+filepath.Join(dir, "secret"))
-	for _, container := range []string{"9", "10.1", "11"} {
+	containers := testenv.IfShort([]string{"11"}, []string{"9", "10.1", "11"})
+	for _, container := range containers {
 		m.testTomcat(container)
 	}
-	m.printResults("Tomcat 9, 10.1 and 11")
+	m.printResults("Tomcat " + strings.Join(containers, ", "))
 }
 
 // matrix holds the state that all cells share.

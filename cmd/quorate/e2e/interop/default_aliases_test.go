@@ -10,11 +10,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A stock Tomcat registers only localhost, and a stock WildFly also default-host. Clients reach both
 // under any name, also while each worker and each replica restarts in turn.
 func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
+	testenv.SkipIfShort(t)
 	classes, home := appserver.BuildTomcat(t), appserver.UnpackWildFly(t)
 	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
 	c := e2ekit.StartCluster(t)
@@ -67,6 +69,7 @@ func TestCheckDefaultAliasesServeEveryHostName(t *testing.T) {
 
 // Follows "Changing host names" in docs/sites.md with default settings.
 func TestCheckRollsAddAndRemoveAnAlias(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const host = "shop.example"
 	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)

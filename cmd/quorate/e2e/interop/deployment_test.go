@@ -21,10 +21,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Follows docs/deploying.md with real Tomcats.
 func TestCheckDeployTomcat(t *testing.T) {
+	testenv.SkipIfShort(t)
 	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Generated configurations run on httpd and, after `quorate migrate`, on quorate. No request that httpd
@@ -32,12 +33,15 @@ import (
 // be equal, except as a warning or "Known differences" in docs/migration.md states.
 //
 // QUORATE_SEEDS=FIRST,COUNT selects other configurations, and QUORATE_BINARY another release.
-func TestCheckGeneratedConfigs(t *testing.T) { testGeneratedConfigs(t, 1, 100) }
+func TestCheckGeneratedConfigs(t *testing.T) {
+	testGeneratedConfigs(t, 1, testenv.IfShort[uint64](16, 100))
+}
 
 func TestSoakGeneratedConfigs(t *testing.T) { testGeneratedConfigs(t, uint64(time.Now().Unix()), 3000) }
 
 // The minimized configurations in which long runs have found a difference.
 func TestCheckGeneratedRegressions(t *testing.T) {
+	testenv.SkipIfShort(t)
 	text, err := os.ReadFile(filepath.Join(e2ekit.Root, "cmd/quorate/e2e/interop/testdata/differences.txt"))
 	if err != nil {
 		t.Fatal(err)
@@ -118,7 +122,8 @@ func isIsolated(t *testing.T) bool {
 		return true
 	}
 	cmd := exec.Command("unshare", "--net", "--mount", "sh", "-c", `ip link set lo up && ip route add local 0.0.0.0/0 dev lo && mount -t tmpfs -o mode=755 tmpfs /srv && exec "$@"`,
-		"sh", os.Args[0], "-test.v", "-test.timeout", "0", "-test.run", "^"+t.Name()+"$")
+		"sh", os.Args[0])
+	cmd.Args = append(cmd.Args, testenv.RerunFlags(t)...)
 	cmd.Env = append(os.Environ(), marker+"=1", "QUORATE_BINARY="+e2ekit.Binary)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = t.Output(), t.Output(), childproc.Attributes()
 	if err := cmd.Run(); err != nil {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const oauth2ProxyModule = "github.com/oauth2-proxy/oauth2-proxy/v7@v7.15.6"
@@ -31,6 +32,7 @@ const oauth2ProxyModule = "github.com/oauth2-proxy/oauth2-proxy/v7@v7.15.6"
 // With the configuration from docs/authentication.md, a user logs in through a real oauth2-proxy,
 // and the application sees that user and never a forged one.
 func TestCheckOAuth2Proxy(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	install := exec.Command("go", "install", oauth2ProxyModule)
 	install.Env, install.Dir = append(os.Environ(), "GOBIN="+dir), dir

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // versionsScenario observes the only worker of /shop through three replicas.
@@ -191,6 +192,7 @@ func TestCheckShutdownDuringAConfirmation(t *testing.T) {
 }
 
 func TestCheckWildFlyStopsStayInEffect(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: counts status intervals
 	k := newVersionsScenario(t)
 	defer k.Print()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // badWorker has the version of /billing that is rolled back.
@@ -19,6 +20,7 @@ const badWorker = "green1"
 
 // A rolled-back version stays out of service during the patch night of docs/runbooks.md and the Ansible playbook.
 func TestCheckPatchNightAfterRollback(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Run("separate workers", func(t *testing.T) {
 		checkPatchNight(t, "drain", map[string]string{"blue1": "/billing", "blue2": "/billing", badWorker: "/billing", "blue3": "/", "green2": "/"})
 	})

@@ -19,11 +19,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Keycloak, Gitea and Tomcat run at /, set up as docs/sites.md says. Whatever happens to one of them, the
 // clients of the other two do not notice.
 func TestCheckProductsSideBySide(t *testing.T) {
+	testenv.SkipIfShort(t)
 	k := &productScenario{productCluster: startProductCluster(t), report: e2ekit.Report{T: t}}
 	defer k.report.Print()
 	tomcats := &shopTomcats{c: k.productCluster, classes: appserver.BuildTomcat(t), running: map[string]*appserver.Tomcat{}}

@@ -8,9 +8,11 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/releasetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCheckTomcatReleasesContainAHangingOne(t *testing.T) {
+	testenv.SkipIfShort(t)
 	classes := appserver.BuildTomcat(t)
 	s := releasetest.Server{HealthPath: "/shop/health", Start: func(c *e2ekit.Cluster, name, domain string, r releasetest.Release) func() {
 		_, mcmp := c.Addresses()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // tomcatVersionEdits lists the text replacements that adapt the worker to each Tomcat version.
@@ -24,6 +25,7 @@ var tomcatVersionEdits = map[string][]string{
 // 100 requests per second. The remaining workers can serve every request, so no request may fail.
 // Set TOMCAT=9 or TOMCAT=11 to test another version.
 func TestCheckWorkersLeave(t *testing.T) {
+	testenv.SkipIfShort(t)
 	version := cmp.Or(os.Getenv("TOMCAT"), "10.1")
 	changes, known := tomcatVersionEdits[version]
 	if !known {

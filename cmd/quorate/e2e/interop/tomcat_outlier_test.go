@@ -14,11 +14,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Three Tomcats receive 200 new sessions per second for /shop through three replicas, and /shop starts
 // returning 500 on one of them. /api has a health check, which one Tomcat serves over AJP.
 func TestCheckTomcatOutlier(t *testing.T) {
+	testenv.SkipIfShort(t)
 	classes := appserver.BuildTomcat(t)
 	c := e2ekit.StartCluster(t)
 	traffic, mcmp := c.Addresses()

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A jaeger is a Jaeger with in-memory storage that listens only on loopback.
@@ -124,6 +125,7 @@ func getTraced(t *testing.T, url, route string) string {
 }
 
 func TestCheckTracingWithJaeger(t *testing.T) {
+	testenv.SkipIfShort(t)
 	j := startJaeger(t)
 	dir := t.TempDir()
 	if out, err := exec.Command("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy", "-DoutputDirectory="+dir,

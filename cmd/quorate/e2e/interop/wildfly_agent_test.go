@@ -12,10 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // An agent that joins WildFly's balancer leaves its sticky-session settings unchanged.
 func TestCheckAgentJoinsWildFly(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	home := appserver.UnpackWildFly(t)
 	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A refusal is the setting and the value in the log line that explains why an operation failed.
@@ -24,6 +25,7 @@ type refusal struct{ setting, value string }
 // through replicas with different settings. An operation either succeeds, or the replica logs the
 // setting that prevents it.
 func TestCheckWildFlyProtocols(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	const user, password = "client", "change-me-1"
 	httpPort := appserver.FreePort(t)

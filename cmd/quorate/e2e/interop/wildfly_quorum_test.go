@@ -11,11 +11,13 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A WildFly shuts down and starts again while only one of the three replicas is running. That replica is
 // the leader, so it can append the DISABLE-APP of the shutdown and commit it once the quorum returns.
 func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	report := e2ekit.Report{T: t}
 	defer report.Print()

@@ -17,11 +17,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Follows "With replicated sessions" in docs/deploying.md. An ordinary roll would wait for 30 minutes
 // at each worker.
 func TestCheckRollWithReplicatedSessions(t *testing.T) {
+	testenv.SkipIfShort(t)
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
 		"shared.applications[0].session_timeout=30m", "shared.applications[0].health_check.path=/shop/health"}})
 	c.StartAll()

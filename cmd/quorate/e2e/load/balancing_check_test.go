@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A worker joins two others. In each third of its ramp and afterwards, its share across three
@@ -51,6 +52,7 @@ func TestCheckSlowStartShare(t *testing.T) {
 // of the same workers. The test reports the latencies, and asserts on their cause: the share of
 // requests that the slow worker receives.
 func TestCheckLeastRequestsAgainstHAProxy(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const fast, turns = 10 * time.Millisecond, 4
 	c := e2ekit.StartCluster(t)
 	configureShop(c, "balancing: least_requests")

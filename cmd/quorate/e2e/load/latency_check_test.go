@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // These tests compare latencies, so `make check-latency` runs them one at a time.
@@ -19,6 +20,7 @@ func TestCheckLatencySlowClientsDoNotDelayOthers(t *testing.T) {
 }
 
 func TestCheckLatencyWithManySlowClients(t *testing.T) {
+	testenv.SkipIfShort(t)
 	testSlowClients(t, "auto", 2000, latencyComparison{minRounds: 5, maxRounds: 15, limit: 1.5, slack: 10 * time.Millisecond}, time.Second)
 }
 

@@ -23,8 +23,6 @@ func TestSoakBlackHole(t *testing.T) {
 	testBlackHole(t, "auto", 3*time.Second, time.Minute)
 }
 
-func TestSoakManyHellos(t *testing.T) { testStalledHandshakes(t, 10_000, 5*time.Second) }
-
 func TestSoakMixedLoad(t *testing.T) { testMixedLoad(t, "auto", 10*time.Minute) }
 
 func TestSoakHTTP2Trouble(t *testing.T) {

@@ -5,6 +5,11 @@ package load
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-func TestCheckManyHellos(t *testing.T) { testStalledHandshakes(t, 10_000, 5*time.Second) }
+func TestCheckManyHellos(t *testing.T) {
+	testenv.SkipIfShort(t)
+	testStalledHandshakes(t, 10_000, 5*time.Second)
+}

@@ -20,12 +20,14 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A thousand distant clients upload over HTTP/2 to a worker that reads long enough for the windows to
 // grow, and then stops. The replica stays within the memory that docs/performance.md states, serves other
 // requests, and gets its budget back when the clients leave.
 func TestCheckStalledUploadsStayWithinTheWindowBudget(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const (
 		uploads   = 1000
 		budget    = 256 << 20 // the default of traffic.http2.window_budget

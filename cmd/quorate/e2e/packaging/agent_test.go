@@ -10,10 +10,12 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // The example Dockerfile runs Spring Boot under the agent, and `docker stop` unregisters it.
 func TestCheckAgentInContainer(t *testing.T) {
+	testenv.SkipIfShort(t)
 	root := os.Getenv("SHOP_ROOT")
 	if root == "" { // Maven needs the host's network
 		root = filepath.Join(t.TempDir(), "root")

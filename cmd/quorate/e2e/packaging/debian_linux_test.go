@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/buildcache"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -29,9 +30,9 @@ type debian struct {
 	holder int // PID of the process that holds the namespaces
 }
 
-// bootstrapDebian installs a clean system in a new directory, using the host's Debian release and
-// mirror.
-func bootstrapDebian(t *testing.T) (dir string) {
+// bootstrapDebian returns the archive of a clean system, which it installs once on each host from the
+// host's Debian release and mirror.
+func bootstrapDebian(t *testing.T) (archive string) {
 	t.Helper()
 	release, err := exec.Command("sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME").Output()
 	if err != nil {
@@ -42,15 +43,26 @@ func bootstrapDebian(t *testing.T) (dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir = newRootDir(t)
-	args := []string{"--variant=minbase", "--include=systemd,logrotate", strings.TrimSpace(string(release)), dir}
-	if site, _, ok := strings.Cut(string(sites), "\n"); ok {
-		args = append(args, site)
+	selection := []string{"--variant=minbase", "--include=systemd,logrotate", strings.TrimSpace(string(release))}
+	dir, err := buildcache.Dir("debian", fmt.Sprint(selection), func(dir string) error {
+		root := newRootDir(t)
+		args := append(selection, root)
+		if site, _, ok := strings.Cut(string(sites), "\n"); ok {
+			args = append(args, site)
+		}
+		out, err := exec.Command("debootstrap", args...).CombinedOutput()
+		if err == nil {
+			out, err = exec.Command("tar", "--one-file-system", "--numeric-owner", "-C", root, "-cf", filepath.Join(dir, "root.tar"), ".").CombinedOutput()
+		}
+		if err != nil {
+			return fmt.Errorf("debootstrap: %w\n%s", err, e2ekit.Tail(out, 20))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if out, err := exec.Command("debootstrap", args...).CombinedOutput(); err != nil {
-		t.Fatalf("debootstrap: %v\n%s", err, e2ekit.Tail(out, 20))
-	}
-	return dir
+	return filepath.Join(dir, "root.tar")
 }
 
 // newRootDir creates an empty directory whose path is short enough for Unix sockets.
@@ -72,12 +84,12 @@ func newRootDir(t *testing.T) string {
 	return dir
 }
 
-// bootDebian copies the Debian system in the given directory and starts the copy.
-func bootDebian(t *testing.T, from string) *debian {
+// bootDebian unpacks the archive of a Debian system, and starts it.
+func bootDebian(t *testing.T, archive string) *debian {
 	t.Helper()
 	d := &debian{t: t, dir: newRootDir(t)}
-	if out, err := exec.Command("cp", "-a", from+"/.", d.dir).CombinedOutput(); err != nil {
-		t.Fatalf("cp: %v\n%s", err, e2ekit.Tail(out, 10))
+	if out, err := exec.Command("tar", "--numeric-owner", "-C", d.dir, "-xf", archive).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v\n%s", err, e2ekit.Tail(out, 10))
 	}
 	cmd := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc "$0/proc"; ip link set lo up; echo up; exec sleep infinity`, d.dir)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // isInOwnNetwork reports whether this process runs in a network namespace of the test. If not, it runs the
@@ -34,7 +35,8 @@ func isInOwnNetwork(t *testing.T) bool {
 		return true
 	}
 	downloadModules(t) // the namespace has no route to a module proxy
-	cmd := exec.Command("unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "sh", os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
+	cmd := exec.Command("unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "sh", os.Args[0])
+	cmd.Args = append(cmd.Args, testenv.RerunFlags(t)...)
 	cmd.Env = append(os.Environ(), marker+"=1", "QUORATE_BINARY="+e2ekit.Binary)
 	cmd.SysProcAttr = childproc.Attributes()
 	out, err := cmd.CombinedOutput()

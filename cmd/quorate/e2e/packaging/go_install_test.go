@@ -13,11 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // `go install github.com/quorate/quorate/cmd/quorate@v0.9.0` works outside any module, given a
 // repository with that tag. The installed binary reports the version and routes a request.
 func TestCheckGoInstall(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	rows := e2ekit.Report{T: t}
 	defer rows.Print()

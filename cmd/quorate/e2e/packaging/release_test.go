@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // runMake runs make in dir through a shell, after the given shell commands.
@@ -29,7 +30,7 @@ func runMake(t *testing.T, dir, setup string, args ...string) {
 // Two clones of the last commit give identical release files, although their paths, file modes and
 // time zones differ. The environment variable PLATFORMS selects the platforms.
 func TestCheckReleaseIsReproducible(t *testing.T) {
-	platforms := cmp.Or(os.Getenv("PLATFORMS"), "linux/amd64 windows/amd64")
+	platforms := cmp.Or(os.Getenv("PLATFORMS"), testenv.IfShort("linux/amd64", "linux/amd64 windows/amd64"))
 	var sums [2]string
 	var dist string
 	for i, setup := range []string{"umask 022; export TZ=UTC", "umask 077; export TZ=Asia/Tokyo"} {

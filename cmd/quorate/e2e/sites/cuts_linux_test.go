@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Each site has two Tomcats and two WildFlys, of which one lists the site's replicas and the other
@@ -20,7 +21,7 @@ import (
 // default, they are shorter than a worker's timeout, longer than it, and longer than the expiry.
 func TestCheckSitesCuts(t *testing.T) {
 	t.Parallel()
-	cuts := sitetest.SelectCuts(t, "10s,45s,7m")
+	cuts := sitetest.SelectCuts(t, testenv.IfShort("10s", "10s,45s,7m"))
 	if !sitenet.IsInNamespaces() {
 		home := appserver.UnpackWildFly(t)
 		appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)

@@ -12,12 +12,14 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // New workers start at a replica without a quorum, which must serve them within three status intervals.
 // A Tomcat that also lists the silent replicas first waits for those, as it does with any balancer. Each
 // worker has applications of its own, so no other worker can hide a gap at the heal.
 func TestCheckSitesNewWorkers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))

@@ -18,11 +18,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Two Tomcats with different sites crash, and return with each other's addresses. Once a replica has seen
 // them dead, no response may come from the wrong site. Otherwise that must end within a status interval.
 func TestCheckSitesSwapAddresses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	classes := os.Getenv(sitetest.TomcatVariable)
 	if classes == "" {
 		classes = appserver.BuildTomcat(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // finalizeOutput has a part of what `upgrade finalize` prints after an upgrade from each recent release.
@@ -23,9 +24,10 @@ var finalizeOutput = map[string]string{
 	e2ekit.Schema8Release: "Nothing to finalize",
 }
 
-// forRecentReleases runs a test in parallel for each of e2ekit.Releases.
+// forRecentReleases runs a test in parallel for each of e2ekit.Releases, or under -short for the last.
 func forRecentReleases(t *testing.T, test func(t *testing.T, commit string)) {
-	for _, release := range e2ekit.Releases {
+	last := e2ekit.Releases[len(e2ekit.Releases)-1:]
+	for _, release := range testenv.IfShort(last, e2ekit.Releases) {
 		t.Run(release.Version, func(t *testing.T) {
 			t.Parallel()
 			test(t, release.Commit)

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // buildPatched builds quorate with patches to files of package fsm, given as pairs of old and new
@@ -101,6 +102,7 @@ func buildNextVersion(t *testing.T) (binary, schema string) {
 // While any replica runs a version that knows only schema 3, settings of schema 4 are rejected with
 // a message that explains what to do. They are accepted after the last upgrade.
 func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	old := buildPatched(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "3"}})
 	c := e2ekit.NewCluster(t, localcluster.Config{}) // the CLI is the new version throughout
@@ -142,6 +144,7 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 // Runs two versions in one cluster under load: two replicas are upgraded and rolled back, then all
 // three are upgraded. After that, a rollback is refused.
 func TestCheckTwoVersions(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: mostly builds and waits, and measures no timings
 	next, schema := buildNextVersion(t)
 	c := e2ekit.StartCluster(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // maxOverload is the multiple of its fair share that locality can give to a worker.
@@ -105,6 +106,7 @@ func TestCheckZonesSmallZoneSpills(t *testing.T) {
 }
 
 func TestCheckZonesRollingRestart(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t)
@@ -147,6 +149,7 @@ func equalDemand(c *sitetest.Cluster, zones []sitenet.Site, rate int) (list []de
 }
 
 func TestCheckZonesCanaryInOneZone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t)
@@ -188,6 +191,7 @@ func TestCheckZonesCanaryInOneZone(t *testing.T) {
 // The other zones serve the clients of a zone that has lost all its workers, and the zone takes them
 // back when it has workers again.
 func TestCheckZonesLossOfAllWorkers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t)

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 var twoZones = []sitenet.Site{sitenet.DC1, sitenet.DC2}
@@ -37,6 +38,7 @@ func startTomcatZones(t *testing.T) (c *sitetest.Cluster, workers []*sitetest.Wo
 
 // The measurement includes the start, when the replicas know nothing about the demand.
 func TestCheckZonesEqualDemandStaysLocal(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
@@ -82,7 +84,7 @@ func wantZoneMetric(c *sitetest.Cluster, all loadgen.Records, zones []sitenet.Si
 // after each cut, and some last throughout. QUORATE_CUTS selects the durations.
 func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
 	t.Parallel()
-	cuts := sitetest.SelectCuts(t, "10s,7m")
+	cuts := sitetest.SelectCuts(t, testenv.IfShort("10s", "10s,7m"))
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
 		return

@@ -1,4 +1,4 @@
-//go:build soak
+//go:build check
 
 package acme
 
@@ -15,15 +15,17 @@ import (
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/testutil/acmetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // The leader is killed at random times, and at random requests of its orders. Clients verify every
 // certificate, so an expired one fails the handshake.
-func TestSoakACMERenewsWhileLeadersAreKilled(t *testing.T) {
+func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	ca := acmetest.Start(t, acmetest.Options{Validity: time.Minute})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
 	c.awaitCertificate(nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	minutes := testenv.IfShort(2, 10)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(minutes)*time.Minute)
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer cancel()
@@ -47,10 +49,12 @@ func TestSoakACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	}
 
 	duringOrder := make(chan struct{})
+	var hasInterrupted atomic.Bool // the first order is always interrupted
 	ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost && rand.N(10) == 0 {
+		if r.Method == http.MethodPost && (!hasInterrupted.Load() || rand.N(10) == 0) {
 			select {
 			case duringOrder <- struct{}{}:
+				hasInterrupted.Store(true)
 			default: // the previous victim is still restarting
 			}
 		}
@@ -80,7 +84,7 @@ func TestSoakACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	}
 	extra := int(ca.Orders.Load()) - certificates
 	t.Logf("figure: %d handshakes, %d certificates, %d extra orders, %d leaders killed (%d during orders)", handshakes.Load(), certificates, extra, kills, killsDuringOrders)
-	if extra > kills || killsDuringOrders == 0 || certificates < 10 {
-		t.Error("want at most one extra order per kill, a kill during an order, and at least 10 certificates")
+	if extra > kills || killsDuringOrders == 0 || certificates < minutes {
+		t.Error("want at most one extra order per kill, a kill during an order, and at least one certificate a minute")
 	}
 }
