@@ -11,45 +11,54 @@ release package: PGO ?= auto
 # Property tests use a fixed seed, so that a run can be repeated. RAPID_SEED=0 selects a random one.
 export RAPID_SEED ?= 1
 override export RACE := $(filter-out 0,$(RACE))
+# SHORT=1 selects the short form of a suite.
+override export SHORT := $(filter-out 0,$(SHORT))
 export CGO_ENABLED := $(if $(RACE),1,0)
 VERSION ?= $(shell .ci/version)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
 MAKEFLAGS += --no-print-directory
 # GOTEST is go test, but it lists skipped tests and fails on those without an accepted reason.
 GOTEST = go run ./internal/testutil/gotest
+# SUITES selects and schedules the suites in .ci/suites.yaml.
+SUITES = go run ./internal/testutil/suites
+# RECORD ends the recipe of each suite, and notes for `make suites` that it has passed. make expands a whole
+# recipe before it runs the first line, so the time and the version are those of the start.
+RECORD = @$(SUITES) record $@ $(shell date +%s) $(shell git rev-parse --short=8 HEAD 2>/dev/null)$(if $(shell git status --porcelain 2>/dev/null),-dirty)
+# The binary with the race detector has its own name, because other suites run at the same time.
+PROGRAM = bin/quorate$(if $(RACE),-race)
+# The end-to-end tests share that binary, unless QUORATE_BINARY names another.
+WITH_PROGRAM = env QUORATE_BINARY="$${QUORATE_BINARY:-$(CURDIR)/$(PROGRAM)}"
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 LAST_RELEASE = 335a40dc
 DIST       ?= dist
-TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
+TARGETS    ?= $(if $(SHORT),windows/amd64 darwin/arm64,$(ALL_PLATFORMS))
+ALL_PLATFORMS = linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
-
-.PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-alerts check-interop check-sites check-zones scorecard check-shared-faults check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
-	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
 
 # `make help` lists the targets in these groups. Any target that is not named here is a suite.
-EVERYDAY_TARGETS = help build demo test-short test test-e2e lint clean
+EVERYDAY_TARGETS = help build demo test-short test test-e2e lint check-changed suites clean
 TOOL_TARGETS     = mutate cost bench microbench profile
 RELEASE_TARGETS  = gate check soak release package image
 ALL_TARGETS      = $(shell awk -F : '/^[a-z0-9-]+:.*$(HELP_MARK) / { print $$1 }' Makefile)
 SLOW_SUITES      = $(filter-out $(EVERYDAY_TARGETS) $(TOOL_TARGETS) $(RELEASE_TARGETS),$(ALL_TARGETS))
 HELP_MARK       := \#\#
+.PHONY: $(ALL_TARGETS) windows-binary
 describe = for target in $(1); do awk -F ':.*$(HELP_MARK) ' -v target=$$target '$$1 == target { printf "  %-22s %s\n", $$1, $$2 }' Makefile; done
 
 help:           ## List the targets
 	@printf 'Everyday work:\n'; $(call describe,$(EVERYDAY_TARGETS))
 	@printf '\nMeasurements:\n'; $(call describe,$(TOOL_TARGETS))
 	@printf '\nReleases:\n'; $(call describe,$(RELEASE_TARGETS))
-	@printf '\nSlow suites (CONTRIBUTING.md lists which a change needs):\n'; $(call describe,$(sort $(SLOW_SUITES)))
+	@printf '\nSlow suites (make check-changed selects those that a change needs; SHORT=1 shortens one):\n'; $(call describe,$(sort $(SLOW_SUITES)))
 
 build:          ## Build the static binary bin/quorate; PGO=auto optimizes it like a release
-	go build -v $(if $(RACE),-race) -pgo=$(PGO_FLAG) -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
+	go build -v $(if $(RACE),-race) -pgo=$(PGO_FLAG) -ldflags '$(LDFLAGS)' -o $(PROGRAM) ./cmd/quorate
 
 demo: build     ## Run three replicas, four workers and light traffic on this host
-	bin/quorate demo
+	$(PROGRAM) demo
 
 # `make lint` runs go vet.
 TEST = $(GOTEST) -vet=off $(if $(RACE),-race -timeout 20m)
@@ -66,19 +75,39 @@ JOBS    = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 test: export GOGC ?= $(if $(RACE),100,400)
 test:           ## Run the package tests and the main end-to-end tests; PACKAGES selects some, and RACE=1 adds the race detector (needs a C compiler)
 	$(TEST) $(UNCACHED) $(if $(RACE),-parallel 4,-parallel 8 -p $(JOBS)) $(or $(PACKAGES),$(WAITING) $(OTHERS))
+	$(RECORD)
 
 test-short:     ## Run only the fastest tests
 	go test -short -vet=off $(UNCACHED) $(or $(PACKAGES),./...)
 
 # These tests run other programs, so Go's test cache would miss changes.
-E2E_PACKAGES = $(E2E) $(E2E)/agent ./internal/app/autotls ./internal/base/planted ./internal/testutil/apicompat $(TOOLS)
+E2E          = ./cmd/quorate/e2e
+E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footprint) \
+	./internal/app/autotls ./internal/base/planted ./internal/testutil/apicompat $(TOOLS)
+TEST_E2E     = $(WITH_PROGRAM) $(TEST) -parallel 4 -tags e2e -count=1
 test-e2e: build ## Run the other end-to-end tests and those of the development tools, which also need only Go
-	QUORATE_BINARY="$(CURDIR)/bin/quorate" $(TEST) -parallel 4 -tags e2e -count=1 $(or $(PACKAGES),$(E2E_PACKAGES))
+	$(TEST_E2E) $(or $(PACKAGES),$(E2E_PACKAGES))
+	$(RECORD)
 
-# fsm and config start no goroutines, and repocheck only reads the sources.
+# DOC_TESTS are the files of the package tests that read the manual.
+DOC_TESTS = $(shell grep -rlE --include='*_test.go' '"(\.\./)+(docs/|README)|"\.\.", "docs"' . | grep -v /repocheck/)
+test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials
+	$(TEST) -run '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(DOC_TESTS) | paste -s -d '|' -))$$' $(sort $(dir $(DOC_TESTS)))
+	$(TEST) ./internal/testutil/repocheck
+	$(TEST_E2E) -run '^TestTutorial' $(E2E)
+	$(RECORD)
+
+# fsm and config start no goroutines, and repocheck and suites mostly read files.
+CONCURRENT = $$(go list ./... | grep -vE '/(fsm|config|repocheck|suites)(/|$$)' | tr '\n' ' ')
+COMPONENTS = ./proxy ./proxy/wire ./proxy/http2 ./proxy/pool ./proxy/health ./raftnode ./mcmp ./gossip ./admin ./internal/app/server
 test-race:      ## Run the tests of all concurrent packages with the race detector
-	$(MAKE) test RACE=1 PACKAGES="$$(go list ./... | grep -vE '/(fsm|config|repocheck)(/|$$)' | tr '\n' ' ')"
+ifdef SHORT
+	$(MAKE) test RACE=1 PACKAGES='-short $(COMPONENTS)'
+else
+	$(MAKE) test RACE=1 PACKAGES="$(CONCURRENT)"
 	$(MAKE) test-e2e RACE=1 PACKAGES=./internal/app/autotls
+endif
+	$(RECORD)
 
 mutate:         ## Plant COUNT (20) random bugs in PACKAGES, and list those that the tests miss; SEED, FILES, KINDS and SINCE select others
 	go run ./internal/testutil/mutate -count $(or $(COUNT),20) -seed $(or $(SEED),1) -files '$(FILES)' -kinds '$(KINDS)' -since '$(SINCE)' $(PACKAGES)
@@ -89,6 +118,7 @@ lint:           ## Run gofmt, go vet, staticcheck and actionlint
 	go vet -tags planted ./internal/base/planted
 	go run $(STATICCHECK) -tags e2e,check,soak,pages,profile ./...
 	go run $(ACTIONLINT)
+	$(RECORD)
 
 # go vet needs only the types of the packages that it compiles, so they are not optimized.
 compile:        ## Run go vet on the code and tests for every platform in TARGETS
@@ -96,186 +126,222 @@ compile:        ## Run go vet on the code and tests for every platform in TARGET
 		case $$target in linux/*) tags=e2e,check,soak,pages ;; *) tags=e2e ;; esac; \
 		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -gcflags='all=-N -l -dwarf=false' -tags "$$tags" ./... || exit; \
 	done
+	$(RECORD)
 
 fuzz:           ## Run each fuzz target for FUZZTIME (10s)
-	nice -n 19 .ci/fuzz $(or $(FUZZTIME),10s)
+	nice -n 19 .ci/fuzz $(or $(FUZZTIME),$(if $(SHORT),2s,10s)) $(if $(SHORT),mcmp proxy/http1)
+	$(RECORD)
+
+JEPSEN_LITE = go run ./jepsen-lite
 
 smoke: build    ## Run jepsen-lite fault injection for about four minutes
-	go build -o bin/jepsen-lite ./jepsen-lite
-	bin/jepsen-lite smoke --program bin/quorate
+	$(JEPSEN_LITE) smoke --program $(PROGRAM)
+	$(RECORD)
 
+# The short form injects two of the faults that smoke omits.
 every-fault: build ## Run jepsen-lite until it has injected each type of fault, and then with the last release
-	go build -o bin/jepsen-lite ./jepsen-lite
-	bin/jepsen-lite run --features all --program bin/quorate
-	bin/jepsen-lite run --old $(LAST_RELEASE) --faults other-version --for 30s --program bin/quorate
+	$(JEPSEN_LITE) run --features all $(if $(SHORT),--faults swap-sites$(COMMA)restart-in-cut-site --for 40s) --program $(PROGRAM)
+	$(JEPSEN_LITE) run --old $(LAST_RELEASE) --faults other-version --for 30s --program $(PROGRAM)
+	$(RECORD)
 
 self-test:      ## Check that jepsen-lite finds each of its planted bugs
-	go run ./jepsen-lite self-test
+	$(JEPSEN_LITE) self-test
+	$(RECORD)
 
-# The slow suites are the TestCheck tests. Most have a directory, and those that share a package's helpers
+gate:           ## Run the release check, which is the short form of every suite, or resume it (needs Debian, root and an idle host)
+check:          ## Run the full form of every suite except soak-* (needs Debian and root); STEPS selects some
+soak:           ## Run the soak-* suites (needs Debian and root); STEPS selects some
+gate check soak: build
+	.ci/install check
+	$(SUITES) $@ $(STEPS)
+
+check-changed: $(if $(LIST),,build) ## Run the suites that the changes since SINCE (the main branch) need; LIST=1 only lists them, and FULL=1 runs the full forms
+	@$(SUITES) $(if $(LIST),needed,changed) $(SINCE)
+
+suites:         ## List the suites, with their durations and the commits at which they last passed on this host
+	@$(SUITES) list
+
+# The check-* suites are the TestCheck tests. Most have directories, and those that share a package's helpers
 # are selected by name. Each suite is one command, so that a failure does not hide the tests after it.
-E2E             = ./cmd/quorate/e2e
+COMMA           = ,
 PROXY           = ./proxy ./proxy/corpus
 PROXY_PROTOCOLS = ^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)
-GRPC            = ^TestCheckGRPC
 LATENCY         = ^TestCheckLatency
-SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
-CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v $(if $(SHORT),-short)
+KEEPALIVED      = ^TestCheckLatencyAgainstKeepalived
+ALERTS          = ^TestCheckAlerts
+TOMCAT          = ^TestCheckTomcat$$
+CHECK           = $(WITH_PROGRAM) $(GOTEST) -vet=off -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v $(if $(SHORT),-short)
 
-# A plus sign joins suites that run at the same time. One of each pair mostly waits.
-gate: STEPS ?= lint test test-e2e test-race self-test every-fault check-interop check-cluster+check-packaging \
-	check-grpc check-agent soak-sim check-bystanders check-latency
-gate: export SEEDS ?= 100
-gate:           ## Run the release check, or resume it (needs Debian, root and an idle machine); STEPS selects some
-	.ci/install check
-	SUITES='lint test test-e2e $(SLOW_SUITES)' .ci/gate $(STEPS)
-
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-zones scorecard check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
-check: export FUZZTIME ?= 3s
-soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
-check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
-soak:           ## Run the soak-* suites and check-scale (needs Debian and root); STEPS selects some
-check soak:
-	.ci/install check
-	.ci/steps $(STEPS)
-
-check-tomcat:   ## Test registration, sticky sessions and failover with one real Tomcat
+check-tomcat: build ## Test registration, sticky sessions and failover with one real Tomcat
 	.ci/install java
-	$(CHECK) -run '^TestCheckTomcat$$' $(E2E)/interop
+	$(CHECK) -run '$(TOMCAT)' $(E2E)/interop
+	$(RECORD)
 
-check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
+check-interop: build ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
 	.ci/install check
-	$(CHECK) -timeout 90m -run '^TestCheck' -skip '$(PROXY_PROTOCOLS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+	$(CHECK) -timeout 90m -run '^TestCheck' -skip '$(PROXY_PROTOCOLS)|$(LATENCY)|$(ALERTS)|$(TOMCAT)' $(E2E)/interop $(PROXY)
+	$(RECORD)
 
-# check-interop and check-packaging include these tests.
-check-alerts:   ## Evaluate the shipped alerts on a table of traffic patterns, in virtual time
+check-alerts: build ## Evaluate the shipped alerts on a table of traffic patterns, in virtual time
 	.ci/install alerts
-	$(CHECK) -run '^TestCheckAlerts' ./proxy $(E2E)/packaging
+	$(CHECK) -run '$(ALERTS)' ./proxy $(E2E)/packaging
+	$(RECORD)
 
-check-sites:    ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
+check-sites: build ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
 	.ci/install sites
 	QUORATE_CUTS=$(CUTS) $(CHECK) $(E2E)/sites ./internal/testutil/sitenet
+	$(RECORD)
 
-check-zones:    ## Test locality and site maintenance, and compare partitions with httpd; CUTS (10s,7m) selects their durations (needs root)
+check-zones: build ## Test locality and site maintenance, and compare partitions with httpd; CUTS (10s,7m) selects their durations (needs root)
 	.ci/install zones
 	QUORATE_CUTS=$(CUTS) $(CHECK) -parallel 2 $(E2E)/zones
+	$(RECORD)
 
 scorecard:      ## Compare ordinary events with the last two releases and HAProxy; EVENTS='restarts dns' selects some (needs root)
 check-shared-faults: ## Run the scorecard's failures of DNS, databases, storage and links; FAULTS='dns|link-5s' selects some (needs root)
 check-shared-faults: EVENTS = $(or $(FAULTS),^(dns|database|threads|storage|link)- ^one-(killed|failing|paused) new-address)
-scorecard check-shared-faults:
+scorecard check-shared-faults: build
 	.ci/install scorecard
 	QUORATE_EVENTS='$(EVENTS)' QUORATE_CANDIDATE='$(CANDIDATE)' QUORATE_RELEASES='$(RELEASES)' \
 		$(CHECK) -timeout 90m $(E2E)/scorecard $(if $(PUBLISH),-rewrite)
+	$(RECORD)
 
-check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
+check-agent: build ## Test the agent with Spring Boot, Quarkus and Express
 	.ci/install check
 	$(CHECK) -parallel 3 -run '^TestCheck' -skip '$(LATENCY)' $(E2E)/agent
+	$(RECORD)
 
-check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba; not part of make check)
+check-older-servers: build ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba)
 	.ci/install older-servers
 	$(CHECK) -parallel 2 $(E2E)/olderservers
+	$(RECORD)
 
-check-console:  ## Test the web console in Chromium
+check-console: build ## Test the web console in Chromium
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/console
+	$(RECORD)
 
 check-api: build ## Test the OpenAPI description with a validator, schemathesis and a generated Python client (needs root)
 	.ci/install api
-	QUORATE_BINARY="$(CURDIR)/bin/quorate" $(CHECK) -run '^TestCheck' $(E2E)/openapi
+	$(CHECK) -run '^TestCheck' $(E2E)/openapi
+	$(RECORD)
 
-check-protocols: ## Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
+check-protocols: build ## Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
 	.ci/install check
-	$(CHECK) -run '$(PROXY_PROTOCOLS)' $(PROXY)
+	$(CHECK) -run '$(PROXY_PROTOCOLS)' ./proxy
+	$(RECORD)
 
-check-grpc:     ## Test gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to Tomcat and WildFly (needs root)
+check-grpc: build ## Test gRPC with grpc-java, grpcio and grpcurl, and HTTP/2 to Tomcat and WildFly (needs root)
 	.ci/install grpc
-	$(CHECK) -run '$(GRPC)|^TestCheckH2Worker' $(E2E) $(E2E)/h2workers
+	$(CHECK) -parallel 2 $(E2E)/grpc
+	$(RECORD)
 
-check-bystanders: ## Test that unusual requests and responses harm no other user, with Tomcat, WildFly and grpc-java
+check-bystanders: build ## Test that unusual requests and responses harm no other user, with Tomcat, WildFly and grpc-java
 	.ci/install java
 	$(CHECK) $(E2E)/bystanders
+	$(RECORD)
 
-check-packaging: ## Test containers, Debian and RPM packages, systemd units, alerts and the dashboard
+check-packaging: build ## Test containers, Debian and RPM packages, systemd units and the dashboard
 	.ci/install check
-	$(CHECK) -timeout 90m -run '^TestCheck' $(E2E)/packaging
+	$(CHECK) -timeout 90m -skip '$(ALERTS)' $(E2E)/packaging
+	$(RECORD)
 
-check-cluster:  ## Test mixed versions, network and disk faults, memory and allocations
+check-cluster: build ## Test upgrades, network and disk faults, the history, balancing, memory and allocations
 	.ci/install check
-	$(CHECK) -run '^TestCheck' -skip '$(GRPC)|$(LATENCY)' $(E2E) ./raftnode
+	$(CHECK) -p 2 -run '^TestCheck' -skip '$(LATENCY)' $(addprefix $(E2E)/,faults upgrades history footprint load) ./raftnode
+	$(RECORD)
 
-check-deployments: ## Run every combination of deployment method, version and conditions, and 20,000 random companies
+check-deployments: build ## Run every combination of deployment method, version and conditions, and 20,000 random companies
 	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix ./internal/testutil/company
+	$(RECORD)
 
-check-latency:  ## Test that slow clients, faulty workers and overload delay no others, and time failovers (needs root and an idle machine)
+check-latency: build ## Test that slow clients, faulty workers and overload delay no others, and time failovers (needs root and an idle host)
 	.ci/install check
-	$(CHECK) -run '$(LATENCY)' $(E2E) $(E2E)/agent ./proxy ./raftnode
+	$(CHECK) -run '$(LATENCY)' -skip '$(KEEPALIVED)' $(addprefix $(E2E)/,load faults floatingips agent) ./proxy ./raftnode
+	$(RECORD)
 
-check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
+check-floating-ips: build ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle host)
 	.ci/install front-ends
-	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(LatencyAgainstKeepalived|HAProxyInFront)$$' $(E2E)
-	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems|ClientNetwork)' $(E2E)
-	$(CHECK) -parallel 5 -run '^TestCheckFloatingIPStandbyGaps$$' $(E2E)
+	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 8 -run '$(KEEPALIVED)|^TestCheck(FloatingIP|HAProxy)' $(E2E)/floatingips
+	$(RECORD)
 
-check-acme:     ## Renew 60-second certificates for ten minutes while leaders are killed
-	$(SOAK) -timeout 30m -run '^TestSoakACME' $(E2E)
+check-acme: build ## Renew 60-second certificates for ten minutes while leaders are killed
+	$(CHECK) -run '^TestCheck' $(E2E)/acme
+	$(RECORD)
 
-check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
+check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root and micromamba)
 	.ci/install java
 	.ci/install kubernetes
 	$(E2E)/agent/testdata/shop-root.sh bin/shop-root
-	SHOP_ROOT="$(CURDIR)/bin/shop-root" QUORATE_BINARY="$(CURDIR)/bin/quorate" $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
+	SHOP_ROOT="$(CURDIR)/bin/shop-root" $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
+	$(RECORD)
 
 # The platform tests run on Linux, and start the other platforms' binaries through Wine and qemu.
 CHECK_PLATFORMS = QUORATE_WINDOWS_BINARY="$(CURDIR)/bin/quorate-wine.exe" QUORATE_S390X_BINARY="$(CURDIR)/bin/quorate-s390x" \
 	.ci/wine env GOOS=linux $(CHECK) $(E2E)/platforms
 
-windows-binary:
+windows-binary: build
 	.ci/install emulators
 	.ci/wine go build -o bin/quorate-wine.exe ./cmd/quorate
 
-check-windows: windows-binary ## Run the short tests, a cluster and the service under Wine (not part of make check)
+check-windows: windows-binary ## Run the short tests, a cluster and the service under Wine
 	.ci/wine go test -short $(or $(PACKAGES),./...)
 	.ci/wine go test -run '^TestFileCompaction' ./raftnode/internal/logstore
 	$(CHECK_PLATFORMS) -run '^TestWindows'
+	$(RECORD)
 
-check-mixed-platforms: windows-binary ## Test one cluster of Linux, Windows under Wine and s390x under qemu (not part of make check)
+check-mixed-platforms: windows-binary ## Test one cluster of Linux, Windows under Wine and s390x under qemu
 	GOARCH=s390x go build -o bin/quorate-s390x ./cmd/quorate
 	$(CHECK_PLATFORMS) -run '^TestMixedPlatforms'
+	$(RECORD)
 
-check-386:      ## Run the short tests as 32-bit code, and a cluster of 32-bit and 64-bit replicas (needs an amd64 kernel)
-	GOARCH=386 go test -short $(or $(PACKAGES),./...)
+check-386: build ## Run the short tests as 32-bit code, and a cluster of 32-bit and 64-bit replicas (needs an amd64 kernel)
+	GOARCH=386 go test -vet=off -short $(or $(PACKAGES),$(if $(SHORT),./fsm ./raftnode ./proxy/wire,./...))
 	GOARCH=386 go build -o bin/quorate-386 ./cmd/quorate
 	QUORATE_386_BINARY="$(CURDIR)/bin/quorate-386" $(CHECK) -run '^TestMixedWordSizes' $(E2E)/platforms
+	$(RECORD)
 
 # ISOLATED runs a command in a new network namespace. Thousands of connections per second would fill the
 # host's connection tracking table, and the kernel would then drop packets.
 ISOLATED = unshare --net sh -c 'ip link set lo up && exec "$$@"' sh
 
 soak-faults: build ## Run jepsen-lite fault injection three times for FAULT_TIME (20m)
-	go build -o bin/jepsen-lite ./jepsen-lite
-	status=0; for piece in 1 2 3; do bin/jepsen-lite run --for $(or $(FAULT_TIME),20m) --program bin/quorate || status=1; done; exit $$status
+	status=0; for piece in 1 $(if $(SHORT),,2 3); do \
+		$(JEPSEN_LITE) run --for $(or $(FAULT_TIME),$(if $(SHORT),20s --faults kill-leader$(COMMA)freeze,20m)) --program $(PROGRAM) || status=1; \
+	done; exit $$status
+	$(RECORD)
 
 soak-sim:       ## Run the simulator with SEEDS (2000) random seeds
-	go build -o bin/jepsen-lite ./jepsen-lite
-	bin/jepsen-lite sim --seeds $(or $(SEEDS),2000)
+	$(JEPSEN_LITE) sim --seeds $(or $(SEEDS),$(if $(SHORT),20,2000))
+	$(RECORD)
 
 soak-race:      ## Run the end-to-end tests with the race detector
-	$(MAKE) test-e2e RACE=1
+	$(MAKE) test-e2e RACE=1 $(if $(SHORT),PACKAGES='-run TestRollingRestartLoses $(E2E)/faults')
+	$(RECORD)
 
 soak-random:    ## Run the short tests three times with random seeds
-	RAPID_SEED=0 go test -short -count=3 ./...
+	RAPID_SEED=0 go test -vet=off -short $(if $(SHORT),-count=1 ./fsm ./mcmp ./proxy/route,-count=3 ./...)
+	$(RECORD)
 
-soak-tests:     ## Run the long tests (needs an idle machine)
+# Most long tests repeat a scenario of another suite at a larger size. The short form has two of the others.
+SOAK = $(WITH_PROGRAM) $(GOTEST) -vet=off -p 1 -tags soak -count=1 -timeout 90m -v
+soak-tests: build ## Run the long tests (needs an idle host)
 	.ci/install check
-	$(SOAK) -timeout 90m -run '^TestSoak' -skip '^TestSoakScale' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
+ifdef SHORT
+	$(SOAK) -run '^TestSoak(DeadVoter|RunDetects)' ./jepsen-lite ./jepsen-lite/sim
+else
+	$(SOAK) -run '^TestSoak' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
+endif
+	$(RECORD)
 
-check-scale:    ## Compare the CPU time per worker and per rule at 1,000 and 10,000 (needs root and an idle machine)
-	$(ISOLATED) $(SOAK) -timeout 120m -run '^TestSoakScale' $(E2E)
+check-scale:    ## Count the work per worker and per rule in a small and a large cluster (needs root)
+	$(ISOLATED) $(CHECK) $(E2E)/scale
+	$(RECORD)
 
-cost:           ## Compare the instructions per request with the baseline; COST passes flags to cmd/bench
+cost:           ## Compare the instructions per request with the last release; COST passes flags to cmd/bench
 	.ci/install cost
-	go run ./cmd/bench -cost cmd/bench/cost-baseline.json $(COST)
+	go run ./cmd/bench -cost $(LAST_RELEASE) $(if $(SHORT),-short) $(COST)
+	$(RECORD)
 
 bench:          ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	$(MAKE) build PGO=$(or $(PGO),auto)
@@ -290,7 +356,7 @@ profile:        ## Record the profile for profile-guided optimization, before a 
 	go run ./cmd/bench -profile bin/profile
 	cp bin/profile/cpu.pgo $(PROFILE)
 
-release: PLATFORMS ?= linux/amd64 $(filter-out windows/386,$(TARGETS))
+release: PLATFORMS ?= linux/amd64 $(filter-out windows/386,$(ALL_PLATFORMS))
 package: PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 release:        ## Write archives, deb and rpm packages, SBOMs and checksums for all platforms to dist/
 package:        ## The same for 64-bit Linux and macOS only (PLATFORMS=linux/amd64 selects one platform)

@@ -2,14 +2,15 @@ name: CI
 
 on:
   push:
+    branches: [main]
   pull_request:
 
 permissions:
   contents: read
 
 jobs:
-  quick:
-    name: Lint and short tests
+  platforms:
+    name: Other platforms and vulnerabilities
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
@@ -18,12 +19,11 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: make lint compile test-short
+      - run: make compile
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
   full:
-    name: Full CI
-    if: github.ref == 'refs/heads/main'
+    name: .ci/run
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

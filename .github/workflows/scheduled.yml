@@ -1,5 +1,5 @@
-# The slow suites. A hosted runner ends a job after six hours, so each step of `make check` and
-# `make soak` is a job, and the jobs run in parallel.
+# The full form of each suite of the gate that .ci/run does not include. A hosted runner ends a job after
+# six hours, so each suite is a job, and the jobs run in parallel.
 name: Slow suites
 
 on:
@@ -19,32 +19,37 @@ jobs:
       fail-fast: false
       matrix:
         suite:
-          - check STEPS=compile
-          - check STEPS=check-386
-          - check STEPS=smoke
-          - check STEPS=fuzz
-          - check STEPS=check-interop
-          - check STEPS=check-sites
-          - check STEPS=check-zones
-          - check STEPS=scorecard
-          - check STEPS=check-agent
-          - check STEPS=check-console
-          - check STEPS=check-api
-          - check STEPS=check-protocols
-          - check STEPS=check-grpc
-          - check STEPS=check-bystanders
-          - check STEPS=check-packaging
-          - check STEPS=check-cluster
-          - check STEPS=check-latency
-          - check STEPS=check-deployments
-          - test-race
+          - check-386
+          - check-acme
+          - check-agent
+          - check-alerts
+          - check-api
+          - check-bystanders
+          - check-cluster
+          - check-console
+          - check-deployments
+          - check-floating-ips
+          - check-grpc
+          - check-interop
+          - check-latency
+          - check-packaging
+          - check-protocols
+          - check-scale
+          - check-sites
+          - check-zones
+          - compile
+          - cost
+          - every-fault
+          - fuzz
+          - scorecard
           - self-test
-          - soak STEPS=soak-faults
-          - soak STEPS=soak-sim
-          - soak STEPS=soak-race
-          - soak STEPS=soak-random
-          - soak STEPS=soak-tests
-          - soak STEPS=check-scale
+          - soak-faults
+          - soak-race
+          - soak-random
+          - soak-sim
+          - soak-tests
+          - test-docs
+          - test-race
     steps:
       - uses: actions/checkout@v4
         with:
@@ -54,4 +59,4 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.suite }}
+      - run: sudo --preserve-env env "PATH=$PATH" make check STEPS=${{ matrix.suite }}

@@ -75,7 +75,7 @@ func importViolation(pkg, imported string) string {
 // TestImportsFollowLayers enforces the import rules of docs/internals/architecture.md.
 func TestImportsFollowLayers(t *testing.T) {
 	testenv.SkipIfShort(t)
-	testenv.DependOnSources(root)
+	testenv.DependOnSources(moduleRoot(t))
 	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)

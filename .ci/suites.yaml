@@ -1,0 +1,271 @@
+# The test suites, and the changes that need them. `make gate`, `make check-changed` and `make suites` read
+# this file.
+
+# Each suite is a make target. They start in this order, as far as their loads allow:
+#
+#   computes  uses all cores. One such suite runs at a time, at a low priority.
+#   waits     mostly waits for timers. Two such suites run beside it.
+#   alone     measures time, and runs only when no other suite does.
+#
+# The gate runs the short form of each suite, unless not_in_gate gives a reason.
+suites:
+  - {name: lint, load: computes}
+  - {name: test, load: computes}
+  - {name: test-e2e, load: computes}
+  - {name: test-race, load: computes}
+  - {name: self-test, load: computes}
+  - {name: check-packaging, load: computes}
+  - {name: check-alerts, load: computes}
+  - {name: check-protocols, load: computes}
+  - {name: check-deployments, load: computes}
+  - {name: check-scale, load: computes}
+  - {name: cost, load: computes}
+  - {name: check-386, load: computes}
+  - {name: compile, load: computes}
+  - {name: fuzz, load: computes}
+  - {name: soak-sim, load: computes}
+  - {name: soak-random, load: computes}
+  - {name: soak-race, load: computes}
+
+  - {name: check-interop, load: waits}
+  - {name: smoke, load: waits}
+  - {name: check-cluster, load: waits}
+  - {name: check-sites, load: waits}
+  - {name: check-zones, load: waits}
+  - {name: check-agent, load: waits}
+  - {name: check-grpc, load: waits}
+  - {name: check-bystanders, load: waits}
+  - {name: check-console, load: waits}
+  - {name: check-api, load: waits}
+  - {name: check-tomcat, load: waits}
+  - {name: every-fault, load: waits}
+  - {name: check-acme, load: waits}
+  - {name: soak-faults, load: waits}
+  - {name: soak-tests, load: waits}
+  - {name: test-docs, load: waits}
+
+  - {name: check-latency, load: alone}
+  - {name: check-floating-ips, load: alone}
+  - {name: scorecard, load: alone}
+
+  - {name: check-shared-faults, load: alone, not_in_gate: is a part of the scorecard}
+  - {name: check-older-servers, load: waits, not_in_gate: needs JDKs from conda-forge}
+  - {name: check-kubernetes, load: alone, not_in_gate: needs Kubernetes}
+  - {name: check-windows, load: alone, not_in_gate: needs Wine}
+  - {name: check-mixed-platforms, load: alone, not_in_gate: needs Wine and qemu}
+
+# A change needs the suites of every entry that matches one of its files. A path matches a file, or
+# everything in a directory. * matches a part of a name, and a leading **/ any number of directories.
+# A test fails for a package that matches no entry other than "Go code".
+changes:
+  - subject: Go code
+    paths: ['**/*.go', '**/testdata']
+    suites: [lint, test]
+  - subject: The manual
+    paths: [docs, '*.md']
+    suites: [test-docs]
+  - subject: Dependencies
+    paths: [go.mod, go.sum]
+    suites: [lint, test, test-e2e, check-cluster, check-packaging, compile, cost, smoke]
+  - subject: The build and its checks
+    paths: [Makefile, .ci, .github, .golangci.yml, .gitignore, .git-blame-ignore-revs]
+    suites: [lint, test]
+
+  # The product.
+
+  - subject: MCMP
+    paths: [mcmp, internal/base/resyncfile]
+    suites: [test-e2e, check-tomcat, check-interop, check-older-servers]
+  - subject: Registration, health checks, routing or name resolution
+    paths:
+      - mcmp
+      - fsm
+      - proxy/*.go
+      - proxy/health
+      - proxy/route
+      - proxy/internal/apphealth
+      - proxy/internal/outlier
+      - internal/app/deadworkers
+      - internal/base/appid
+      - internal/base/connectivity
+      - internal/base/dnscache
+      - internal/base/eligibility
+      - internal/base/restartgate
+    suites: [test-e2e, smoke, scorecard]
+  - subject: Health checks or AJP
+    paths: [proxy/health, proxy/internal/apphealth, proxy/ajp]
+    suites: [check-interop, check-older-servers]
+  - subject: Behavior without a quorum, worker expiry or resynchronization
+    paths: [mcmp, raftnode, internal/app/deadworkers, internal/base/localstate, internal/base/resyncfile]
+    suites: [check-sites]
+  - subject: Replication, membership, startup or shutdown
+    paths: [fsm, raftnode, gossip, cmd/quorate/*.go, internal/app/server, internal/app/wiring, internal/base/localstate]
+    suites: [test-e2e, smoke, check-cluster, self-test, soak-sim]
+  - subject: Startup, shutdown or blocked disks
+    paths: [cmd/quorate/*.go, internal/app/server, internal/app/hostenv, internal/app/logging, internal/base/logwriter, internal/base/panics]
+    suites: [test-e2e, scorecard, check-packaging]
+  - subject: Cluster membership
+    paths: [gossip, raftnode/internal/membership]
+    suites: [check-kubernetes]
+  - subject: Zones
+    paths: [internal/base/zones, '**/*zone*.go', docs/data-centers.md]
+    suites: [check-zones]
+
+  - subject: The data path
+    paths: [proxy, internal/base/bytesconv, internal/base/counters, internal/base/pace, internal/base/requestlog, internal/base/tracing]
+    suites: [test-e2e, cost, check-cluster, check-latency]
+  - subject: Worker connections, message framing or retries
+    paths: [proxy/*.go, proxy/wire, proxy/pool, proxy/http1, proxy/http2, proxy/ajp, proxy/budget, proxy/internal/h2pool, proxy/internal/tunnel, internal/base/keepalive]
+    suites: [check-bystanders]
+  - subject: What workers receive
+    paths:
+      - proxy/*.go
+      - proxy/forwarded
+      - proxy/rewrite
+      - proxy/corpus
+      - proxy/internal/auth
+      - internal/base/clientca
+      - internal/base/tracing
+      - internal/base/workertoken
+    suites: [check-interop]
+  - subject: HTTP/2, the access log or rate limits
+    paths: [proxy/*.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/base/logformat]
+    suites: [check-protocols]
+  - subject: gRPC, or HTTP/2 to workers
+    paths: [proxy/*.go, proxy/http2, proxy/internal/h2pool, internal/base/grpcwire]
+    suites: [check-grpc, check-bystanders]
+  - subject: Concurrency limits
+    paths: [internal/base/overload, 'proxy/queue*', 'proxy/admission*']
+    suites: [check-latency, check-deployments]
+  - subject: Request outcomes, the problems of applications or the alerts
+    paths:
+      - deploy/monitoring/alerts*
+      - proxy/alerts*
+      - proxy/tally
+      - internal/app/clusterstatus
+      - internal/app/statusmetrics
+      - internal/base/errorrate
+      - internal/base/failure
+      - internal/base/failuresource
+      - internal/base/outcome
+      - internal/base/problem
+    suites: [check-alerts, every-fault]
+  - subject: Request outcomes
+    paths: [internal/base/errorrate, internal/base/failure, internal/base/failuresource, internal/base/outcome]
+    suites: [check-interop]
+  - subject: Rollouts, rolls, drains, holds, restores or sticky sessions
+    paths: [fsm, proxy/route, internal/app/roll, internal/app/rollout, internal/app/siteimpact, internal/base/drainclient, internal/base/sessioncount]
+    suites: [test-e2e, check-deployments]
+  - subject: Rollouts or workers roll
+    paths: [internal/app/roll, internal/app/rollout, 'internal/app/cli/*roll*', deploy/ansible]
+    suites: [check-interop, check-agent]
+  - subject: Code that visits every worker or rule
+    paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/clusterstatus, internal/app/clustertraffic, internal/app/stateview, internal/app/statusmetrics]
+    suites: [check-scale]
+
+  - subject: The agent
+    paths: [internal/app/agent, mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
+    suites: [test-e2e, check-agent, check-packaging, check-kubernetes]
+  - subject: The web console or the admin API
+    paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
+    suites: [test, test-e2e, check-console, check-api]
+  - subject: quorate migrate
+    paths: [config/migrate]
+    suites: [test, check-interop]
+  - subject: ACME
+    paths: [internal/app/autotls]
+    suites: [test-e2e, check-acme]
+  - subject: Floating IP addresses
+    paths: [internal/app/floatingip, docs/one-address.md]
+    suites: [check-floating-ips]
+  - subject: The history
+    paths: [internal/app/eventlog, 'internal/app/history*', internal/app/incident, internal/app/observation, internal/app/clustertraffic]
+    suites: [test, test-e2e, check-cluster]
+  - subject: Settings, commands or listeners' certificates
+    paths:
+      - config
+      - internal/ruletext
+      - internal/app/cli
+      - internal/app/compare
+      - internal/app/doctor
+      - internal/app/filewatch
+      - internal/app/listenertls
+      - internal/app/localconfig
+      - internal/app/sharedsettings
+      - internal/app/statusline
+      - internal/app/tlstickets
+      - internal/base/allowdir
+      - internal/base/certfile
+      - internal/base/hostport
+      - internal/base/linediff
+      - internal/base/loopdetect
+      - internal/base/maputil
+      - internal/base/profiling
+      - internal/base/textfile
+      - internal/base/textfmt
+      - internal/base/tlspolicy
+    suites: [test, test-e2e]
+  - subject: Packages, images or metrics
+    paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo, internal/app/statusmetrics]
+    suites: [test, check-packaging]
+  - subject: The Helm chart
+    paths: [deploy/helm, deploy/helmtest]
+    suites: [check-kubernetes]
+
+  # Kinds of code that many packages contain.
+
+  - subject: Goroutines or shared data
+    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, internal/app/server, internal/app/autotls, internal/base/syncutil]
+    suites: [test-race]
+  - subject: A parser
+    paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/base/grpcwire, raftnode/archive]
+    suites: [fuzz]
+  - subject: Platform-specific code, files or sockets
+    paths:
+      - '**/*_linux.go'
+      - '**/*_unix.go'
+      - '**/*_windows.go'
+      - '**/*_other.go'
+      - '**/*.s'
+      - proxy/wire
+      - internal/base/fsutil
+      - internal/base/oserr
+      - cmd/quorate/e2e/platforms
+      - .ci/wine
+    suites: [compile, check-386, check-windows, check-mixed-platforms]
+
+  # The tests and their tools.
+
+  - subject: jepsen-lite
+    paths: [jepsen-lite, internal/base/planted]
+    suites: [test-e2e, smoke, every-fault, self-test, soak-sim]
+  - subject: The benchmarks
+    paths: [cmd/bench]
+    suites: [test-e2e, cost]
+  - subject: The end-to-end tests and the development tools
+    paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, internal/localcluster, internal/testutil]
+    suites: [test-e2e]
+  - subject: The test servers
+    paths: [internal/testutil/appserver, internal/testutil/buildcache, internal/testutil/javatest, internal/testutil/releasetest]
+    suites: [check-tomcat, check-interop]
+  - subject: The test networks
+    paths: [internal/testutil/sitenet, internal/testutil/sitetest]
+    suites: [check-sites, check-zones]
+  - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, internal/testutil/bystander], suites: [check-bystanders]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/faults, cmd/quorate/e2e/load], suites: [test-e2e, check-cluster, check-latency]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/floatingips], suites: [check-floating-ips, check-latency]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/footprint, cmd/quorate/e2e/history], suites: [test-e2e, check-cluster]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/grpc], suites: [check-grpc]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/interop], suites: [check-tomcat, check-interop]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/olderservers], suites: [check-older-servers]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/openapi], suites: [check-api]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/packaging], suites: [check-packaging, check-alerts]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, internal/testutil/scoring], suites: [scorecard]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/upgrades], suites: [check-cluster]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/zones], suites: [check-zones]}
+  - {subject: Its tests, paths: [internal/testutil/company, internal/testutil/deploymatrix], suites: [check-deployments]}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// catalogFile explains its own fields.
+const catalogFile = ".ci/suites.yaml"
+
+// A catalog lists the suites, and the changes that need them.
+type catalog struct {
+	Suites  []suite
+	Changes []rule
+}
+
+type suite struct {
+	Name      string
+	Load      load
+	NotInGate string `yaml:"not_in_gate"` // the reason
+}
+
+func (s suite) isInGate() bool { return s.NotInGate == "" }
+func (s suite) isSoak() bool   { return strings.HasPrefix(s.Name, "soak-") }
+
+// A load describes what a suite can share the host with.
+type load string
+
+const (
+	computes load = "computes" // uses all cores
+	waits    load = "waits"    // mostly waits for timers
+	alone    load = "alone"    // needs an idle host
+)
+
+// A rule names the suites that a change to some paths needs.
+type rule struct {
+	Subject string
+	Paths   []string
+	Suites  []string
+}
+
+func readCatalog(file string) (*catalog, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var c catalog
+	decoder := yaml.NewDecoder(f)
+	decoder.KnownFields(true)
+	if err = decoder.Decode(&c); err == nil {
+		err = c.validate()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return &c, nil
+}
+
+func (c *catalog) validate() error {
+	for _, s := range c.Suites {
+		if !slices.Contains([]load{computes, waits, alone}, s.Load) {
+			return fmt.Errorf("the load of %s is %q; use computes, waits or alone", s.Name, s.Load)
+		}
+	}
+	for _, r := range c.Changes {
+		for _, name := range r.Suites {
+			if !c.hasSuite(name) {
+				return fmt.Errorf("the change %q names %s, which is not among the suites", r.Subject, name)
+			}
+		}
+	}
+	return nil
+}
+
+func (c *catalog) hasSuite(name string) bool {
+	return slices.ContainsFunc(c.Suites, func(s suite) bool { return s.Name == name })
+}
+
+// choose returns the named suites in the order of the catalog, or the default ones if there are no
+// names. A plus sign separates names, like a space.
+func (c *catalog) choose(names []string, isDefault func(suite) bool) ([]suite, error) {
+	names = strings.Fields(strings.ReplaceAll(strings.Join(names, " "), "+", " "))
+	for _, name := range names {
+		if !c.hasSuite(name) {
+			return nil, fmt.Errorf("STEPS names %s, which is not a suite: make suites lists them", name)
+		}
+	}
+	var chosen []suite
+	for _, s := range c.Suites {
+		if slices.Contains(names, s.Name) || (len(names) == 0 && isDefault(s)) {
+			chosen = append(chosen, s)
+		}
+	}
+	return chosen, nil
+}
+
+func (r rule) matches(file string) bool {
+	return slices.ContainsFunc(r.Paths, func(pattern string) bool { return matchPath(pattern, file) })
+}
+
+// matchPath reports whether a pattern of path.Match matches a file or one of its directories. A
+// pattern that starts with **/ can do so at any depth.
+func matchPath(pattern, file string) bool {
+	pattern, atAnyDepth := strings.CutPrefix(pattern, "**/")
+	length := strings.Count(pattern, "/") + 1
+	elements := strings.Split(file, "/")
+	for start := 0; start+length <= len(elements); start++ {
+		if matched, _ := path.Match(pattern, path.Join(elements[start:start+length]...)); matched {
+			return true
+		}
+		if !atAnyDepth {
+			break
+		}
+	}
+	return false
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"text/tabwriter"
+)
+
+// selectForChanges returns the suites that the difference between a commit and the working tree
+// needs, and prints why. Without a commit, it uses the one at which the branch has left its base.
+func selectForChanges(out io.Writer, c *catalog, since string) ([]suite, error) {
+	if since == "" {
+		since = defaultBase()
+	}
+	files, err := changedFiles(since)
+	if err != nil {
+		return nil, fmt.Errorf("SINCE=%s: %w", since, err)
+	}
+	if len(files) == 0 {
+		fmt.Fprintf(out, "No file differs from %s. SINCE=COMMIT compares with another commit.\n", since)
+		return nil, nil
+	}
+
+	fmt.Fprintf(out, "The changes since %s need:\n\n", since)
+	reasons := c.reasonsFor(files)
+	var selected, leftOut []suite
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for _, s := range c.Suites {
+		if len(reasons[s.Name]) == 0 {
+			continue
+		}
+		fmt.Fprintf(table, "  %s\t%s\n", s.Name, strings.Join(reasons[s.Name], "\n\t"))
+		if s.isInGate() {
+			selected = append(selected, s)
+		} else {
+			leftOut = append(leftOut, s)
+		}
+	}
+	table.Flush()
+	fmt.Fprintln(out)
+	for _, s := range leftOut {
+		fmt.Fprintf(out, "Run make %s yourself: it %s.\n", s.Name, s.NotInGate)
+	}
+	return selected, nil
+}
+
+// reasonsFor returns the reasons for which the files need each suite, by the name of the suite.
+func (c *catalog) reasonsFor(files []string) map[string][]string {
+	reasons := map[string][]string{}
+	unknown := slices.Clone(files)
+	for _, r := range c.Changes {
+		matched := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return !r.matches(file) })
+		if len(matched) == 0 {
+			continue
+		}
+		for _, name := range r.Suites {
+			reasons[name] = append(reasons[name], r.Subject+": "+summarize(matched))
+		}
+		unknown = slices.DeleteFunc(unknown, r.matches)
+	}
+	if len(unknown) > 0 {
+		reasons["test"] = append(reasons["test"], "Not in "+catalogFile+": "+summarize(unknown))
+	}
+	return reasons
+}
+
+func summarize(files []string) string {
+	if len(files) == 1 {
+		return files[0]
+	}
+	return fmt.Sprintf("%s and %d more", files[0], len(files)-1)
+}
+
+// defaultBase returns the last commit that HEAD shares with the main branch, preferably that of the
+// remote, because the commits after it have not been published.
+func defaultBase() string {
+	for _, branch := range []string{"origin/main", "main"} {
+		if commit, err := git("merge-base", "HEAD", branch); err == nil {
+			return commit[:8]
+		}
+	}
+	return "HEAD"
+}
+
+// changedFiles lists the files that differ from a commit, including deleted and untracked ones, and
+// both names of a moved one.
+func changedFiles(commit string) ([]string, error) {
+	tracked, err := git("diff", "--name-only", "--no-renames", "-z", "--end-of-options", commit, "--")
+	if err != nil {
+		return nil, err
+	}
+	untracked, err := git("ls-files", "--others", "--exclude-standard", "-z")
+	if err != nil {
+		return nil, err
+	}
+	return strings.FieldsFunc(tracked+untracked, func(r rune) bool { return r == 0 }), nil
+}
+
+// git returns the output of a Git command, without the final newline.
+func git(args ...string) (string, error) {
+	var stderr strings.Builder
+	cmd := exec.Command("git", args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("git %s: %w: %s", args[0], err, strings.TrimSpace(stderr.String()))
+	}
+	return strings.TrimSuffix(string(out), "\n"), nil
+}

@@ -1,0 +1,105 @@
+// Command suites selects, runs and records the test suites that .ci/suites.yaml describes. Each
+// suite is a make target. The command works in the root of the repository, and make calls it:
+//
+//	suites gate [SUITE...]     make gate           runs the short forms, and resumes an earlier run
+//	suites check [SUITE...]    make check          runs the full forms
+//	suites soak [SUITE...]     make soak           runs the full forms of the soak-* suites
+//	suites changed [COMMIT]    make check-changed  runs the suites that a change needs
+//	suites needed [COMMIT]                         only lists them
+//	suites list                make suites         lists the latest successful runs
+//	suites record SUITE UNIX-TIME VERSION          ends the recipe of each suite
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := dispatch(ctx, os.Args[1:])
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func dispatch(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		return errors.New("usage: suites gate|check|soak|changed|needed|list|record")
+	}
+	command, args := args[0], args[1:]
+	if command == "record" {
+		// The suite has passed, which a missing record must not hide.
+		if err := recordRun(args); err != nil {
+			fmt.Println("make suites will not show this run:", err)
+		}
+		return nil
+	}
+
+	c, err := readCatalog(catalogFile)
+	if err != nil {
+		return err
+	}
+	switch command {
+	case "list":
+		return printLatestRuns(os.Stdout, c.Suites)
+	case "gate":
+		return runGate(ctx, c, args)
+	case "check", "soak":
+		suites, err := c.choose(args, func(s suite) bool { return s.isInGate() && s.isSoak() == (command == "soak") })
+		if err != nil {
+			return err
+		}
+		return runSuites(ctx, suites, full, nil)
+	case "changed", "needed":
+		suites, err := selectForChanges(os.Stdout, c, strings.Join(args, " "))
+		if err != nil || command == "needed" || len(suites) == 0 {
+			return err
+		}
+		if setting := os.Getenv("FULL"); setting != "" && setting != "0" {
+			return runSuites(ctx, suites, full, nil)
+		}
+		return runSuites(ctx, suites, short, nil)
+	}
+	return fmt.Errorf("unknown command %q", command)
+}
+
+// runGate runs the short forms of the named suites, or of all that belong to the gate. It skips
+// those that have already passed at this commit.
+func runGate(ctx context.Context, c *catalog, names []string) error {
+	suites, err := c.choose(names, suite.isInGate)
+	if err != nil {
+		return err
+	}
+	tested, err := currentVersion()
+	if err != nil {
+		return fmt.Errorf("the gate needs a Git clone, to identify what it tests: %w", err)
+	}
+	failure := runSuites(ctx, suites, short, tested.earlierRun)
+
+	var others []suite
+	for _, s := range c.Suites {
+		if !s.isInGate() {
+			others = append(others, s)
+		}
+	}
+	if len(others) > 0 {
+		fmt.Println("\nThe gate does not include:")
+		failure = errors.Join(failure, printLatestRuns(os.Stdout, others))
+	}
+	if now, err := currentVersion(); err != nil || now != tested {
+		return errors.Join(failure, fmt.Errorf("the checkout changed from %s to %s during the gate; run it again", tested, now))
+	}
+	if failure != nil {
+		return fmt.Errorf("%w\nmake gate resumes with the suites that have not passed at this commit", failure)
+	}
+	fmt.Printf("\n%d suites have passed at %s.\n", len(suites), tested)
+	return nil
+}
