@@ -152,7 +152,7 @@ gate:           ## Run the release check, which is the short form of every suite
 check:          ## Run the full form of every suite except soak-* (needs Debian and root); STEPS selects some
 soak:           ## Run the soak-* suites (needs Debian and root); STEPS selects some
 gate check soak: build
-	.ci/install check
+	$(if $(filter gate,$@),SHORT=1) .ci/install check
 	$(SUITES) $@ $(STEPS)
 
 check-changed: $(if $(LIST),,build) ## Run the suites that the changes since SINCE (the main branch) need; LIST=1 only lists them, and FULL=1 runs the full forms
