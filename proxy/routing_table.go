@@ -62,7 +62,7 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.publishTable(p.follower.Apply(p.table.Load(), s, results))
-	p.undeployed.retire(results)
+	p.undeployed.followEndedOutages(results, s, p.stats)
 	p.index.Store(index)
 }
 

@@ -174,15 +174,36 @@ func (u *demandCounters) dropOutages(state *fsm.State) {
 	}
 }
 
-// retire forgets the applications whose outage the commands have ended without a worker. An operator can
-// do so before sweep has seen the outage.
-func (u *demandCounters) retire(results []fsm.Result) {
+// followEndedOutages handles the outages that the commands have ended although no worker has the
+// application. If a worker has undeployed it, counting starts as after any undeployment. Otherwise the
+// application is retired, which an operator can do before sweep has seen the outage.
+func (u *demandCounters) followEndedOutages(results []fsm.Result, state *fsm.State, s *stats) {
 	for i := range results {
 		for _, e := range results[i].Events {
-			if e.Op == fsm.EventForgetApp && e.Route == "" {
-				u.mu.Lock()
+			if e.Op != fsm.EventForgetApp {
+				continue
+			}
+			u.mu.Lock()
+			if e.Route == "" {
 				maps.DeleteFunc(u.byPath[e.Context], func(_ string, x *demandCounter) bool { return slices.Contains(x.aliases, e.Alias) })
-				u.mu.Unlock()
+			} else {
+				u.startDeparted(state, e.Alias, e.Context, s)
+			}
+			u.mu.Unlock()
+		}
+	}
+}
+
+// startDeparted starts counting for an application that has left a worker earlier, if it has had users.
+// u.mu must be held.
+func (u *demandCounters) startDeparted(state *fsm.State, alias string, path fsm.Path, s *stats) {
+	for d := range state.Departures() {
+		if !slices.Contains(d.Aliases, alias) {
+			continue
+		}
+		for _, id := range newlyDeparted(state, d, nil) {
+			if id.Path == path && s.hasHadUsers(id) {
+				u.start(id, d.Aliases)
 			}
 		}
 	}

@@ -66,6 +66,30 @@ func TestRestartedReplicaReportsUndeploymentsAlike(t *testing.T) {
 	})
 }
 
+func TestOutageThatAWorkerEndsByUndeployingIsAnUndeployment(t *testing.T) {
+	r := startProxy(t, nil)
+	r.raiseSchema()
+	shop := appid.Parse("a.example/shop")
+	config := fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 1}}
+	send := func(op fsm.Op, path fsm.Path) {
+		r.apply(fsm.Command{Op: op, Route: "w1", Aliases: []string{shop.Host}, Contexts: []fsm.Path{path}})
+		r.undeployed.sweep(time.Now(), r.state)
+	}
+	r.apply(config)
+	send(fsm.OpEnable, shop.Path)
+	r.stats.forApplication(shop).meter.Add(outcome.Served, 0, nil)
+	send(fsm.OpExpire, shop.Path)
+	r.apply(config)
+	send(fsm.OpEnable, "/other")
+	if got := r.Undeployed(); len(got) > 0 {
+		t.Errorf("during the outage, the undeployed applications are %v", got)
+	}
+	send(fsm.OpRemove, shop.Path)
+	if got := r.Undeployed(); !slices.Equal(got, []appid.ID{shop}) {
+		t.Errorf("the undeployed applications are %v, want %v", got, shop)
+	}
+}
+
 func TestSnapshotDoesNotReviveARetiredApplication(t *testing.T) {
 	r := startProxy(t, nil)
 	r.raiseSchema()
