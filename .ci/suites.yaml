@@ -1,58 +1,54 @@
 # The test suites, and the changes that need them. `make gate`, `make check-changed` and `make suites` read
 # this file.
 
-# Each suite is a make target. They start in this order, as far as their loads allow:
+# Each suite is a make target. The gate runs its short form, unless not_in_gate gives a reason.
 #
-#   computes  uses all cores. One such suite runs at a time, at a low priority.
-#   waits     mostly waits for timers. Two such suites run beside it.
-#   alone     measures time, and runs only when no other suite does.
-#
-# The gate runs the short form of each suite, unless not_in_gate gives a reason.
+# Suites start in this order, and run at the same time while the sum of their cores fits the host. That
+# number is the CPU time of the short form divided by its duration, both of which the gate prints. A suite
+# that measures time runs alone.
 suites:
-  - {name: lint, load: computes}
-  - {name: test, load: computes}
-  - {name: test-e2e, load: computes}
-  - {name: test-race, load: computes}
-  - {name: self-test, load: computes}
-  - {name: check-packaging, load: computes}
-  - {name: check-alerts, load: computes}
-  - {name: check-protocols, load: computes}
-  - {name: check-deployments, load: computes}
-  - {name: check-scale, load: computes}
-  - {name: cost, load: computes}
-  - {name: check-386, load: computes}
-  - {name: compile, load: computes}
-  - {name: fuzz, load: computes}
-  - {name: soak-sim, load: computes}
-  - {name: soak-random, load: computes}
-  - {name: soak-race, load: computes}
+  - {name: lint, cores: 2}
+  - {name: check-interop, cores: 1.2}
+  - {name: check-cluster, cores: 1.2}
+  - {name: check-sites, cores: 1}
+  - {name: check-agent, cores: 0.8}
+  - {name: check-grpc, cores: 1.2}
+  - {name: check-bystanders, cores: 1.2}
+  - {name: check-console, cores: 1.4}
+  - {name: check-api, cores: 1}
+  - {name: check-packaging, cores: 1.3}
+  - {name: check-protocols, cores: 1.2}
+  - {name: check-scale, cores: 1.2}
+  - {name: check-tomcat, cores: 0.8}
+  - {name: smoke, cores: 1.6}
+  - {name: every-fault, cores: 1.6}
+  - {name: soak-faults, cores: 1.2}
+  - {name: soak-tests, cores: 1.2}
+  - {name: soak-race, cores: 1.2}
+  - {name: test-docs, cores: 1.2}
+  - {name: self-test, cores: 1.7}
+  - {name: cost, cores: 1.2}
+  - {name: check-alerts, cores: 2}
+  - {name: check-deployments, cores: 2}
+  - {name: check-386, cores: 2}
+  - {name: compile, cores: 2}
+  - {name: fuzz, cores: 2}
+  - {name: soak-sim, cores: 2}
+  - {name: soak-random, cores: 2}
+  - {name: test-race, cores: 2}
+  - {name: test, cores: 2}
+  - {name: test-e2e, cores: 2}
+  - {name: check-zones, cores: 0.5}
+  - {name: check-acme, cores: 0.2}
+  - {name: check-latency, alone: true}
+  - {name: check-floating-ips, alone: true}
+  - {name: scorecard, alone: true}
 
-  - {name: check-interop, load: waits}
-  - {name: smoke, load: waits}
-  - {name: check-cluster, load: waits}
-  - {name: check-sites, load: waits}
-  - {name: check-zones, load: waits}
-  - {name: check-agent, load: waits}
-  - {name: check-grpc, load: waits}
-  - {name: check-bystanders, load: waits}
-  - {name: check-console, load: waits}
-  - {name: check-api, load: waits}
-  - {name: check-tomcat, load: waits}
-  - {name: every-fault, load: waits}
-  - {name: check-acme, load: waits}
-  - {name: soak-faults, load: waits}
-  - {name: soak-tests, load: waits}
-  - {name: test-docs, load: waits}
-
-  - {name: check-latency, load: alone}
-  - {name: check-floating-ips, load: alone}
-  - {name: scorecard, load: alone}
-
-  - {name: check-shared-faults, load: alone, not_in_gate: is a part of the scorecard}
-  - {name: check-older-servers, load: waits, not_in_gate: needs JDKs from conda-forge}
-  - {name: check-kubernetes, load: alone, not_in_gate: needs Kubernetes}
-  - {name: check-windows, load: alone, not_in_gate: needs Wine}
-  - {name: check-mixed-platforms, load: alone, not_in_gate: needs Wine and qemu}
+  - {name: check-shared-faults, alone: true, not_in_gate: is a part of the scorecard}
+  - {name: check-older-servers, alone: true, not_in_gate: needs JDKs from conda-forge}
+  - {name: check-kubernetes, alone: true, not_in_gate: needs Kubernetes}
+  - {name: check-windows, alone: true, not_in_gate: needs Wine}
+  - {name: check-mixed-platforms, alone: true, not_in_gate: needs Wine and qemu}
 
 # A change needs the suites of every entry that matches one of its files. A path matches a file, or
 # everything in a directory. * matches a part of a name, and a leading **/ any number of directories.

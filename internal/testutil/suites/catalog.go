@@ -21,21 +21,13 @@ type catalog struct {
 
 type suite struct {
 	Name      string
-	Load      load
-	NotInGate string `yaml:"not_in_gate"` // the reason
+	Cores     float64 // the average use of its short form
+	Alone     bool    // it needs an idle host
+	NotInGate string  `yaml:"not_in_gate"` // the reason
 }
 
 func (s suite) isInGate() bool { return s.NotInGate == "" }
 func (s suite) isSoak() bool   { return strings.HasPrefix(s.Name, "soak-") }
-
-// A load describes what a suite can share the host with.
-type load string
-
-const (
-	computes load = "computes" // uses all cores
-	waits    load = "waits"    // mostly waits for timers
-	alone    load = "alone"    // needs an idle host
-)
 
 // A rule names the suites that a change to some paths needs.
 type rule struct {
@@ -64,8 +56,8 @@ func readCatalog(file string) (*catalog, error) {
 
 func (c *catalog) validate() error {
 	for _, s := range c.Suites {
-		if !slices.Contains([]load{computes, waits, alone}, s.Load) {
-			return fmt.Errorf("the load of %s is %q; use computes, waits or alone", s.Name, s.Load)
+		if s.Cores <= 0 && !s.Alone {
+			return fmt.Errorf("%s needs a positive number of cores, or alone: true", s.Name)
 		}
 	}
 	for _, r := range c.Changes {

@@ -112,8 +112,8 @@ func TestMatchPath(t *testing.T) {
 
 func TestMistakesInTheCatalogAreNamed(t *testing.T) {
 	for text, want := range map[string]string{
-		"suites: [{name: a, load: busy}]":         `the load of a is "busy"`,
-		"suites: [{name: a, laod: waits}]":        "field laod not found",
+		"suites: [{name: a}]":                     "a needs a positive number of cores",
+		"suites: [{name: a, core: 1}]":            "field core not found",
 		"changes: [{subject: MCMP, suites: [b]}]": `"MCMP" names b`,
 	} {
 		file := filepath.Join(t.TempDir(), "suites.yaml")

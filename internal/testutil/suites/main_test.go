@@ -39,12 +39,12 @@ edits:
 
 const sampleCatalog = `
 suites:
-  - {name: first, load: alone}
-  - {name: flaky, load: alone}
-  - {name: last, load: alone}
-  - {name: soak-long, load: alone}
-  - {name: windows, load: alone, not_in_gate: needs Wine}
-  - {name: edits, load: alone, not_in_gate: edits a file}
+  - {name: first, alone: true}
+  - {name: flaky, alone: true}
+  - {name: last, alone: true}
+  - {name: soak-long, alone: true}
+  - {name: windows, alone: true, not_in_gate: needs Wine}
+  - {name: edits, alone: true, not_in_gate: edits a file}
 changes:
   - {subject: The source, paths: [source], suites: [last, windows]}
   - {subject: A guide, paths: ['**/*.md'], suites: [first]}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -57,7 +58,7 @@ func runSuites(ctx context.Context, suites []suite, f form, earlierRun func(suit
 	}
 	r.stream = len(pending) == 1
 	fmt.Printf("Running the %s form of each suite. Their output is in %s.\n", f, logDir)
-	schedule(ctx, pending, func(s suite) { r.runSuite(ctx, s) })
+	schedule(ctx, pending, runtime.NumCPU(), func(s suite) { r.runSuite(ctx, s) })
 
 	r.printResults(suites)
 	var failed []string
@@ -103,15 +104,11 @@ func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Durati
 	defer log.Close()
 
 	// A variable on the command line overrules the environment.
-	args := []string{"make", s.Name, "SHORT="}
+	setting := "SHORT="
 	if r.form == short {
-		args = []string{"make", s.Name, "SHORT=1"}
+		setting = "SHORT=1"
 	}
-	if s.Load == computes {
-		// The suites that wait use little CPU time, but need it promptly.
-		args = append([]string{"nice"}, args...)
-	}
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd := exec.CommandContext(ctx, "make", s.Name, setting)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.Env = slices.DeleteFunc(os.Environ(), makeSettings.MatchString)
 	cmd.Stdout = log
