@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -141,10 +142,5 @@ func (t *Table) probePort(r *rules.Rule) int {
 	if len(r.Ports) > 0 {
 		return r.Ports[0]
 	}
-	for i := range t.rules.List {
-		if p := t.rules.List[i].Ports; len(p) > 0 {
-			return p[0]
-		}
-	}
-	return 443
+	return cmp.Or(t.rules.FirstPort, 443)
 }

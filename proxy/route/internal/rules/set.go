@@ -21,6 +21,7 @@ type Set struct {
 	Balancers       ruleBalancers
 	IdentityHeaders rewrite.Headers // removes the headers that only authentication can set
 	ReplacesPaths   bool            // a rule has replace_prefix or rewrite_path
+	FirstPort       int             // the first port that a rule lists, or 0
 	Registry        Registry        // the routing table that holds this copy of the set
 
 	index ruleHosts
@@ -32,6 +33,9 @@ func Compile(settings *fsm.Settings, old []Rule) (s Set) {
 	for i, r := range settings.Rules {
 		s.List = append(s.List, newRule(i, r))
 		s.ReplacesPaths = s.ReplacesPaths || r.ReplacePrefix != "" || r.RewritePath != ""
+		if ports := s.List[i].Ports; s.FirstPort == 0 && len(ports) > 0 {
+			s.FirstPort = ports[0]
+		}
 	}
 	inheritCounts(s.List, old)
 	s.index = newRuleHosts(s.List)
