@@ -26,9 +26,12 @@ func (s *Server) findDisplaced(earlier []resyncfile.Displaced) (list []resyncfil
 	}
 	local := s.cfg.Local()
 	for _, n := range s.cfg.State().Nodes() {
+		if n.Config.Fixed { // many static workers can share an address
+			continue
+		}
 		occupants := local.NodesAt(n.Config.Host, n.Config.Port)
 		isTaken := slices.ContainsFunc(occupants, func(o *fsm.Node) bool { return o.Route != n.Route && slices.Contains(localRoutes, o.Route) })
-		if n.Config.Fixed || (!isTaken && len(earlier) == 0) {
+		if !isTaken && len(earlier) == 0 {
 			continue
 		}
 		for _, c := range contextsOf(n) {
