@@ -23,9 +23,14 @@ import (
 const (
 	costScenarios = "browser,get1k,rules,h2,traced,limited,zoned,sites,ajp-get1k"
 	costWarmUp    = 2000  // requests that both replicas serve
-	costRequests  = 30000 // additional requests of the second replica
+	costRequests  = 12000 // additional requests of the second replica
 	costTimeout   = 5 * time.Minute
 	countsFile    = "cachegrind.out"
+
+	shortCostScenarios = "get1k"
+
+	// costLinkerFlags keeps the symbols, by which cachegrind names the functions.
+	costLinkerFlags = "-ldflags=-w"
 )
 
 // cachegrind runs a Go program and counts its instructions. Preemption signals and threads that
@@ -34,42 +39,42 @@ const (
 var cachegrind = []string{"env", "GODEBUG=asyncpreemptoff=1", "GOMAXPROCS=1", "GOGC=off",
 	"valgrind", "-q", "--tool=cachegrind", "--cache-sim=no", "--vgdb=no", "--cachegrind-out-file=" + countsFile}
 
-// checkCost counts the instructions per request in the selected scenarios, and compares them with
-// the baseline or records them as the baseline.
+// checkCost counts the instructions per request of quorate and of the baseline in the selected
+// scenarios, and compares them.
 func (b *bench) checkCost(ctx context.Context) error {
 	if _, err := exec.LookPath("valgrind"); err != nil {
 		return errors.New("valgrind is not installed; run .ci/install cost")
 	}
-	build, err := describeBuild(b.programs["quorate"])
-	if err != nil {
+	if err := checkSameBuild(b.programs["quorate"], b.programs[against]); err != nil {
 		return err
 	}
-	got := costs{Version: b.report.Versions["quorate"], Build: build, Scenarios: make(map[string]cost)}
-	var baseline costs
-	if !b.record {
-		if baseline, err = readCosts(b.baseline); err != nil {
+	baselinePeer, quoratePeer := b.peers[0], b.peers[1]
+	got, baseline := make(costs), make(costs)
+	for _, sc := range b.scenarios {
+		reference, err := selectByName("scenario", referenceOf(sc.name), allScenarios(), func(s *scenario) string { return s.name })
+		if err != nil {
 			return err
 		}
-	}
-	for _, sc := range b.scenarios {
-		c, err := b.measureCost(ctx, sc)
-		if err != nil {
+		name := reference[0].name
+		if _, measured := baseline[name]; !measured {
+			if baseline[name], err = b.measureCost(ctx, baselinePeer, reference[0]); err != nil {
+				return fmt.Errorf("%s with commit %s: %w", name, b.baseline, err)
+			}
+		}
+		if got[sc.name], err = b.measureCost(ctx, quoratePeer, sc); err != nil {
 			return fmt.Errorf("%s: %w", sc.name, err)
 		}
-		got.Scenarios[sc.name] = c
 		fmt.Fprintf(b.out, "%s: %s\n", sc.name, sc.title)
-		c.print(b.out, baseline.of(sc.name), b.functions)
+		got[sc.name].print(b.out, baseline[name], b.functions)
 	}
-	if b.record {
-		return got.write(b.baseline)
-	}
+	fmt.Fprintf(b.out, "The baseline is commit %s.\n", b.baseline)
 	return got.compare(b.out, baseline)
 }
 
 // measureCost runs two replicas under cachegrind, one of which serves costRequests more requests
 // than the other. They start and stop together, so the difference between their counts contains
 // neither startup and shutdown nor periodic work, however long the run takes.
-func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err error) {
+func (b *bench) measureCost(ctx context.Context, program *peer, sc *scenario) (_ cost, err error) {
 	origin, workers, err := b.startOrigin(series{}, sc)
 	if err != nil {
 		return cost{}, err
@@ -95,7 +100,7 @@ func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err erro
 		return errors.Join(errs[:]...)
 	}
 	err = forBoth(func(i int) (err error) {
-		p := *b.peers[0]
+		p := *program
 		p.instance, p.wrapper = strconv.Itoa(i), cachegrind
 		if sc.name == tracedScenario {
 			p.wrapper = slices.Insert(slices.Clone(cachegrind), 1, "QUORATE_TRACING__ENDPOINT=http://"+collector.Addr)
@@ -159,6 +164,22 @@ func parseCounts(data []byte) (map[string]int64, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s has no summary that matches its %d instructions", countsFile, sum)
+}
+
+// checkSameBuild returns an error unless two binaries were built alike.
+func checkSameBuild(program, baseline string) error {
+	got, err := describeBuild(program)
+	if err != nil {
+		return err
+	}
+	want, err := describeBuild(baseline)
+	if err != nil {
+		return err
+	}
+	if got != want {
+		return fmt.Errorf("the counts would not be comparable: quorate was built with %q, and the baseline with %q", got, want)
+	}
+	return nil
 }
 
 // describeBuild returns the properties of a Go binary, apart from its source, that determine its

@@ -4,13 +4,11 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"math"
-	"os"
 	"slices"
 	"strings"
 )
@@ -24,20 +22,16 @@ const tracedScenario, limitedScenario, zonedScenario, sitesScenario = "traced", 
 // variantLimits replaces maxCostIncrease for the scenarios that use the baseline of get1k.
 var variantLimits = map[string]int{tracedScenario: 30, limitedScenario: maxCostIncrease + 5, zonedScenario: maxCostIncrease + 2, sitesScenario: maxCostIncrease + 2}
 
-// of returns the baseline of a scenario.
-func (c costs) of(name string) cost {
+// referenceOf returns the scenario of the baseline with which a scenario is compared.
+func referenceOf(name string) string {
 	if variantLimits[name] > 0 {
-		name = "get1k"
+		return "get1k"
 	}
-	return c.Scenarios[name]
+	return name
 }
 
-// costs is the result of a run with -cost, and the content of the baseline file.
-type costs struct {
-	Version   string
-	Build     string // from describeBuild
-	Scenarios map[string]cost
-}
+// costs holds the results of one binary by scenario.
+type costs map[string]cost
 
 // cost holds the instructions per request in one scenario.
 type cost struct {
@@ -85,7 +79,7 @@ func (c cost) byPackage() map[string]int {
 }
 
 // print lists the packages and functions that cost the most, and those that differ most from the
-// baseline, if there is one. Each list has at most the given number of rows.
+// baseline. Each list has at most the given number of rows.
 func (c cost) print(w io.Writer, baseline cost, rows int) {
 	list := func(title string, order, now, before map[string]int) {
 		names := slices.SortedFunc(maps.Keys(order), func(a, b string) int {
@@ -103,20 +97,18 @@ func (c cost) print(w io.Writer, baseline cost, rows int) {
 	packages := c.byPackage()
 	list("largest packages", packages, packages, baseline.byPackage())
 	list("largest functions", c.Functions, c.Functions, baseline.Functions)
-	if baseline.Total > 0 {
-		list("largest changes", subtract(c.Functions, baseline.Functions), c.Functions, baseline.Functions)
-	}
+	list("largest changes", subtract(c.Functions, baseline.Functions), c.Functions, baseline.Functions)
 }
 
-// compare prints the totals, and returns an error if a scenario has no baseline or exceeds it by
-// more than maxCostIncrease.
+// compare prints the totals, and returns an error if a scenario exceeds the baseline by more than
+// its limit.
 func (c costs) compare(w io.Writer, baseline costs) error {
 	var errs []error
-	fmt.Fprintf(w, "%-12s %8s %8s  (the baseline is quorate %s)\n", "scenario", "count", "baseline", baseline.Version)
-	for _, name := range slices.Sorted(maps.Keys(c.Scenarios)) {
-		got, want := c.Scenarios[name].Total, baseline.of(name).Total
-		if want == 0 {
-			errs = append(errs, fmt.Errorf("%s has no baseline; write one with -record", name))
+	fmt.Fprintf(w, "%-12s %8s %8s\n", "scenario", "count", "baseline")
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		got, want := c[name].Total, baseline[referenceOf(name)].Total
+		if got <= 0 || want <= 0 {
+			errs = append(errs, fmt.Errorf("%s: no instructions were counted", name))
 			continue
 		}
 		increase := float64(got-want) * 100 / float64(want)
@@ -125,28 +117,5 @@ func (c costs) compare(w io.Writer, baseline costs) error {
 			errs = append(errs, fmt.Errorf("%s is %.2f%% above the baseline; the limit is %d%%", name, increase, limit))
 		}
 	}
-	if c.Build != baseline.Build {
-		errs = append(errs, fmt.Errorf("the counts are not comparable: this binary was built with %q, and the baseline's with %q; "+
-			"build quorate %s like this binary, and measure it with -record and -proxy-binary", c.Build, baseline.Build, baseline.Version))
-	}
 	return errors.Join(errs...)
-}
-
-func readCosts(name string) (c costs, err error) {
-	data, err := os.ReadFile(name)
-	if err == nil {
-		err = json.Unmarshal(data, &c)
-	}
-	if err != nil {
-		return c, fmt.Errorf("baseline %s: %w", name, err)
-	}
-	return c, nil
-}
-
-func (c costs) write(name string) error {
-	data, err := json.MarshalIndent(c, "", "\t")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(name, append(data, '\n'), 0o644)
 }

@@ -41,33 +41,23 @@ func TestCostIsTheDifferenceBetweenTwoRuns(t *testing.T) {
 }
 
 func TestCostIsComparedWithTheBaseline(t *testing.T) {
-	baseline := costs{Build: "go1.26.8", Scenarios: map[string]cost{"get1k": {Total: 10000}}}
+	baseline := costs{"get1k": {Total: 10000}}
 	for _, c := range []struct {
-		build, scenario string
-		total           int
-		wantErr         string
+		scenario string
+		total    int
+		wantErr  string
 	}{
-		{"go1.26.8", "get1k", 5000, ""},
-		{"go1.26.8", "get1k", 10300, ""},
-		{"go1.26.8", "get1k", 10301, "get1k is 3.01% above the baseline"},
-		{"go1.26.8", "h2", 10000, "h2 has no baseline"},
-		{"go1.27.0", "get1k", 10000, `built with "go1.27.0", and the baseline's with "go1.26.8"`},
+		{"get1k", 5000, ""},
+		{"get1k", 10300, ""},
+		{"get1k", 10301, "get1k is 3.01% above the baseline"},
+		{"traced", 13000, ""},
+		{"traced", 13001, "the limit is 30%"},
+		{"get1k", 0, "no instructions were counted"},
+		{"h2", 10000, "no instructions were counted"},
 	} {
-		err := costs{Build: c.build, Scenarios: map[string]cost{c.scenario: {Total: c.total}}}.compare(io.Discard, baseline)
+		err := costs{c.scenario: {Total: c.total}}.compare(io.Discard, baseline)
 		if (err == nil) != (c.wantErr == "") || (err != nil && !strings.Contains(err.Error(), c.wantErr)) {
 			t.Errorf("%s with %d instructions: got the error %v, want %q", c.scenario, c.total, err, c.wantErr)
-		}
-	}
-}
-
-func TestBaselineCoversTheCostScenarios(t *testing.T) {
-	baseline, err := readCosts("cost-baseline.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name := range strings.SplitSeq(costScenarios, ",") {
-		if c := baseline.of(name); c.byPackage()["proxy"] == 0 {
-			t.Errorf("the baseline lists no function of package proxy for %s; record it from a binary with symbols", name)
 		}
 	}
 }

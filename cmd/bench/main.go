@@ -8,7 +8,7 @@
 //	go run ./cmd/bench -scenarios get1k,tls -peers floor,haproxy,quorate
 //	go run ./cmd/bench -against bin/before           also measure another build of quorate
 //	go run ./cmd/bench -profile bin/profile          a CPU profile of quorate per scenario
-//	go run ./cmd/bench -cost baseline.json           count instructions per request, as make cost does
+//	go run ./cmd/bench -cost COMMIT                  compare instructions per request, as make cost does
 //	go run ./cmd/bench -json run.json                also save the results
 //	go run ./cmd/bench -from run.json -out docs      write the tables and the chart from saved results
 //
@@ -49,8 +49,7 @@ type options struct {
 	binary      string        // the quorate binary; if empty, it is built from ./cmd/quorate
 	against     string        // optional second quorate binary to compare with
 	profiles    *profiles     // nil unless profiling
-	baseline    string        // if set, count instructions, and compare them with this file
-	record      bool          // write the baseline instead
+	baseline    string        // if set, count instructions, and compare them with this commit
 	functions   int           // rows in each list of instruction counts
 	files       int           // the open file limit, determined at startup
 }
@@ -183,7 +182,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.DurationVar(&b.duration, "duration", 250*time.Millisecond, "measurement time per proxy and round; some scenarios have a longer minimum")
 	f.IntVar(&b.connections, "connections", idleCount, "connections in the idle scenarios, as far as the open file limit allows")
 	f.DurationVar(&b.settle, "settle", 5*time.Second, "delay before idle connections or an idle cluster are measured")
-	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set")
+	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set; with -cost, only "+shortCostScenarios)
 	f.StringVar(&b.from, "from", "", "report the results in this `file`, written by -json, instead of measuring")
 	f.StringVar(&b.docs, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
 	f.StringVar(&b.json, "json", "", "save the results of every round to this `file` after each scenario")
@@ -191,14 +190,17 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.StringVar(&b.binary, "proxy-binary", "", "quorate binary to measure (default: build ./cmd/quorate)")
 	f.StringVar(&b.against, "against", "", "second quorate `binary` to measure as a baseline")
 	profile := f.String("profile", "", "run only quorate, and write a CPU profile per scenario and the merged cpu.pgo to this `directory`")
-	f.StringVar(&b.baseline, "cost", "", "count quorate's instructions per request with valgrind, and compare them with the baseline in this `file` (default scenarios: "+costScenarios+")")
-	f.BoolVar(&b.record, "record", false, "replace the -cost file with the results")
+	f.StringVar(&b.baseline, "cost", "", "count quorate's instructions per request with valgrind, and compare them with those of this `commit` (default scenarios: "+costScenarios+")")
+	record := f.Bool("record", false, "no longer supported: -cost measures its baseline in the same run")
 	f.IntVar(&b.functions, "functions", 10, "rows in each list of packages or functions that -cost prints")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	if f.NArg() > 0 {
 		return fmt.Errorf("unexpected arguments %q: only flags are accepted", f.Args())
+	}
+	if *record || strings.HasSuffix(b.baseline, ".json") {
+		return errors.New("baselines are no longer stored: -cost COMMIT builds a commit, such as the last release, and measures it in the same run")
 	}
 	if b.keep && b.json == "" {
 		return errors.New("-keep requires -json")
@@ -226,11 +228,12 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		if b.profiles != nil || b.against != "" || b.from != "" || set["peers"] || b.functions < 0 {
 			return errors.New("-cost cannot be combined with -profile, -against, -from, -peers or a negative -functions")
 		}
-		preset("peers", "quorate")
+		if b.short {
+			preset("scenarios", shortCostScenarios)
+		}
+		preset("peers", against+",quorate")
 		preset("scenarios", costScenarios)
 		preset("pinned", "no")
-	} else if b.record {
-		return errors.New("-record requires -cost")
 	}
 	if b.short {
 		preset("scenarios", "get1k,get100k,post10k,connect")
@@ -260,7 +263,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	}
 	b.peers = slices.DeleteFunc(b.peers, func(p *peer) bool {
 		if p.name == against {
-			return b.against == ""
+			return b.against == "" && b.baseline == ""
 		}
 		if p.optional == "" {
 			return false

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/testutil/buildcache"
 )
 
 // bench holds the state of one run.
@@ -323,7 +324,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 			err = b.installQuorate(ctx, program)
 		case p.name == against:
 			program = filepath.Join(b.dir, p.name)
-			err = copyProgram(b.against, program)
+			err = b.installAgainst(ctx, program)
 		case p.program != "":
 			program, err = findProgram(p.program)
 		}
@@ -358,7 +359,7 @@ func (b *bench) installQuorate(ctx context.Context, path string) error {
 		case b.profiles != nil: // without PGO, because the previous profile must not influence the next one
 			args = append(args, "-tags", "profile")
 		case b.baseline != "": // with symbols, and without PGO, with which a rename would change the counts
-			args = append(args, "-ldflags", "-w")
+			args = append(args, "-pgo=off", costLinkerFlags)
 		default:
 			args = append(args, "-pgo=cmd/quorate/cpu.pgo")
 		}
@@ -369,6 +370,19 @@ func (b *bench) installQuorate(ctx context.Context, path string) error {
 		}
 	}
 	return nil
+}
+
+// installAgainst copies the second quorate binary to path. With -cost, that is the baseline commit,
+// built like the binary under test.
+func (b *bench) installAgainst(ctx context.Context, path string) error {
+	if b.baseline == "" {
+		return copyProgram(b.against, path)
+	}
+	binary, err := buildcache.Commit(ctx, b.baseline, costLinkerFlags)
+	if err != nil {
+		return err
+	}
+	return copyProgram(binary, path)
 }
 
 func copyProgram(from, to string) error {
