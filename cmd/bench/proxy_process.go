@@ -87,7 +87,7 @@ func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (
 			r.stop()
 		}
 	}()
-	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	ctx, stop := context.WithTimeout(ctx, 3*time.Minute)
 	defer stop()
 	if err := r.awaitListener(ctx, s.Port); err != nil {
 		return nil, err
@@ -275,7 +275,7 @@ func getOK(ctx context.Context, address, path, cookie string) (*http.Response, [
 
 // doRequest sends one request on a new connection.
 func doRequest(ctx context.Context, address, host, path string, head http.Header) (*http.Response, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // valgrind first translates the code of a request
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
