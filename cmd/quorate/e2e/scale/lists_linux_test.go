@@ -1,6 +1,6 @@
-//go:build soak
+//go:build check
 
-package e2e
+package scale
 
 import (
 	"fmt"
@@ -9,30 +9,33 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-func TestSoakScaleRules(t *testing.T) {
-	for _, r := range []struct{ name, rule string }{
-		{"own host", "{hosts: [site%d.example.org], path_prefix: /admin, allow_clients: [10.0.0.0/8]}"},
-		{"own path", "{path: /old/page%[1]d, action: redirect, to: /new/page%[1]d}"},
-		{"own header", "{when: [{header: X-Tenant, equals: t%d}], action: reject}"},
-		{"all shadowed", "{path_prefix: /shop, response_headers: {set: {X-Rule: r%d}}}"},
-	} {
+func TestCheckScaleRules(t *testing.T) {
+	kinds := []struct{ name, rule string }{
+		{"own host", "{hosts: [site%05d.example.org], path_prefix: /admin, allow_clients: [10.0.0.0/8]}"},
+		{"own path", "{path: /old/page%05[1]d, action: redirect, to: /new/page%05[1]d}"},
+		{"own header", "{when: [{header: X-Tenant, equals: t%05d}], action: reject}"},
+		{"all shadowed", "{path_prefix: /shop, response_headers: {set: {X-Rule: r%05d}}}"},
+	}
+	for _, r := range testenv.IfShort(kinds[:1], kinds) {
 		t.Run(r.name, func(t *testing.T) { compareSharedLists(t, sharedList{"rules", r.rule}) })
 	}
 }
 
-func TestSoakScaleStaticWorkers(t *testing.T) {
+func TestCheckScaleStaticWorkers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	compareSharedLists(t, sharedList{"workers", staticWorker})
 }
 
 // Each host has one worker and needs two, so all of them are reported.
-func TestSoakScaleMinWorkers(t *testing.T) {
-	const application = "{context: /, hosts: [site%d.example.org], min_workers: 2}"
+func TestCheckScaleMinWorkers(t *testing.T) {
+	const application = "{context: /, hosts: [site%05d.example.org], min_workers: 2}"
 	compareSharedLists(t, sharedList{"workers", staticWorker}, sharedList{"applications", application})
 }
 
-const staticWorker = "{name: s%[1]d, url: 'http://WORKER', hosts: [site%[1]d.example.org], contexts: [/]}"
+const staticWorker = "{name: s%05[1]d, url: 'http://WORKER', hosts: [site%05[1]d.example.org], contexts: [/]}"
 
 // A sharedList is a list in the shared section, whose items are generated from a format string. The
 // word WORKER stands for the address of a web server.
@@ -56,21 +59,10 @@ func compareSharedLists(t *testing.T, lists ...sharedList) {
 		c.WriteFile(full(c), "shared:\n  limits: {workers: 0}\n"+text.String())
 		c.WriteFile(empty(c), "shared:\n"+emptyText.String())
 	})
-	applied := map[*scaleCluster]string{}
-	apply := func(c *scaleCluster, file string) { c.ask("config", "apply", file); applied[c] = file }
-	compareApply := func(operation string, from, to func(*scaleCluster) string) {
-		s := longScan
-		s.before = func(c *scaleCluster) {
-			if applied[c] != from(c) {
-				apply(c, from(c))
-			}
-		}
-		p.compare(operation, s, func(c *scaleCluster) { apply(c, to(c)) })
-	}
-
-	p.compare("quorate config check", longScan, func(c *scaleCluster) { c.command("config", "check", full(c)) })
-	compareApply("quorate config apply", empty, full)
-	compareApply("quorate config apply, unchanged", full, full)
+	p.compare("quorate config check", func(c *scaleCluster) { c.command("config", "check", full(c)) })
+	p.compare("quorate config apply", func(c *scaleCluster) { c.ask("config", "apply", full(c)) })
+	p.compareIdle("")
+	p.compare("quorate config apply, unchanged", func(c *scaleCluster) { c.ask("config", "apply", full(c)) })
 	p.compareCommands("", "why http://localhost/x", "status")
 	p.comparePages("/metrics", "/settings")
 	if lists[len(lists)-1].key == "applications" {
@@ -86,5 +78,5 @@ func compareSharedLists(t *testing.T, lists ...sharedList) {
 	}
 	p.compareReplay()
 	p.compareRestart()
-	compareApply("quorate config apply, empty list", full, empty)
+	p.compare("quorate config apply, empty list", func(c *scaleCluster) { c.ask("config", "apply", empty(c)) })
 }

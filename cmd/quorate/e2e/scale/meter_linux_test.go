@@ -1,180 +1,172 @@
-//go:build soak
+//go:build check
 
-package e2e
+package scale
 
 import (
-	"cmp"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"io"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// The scale tests run a small and a large cluster side by side, and compare their CPU time per worker
-// or rule. The clusters take turns in short steps, so that both see the same speed of the machine.
+// Some searches stop after 100 items, so they look quadratic if the small cluster has fewer.
+var largeSize = flag.Int("scale.large", 1000, "number of workers or rules in the large cluster")
 
-var (
-	scaleSmall = flag.Int("scale.small", 1_000, "smaller number of workers and rules in the scale tests")
-	scaleLarge = flag.Int("scale.large", 10_000, "larger number of workers and rules in the scale tests")
-)
-
-// Limits for the CPU time per item at the larger size, divided by that at the smaller size. A quadratic
-// operation has a ratio of 10. "Large clusters" in docs/performance.md gives the reason for each limit.
 const (
-	maxMessageRatio    = 1.3 // the messages of a few workers
-	maxTransitionRatio = 1.5 // the registration or shutdown of all workers, including garbage collection
-	maxScanRatio       = 2.0 // an operation that visits every item
+	// sizeFactor is the size of the large cluster divided by that of the small one. The steps per
+	// item of a quadratic loop grow by this factor.
+	sizeFactor = 10
+
+	// maxGrowth limits the factor by which the steps per item grow at any one site. It allows for
+	// sorting, and for trees that become deeper.
+	maxGrowth = 3
+
+	// minScanShare is the share of all items that a site must visit for each item in one operation,
+	// in each replica, to count as a scan. A scan during the registration of all workers visits
+	// half of them. Work that only the large cluster happens to do, such as a snapshot, stays below.
+	minScanShare = 0.25
 )
 
-// A scalePair holds the small and the large cluster of a test.
+// filesWithScans may scan all outages at a context path, as "Large clusters" in
+// docs/internals/benchmarking.md describes.
+var filesWithScans = []string{"fsm/outage_list.go", "proxy/route/outage.go"}
+
+// A scalePair holds the small and the large cluster of a test. They run side by side, and both are
+// counted over the same period. Periodic work therefore adds as many steps per item to one as to
+// the other, however long an operation takes.
 type scalePair struct {
-	t        *testing.T
-	clusters [2]*scaleCluster
+	t            *testing.T
+	small, large *scaleCluster
+	sites        []string // the position of each counter in the sources
+	peaks        []peak   // by site
+}
+
+// A peak is the operation in which a site of the large cluster took the most steps per item.
+type peak struct {
+	operation string
+	steps     float64
 }
 
 type scaleCluster struct {
 	*e2ekit.Cluster
-	size   int           // number of workers or rules
-	exited time.Duration // CPU time of the commands that have exited
-	idle   float64       // cores in use during the last call of scalePair.compareIdle
+	size     int    // number of workers or rules
+	counters string // the file in which the replicas and the commands count their steps
 }
 
-// startScalePair starts both clusters. The health argument is that of scaleCluster.setHealth.
+// startScalePair starts both clusters, and checks their steps when the test ends. The health
+// argument is that of scaleCluster.setHealth.
 func startScalePair(t *testing.T, replicas int, health string) *scalePair {
-	p := &scalePair{t: t}
-	for i, size := range []int{*scaleSmall, *scaleLarge} {
-		c := &scaleCluster{Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: []string{"shared.limits.workers=0"}}), size: size}
+	sites, err := buildInstrumented()
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := func(size int) *scaleCluster {
+		cluster := e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: []string{"shared.limits.workers=0"}})
+		c := &scaleCluster{Cluster: cluster, size: size, counters: filepath.Join(cluster.Dir, "counters")}
+		c.Must(os.WriteFile(c.counters, make([]byte, 8*len(sites)), 0o600))
+		for _, r := range c.Replicas {
+			r.Command = c.enableCounting
+		}
 		c.StartAll()
 		c.setHealth(health)
-		p.clusters[i] = c
+		return c
 	}
-	t.Logf("figure: %-44s %9d %9d  ratio", "CPU µs per worker or rule", *scaleSmall, *scaleLarge)
+	size := *largeSize
+	t.Logf("figure: %-44s %9d %9d  ratio", "steps per worker or rule", size/sizeFactor, size)
+	p := &scalePair{t: t, small: start(size / sizeFactor), large: start(size), sites: sites, peaks: make([]peak, len(sites))}
+	t.Cleanup(p.checkGrowth)
 	return p
 }
 
 func (p *scalePair) each(do func(*scaleCluster)) {
-	for _, c := range p.clusters {
-		do(c)
+	do(p.small)
+	do(p.large)
+}
+
+// compare counts an operation, which it runs in each cluster.
+func (p *scalePair) compare(operation string, run func(*scaleCluster)) {
+	p.t.Helper()
+	p.compareTogether(operation, func() { p.each(run) })
+}
+
+// compareIdle counts a period in which nothing happens. The suffix describes the situation.
+func (p *scalePair) compareIdle(suffix string) {
+	p.t.Helper()
+	p.compareTogether("two idle seconds"+suffix, func() { time.Sleep(2 * time.Second) })
+}
+
+// compareTogether logs the steps of an operation that run applies to both clusters, and records its
+// peaks for checkGrowth.
+func (p *scalePair) compareTogether(operation string, run func()) {
+	p.t.Helper()
+	smallBefore, largeBefore := p.small.readStepsPerItem(), p.large.readStepsPerItem()
+	run()
+	smallAfter, largeAfter := p.small.readStepsPerItem(), p.large.readStepsPerItem()
+
+	var smallSum, largeSum float64
+	for site := range p.sites {
+		steps := largeAfter[site] - largeBefore[site]
+		if steps > p.peaks[site].steps {
+			p.peaks[site] = peak{operation, steps}
+		}
+		largeSum += steps
+		smallSum += smallAfter[site] - smallBefore[site]
+	}
+	p.t.Logf("figure: %-44s %9.0f %9.0f  %5.2f", operation, smallSum, largeSum, largeSum/smallSum)
+	if largeSum == 0 {
+		p.t.Errorf("%s: no steps were counted", operation)
 	}
 }
 
-// A cost is the CPU time of an operation in the small and in the large cluster, in µs per item.
-type cost [2]float64
-
-func (c cost) ratio() float64 { return c[1] / c[0] }
-
-func microsPerItem(used time.Duration, items int) float64 {
-	return used.Seconds() * 1e6 / float64(items)
-}
-
-func (p *scalePair) check(operation string, c cost, limit float64) {
-	p.t.Helper()
-	p.t.Logf("figure: %-44s %9.1f %9.1f  %5.2f", operation, c[0], c[1], c.ratio())
-	if c[0] <= 0 || c[1] <= 0 {
-		p.t.Errorf("%s: no CPU time was measured", operation)
-	} else if c.ratio() > limit {
-		p.t.Errorf("%s: the CPU time per item grows by a factor of %.2f, want at most %.1f", operation, c.ratio(), limit)
-	}
-}
-
-// A sampling describes how to measure an operation that can be repeated.
-type sampling struct {
-	limit   float64
-	samples int                 // the minimum number of runs
-	items   int                 // the number of items that a run processes; 0 for all
-	before  func(*scaleCluster) // prepares a run without being measured; can be nil
-}
-
-// The samplings of operations that visit every item.
-var (
-	scan     = sampling{limit: maxScanRatio, samples: 2}
-	longScan = sampling{limit: maxScanRatio, samples: 1} // takes seconds, which averages out most noise
-)
-
-// compare checks the lowest decile of the runs at each size, because garbage collections, periodic work
-// and other processes only ever add to a run. If the ratio is too high, compare takes more samples, which
-// removes such noise but cannot hide a cost that every run has.
-func (p *scalePair) compare(operation string, s sampling, run func(*scaleCluster)) {
-	p.t.Helper()
-	var runs [2][]float64
-	var decile cost
-	for n := 0; n < s.samples || (n < 4*s.samples && decile.ratio() > s.limit); n++ {
-		for i, c := range p.clusters {
-			if s.before != nil {
-				s.before(c)
-			}
-			runs[i] = append(runs[i], microsPerItem(c.measure(run).cpu, cmp.Or(s.items, c.size)))
-			slices.Sort(runs[i])
-			decile[i] = runs[i][n/10]
+// checkGrowth fails the test for each site that scans the items for each item. A limit for the sum
+// of all sites would miss a cheap scan in an expensive operation.
+//
+// It compares the steps of the whole test, because a timer or a background task of one cluster can
+// run during a later operation than that of the other.
+func (p *scalePair) checkGrowth() {
+	small, large := p.small.readStepsPerItem(), p.large.readStepsPerItem()
+	minScanSteps := minScanShare * float64(p.large.size*len(p.large.Replicas))
+	var largestGrowth float64
+	for site, position := range p.sites {
+		peak := p.peaks[site]
+		file, _, _ := strings.Cut(position, ":")
+		if peak.steps < minScanSteps || slices.Contains(filesWithScans, file) {
+			continue
+		}
+		growth := large[site] / small[site]
+		largestGrowth = max(largestGrowth, growth)
+		if growth > maxGrowth {
+			p.t.Errorf("%s: the steps per item grow from %.0f to %.0f, with %.0f in %q", position, small[site], large[site], peak.steps, peak.operation)
 		}
 	}
-	p.check(operation, decile, s.limit)
+	p.t.Logf("figure: %-64s  %5.2f", "largest growth of a site with as many steps as a scan", largestGrowth)
 }
 
-// compareIdle checks the CPU time of a median second in which nothing happens.
-func (p *scalePair) compareIdle(operation string) {
-	p.t.Helper()
-	var seconds [2][5]time.Duration
-	for n := range seconds[0] {
-		seconds[0][n] = p.clusters[0].measure(func(*scaleCluster) {
-			seconds[1][n] = p.clusters[1].measure(func(*scaleCluster) { time.Sleep(time.Second) }).cpu
-		}).cpu
-	}
-	var median cost
-	for i, c := range p.clusters {
-		slices.Sort(seconds[i][:])
-		used := seconds[i][len(seconds[i])/2]
-		median[i], c.idle = microsPerItem(used, c.size), used.Seconds()
-	}
-	p.check(operation, median, maxScanRatio)
+// enableCounting makes a process add its steps to the counters of the cluster.
+func (c *scaleCluster) enableCounting(cmd *exec.Cmd) {
+	cmd.Env = append(cmd.Environ(), "SCALE_TEST_COUNTERS="+c.counters)
 }
 
-// checkTransition checks an operation that adds or removes all workers, and so cannot be repeated.
-//
-// A replica works for each worker in every second, which compareIdle checks, and a transition takes ten
-// times as long in the large cluster. That product is quadratic in any implementation, so it is
-// deducted. On average, half of the workers are registered.
-func (p *scalePair) checkTransition(operation string, used [2]usage, limit float64) {
-	p.t.Helper()
-	var net, periodic cost
-	for i, c := range p.clusters {
-		periodic[i] = microsPerItem(used[i].elapsed, c.size) * c.idle / 2
-		net[i] = microsPerItem(used[i].cpu, c.size) - periodic[i]
+// readStepsPerItem returns the steps at each site so far, divided by the size of the cluster.
+func (c *scaleCluster) readStepsPerItem() (steps []float64) {
+	data, err := os.ReadFile(c.counters)
+	c.Must(err)
+	for counter := range slices.Chunk(data, 8) {
+		total := binary.NativeEndian.Uint64(counter)
+		steps = append(steps, float64(total)/float64(c.size))
 	}
-	p.check(operation, net, limit)
-	p.t.Logf("figure: %-44s %9.1f %9.1f", "  without periodic work of", periodic[0], periodic[1])
-}
-
-type usage struct{ cpu, elapsed time.Duration }
-
-// measure returns the time that the replicas and the commands use during run.
-func (c *scaleCluster) measure(run func(*scaleCluster)) usage {
-	cpu, began := c.cpuTime(), time.Now()
-	run(c)
-	return usage{c.cpuTime() - cpu, time.Since(began)}
-}
-
-// cpuTime returns the CPU time of all processes so far. It reads their CPU clocks, because the 10 ms
-// resolution of Cluster.CPUTime is too coarse.
-func (c *scaleCluster) cpuTime() time.Duration {
-	total := c.exited
-	for _, r := range c.Running() {
-		var used unix.Timespec
-		c.Must(unix.ClockGettime(int32(^r.PID()<<3|2), &used)) // the clock ID that clock_getcpuclockid(3) returns
-		total += time.Duration(used.Nano())
-	}
-	return total
+	return steps
 }
 
 // setHealth reloads all replicas with the given contents of upstream.health.
@@ -191,11 +183,11 @@ func (c *scaleCluster) setHealth(settings string) {
 // command runs quorate and returns its output. Exit code 3, which reports a problem, is accepted.
 func (c *scaleCluster) command(args ...string) string {
 	cmd := exec.Command(e2ekit.Binary, args...)
+	c.enableCounting(cmd)
 	out, err := cmd.CombinedOutput()
 	if err != nil && cmd.ProcessState.ExitCode() != 3 {
 		c.T.Fatalf("quorate %s: %v\n%s", strings.Join(args, " "), err, e2ekit.Tail(out, 10))
 	}
-	c.exited += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return string(out)
 }
 
@@ -218,7 +210,7 @@ func (c *scaleCluster) get(path string) {
 // compareCommands checks commands that query the first replica. The suffix describes the situation.
 func (p *scalePair) compareCommands(suffix string, commands ...string) {
 	for _, command := range commands {
-		p.compare("quorate "+command+suffix, scan, func(c *scaleCluster) { c.ask(strings.Fields(command)...) })
+		p.compare("quorate "+command+suffix, func(c *scaleCluster) { c.ask(strings.Fields(command)...) })
 	}
 }
 
@@ -226,20 +218,18 @@ func (p *scalePair) compareCommands(suffix string, commands ...string) {
 // from a cache, whose sources `quorate status` and `quorate workers` measure.
 func (p *scalePair) comparePages(paths ...string) {
 	for _, path := range paths {
-		p.compare("GET "+path, sampling{limit: maxScanRatio, samples: 4}, func(c *scaleCluster) { c.get(path) })
+		p.compare("GET "+path, func(c *scaleCluster) { c.get(path) })
 	}
 }
 
-// compareRestart checks the time that all replicas need to become ready. After that, a replica applies its
-// Raft log again in the background, which would disturb a short operation.
+// compareRestart checks the work that all replicas do until they are ready.
 func (p *scalePair) compareRestart() {
-	stopped := scan
-	stopped.before = func(c *scaleCluster) {
+	p.each(func(c *scaleCluster) {
 		for i := range c.Replicas {
 			c.StopReplica(i)
 		}
-	}
-	p.compare("restart", stopped, func(c *scaleCluster) {
+	})
+	p.compare("restart", func(c *scaleCluster) {
 		for i := range c.Replicas {
 			c.StartReplica(i)
 		}
@@ -259,7 +249,7 @@ func (p *scalePair) compareRestart() {
 
 func (p *scalePair) compareReplay() {
 	for _, args := range [][]string{{"state"}, {"log"}, {"verify"}, {"diff", "5", "now"}} {
-		p.compare("quorate replay "+args[0], longScan, func(c *scaleCluster) {
+		p.compare("quorate replay "+args[0], func(c *scaleCluster) {
 			c.command(slices.Concat([]string{"replay"}, args, []string{"--dir", c.Replicas[0].Dir})...)
 		})
 	}

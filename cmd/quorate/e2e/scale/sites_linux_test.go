@@ -1,6 +1,6 @@
 //go:build check
 
-package e2e
+package scale
 
 import (
 	"fmt"
@@ -10,11 +10,16 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // With ten times as many sites at /, a status, a scrape and the memory cost at most ten times as much. The
 // test compares allocated bytes, which do not depend on the speed of the host.
-func TestCheckCostOfSitesIsLinear(t *testing.T) {
+func TestCheckScaleSites(t *testing.T) {
+	testenv.SkipIfShort(t)
+	if _, err := buildInstrumented(); err != nil {
+		t.Fatal(err)
+	}
 	const margin = 1.2 // slices and maps grow in steps
 	few, many := measureSites(t, 100), measureSites(t, 1000)
 	for what := range few {
@@ -39,9 +44,14 @@ func measureSites(t *testing.T, sites int) map[string]float64 {
 		e2ekit.MustSendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody(name, port))
 		e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", app)
 		e2ekit.MustSendMCMP(t, r.MCMP, "STATUS", "/", e2ekit.StatusBody(name, 100))
-		status, _, err := getSite(r.Traffic, host)
-		if status != http.StatusOK {
-			t.Fatalf("%s: status %d, %v", host, status, err)
+		request, err := http.NewRequest(http.MethodGet, "http://"+r.Traffic+"/", nil)
+		c.Must(err)
+		request.Host = host
+		response, err := http.DefaultClient.Do(request)
+		c.Must(err)
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s", host, response.Status)
 		}
 		if i%10 == 0 {
 			e2ekit.MustSendMCMP(t, r.MCMP, "STOP-APP", "/", app)

@@ -1,6 +1,6 @@
-//go:build soak
+//go:build check
 
-package e2e
+package scale
 
 import (
 	"bufio"
@@ -19,10 +19,11 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // noHealthChecks keeps health checks from adding to the cost of an operation. Their cost is measured by
-// TestSoakScaleWithHealthChecks.
+// TestCheckScaleWithHealthChecks.
 const noHealthChecks = "probe: none"
 
 var (
@@ -30,83 +31,72 @@ var (
 	shutdown     = []string{"DISABLE-APP /", "STOP-APP /", "REMOVE-APP /", "REMOVE-APP /*"}
 )
 
-func ownContext(worker int) string { return fmt.Sprintf("/app%d", worker) }
+func ownContext(worker int) string { return fmt.Sprintf("/app%05d", worker) }
 func sharedContext(int) string     { return "/shop" }
 
-func TestSoakScaleWorkers(t *testing.T) {
+func TestCheckScaleWorkers(t *testing.T) {
 	t.Run("own context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, ownContext).compareLifeCycle() })
 	t.Run("shared context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, sharedContext).compareLifeCycle() })
-	t.Run("three replicas", func(t *testing.T) { startScaleFleet(t, 3, noHealthChecks, ownContext).compareLifeCycle() })
+	t.Run("three replicas", func(t *testing.T) {
+		testenv.SkipIfShort(t)
+		startScaleFleet(t, 3, noHealthChecks, ownContext).compareLifeCycle()
+	})
 }
 
-// This test has one replica, because three that check 10,000 workers need more than two cores.
-func TestSoakScaleWithHealthChecks(t *testing.T) {
-	f := startScaleFleet(t, 1, "", ownContext)
+func TestCheckScaleWithHealthChecks(t *testing.T) {
+	testenv.SkipIfShort(t)
+	f := startScaleFleet(t, 1, "interval: 1s", ownContext)
 	f.listen()
 	f.compareFirstRegistration()
 }
 
 // A scaleFleet sends the messages of the workers of both clusters. Each worker has its own loopback
-// address and its own host name.
+// address and its own host name. All names have the same length, because some loops visit each byte.
 type scaleFleet struct {
 	*scalePair
 	context func(worker int) string
-	load    int
-	sampled map[*scaleCluster]int // the number of scatteredWorkers that the last compareMessages has used
 }
 
 func startScaleFleet(t *testing.T, replicas int, health string, context func(int) string) *scaleFleet {
-	return &scaleFleet{startScalePair(t, replicas, health), context, 100, map[*scaleCluster]int{}}
+	return &scaleFleet{startScalePair(t, replicas, health), context}
 }
 
 func (f *scaleFleet) compareFirstRegistration() {
-	used := f.sendFromAll(registration, nil)
+	f.compareMessages("registration", 0, f.large.size, concurrentSenders, registration...)
 	f.awaitWorkers(func(c *scaleCluster) int { return c.size })
-	f.compareIdle("idle, per second")
-	f.checkTransition("registration", used, maxTransitionRatio)
+	f.compareIdle("")
 }
 
 func (f *scaleFleet) compareLifeCycle() {
+	all, half, tenth := f.large.size, f.large.size/2, f.large.size/10
 	f.compareFirstRegistration()
-	f.compareMessages("STATUS, unchanged", concurrentSenders, "STATUS /")
-	f.compareMessages("STATUS, new load factor", concurrentSenders, newLoad)
-	f.compareMessages("INFO and CONFIG, unchanged", concurrentSenders, "INFO /", "CONFIG /")
-	f.compareMessages("redeployment, one at a time", 1, slices.Concat(shutdown, registration)...)
+	f.compareMessages("STATUS, unchanged", 0, all, concurrentSenders, "STATUS /")
+	f.compareMessages("STATUS, new load factor", 0, all, concurrentSenders, newLoad)
+	f.compareMessages("INFO and CONFIG, unchanged", 0, all, concurrentSenders, "INFO /", "CONFIG /")
+	f.compareMessages("redeployment of a tenth, one at a time", 0, tenth, 1, slices.Concat(shutdown, registration)...)
 	f.compareCommands("", "status", "workers", "contexts")
-	f.comparePages("/metrics", "/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
-	f.compareTrafficHistory()
-	if len(f.clusters[0].Replicas) == 1 { // the archive does not depend on the number of replicas
+	f.comparePages("/api/v1/traffic") // before the console pages, which would fill its cache
+	f.comparePages("/metrics", "/", "/workers", "/workers?by=context", "/workers/w00007", "/applications", "/time", "/mod_cluster-manager")
+	if len(f.large.Replicas) == 1 { // the archive does not depend on the number of replicas
 		f.compareReplay()
 	}
 
-	f.checkTransition("graceful shutdown", f.sendFromAll(shutdown, nil), maxTransitionRatio)
+	f.compareMessages("graceful shutdown", 0, all, concurrentSenders, shutdown...)
 	f.awaitWorkers(func(*scaleCluster) int { return 0 })
-	f.checkTransition("registration after shutdown", f.sendFromAll(registration, nil), maxTransitionRatio)
+	f.compareMessages("registration after shutdown", 0, all, concurrentSenders, registration...)
 
 	f.compareExpiry()
 	f.compareCommands(", all expired", "status")
-	f.compareMessages("registration after expiry, one at a time", 1, registration...)
-	f.each(func(c *scaleCluster) { f.send(c, scatteredWorkers(c, 0, f.sampled[c]), concurrentSenders, shutdown) })
-	used := f.sendFromAll(registration, func() { f.compareCommands(", half expired", "status") })
-	f.checkTransition("registration after expiry", used, maxTransitionRatio)
+	f.compareMessages("return of a tenth, one at a time", 0, tenth, 1, registration...)
+	f.compareMessages("return of the rest of the first half", tenth, half, concurrentSenders, registration...)
+	f.compareCommands(", half expired", "status")
+	f.compareMessages("return of the second half", half, all, concurrentSenders, registration...)
 	f.compareRestart()
-}
-
-// compareTrafficHistory checks what the console pages take from a five-second cache.
-func (f *scaleFleet) compareTrafficHistory() {
-	const path = "/api/v1/traffic"
-	uncached := scan
-	uncached.before = func(c *scaleCluster) {
-		if c == f.clusters[0] { // this wait serves both clusters
-			time.Sleep(5100 * time.Millisecond)
-		}
-	}
-	f.compare("GET "+path, uncached, func(c *scaleCluster) { c.get(path) })
 }
 
 // compareExpiry lets the replicas find that no worker is listening, and then remove the workers.
 func (f *scaleFleet) compareExpiry() {
-	f.each(func(c *scaleCluster) { c.setHealth("interval: 10s") })
+	f.each(func(c *scaleCluster) { c.setHealth("interval: 2s") })
 	f.each(func(c *scaleCluster) {
 		e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "all workers to be unreachable", func() error {
 			for _, r := range c.Status(0).Replicas {
@@ -119,91 +109,53 @@ func (f *scaleFleet) compareExpiry() {
 		})
 		c.setHealth("interval: 24h")
 	})
-	reachableIdle := [2]float64{f.clusters[0].idle, f.clusters[1].idle}
-	f.compareIdle("idle, per second, all unreachable")
+	f.compareIdle(", all unreachable")
 	f.compareCommands(", all unreachable", "status", "workers")
 
-	var used [2]usage
-	for i, c := range f.clusters {
-		last := 0 // workers expire in the order of their routes
-		for worker := range c.size {
-			if fmt.Sprint(worker) > fmt.Sprint(last) {
-				last = worker
+	f.compare("expiry", func(c *scaleCluster) {
+		last := c.size - 1 // workers expire in the order of their routes
+		c.setHealth("interval: 24h, remove_after: 1s")
+		e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "the last worker to expire", func() error {
+			time.Sleep(100 * time.Millisecond)
+			if _, rejected := errors.AsType[rejection](f.sendFrom(c, last, []string{"PING /"})); !rejected {
+				return errors.New("it is registered")
 			}
-		}
-		used[i] = c.measure(func(*scaleCluster) {
-			c.setHealth("interval: 24h, remove_after: 1s")
-			e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "the last worker to expire", func() error {
-				time.Sleep(100 * time.Millisecond)
-				if _, rejected := errors.AsType[rejection](f.sendFrom(c, last, []string{"PING /"})); !rejected {
-					return errors.New("it is registered")
-				}
-				return nil
-			})
+			return nil
 		})
-	}
+	})
 	f.awaitWorkers(func(*scaleCluster) int { return 0 })
-	f.checkTransition("expiry", used, maxScanRatio)
 	f.each(func(c *scaleCluster) { c.setHealth(noHealthChecks) })
-	f.clusters[0].idle, f.clusters[1].idle = reachableIdle[0], reachableIdle[1]
 }
 
-// concurrentSenders is enough for the leader to commit commands in batches.
+// concurrentSenders is enough for the leader to commit commands in batches. With one sender, each
+// command has a log entry of its own.
 const concurrentSenders = 16
 
-// compareMessages checks the messages of a few workers, whose number is the same in both clusters. With
-// one sender, each command has a log entry of its own. A run is short, so that some runs fall between
-// the periodic tasks of the replicas.
-func (f *scaleFleet) compareMessages(operation string, senders int, messages ...string) {
+// compareMessages checks messages, given as method and target. The senders are a range of the large
+// cluster's workers in a scattered order, and the same share of the small cluster's. Both clusters
+// advance together, so that they always have the same share of their workers.
+func (f *scaleFleet) compareMessages(operation string, from, to, concurrency int, messages ...string) {
 	f.t.Helper()
-	s := sampling{limit: maxMessageRatio, samples: 30, items: 2*senders - 1}
-	clear(f.sampled)
-	f.compare(operation, s, func(c *scaleCluster) {
-		f.send(c, scatteredWorkers(c, f.sampled[c], s.items), senders, messages)
-		f.sampled[c] += s.items
-	})
-}
-
-// scatteredWorkers returns a part of a sequence that visits all workers in no particular order.
-func scatteredWorkers(c *scaleCluster, skip, count int) (workers []int) {
-	const prime = 7919
-	for i := range count {
-		workers = append(workers, (skip+i)*prime%c.size)
-	}
-	return workers
-}
-
-// sendFromAll makes all workers send the messages, a tenth of each cluster at a time. It calls halfway,
-// which can be nil, when half of them have done so.
-func (f *scaleFleet) sendFromAll(messages []string, halfway func()) (total [2]usage) {
-	const steps = 10
-	for step := range steps {
-		if step == steps/2 && halfway != nil {
-			halfway()
-		}
-		for i, c := range f.clusters {
-			workers := scatteredWorkers(c, c.size*step/steps, c.size*(step+1)/steps-c.size*step/steps)
-			used := c.measure(func(*scaleCluster) { f.send(c, workers, concurrentSenders, messages) })
-			total[i] = usage{total[i].cpu + used.cpu, total[i].elapsed + used.elapsed}
-		}
-	}
-	return total
-}
-
-// send makes each worker send the messages, given as method and target, on a connection from its own
-// address. A worker starts over after an error, which a busy host can cause.
-func (f *scaleFleet) send(c *scaleCluster, workers []int, senders int, messages []string) {
 	var group errgroup.Group
-	group.SetLimit(senders)
-	f.load = f.load%97 + 1
-	for _, worker := range workers {
-		group.Go(func() error {
+	group.SetLimit(concurrency)
+	send := func(c *scaleCluster, turn int) {
+		const prime = 7919
+		worker := turn * prime % c.size
+		group.Go(func() error { // a worker starts over after an error, which a busy host can cause
 			ctx, cancel := e2ekit.TimeoutContext()
 			defer cancel()
 			return localcluster.Wait(ctx, "the messages to be accepted", func() error { return f.sendFrom(c, worker, messages) })
 		})
 	}
-	c.Must(group.Wait())
+	f.compareTogether(operation, func() {
+		for turn := from; turn < to; turn++ {
+			send(f.large, turn)
+			if turn%sizeFactor == 0 {
+				send(f.small, turn/sizeFactor)
+			}
+		}
+		f.large.Must(group.Wait())
+	})
 }
 
 // A rejection is the text of an MCMP error reply.
@@ -236,12 +188,11 @@ func (f *scaleFleet) sendFrom(c *scaleCluster, worker int, messages []string) er
 	return nil
 }
 
-// newLoad is a STATUS whose load factor differs from that of earlier calls of send. The target has no
-// meaning to the replica.
+// newLoad is a STATUS with another load factor. The target has no meaning to the replica.
 const newLoad = "STATUS /changed"
 
 func (f *scaleFleet) body(worker int, message string) string {
-	route := fmt.Sprintf("JVMRoute=w%d", worker)
+	route := fmt.Sprintf("JVMRoute=w%05d", worker)
 	switch message {
 	case "INFO /":
 		return ""
@@ -250,11 +201,11 @@ func (f *scaleFleet) body(worker int, message string) string {
 	case "STATUS /":
 		return route + "&Load=100"
 	case newLoad:
-		return fmt.Sprintf("%s&Load=%d", route, f.load)
+		return route + "&Load=50"
 	case "PING /", "REMOVE-APP /*":
 		return route
 	}
-	return fmt.Sprintf("%s&Alias=site%d.example.org&Context=%s", route, worker, f.context(worker))
+	return fmt.Sprintf("%s&Alias=site%05d.example.org&Context=%s", route, worker, f.context(worker))
 }
 
 // scaleWorkerPort is outside the ephemeral port range, so that no outgoing connection can occupy it.
@@ -272,10 +223,9 @@ func (f *scaleFleet) listen() {
 		server.Close()
 		group.Wait()
 	})
-	large := f.clusters[1]
-	for worker := range large.size {
+	for worker := range f.large.size {
 		l, err := net.Listen("tcp", netip.AddrPortFrom(scaleWorkerIP(worker), scaleWorkerPort).String())
-		large.Must(err)
+		f.large.Must(err)
 		group.Go(func() { server.Serve(l) })
 	}
 }
@@ -285,7 +235,7 @@ func (f *scaleFleet) awaitWorkers(want func(*scaleCluster) int) {
 	f.each(func(c *scaleCluster) {
 		e2ekit.WaitFor(f.t, e2ekit.Timeout, fmt.Sprintf("%d workers", want(c)), func() error {
 			if got := c.Status(0).Workers.Total; got != want(c) {
-				time.Sleep(time.Second) // the status itself takes CPU time
+				time.Sleep(time.Second) // a status visits every worker
 				return fmt.Errorf("there are %d", got)
 			}
 			return nil
