@@ -38,9 +38,12 @@ const (
 	minScanShare = 0.25
 )
 
-// filesWithScans may scan all outages at a context path, as "Large clusters" in
-// docs/internals/benchmarking.md describes.
-var filesWithScans = []string{"fsm/outage_list.go", "proxy/route/outage.go"}
+// filesWithScans are exempt. "Large clusters" in docs/internals/benchmarking.md gives the reasons.
+var filesWithScans = []string{
+	"fsm/outage_list.go",
+	"proxy/route/outage.go",
+	"proxy/route/node_list.go", // periodic work, but only after a change, which is rarer in the small cluster
+}
 
 // A scalePair holds the small and the large cluster of a test. They run side by side, and both are
 // counted over the same period. Periodic work therefore adds as many steps per item to one as to

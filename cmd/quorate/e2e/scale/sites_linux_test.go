@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -62,14 +63,28 @@ func measureSites(t *testing.T, sites int) map[string]float64 {
 	}
 	allocatedBy := func(path string) float64 {
 		const repetitions = 20
-		before := c.Metric(0, "go_memstats_alloc_bytes_total")
+		before := readAllocatedBytes(c)
 		for range repetitions {
 			response, err := http.Get("http://" + r.Admin + path)
 			c.Must(err)
 			io.Copy(io.Discard, response.Body)
 			response.Body.Close()
 		}
-		return (c.Metric(0, "go_memstats_alloc_bytes_total") - before) / repetitions
+		return (readAllocatedBytes(c) - before) / repetitions
 	}
 	return map[string]float64{"memory": 1000 * float64(c.Memory(0)["RssAnon"]), "status": allocatedBy("/api/v1/status"), "scrape": allocatedBy("/metrics")}
+}
+
+// readAllocatedBytes returns the bytes that the first replica has allocated so far. Unlike
+// Cluster.Metric, it has no timeout, because a large scrape can take long on a busy host.
+func readAllocatedBytes(c *e2ekit.Cluster) (bytes float64) {
+	response, err := http.Get("http://" + c.Replicas[0].Admin + "/metrics")
+	c.Must(err)
+	defer response.Body.Close()
+	metrics, err := io.ReadAll(response.Body)
+	c.Must(err)
+	_, value, _ := strings.Cut(string(metrics), "\ngo_memstats_alloc_bytes_total ")
+	_, err = fmt.Sscan(value, &bytes)
+	c.Must(err)
+	return bytes
 }
