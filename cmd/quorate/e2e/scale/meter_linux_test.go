@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
@@ -199,6 +200,16 @@ func (c *scaleCluster) ask(args ...string) string {
 	return c.command(append(args, "--addr", c.Replicas[0].Admin)...)
 }
 
+// status returns the status of the first replica. It retries, because a request can time out on a
+// busy host.
+func (c *scaleCluster) status() (status *admin.Status) {
+	e2ekit.WaitFor(c.T, 2*e2ekit.Timeout, "the status", func() (err error) {
+		status, err = c.TryStatus(0)
+		return err
+	})
+	return status
+}
+
 // get requests a page without a timeout, because a large page can take long on a busy host.
 func (c *scaleCluster) get(path string) {
 	defer http.DefaultClient.CloseIdleConnections()
@@ -242,7 +253,7 @@ func (p *scalePair) compareRestart() {
 	})
 	p.each(func(c *scaleCluster) { // a replica can be ready before the election has ended
 		e2ekit.WaitFor(p.t, e2ekit.Timeout, "a leader", func() error {
-			if c.Status(0).Cluster.Leader == "" {
+			if c.status().Cluster.Leader == "" {
 				return errors.New("there is none")
 			}
 			return nil

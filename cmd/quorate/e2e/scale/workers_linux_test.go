@@ -99,7 +99,7 @@ func (f *scaleFleet) compareExpiry() {
 	f.each(func(c *scaleCluster) { c.setHealth("interval: 2s") })
 	f.each(func(c *scaleCluster) {
 		e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "all workers to be unreachable", func() error {
-			for _, r := range c.Status(0).Replicas {
+			for _, r := range c.status().Replicas {
 				if r.UnreachableWorkers < c.size {
 					time.Sleep(time.Second)
 					return fmt.Errorf("%s reports %d", r.Name, r.UnreachableWorkers)
@@ -234,7 +234,7 @@ func (f *scaleFleet) listen() {
 func (f *scaleFleet) awaitWorkers(want func(*scaleCluster) int) {
 	f.each(func(c *scaleCluster) {
 		e2ekit.WaitFor(f.t, e2ekit.Timeout, fmt.Sprintf("%d workers", want(c)), func() error {
-			if got := c.Status(0).Workers.Total; got != want(c) {
+			if got := c.status().Workers.Total; got != want(c) {
 				time.Sleep(time.Second) // a status visits every worker
 				return fmt.Errorf("there are %d", got)
 			}
