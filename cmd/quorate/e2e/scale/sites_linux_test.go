@@ -1,20 +1,26 @@
 //go:build check
 
-package e2e
+package scale
 
 import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // With ten times as many sites at /, a status, a scrape and the memory cost at most ten times as much. The
 // test compares allocated bytes, which do not depend on the speed of the host.
-func TestCheckCostOfSitesIsLinear(t *testing.T) {
+func TestCheckScaleSites(t *testing.T) {
+	testenv.SkipIfShort(t)
+	if _, err := buildInstrumented(); err != nil {
+		t.Fatal(err)
+	}
 	const margin = 1.2 // slices and maps grow in steps
 	few, many := measureSites(t, 100), measureSites(t, 1000)
 	for what := range few {
@@ -39,9 +45,14 @@ func measureSites(t *testing.T, sites int) map[string]float64 {
 		e2ekit.MustSendMCMP(t, r.MCMP, "CONFIG", "/", e2ekit.ConfigBody(name, port))
 		e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", app)
 		e2ekit.MustSendMCMP(t, r.MCMP, "STATUS", "/", e2ekit.StatusBody(name, 100))
-		status, _, err := getSite(r.Traffic, host)
-		if status != http.StatusOK {
-			t.Fatalf("%s: status %d, %v", host, status, err)
+		request, err := http.NewRequest(http.MethodGet, "http://"+r.Traffic+"/", nil)
+		c.Must(err)
+		request.Host = host
+		response, err := http.DefaultClient.Do(request)
+		c.Must(err)
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s", host, response.Status)
 		}
 		if i%10 == 0 {
 			e2ekit.MustSendMCMP(t, r.MCMP, "STOP-APP", "/", app)
@@ -52,14 +63,28 @@ func measureSites(t *testing.T, sites int) map[string]float64 {
 	}
 	allocatedBy := func(path string) float64 {
 		const repetitions = 20
-		before := c.Metric(0, "go_memstats_alloc_bytes_total")
+		before := readAllocatedBytes(c)
 		for range repetitions {
 			response, err := http.Get("http://" + r.Admin + path)
 			c.Must(err)
 			io.Copy(io.Discard, response.Body)
 			response.Body.Close()
 		}
-		return (c.Metric(0, "go_memstats_alloc_bytes_total") - before) / repetitions
+		return (readAllocatedBytes(c) - before) / repetitions
 	}
 	return map[string]float64{"memory": 1000 * float64(c.Memory(0)["RssAnon"]), "status": allocatedBy("/api/v1/status"), "scrape": allocatedBy("/metrics")}
+}
+
+// readAllocatedBytes returns the bytes that the first replica has allocated so far. Unlike
+// Cluster.Metric, it has no timeout, because a large scrape can take long on a busy host.
+func readAllocatedBytes(c *e2ekit.Cluster) (bytes float64) {
+	response, err := http.Get("http://" + c.Replicas[0].Admin + "/metrics")
+	c.Must(err)
+	defer response.Body.Close()
+	metrics, err := io.ReadAll(response.Body)
+	c.Must(err)
+	_, value, _ := strings.Cut(string(metrics), "\ngo_memstats_alloc_bytes_total ")
+	_, err = fmt.Sscan(value, &bytes)
+	c.Must(err)
+	return bytes
 }
