@@ -144,8 +144,9 @@ every-fault: build ## Run jepsen-lite until it has injected each type of fault, 
 	$(JEPSEN_LITE) run --old $(LAST_RELEASE) --faults other-version --for 30s --program $(PROGRAM)
 	$(RECORD)
 
+SHORT_BUGS = uncommitted-ack,map-order,lagging-info,two-clusters,post-again
 self-test:      ## Check that jepsen-lite finds each of its planted bugs
-	$(JEPSEN_LITE) self-test
+	$(JEPSEN_LITE) self-test $(if $(SHORT),--bug $(SHORT_BUGS))
 	$(RECORD)
 
 gate:           ## Run the release check, which is the short form of every suite, or resume it (needs Debian, root and an idle host)

@@ -27,7 +27,7 @@ suites:
   - {name: soak-race, cores: 1.2}
   - {name: test-docs, cores: 1.2}
   - {name: self-test, cores: 1.7}
-  - {name: cost, cores: 1.2}
+  - {name: cost, cores: 2}
   - {name: check-alerts, cores: 2}
   - {name: check-deployments, cores: 2}
   - {name: check-386, cores: 2}

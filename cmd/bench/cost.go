@@ -23,7 +23,7 @@ import (
 const (
 	costScenarios = "browser,get1k,rules,h2,traced,limited,zoned,sites,ajp-get1k"
 	costWarmUp    = 2000  // requests that both replicas serve
-	costRequests  = 12000 // additional requests of the second replica
+	costRequests  = 30000 // additional requests of the second replica
 	costTimeout   = 5 * time.Minute
 	countsFile    = "cachegrind.out"
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,19 +28,21 @@ const trialTimeout = 50 * time.Second
 // Command implements `jepsen-lite self-test` and returns the exit code.
 func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f := flags.New("self-test")
-	only := f.String("bug", "", "test only the planted bug with this `NAME` (see jepsen-lite list)")
+	only := f.String("bug", "", "comma-separated `NAMES` of the planted bugs to test (default: all; see jepsen-lite list)")
 	first := f.Uint64("seed", 1, "first seed to try")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}
-	var chosen []scenario
-	for _, s := range scenarios {
-		if *only == "" || *only == string(s.bug) {
-			chosen = append(chosen, s)
+	chosen := scenarios
+	if *only != "" {
+		chosen = nil
+		for name := range strings.SplitSeq(*only, ",") {
+			i := slices.IndexFunc(scenarios, func(s scenario) bool { return string(s.bug) == name })
+			if i < 0 {
+				return f.Wrong(stderr, "--bug: unknown bug %q (see jepsen-lite list)", name)
+			}
+			chosen = append(chosen, scenarios[i])
 		}
-	}
-	if len(chosen) == 0 {
-		return f.Wrong(stderr, "--bug: unknown bug %q (see jepsen-lite list)", *only)
 	}
 	sum := summary{bugs: len(chosen)}
 	dir, err := os.MkdirTemp("", "jepsen-lite-self-test-")

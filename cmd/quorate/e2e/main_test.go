@@ -1,4 +1,4 @@
-//go:build e2e || check || soak
+//go:build e2e
 
 // Package e2e tests the quorate binary from the outside, with real processes and connections.
 // `make test-e2e` runs it. Each subdirectory is a suite for one subject, and the shared helpers are

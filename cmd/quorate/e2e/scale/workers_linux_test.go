@@ -36,7 +36,10 @@ func sharedContext(int) string     { return "/shop" }
 
 func TestCheckScaleWorkers(t *testing.T) {
 	t.Run("own context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, ownContext).compareLifeCycle() })
-	t.Run("shared context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, sharedContext).compareLifeCycle() })
+	t.Run("shared context", func(t *testing.T) {
+		testenv.SkipIfShort(t)
+		startScaleFleet(t, 1, noHealthChecks, sharedContext).compareLifeCycle()
+	})
 	t.Run("three replicas", func(t *testing.T) {
 		testenv.SkipIfShort(t)
 		startScaleFleet(t, 3, noHealthChecks, ownContext).compareLifeCycle()
