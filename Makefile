@@ -313,7 +313,7 @@ soak-faults: build ## Run jepsen-lite fault injection three times for FAULT_TIME
 	$(RECORD)
 
 soak-sim:       ## Run the simulator with SEEDS (2000) random seeds
-	$(JEPSEN_LITE) sim --seeds $(or $(SEEDS),$(if $(SHORT),20,2000))
+	$(JEPSEN_LITE) sim --seeds $(or $(SEEDS),$(if $(SHORT),10,2000))
 	$(RECORD)
 
 soak-race:      ## Run the end-to-end tests with the race detector

@@ -10,11 +10,11 @@ suites:
   - {name: lint, cores: 2}
   - {name: check-interop, cores: 1.2}
   - {name: check-cluster, cores: 1.2}
-  - {name: check-sites, cores: 1}
-  - {name: check-agent, cores: 0.8}
+  - {name: check-sites, cores: 0.7}
+  - {name: check-agent, cores: 1}
   - {name: check-grpc, cores: 1.2}
   - {name: check-bystanders, cores: 1.2}
-  - {name: check-console, cores: 1.4}
+  - {name: check-console, cores: 1.2}
   - {name: check-api, cores: 1}
   - {name: check-packaging, cores: 1.3}
   - {name: check-protocols, cores: 1.2}
@@ -39,7 +39,7 @@ suites:
   - {name: test, cores: 2}
   - {name: test-e2e, cores: 2}
   - {name: check-zones, cores: 0.5}
-  - {name: check-acme, cores: 0.2}
+  - {name: check-acme, cores: 0.3}
   - {name: check-latency, alone: true}
   - {name: check-floating-ips, alone: true}
   - {name: scorecard, alone: true}

@@ -11,7 +11,7 @@ var exceptions = []exception{
 
 func TestCheckManyCompanies(t *testing.T) {
 	if testing.Short() { // some exceptions are too rare for so few companies
-		runScenarios(t, 500)
+		runScenarios(t, 200)
 		return
 	}
 	counts := runScenarios(t, 20_000)

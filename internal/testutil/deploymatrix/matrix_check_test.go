@@ -9,5 +9,5 @@ import (
 )
 
 func TestCheckEveryDeployment(t *testing.T) {
-	runMatrix(t, testenv.IfShort(3, len(allConditions())))
+	runMatrix(t, testenv.IfShort(1, len(allConditions())))
 }

@@ -53,7 +53,12 @@ func TestCheckRollingRestarts(t *testing.T) {
 		},
 		"Express": express,
 	} {
-		t.Run(name, func(t *testing.T) { testRollingRestarts(t, newServer(t), testenv.IfShort(1, 10)) })
+		t.Run(name, func(t *testing.T) {
+			if name != "Express" { // the others start a JVM for each restart
+				testenv.SkipIfShort(t)
+			}
+			testRollingRestarts(t, newServer(t), testenv.IfShort(1, 10))
+		})
 	}
 }
 

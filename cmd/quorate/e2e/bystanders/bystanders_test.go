@@ -38,6 +38,7 @@ func TestCheckBystandersWildFly(t *testing.T) {
 }
 
 func TestCheckBystandersGRPCJava(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	classes := javatest.Build(t, "testdata/bystander")
 	cfg := bystander.Config{Protocol: bystander.GRPC}
@@ -49,12 +50,13 @@ func TestCheckBystandersGRPCJava(t *testing.T) {
 }
 
 func checkServletBystanders(t *testing.T, http, ajp [2]string) {
-	for _, cfg := range []bystander.Config{
+	configs := []bystander.Config{
 		{Protocol: bystander.HTTP1, Addresses: http},
 		{Protocol: bystander.AJP, Addresses: ajp},
 		{Protocol: bystander.HTTP2, Addresses: http},
 		{Protocol: bystander.GRPC, Addresses: http},
-	} {
+	}
+	for _, cfg := range testenv.IfShort(configs[:2], configs) {
 		t.Run(string(cfg.Protocol), func(t *testing.T) { bystander.Run(t, cfg) })
 	}
 }

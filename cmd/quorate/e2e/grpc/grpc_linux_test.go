@@ -255,6 +255,7 @@ func TestCheckGRPCSpreadsOneConnection(t *testing.T) {
 
 // Only w2 fails, either with a trailers-only response or with trailers that follow the headers.
 func TestCheckGRPCEjectsUnavailableWorker(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for name, request := range map[string]string{"trailers-only": "unavailable:w2;name", "trailers": "headers;unavailable:w2;name"} {
 		t.Run(name, func(t *testing.T) {
@@ -334,6 +335,7 @@ func (p *grpcPeers) checkNoCallFails(what, url string, steps ...func()) {
 }
 
 func TestCheckGRPCWorkerRestarts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	p, workers, url := startGRPCReplica(t)
 	var drained, unannounced []func()
 	for _, w := range workers {

@@ -13,11 +13,13 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Two Tomcats know only the address of a TCP load balancer. Each message reaches one replica, so no
 // other replica can make up for a message that it ignores.
 func TestCheckWorkersBehindTCPBalancer(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	classes := appserver.BuildTomcat(t)
 	for _, messages := range []int{1, 5} {

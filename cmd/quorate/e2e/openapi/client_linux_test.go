@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCheckDescriptionIsValidOpenAPI(t *testing.T) {
@@ -30,7 +31,10 @@ func TestCheckDescriptionIsValidOpenAPI(t *testing.T) {
 }
 
 func TestCheckGeneratedClientDrainsAWorker(t *testing.T) {
-	t.Run("without tokens", func(t *testing.T) { drainWithGeneratedClient(t, startCluster(t, false), "127.0.0.1") })
+	t.Run("without tokens", func(t *testing.T) {
+		testenv.SkipIfShort(t)
+		drainWithGeneratedClient(t, startCluster(t, false), "127.0.0.1")
+	})
 	t.Run("with a token", func(t *testing.T) { drainWithGeneratedClient(t, startCluster(t, true), "root") })
 }
 

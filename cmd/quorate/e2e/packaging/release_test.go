@@ -30,7 +30,8 @@ func runMake(t *testing.T, dir, setup string, args ...string) {
 // Two clones of the last commit give identical release files, although their paths, file modes and
 // time zones differ. The environment variable PLATFORMS selects the platforms.
 func TestCheckReleaseIsReproducible(t *testing.T) {
-	platforms := cmp.Or(os.Getenv("PLATFORMS"), testenv.IfShort("linux/amd64", "linux/amd64 windows/amd64"))
+	testenv.SkipIfShort(t)
+	platforms := cmp.Or(os.Getenv("PLATFORMS"), "linux/amd64 windows/amd64")
 	var sums [2]string
 	var dist string
 	for i, setup := range []string{"umask 022; export TZ=UTC", "umask 077; export TZ=Asia/Tokyo"} {

@@ -13,12 +13,14 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Two Tomcats register the same route on both sides of a cut. They share one application, and each has
 // another. After the heal, the committed one must win on all replicas without a failed request. This
 // is tested for a loser that lists only its site's replica, and for one that lists all.
 func TestCheckSitesRouteConflict(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))

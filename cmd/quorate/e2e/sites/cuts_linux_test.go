@@ -34,7 +34,11 @@ func TestCheckSitesCuts(t *testing.T) {
 	for _, s := range []sitenet.Site{sitetest.MajoritySite, sitetest.MinoritySite} {
 		workers = append(workers,
 			c.AddTomcat(s, s.Name+"-tomcat-own", c.ReplicasIn(s), contexts...),
-			c.AddTomcat(s, s.Name+"-tomcat-all", c.Replicas, contexts...),
+			c.AddTomcat(s, s.Name+"-tomcat-all", c.Replicas, contexts...))
+		if testing.Short() { // booting four WildFlys takes most of the time
+			continue
+		}
+		workers = append(workers,
 			c.AddWildFly(s, s.Name+"-wildfly-own", c.ReplicasIn(s), contexts...),
 			c.AddWildFly(s, s.Name+"-wildfly-all", c.Replicas, contexts...))
 	}

@@ -83,8 +83,9 @@ func wantZoneMetric(c *sitetest.Cluster, all loadgen.Records, zones []sitenet.Si
 // httpd that knows only the zone's Tomcats, and gets the same traffic. Sessions start before, during and
 // after each cut, and some last throughout. QUORATE_CUTS selects the durations.
 func TestCheckZonesCutsAgainstHTTPD(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
-	cuts := sitetest.SelectCuts(t, testenv.IfShort("10s", "10s,7m"))
+	cuts := sitetest.SelectCuts(t, "10s,7m")
 	if !sitenet.IsInNamespaces() {
 		sitenet.RunInNamespaces(t, sitetest.TomcatVariable+"="+appserver.BuildTomcat(t))
 		return
