@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -198,7 +199,8 @@ func (u *demandCounters) followEndedOutages(results []fsm.Result, state *fsm.Sta
 // u.mu must be held.
 func (u *demandCounters) startDeparted(state *fsm.State, alias string, path fsm.Path, s *stats) {
 	for d := range state.Departures() {
-		if !slices.Contains(d.Aliases, alias) {
+		_, hasPath := slices.BinarySearchFunc(d.Contexts, path, func(c fsm.DepartedContext, p fsm.Path) int { return cmp.Compare(c.Path, p) })
+		if !hasPath || !slices.Contains(d.Aliases, alias) {
 			continue
 		}
 		for _, id := range newlyDeparted(state, d, nil) {
