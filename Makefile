@@ -23,7 +23,7 @@ GOTEST = go run ./internal/testutil/gotest
 SUITES = go run ./internal/testutil/suites
 # RECORD ends the recipe of each suite, and notes for `make suites` that it has passed. make expands a whole
 # recipe before it runs the first line, so the time and the version are those of the start.
-RECORD = @$(SUITES) record $@ $(shell date +%s) $(shell git rev-parse --short=8 HEAD 2>/dev/null)$(if $(shell git status --porcelain 2>/dev/null),-dirty)
+RECORD = @$(SUITES) record $@ $(shell date +%s) $(shell git rev-parse --short=8 HEAD 2>/dev/null)$(if $(shell git status --porcelain --untracked-files=normal 2>/dev/null),-dirty)
 # The binary with the race detector has its own name, because other suites run at the same time.
 PROGRAM = bin/quorate$(if $(RACE),-race)
 # The end-to-end tests share that binary, unless QUORATE_BINARY names another.
@@ -94,14 +94,18 @@ DOC_TESTS = $(shell grep -rlE --include='*_test.go' '"(\.\./)+(docs/|README)|"\.
 test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials
 	$(TEST) -run '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(DOC_TESTS) | paste -s -d '|' -))$$' $(sort $(dir $(DOC_TESTS)))
 	$(TEST) ./internal/testutil/repocheck
+ifeq ($(shell uname),Linux)
 	$(TEST_E2E) -run '^TestTutorial' $(E2E)
+endif
 	$(RECORD)
 
 # fsm and config start no goroutines, and repocheck and suites mostly read files.
 CONCURRENT = $$(go list ./... | grep -vE '/(fsm|config|repocheck|suites)(/|$$)' | tr '\n' ' ')
 COMPONENTS = ./proxy ./proxy/wire ./proxy/http2 ./proxy/pool ./proxy/health ./raftnode ./mcmp ./gossip ./admin ./internal/app/server
-test-race:      ## Run the tests of all concurrent packages with the race detector
-ifdef SHORT
+test-race:      ## Run the tests of all concurrent packages, or of PACKAGES, with the race detector
+ifdef PACKAGES
+	$(MAKE) test RACE=1
+else ifdef SHORT
 	$(MAKE) test RACE=1 PACKAGES='-short $(COMPONENTS)'
 else
 	$(MAKE) test RACE=1 PACKAGES="$(CONCURRENT)"
@@ -128,8 +132,8 @@ compile:        ## Run go vet on the code and tests for every platform in TARGET
 	done
 	$(RECORD)
 
-fuzz:           ## Run each fuzz target for FUZZTIME (10s)
-	nice -n 19 .ci/fuzz $(or $(FUZZTIME),$(if $(SHORT),2s,10s)) $(if $(SHORT),mcmp proxy/http1)
+fuzz:           ## Run each fuzz target for FUZZTIME (10s); PACKAGES selects directories
+	nice -n 19 .ci/fuzz $(or $(FUZZTIME),$(if $(SHORT),2s,10s)) $(or $(PACKAGES),$(if $(SHORT),mcmp proxy/http1))
 	$(RECORD)
 
 JEPSEN_LITE = go run ./jepsen-lite
@@ -149,15 +153,16 @@ self-test:      ## Check that jepsen-lite finds each of its planted bugs
 	$(JEPSEN_LITE) self-test $(if $(SHORT),--bug $(SHORT_BUGS))
 	$(RECORD)
 
-gate:           ## Run the release check, which is the short form of every suite, or resume it (needs Debian, root and an idle host)
-check:          ## Run the full form of every suite except soak-* (needs Debian and root); STEPS selects some
+gate:           ## Run the release check, which is the short form of each suite for Debian, or resume it (needs root and an idle host)
+check:          ## Run the full forms of the same suites, except soak-* (needs Debian and root); STEPS selects some
 soak:           ## Run the soak-* suites (needs Debian and root); STEPS selects some
 gate check soak: build
 	$(if $(filter gate,$@),SHORT=1) .ci/install check
 	$(SUITES) $@ $(STEPS)
 
-check-changed: $(if $(LIST),,build) ## Run the suites that the changes since SINCE (the main branch) need; LIST=1 only lists them, and FULL=1 runs the full forms
-	@$(SUITES) $(if $(LIST),needed,changed) $(SINCE)
+LIST_ONLY = $(filter-out 0,$(LIST))
+check-changed: $(if $(LIST_ONLY),,build) ## Run the suites that the changes since SINCE (the main branch) need; LIST=1 only lists them, and FULL=1 runs the full forms
+	@$(SUITES) $(if $(LIST_ONLY),needed,changed) '$(SINCE)'
 
 suites:         ## List the suites, with their durations and the commits at which they last passed on this host
 	@$(SUITES) list

@@ -5,7 +5,7 @@
 #
 # Suites start in this order, and run at the same time while the sum of their cores fits the host. That
 # number is the CPU time of the short form divided by its duration, both of which the gate prints. A suite
-# that measures time runs alone.
+# that measures time runs alone. With takes_packages, `make check-changed` gives it the changed packages.
 suites:
   - {name: lint, cores: 2}
   - {name: check-interop, cores: 1.2}
@@ -32,10 +32,10 @@ suites:
   - {name: check-deployments, cores: 2}
   - {name: check-386, cores: 2}
   - {name: compile, cores: 2}
-  - {name: fuzz, cores: 2}
+  - {name: fuzz, cores: 2, takes_packages: true}
   - {name: soak-sim, cores: 2}
   - {name: soak-random, cores: 2}
-  - {name: test-race, cores: 2}
+  - {name: test-race, cores: 2, takes_packages: true}
   - {name: test, cores: 2}
   - {name: test-e2e, cores: 2}
   - {name: check-zones, cores: 0.5}
@@ -60,6 +60,9 @@ changes:
   - subject: The manual
     paths: [docs, '*.md']
     suites: [test-docs]
+  - subject: Guides that real servers follow
+    paths: [docs/sites.md, docs/getting-started-tomcat.md]
+    suites: [check-interop]
   - subject: Dependencies
     paths: [go.mod, go.sum]
     suites: [lint, test, test-e2e, check-cluster, check-packaging, compile, cost, smoke]
@@ -95,11 +98,21 @@ changes:
     paths: [mcmp, raftnode, internal/app/deadworkers, internal/base/localstate, internal/base/resyncfile]
     suites: [check-sites]
   - subject: Replication, membership, startup or shutdown
-    paths: [fsm, raftnode, gossip, cmd/quorate/*.go, internal/app/server, internal/app/wiring, internal/base/localstate]
+    paths: [fsm, raftnode, gossip, 'proxy/shutdown*', cmd/quorate/*.go, internal/app/server, internal/app/wiring, internal/base/localstate]
     suites: [test-e2e, smoke, check-cluster, self-test, soak-sim]
   - subject: Startup, shutdown or blocked disks
-    paths: [cmd/quorate/*.go, internal/app/server, internal/app/hostenv, internal/app/logging, internal/base/logwriter, internal/base/panics]
+    paths:
+      - cmd/quorate/*.go
+      - internal/app/cli/serve*
+      - internal/app/server
+      - internal/app/hostenv
+      - internal/app/logging
+      - internal/base/logwriter
+      - internal/base/panics
     suites: [test-e2e, scorecard, check-packaging]
+  - subject: Elections or replication latency
+    paths: [raftnode/*.go]
+    suites: [check-latency]
   - subject: Cluster membership
     paths: [gossip, raftnode/internal/membership]
     suites: [check-kubernetes]
@@ -137,6 +150,7 @@ changes:
     paths:
       - deploy/monitoring/alerts*
       - proxy/alerts*
+      - proxy/outcome*
       - proxy/tally
       - internal/app/clusterstatus
       - internal/app/statusmetrics
@@ -150,7 +164,18 @@ changes:
     paths: [internal/base/errorrate, internal/base/failure, internal/base/failuresource, internal/base/outcome]
     suites: [check-interop]
   - subject: Rollouts, rolls, drains, holds, restores or sticky sessions
-    paths: [fsm, proxy/route, internal/app/roll, internal/app/rollout, internal/app/siteimpact, internal/base/drainclient, internal/base/sessioncount]
+    paths:
+      - fsm
+      - proxy/route
+      - internal/app/cli/drain*
+      - internal/app/cli/hold*
+      - internal/app/cli/restore*
+      - internal/app/cli/*roll*
+      - internal/app/roll
+      - internal/app/rollout
+      - internal/app/siteimpact
+      - internal/base/drainclient
+      - internal/base/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
     paths: [internal/app/roll, internal/app/rollout, 'internal/app/cli/*roll*', deploy/ansible]
@@ -160,19 +185,19 @@ changes:
     suites: [check-scale]
 
   - subject: The agent
-    paths: [internal/app/agent, mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
+    paths: [internal/app/agent, 'internal/app/cli/agent*', mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
     suites: [test-e2e, check-agent, check-packaging, check-kubernetes]
   - subject: The web console or the admin API
     paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
     suites: [test, test-e2e, check-console, check-api]
   - subject: quorate migrate
-    paths: [config/migrate]
+    paths: [config/migrate, 'internal/app/cli/migrate*']
     suites: [test, check-interop]
   - subject: ACME
     paths: [internal/app/autotls]
     suites: [test-e2e, check-acme]
   - subject: Floating IP addresses
-    paths: [internal/app/floatingip, docs/one-address.md]
+    paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
     suites: [check-floating-ips]
   - subject: The history
     paths: [internal/app/eventlog, 'internal/app/history*', internal/app/incident, internal/app/observation, internal/app/clustertraffic]
@@ -201,9 +226,12 @@ changes:
       - internal/base/textfmt
       - internal/base/tlspolicy
     suites: [test, test-e2e]
-  - subject: Packages, images or metrics
-    paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo, internal/app/statusmetrics]
+  - subject: Packages or images
+    paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo]
     suites: [test, check-packaging]
+  - subject: Metrics
+    paths: ['**/metrics.go', internal/app/statusmetrics]
+    suites: [check-packaging]
   - subject: The Helm chart
     paths: [deploy/helm, deploy/helmtest]
     suites: [check-kubernetes]
@@ -241,6 +269,9 @@ changes:
   - subject: The end-to-end tests and the development tools
     paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, internal/localcluster, internal/testutil]
     suites: [test-e2e]
+  - subject: The long tests
+    paths: ['**/*soak*_test.go']
+    suites: [soak-tests]
   - subject: The test servers
     paths: [internal/testutil/appserver, internal/testutil/buildcache, internal/testutil/javatest, internal/testutil/releasetest]
     suites: [check-tomcat, check-interop]

@@ -2,13 +2,17 @@ package buildcache
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // useEmptyCache redirects os.UserCacheDir on every platform.
@@ -81,5 +85,41 @@ func TestCommitExplainsAMissingCommit(t *testing.T) {
 	_, err := Commit(t.Context(), "0000000000")
 	if err == nil || !strings.Contains(err.Error(), "commit 0000000000") {
 		t.Errorf("got error %v, want one that names the commit", err)
+	}
+}
+
+func TestCommitBuildsEachCommit(t *testing.T) {
+	testenv.SkipIfShort(t)
+	testenv.SkipUnlessLinux(t, "a cache directory that XDG_CACHE_HOME alone selects")
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
+	mustRun := func(program string, args ...string) string {
+		out, err := run(t.Context(), ".", program, args...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	t.Setenv("GOCACHE", mustRun("go", "env", "GOCACHE"))
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Chdir(t.TempDir())
+	mustRun("git", "init", "-q")
+	mustRun("go", "mod", "init", "sample")
+	mustRun("mkdir", "-p", "cmd/quorate")
+	for _, version := range []string{"first", "second"} {
+		source := fmt.Sprintf(`package main; import "os"; func main() { os.Stdout.WriteString(%q) }`, version)
+		if err := os.WriteFile("cmd/quorate/main.go", []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		mustRun("git", "add", "--all")
+		mustRun("git", "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-q", "-m", version)
+		binary, err := Commit(t.Context(), "HEAD")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := mustRun(binary); got != version {
+			t.Errorf("the binary of the %s commit prints %q", version, got)
+		}
 	}
 }

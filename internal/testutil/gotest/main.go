@@ -32,7 +32,7 @@ func main() {
 		os.Exit(1)
 	}
 	if tests == 0 {
-		fmt.Println("FAIL\tno test ran: the packages have none, or the flags and build tags select none")
+		fmt.Println("FAIL\tno test ran: the packages have none, or the flags and build tags select none, or all were skipped")
 		os.Exit(1)
 	}
 }
@@ -48,12 +48,13 @@ var (
 	logged = regexp.MustCompile(`^( {4}\S| {8})`)
 )
 
-// report converts events to text. It returns the number of tests that started, and false if strict
+// report converts events to text. It returns the number of tests that were not skipped, and false if strict
 // is set and a skip is not allowed.
 func report(out io.Writer, events io.Reader, verbose, strict bool) (tests int, ok bool) {
 	ok = true
 	lines := map[string][]event{} // the output of each running package
 	passed := map[event]bool{}    // only Package and Test are set
+	skipped := 0
 	for in := bufio.NewReader(events); ; {
 		text, err := in.ReadBytes('\n')
 		var e event
@@ -66,7 +67,7 @@ func report(out io.Writer, events io.Reader, verbose, strict bool) (tests int, o
 		own := lines[e.Package]
 		switch last := len(own) - 1; {
 		case err != nil:
-			return len(passed), ok
+			return len(passed) - skipped, ok
 		case e.Action == "output" && last >= 0 && own[last].Test == e.Test && !strings.HasSuffix(own[last].Output, "\n"):
 			own[last].Output += e.Output // a long line arrives in pieces
 		case e.Action == "output":
@@ -74,6 +75,7 @@ func report(out io.Writer, events io.Reader, verbose, strict bool) (tests int, o
 		case e.Test != "":
 			passed[event{Package: e.Package, Test: e.Test}] = e.Action == "pass" || e.Action == "skip"
 			if e.Action == "skip" {
+				skipped++
 				ok = reportSkip(out, e, own, strict) && ok
 			}
 		case !verbose && e.Action == "pass" && last >= 0:

@@ -38,6 +38,7 @@ func TestOutputAndExitCode(t *testing.T) {
 		{"-run Exits ./sample", false, []string{"last words", "FAIL\t"}, nil},
 		{"-v -run Passes ./sample", true, []string{"chatter", "--- PASS: TestPasses", "ok  \t"}, nil},
 		{"-run Misspelled ./sample", false, []string{"no test ran"}, nil},
+		{"-run AllowedSkip ./sample", false, []string{"no test ran"}, nil},
 		{"./broken", false, []string{"undefined: missing", "FAIL\t"}, nil},
 	} {
 		t.Run(c.args, func(t *testing.T) {

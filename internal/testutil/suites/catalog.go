@@ -20,10 +20,13 @@ type catalog struct {
 }
 
 type suite struct {
-	Name      string
-	Cores     float64 // the average use of its short form
-	Alone     bool    // it needs an idle host
-	NotInGate string  `yaml:"not_in_gate"` // the reason
+	Name          string
+	Cores         float64 // the average use of its short form
+	Alone         bool    // it needs an idle host
+	NotInGate     string  `yaml:"not_in_gate"` // the reason
+	TakesPackages bool    `yaml:"takes_packages"`
+
+	packages string // the value of PACKAGES for one run, or "" for the suite's default
 }
 
 func (s suite) isInGate() bool { return s.NotInGate == "" }

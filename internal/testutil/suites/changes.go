@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -14,6 +17,9 @@ import (
 func selectForChanges(out io.Writer, c *catalog, since string) ([]suite, error) {
 	if since == "" {
 		since = defaultBase()
+	}
+	if since == "" {
+		return nil, errors.New("there is no branch main to compare with; name a commit with SINCE=COMMIT")
 	}
 	files, err := changedFiles(since)
 	if err != nil {
@@ -33,6 +39,9 @@ func selectForChanges(out io.Writer, c *catalog, since string) ([]suite, error) 
 			continue
 		}
 		fmt.Fprintf(table, "  %s\t%s\n", s.Name, strings.Join(reasons[s.Name], "\n\t"))
+		if s.TakesPackages {
+			s.packages = strings.Join(c.packagesFor(s, files), " ")
+		}
 		if s.isInGate() {
 			selected = append(selected, s)
 		} else {
@@ -67,6 +76,22 @@ func (c *catalog) reasonsFor(files []string) map[string][]string {
 	return reasons
 }
 
+// packagesFor returns the packages of the files that need a suite, as arguments of go test.
+func (c *catalog) packagesFor(s suite, files []string) (packages []string) {
+	for _, file := range files {
+		needsSuite := func(r rule) bool { return slices.Contains(r.Suites, s.Name) && r.matches(file) }
+		if !slices.ContainsFunc(c.Changes, needsSuite) {
+			continue
+		}
+		dir, _, _ := strings.Cut(path.Dir(file), "/testdata")
+		if sources, _ := filepath.Glob(dir + "/*.go"); len(sources) > 0 { // the change may have deleted them
+			packages = append(packages, "./"+dir)
+		}
+	}
+	slices.Sort(packages)
+	return slices.Compact(packages)
+}
+
 func summarize(files []string) string {
 	if len(files) == 1 {
 		return files[0]
@@ -75,14 +100,14 @@ func summarize(files []string) string {
 }
 
 // defaultBase returns the last commit that HEAD shares with the main branch, preferably that of the
-// remote, because the commits after it have not been published.
+// remote, because the commits after it have not been published. It returns "" if there is none.
 func defaultBase() string {
 	for _, branch := range []string{"origin/main", "main"} {
 		if commit, err := git("merge-base", "HEAD", branch); err == nil {
 			return commit[:8]
 		}
 	}
-	return "HEAD"
+	return ""
 }
 
 // changedFiles lists the files that differ from a commit, including deleted and untracked ones, and

@@ -63,7 +63,7 @@ func dispatch(ctx context.Context, args []string) error {
 		if err != nil || command == "needed" || len(suites) == 0 {
 			return err
 		}
-		if setting := os.Getenv("FULL"); setting != "" && setting != "0" {
+		if isEnabled("FULL") {
 			return runSuites(ctx, suites, full, nil)
 		}
 		return runSuites(ctx, suites, short, nil)
@@ -82,7 +82,11 @@ func runGate(ctx context.Context, c *catalog, names []string) error {
 	if err != nil {
 		return fmt.Errorf("the gate needs a Git clone, to identify what it tests: %w", err)
 	}
-	failure := runSuites(ctx, suites, short, tested.earlierRun)
+	earlierRun := tested.earlierRun
+	if isEnabled("FRESH") {
+		earlierRun = nil
+	}
+	failure := runSuites(ctx, suites, short, earlierRun)
 
 	var others []suite
 	for _, s := range c.Suites {
@@ -100,6 +104,16 @@ func runGate(ctx context.Context, c *catalog, names []string) error {
 	if failure != nil {
 		return fmt.Errorf("%w\nmake gate resumes with the suites that have not passed at this commit", failure)
 	}
-	fmt.Printf("\n%d suites have passed at %s.\n", len(suites), tested)
+	if name := selectingVariable(); name != "" {
+		fmt.Printf("\nThe selected tests have passed. This run does not count for a release, because %s is set.\n", name)
+		return nil
+	}
+	fmt.Printf("\n%d of the gate's %d suites have passed at %s.\n", len(suites), len(c.Suites)-len(others), tested)
 	return nil
+}
+
+// isEnabled reports whether a make variable such as FULL=1 is set.
+func isEnabled(variable string) bool {
+	value := os.Getenv(variable)
+	return value != "" && value != "0"
 }

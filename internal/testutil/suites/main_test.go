@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 // sampleMakefile has suites that append their names and forms to bin/ran. Git ignores bin.
 const sampleMakefile = `
 first last windows soak-long:
-	echo $@$(if $(SHORT),,-full) >>bin/ran
+	echo $@$(if $(SHORT),,-full) $(PACKAGES) >>bin/ran
 	$(RECORD)
 flaky:
 	echo $@ >>bin/ran
@@ -41,12 +41,12 @@ const sampleCatalog = `
 suites:
   - {name: first, alone: true}
   - {name: flaky, alone: true}
-  - {name: last, alone: true}
+  - {name: last, alone: true, takes_packages: true}
   - {name: soak-long, alone: true}
   - {name: windows, alone: true, not_in_gate: needs Wine}
   - {name: edits, alone: true, not_in_gate: edits a file}
 changes:
-  - {subject: The source, paths: [source], suites: [last, windows]}
+  - {subject: The source, paths: [source, parser], suites: [last, windows]}
   - {subject: A guide, paths: ['**/*.md'], suites: [first]}
 `
 
@@ -140,8 +140,17 @@ func TestGateContinuesAfterAFailureAndResumes(t *testing.T) {
 		`--- FAIL: TestFlaky`, `flaky +\S+ +\S+ +FAILED, see bin/suites/flaky.log`, `not passed: flaky\n`, `windows .* never +needs Wine`)
 	c.want("suites gate", false, "flaky", `first .* ok in an earlier run`)
 	c.write("bin/repaired", "")
-	c.want("suites gate", true, "flaky", `4 suites have passed at`)
+	c.want("suites gate", true, "flaky", `4 of the gate's 4 suites have passed at`)
 	c.want("suites gate", true, "")
+}
+
+func TestGateRepeatsASuiteThatHasFailedSinceItPassed(t *testing.T) {
+	c := newClone(t)
+	c.write("bin/repaired", "")
+	c.want("suites gate flaky", true, "flaky")
+	c.want("rm bin/repaired", true, "")
+	c.want("FRESH=1 suites gate flaky", false, "flaky")
+	c.want("suites gate flaky", false, "flaky")
 }
 
 func TestGateStartsAgainAfterAChange(t *testing.T) {
@@ -149,6 +158,7 @@ func TestGateStartsAgainAfterAChange(t *testing.T) {
 	c.want("suites gate first", true, "first")
 	c.write("untracked", "")
 	c.want("suites gate first", true, "first", `-dirty`)
+	c.want("suites list", true, "", `first +0:\d\d +\w+-dirty on`)
 	c.want("suites gate first", true, "first")
 	c.commit()
 	c.want("suites gate first", true, "first")
@@ -157,8 +167,9 @@ func TestGateStartsAgainAfterAChange(t *testing.T) {
 
 func TestGateAcceptsAFullRunButNoPartialOne(t *testing.T) {
 	c := newClone(t)
-	c.want("make first PACKAGES=./fsm", true, "first-full")
-	c.want("GOFLAGS=-short suites gate first", true, "first")
+	c.want("make first PACKAGES=./fsm", true, "first-full ./fsm")
+	c.want("GOFLAGS=-short suites gate first", true, "first", `does not count for a release, because GOFLAGS is set`)
+	c.want("QUORATE_BINARY=/usr/bin/quorate suites gate first", true, "first")
 	c.want("suites gate first", true, "first")
 	c.want("EVENTS=dns suites gate first", true, "first")
 	c.want("make last", true, "last-full")
@@ -217,4 +228,14 @@ func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 	c.want("suites changed", true, "first last", `A guide: docs/with space.md and 1 more`, `Run make windows yourself: it needs Wine`)
 	c.want("suites changed "+guide, true, "first last", `A guide: source.md\n`, `last +The source: source\n`)
 	c.want("suites changed no-such-commit", false, "", `SINCE=no-such-commit`)
+	c.git("branch", "-D", "main")
+	c.want("suites changed", false, "", `name a commit with SINCE`)
+}
+
+func TestChangedPassesThePackagesToASuiteThatTakesThem(t *testing.T) {
+	c := newClone(t)
+	for _, file := range []string{"parser/a.go", "parser/testdata/input", "parser/inner/b.go", "other/c.go", "guide.md"} {
+		c.write(file, "")
+	}
+	c.want("suites changed", true, "first last ./parser ./parser/inner")
 }

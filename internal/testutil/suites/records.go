@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -41,7 +40,7 @@ func currentVersion() (version, error) {
 	if err != nil {
 		return "", err
 	}
-	changes, err := git("status", "--porcelain")
+	changes, err := git("status", "--porcelain", "--untracked-files=normal")
 	if changes != "" {
 		commit += dirty
 	}
@@ -58,7 +57,7 @@ type run struct {
 
 // earlierRun returns a run of the suite's short or full form that has tested exactly this version.
 func (v version) earlierRun(s suite) (run, bool) {
-	if strings.HasSuffix(string(v), dirty) || isSelective() {
+	if strings.HasSuffix(string(v), dirty) || selectingVariable() != "" {
 		return run{}, false
 	}
 	for _, f := range []form{short, full} {
@@ -72,14 +71,20 @@ func (v version) earlierRun(s suite) (run, bool) {
 
 // selecting matches the settings of variables that change which tests run, or what they test.
 var selecting = regexp.MustCompile(`^(` +
-	`(CANDIDATE|COST|CUTS|EVENTS|FAULTS|FAULT_TIME|FUZZTIME|PACKAGES|RACE|RELEASES|RUNS|SEEDS|TARGETS)=.|` +
+	`(CANDIDATE|COST|CUTS|EVENTS|FAULTS|FAULT_TIME|FUZZTIME|PACKAGES|PGO|PLATFORMS|RACE|RELEASES|RUNS|SEEDS|TARGETS)=.|` +
 	`(GOARCH|GOOS|RAPID_CHECKS|QUORATE_\w+)=.|` +
 	`GOFLAGS=(.* )?--?(list|run|short|skip)\b)`)
 
-// isSelective reports whether a variable makes a run differ from the usual one. make exports the
-// variables on its command line.
-func isSelective() bool {
-	return slices.ContainsFunc(os.Environ(), selecting.MatchString)
+// selectingVariable returns the name of a variable that makes a run differ from the usual one, or
+// "" if there is none. make exports the variables on its command line.
+func selectingVariable() string {
+	for _, setting := range os.Environ() {
+		if selecting.MatchString(setting) {
+			name, _, _ := strings.Cut(setting, "=")
+			return name
+		}
+	}
+	return ""
 }
 
 // ignoresErrors matches the flag i among the single-letter flags at the start of MAKEFLAGS.
@@ -88,7 +93,7 @@ var ignoresErrors = regexp.MustCompile(`^[a-zA-Z]*i`)
 // recordRun notes that a suite has just passed, given its name, and the time and version at its
 // start. A selection of its tests does not count.
 func recordRun(args []string) error {
-	if isSelective() {
+	if selectingVariable() != "" {
 		return nil
 	}
 	if ignoresErrors.MatchString(os.Getenv("MAKEFLAGS")) {
@@ -122,6 +127,25 @@ func recordRun(args []string) error {
 		return err
 	}
 	return lockedfile.Write(file, bytes.NewReader(text), 0o644)
+}
+
+// forgetRunsOfCurrentVersion deletes the records that a failure contradicts, so that the gate does not
+// skip the suite.
+func forgetRunsOfCurrentVersion(s suite) error {
+	now, _ := currentVersion() // without Git, there are no records
+	for _, f := range []form{short, full} {
+		if r, err := latestRun(s.Name, f); err != nil || r.Version != now {
+			continue
+		}
+		file, err := recordFile(s.Name, f)
+		if err == nil {
+			err = os.Remove(file)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // recordFile is outside the checkout, so that it survives make clean and serves every clone.

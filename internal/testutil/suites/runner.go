@@ -83,6 +83,9 @@ func (r *runner) runSuite(ctx context.Context, s suite) {
 		res.text = "interrupted"
 	} else if err != nil {
 		res.text = "FAILED, see " + logFile
+		if err := forgetRunsOfCurrentVersion(s); err != nil {
+			fmt.Println(err)
+		}
 	}
 
 	r.mu.Lock()
@@ -109,6 +112,9 @@ func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Durati
 		setting = "SHORT=1"
 	}
 	cmd := exec.CommandContext(ctx, "make", s.Name, setting)
+	if s.packages != "" {
+		cmd.Args = append(cmd.Args, "PACKAGES="+s.packages)
+	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.Env = slices.DeleteFunc(os.Environ(), makeSettings.MatchString)
 	cmd.Stdout = log

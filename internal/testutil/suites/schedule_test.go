@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// startMinutes runs suites that take a minute each on two cores, and returns the minute in which
-// each has started.
+// startMinutes runs suites on two cores, and returns the minute in which each has started. Each takes
+// a minute, and a second for each of its cores, so that two that differ do not end at once.
 func startMinutes(ctx context.Context, suites ...suite) map[string]int {
 	var mu sync.Mutex
 	started := map[string]int{}
@@ -19,7 +19,7 @@ func startMinutes(ctx context.Context, suites ...suite) map[string]int {
 		mu.Lock()
 		started[s.Name] = int(time.Since(began).Minutes())
 		mu.Unlock()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute + time.Duration(s.Cores*float64(time.Second)))
 	})
 	return started
 }
@@ -44,7 +44,7 @@ func TestScheduleStartsNothingAfterAnInterruption(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		got := startMinutes(ctx, suite{Name: "lint", Cores: 2}, suite{Name: "race", Cores: 2})
-		if len(got) != 1 || time.Since(began) != time.Minute {
+		if len(got) != 1 || time.Since(began) < time.Minute {
 			t.Errorf("started %v and returned after %s, want only the first suite, and its end", got, time.Since(began))
 		}
 	})
