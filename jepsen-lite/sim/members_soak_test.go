@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A voter that has been dead for 5 minutes is replaced by a standby replica, and cannot rejoin with
-// its old data.
+// A voter that has been dead for 5 minutes is replaced by a standby replica, and is a non-voter
+// when it returns.
 func TestSoakDeadVoterIsReplaced(t *testing.T) {
 	runScenario(t, func(ctx context.Context, sr *simRunner) error {
 		spare, err := sr.newReplica(len(sr.replicas))
@@ -36,17 +36,20 @@ func TestSoakDeadVoterIsReplaced(t *testing.T) {
 		if err := sr.poll(ctx, 10*time.Minute, voting(spare, true)); err != nil {
 			return err
 		}
-		if took := time.Since(began); took < 5*time.Minute || took > 6*time.Minute {
+		// The five minutes count from the voter's last response to a poll, which precedes its death.
+		const maxAgeOfResponse = 3 * time.Second
+		if took := time.Since(began); took < 5*time.Minute-maxAgeOfResponse || took > 6*time.Minute {
 			t.Errorf("it was replaced after %s, want 5 to 6 minutes", took)
 		}
 		if err := dead.Start(); err != nil {
 			return err
 		}
-		return sr.poll(ctx, time.Minute, func() error {
-			if !dead.Node().IsRemoved() {
-				return fmt.Errorf("%s does not know that it was removed", dead.Name)
-			}
-			return nil
-		})
+		if err := sr.poll(ctx, time.Minute, voting(dead, false)); err != nil {
+			return err
+		}
+		if dead.Node().IsRemoved() {
+			return fmt.Errorf("%s was removed, want it only demoted", dead.Name)
+		}
+		return nil
 	})
 }

@@ -47,7 +47,7 @@ suites:
   - {name: edits, alone: true, not_in_gate: edits a file}
 changes:
   - {subject: The source, paths: [source, parser], suites: [last, windows]}
-  - {subject: A guide, paths: ['**/*.md'], suites: [first]}
+  - {subject: A guide, paths: ['**/*.txt'], suites: [first]}
 `
 
 // A clone is a Git repository with the sample suites, on a host of its own.
@@ -216,17 +216,17 @@ func TestListShowsWhereEachFormLastPassed(t *testing.T) {
 func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 	c := newClone(t)
 	c.want("suites changed", true, "", `No file differs`)
-	c.write("docs/with space.md", "untracked")
-	c.want("suites changed", true, "first", `first +A guide: docs/with space.md\n`)
+	c.write("docs/with space.txt", "untracked")
+	c.want("suites changed", true, "first", `first +A guide: docs/with space.txt\n`)
 	c.want("FULL=1 suites changed", true, "first-full")
 	c.want("suites needed", true, "", `first +A guide`)
 
 	c.git("switch", "-q", "-c", "topic")
 	guide := c.commit()
-	c.git("mv", "source", "source.md")
+	c.git("mv", "source", "source.txt")
 	c.commit()
-	c.want("suites changed", true, "first last", `A guide: docs/with space.md and 1 more`, `Run make windows yourself: it needs Wine`)
-	c.want("suites changed "+guide, true, "first last", `A guide: source.md\n`, `last +The source: source\n`)
+	c.want("suites changed", true, "first last", `A guide: docs/with space.txt and 1 more`, `Run make windows yourself: it needs Wine`)
+	c.want("suites changed "+guide, true, "first last", `A guide: source.txt\n`, `last +The source: source\n`)
 	c.want("suites changed no-such-commit", false, "", `SINCE=no-such-commit`)
 	c.git("branch", "-D", "main")
 	c.want("suites changed", false, "", `name a commit with SINCE`)
@@ -234,7 +234,7 @@ func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 
 func TestChangedPassesThePackagesToASuiteThatTakesThem(t *testing.T) {
 	c := newClone(t)
-	for _, file := range []string{"parser/a.go", "parser/testdata/input", "parser/inner/b.go", "other/c.go", "guide.md"} {
+	for _, file := range []string{"parser/a.go", "parser/testdata/input", "parser/inner/b.go", "other/c.go", "guide.txt"} {
 		c.write(file, "")
 	}
 	c.want("suites changed", true, "first last ./parser ./parser/inner")

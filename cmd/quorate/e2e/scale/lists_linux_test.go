@@ -43,11 +43,16 @@ type sharedList struct{ key, format string }
 
 func compareSharedLists(t *testing.T, lists ...sharedList) {
 	p := startScalePair(t, 1, noHealthChecks)
-	address := fmt.Sprint("127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0])
+	ports := e2ekit.StartStubWorkers(t, 2)
+	address := fmt.Sprint("127.0.0.1:", ports[0])
 	full := func(c *scaleCluster) string { return filepath.Join(c.Dir, "full.yaml") }
 	empty := func(c *scaleCluster) string { return filepath.Join(c.Dir, "empty.yaml") }
 	p.each(func(c *scaleCluster) {
-		c.StartWorker("w1", "/")
+		// This worker has no client, whose INFO could list all static workers in only one of the clusters.
+		mcmp := c.Replicas[0].MCMP
+		e2ekit.MustSendMCMP(t, mcmp, "CONFIG", "/", e2ekit.ConfigBody("w1", ports[1]))
+		e2ekit.MustSendMCMP(t, mcmp, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/"))
+		e2ekit.MustSendMCMP(t, mcmp, "STATUS", "/", e2ekit.StatusBody("w1", 100))
 		var text, emptyText strings.Builder
 		for _, list := range lists {
 			fmt.Fprintf(&emptyText, "  %s: []\n", list.key)
