@@ -8,26 +8,26 @@
 # that measures time runs alone. With takes_packages, `make check-changed` gives it the changed packages.
 suites:
   - {name: lint, cores: 2}
-  - {name: check-interop, cores: 1.2}
+  - {name: check-interop, cores: 1}
   - {name: check-cluster, cores: 1.2}
-  - {name: check-sites, cores: 0.7}
-  - {name: check-agent, cores: 1}
+  - {name: check-sites, cores: 0.5}
+  - {name: check-agent, cores: 0.7}
   - {name: check-grpc, cores: 1.2}
-  - {name: check-bystanders, cores: 1.2}
-  - {name: check-console, cores: 1.2}
-  - {name: check-api, cores: 1}
+  - {name: check-bystanders, cores: 0.5}
+  - {name: check-console, cores: 1}
+  - {name: check-api, cores: 0.7}
   - {name: check-packaging, cores: 1.3}
-  - {name: check-protocols, cores: 1.2}
+  - {name: check-protocols, cores: 1}
   - {name: check-scale, cores: 1.2}
   - {name: check-tomcat, cores: 0.8}
   - {name: smoke, cores: 1.6}
-  - {name: every-fault, cores: 1.6}
-  - {name: soak-faults, cores: 1.2}
-  - {name: soak-tests, cores: 1.2}
+  - {name: every-fault, cores: 1.4}
+  - {name: soak-faults, cores: 1}
+  - {name: soak-tests, cores: 1}
   - {name: soak-race, cores: 1.2}
   - {name: test-docs, cores: 1.2}
   - {name: self-test, cores: 1.7}
-  - {name: cost, cores: 2}
+  - {name: cost, cores: 1.8}
   - {name: check-alerts, cores: 2}
   - {name: check-deployments, cores: 2}
   - {name: check-386, cores: 2}
@@ -36,8 +36,8 @@ suites:
   - {name: soak-sim, cores: 2}
   - {name: soak-random, cores: 2}
   - {name: test-race, cores: 2, takes_packages: true}
-  - {name: test, cores: 2}
-  - {name: test-e2e, cores: 2}
+  - {name: test, cores: 1.8}
+  - {name: test-e2e, cores: 1.8}
   - {name: check-zones, cores: 0.5}
   - {name: check-acme, cores: 0.3}
   - {name: check-latency, alone: true}

@@ -2,6 +2,13 @@
 
 package footprint
 
-import "testing"
+import (
+	"testing"
 
-func TestCheckAllocationsPerRequest(t *testing.T) { testAllocations(t, 15_000, 150, 0.1) }
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func TestCheckAllocationsPerRequest(t *testing.T) {
+	testenv.SkipIfShort(t)
+	testAllocations(t, 15_000, 150, 0.1)
+}

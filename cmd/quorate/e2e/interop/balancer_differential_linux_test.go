@@ -20,7 +20,8 @@ import (
 // and stopped members. No request may reach a server of another host. Without the manual steps,
 // each request must reach the same servers as with httpd, except as a warning states.
 func TestCheckGeneratedBalancers(t *testing.T) {
-	testGeneratedBalancers(t, 1, testenv.IfShort[uint64](8, 32))
+	testenv.SkipIfShort(t)
+	testGeneratedBalancers(t, 1, 32)
 }
 
 func TestSoakGeneratedBalancers(t *testing.T) {

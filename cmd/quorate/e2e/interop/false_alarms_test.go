@@ -15,10 +15,12 @@ import (
 	"github.com/quorate/quorate/internal/testutil/appserver"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Each kind of harmless traffic has an application of its own, so that other requests do not dilute it.
 func TestCheckAlarmsIgnoreHealthyApplications(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // mostly idle
 	const often = 200 * time.Millisecond
 	traffic := []struct {

@@ -148,6 +148,7 @@ func (k *versionsScenario) checkUndeployed(route string) {
 }
 
 func TestCheckParallelDeployment(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // safe in parallel: counts status intervals
 	k := newVersionsScenario(t)
 	defer k.Print()
