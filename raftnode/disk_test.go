@@ -324,6 +324,50 @@ func TestFollowerThatCouldNotWrite(t *testing.T) {
 	})
 }
 
+// A follower that catches up from a snapshot never repeats the append that failed. It must accept
+// commands again, although nothing else is written in an idle cluster.
+func TestSnapshotEndsAWriteFailure(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disks := map[string]*faultyDisk{"lb1": {}, "lb2": {}, "lb3": {}}
+		c := newTestCluster(t, func(c *Config) { c.TrailingLogs, c.LogWrites = 1, disks[c.Name].write })
+		trio := c.startTrio()
+		leader, others := c.awaitLeader(trio)
+		follower := others[0]
+		register(t, leader, "w1")
+		equalStates(t, trio)
+
+		disk := disks[follower.name]
+		disk.errno = syscall.EIO
+		disk.full.Store(true)
+		for load := 1; load <= 5; load++ {
+			mustPropose(t, leader, statusCommand("w1", load))
+		}
+		eventually(t, "an append fails", func() bool { return hasProblem(follower, "disk_fails") })
+		if err := follower.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		if follower.store.Unwritten() == nil {
+			t.Error("the follower's own snapshot has ended the failure, although it lacks the entries")
+		}
+
+		if err := leader.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "it has the leader's snapshot", func() bool { return loadOf(follower, "w1") == 5 })
+		if err := follower.store.Unwritten(); err != nil {
+			t.Fatalf("after the leader's snapshot: %v", err)
+		}
+
+		mustPropose(t, leader, statusCommand("w1", 6))
+		eventually(t, "the next failure is reported", func() bool { return follower.store.Unwritten() != nil })
+		disk.full.Store(false)
+		equalStates(t, trio)
+		mustPropose(t, follower, statusCommand("w1", 7))
+	})
+}
+
 // Run returns even if the disk blocks the shutdown. The remaining goroutines exit once the disk
 // recovers.
 func TestStopWhileDiskFails(t *testing.T) {

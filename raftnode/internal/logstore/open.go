@@ -223,7 +223,8 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{bolt: bolt, log: log, Snapshots: snapshots, wrote: c.Wrote, fatal: c.Fatal, writeMu: syncutil.NewMutex(), file: c.file}
+	s := &Store{bolt: bolt, log: log, wrote: c.Wrote, fatal: c.Fatal, writeMu: syncutil.NewMutex(), file: c.file}
+	s.Snapshots = observedSnapshots{SnapshotStore: snapshots, onStored: s.supersedeFailedAppend}
 	if s.extent.first, err = bolt.FirstIndex(); err != nil {
 		return nil, err
 	}

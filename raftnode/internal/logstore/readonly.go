@@ -52,7 +52,7 @@ func openReadOnly(c Config, dir string) (*Store, error) {
 		_ = bolt.Close()
 		return nil, fmt.Errorf("open %s: %w", c.file.path, err)
 	}
-	s.unwritten.Store(new(error(syscall.EROFS)))
+	s.unwritten.Store(&failedAppend{err: syscall.EROFS})
 	return s, nil
 }
 

@@ -51,7 +51,7 @@ type Store struct {
 	onReplaced func(from uint64)
 	writing    atomic.Pointer[time.Time]    // start time of the write in progress
 	failing    atomic.Pointer[writeFailure] // set while Set is retrying
-	unwritten  atomic.Pointer[error]        // error of the last append; nil if it succeeded
+	unwritten  atomic.Pointer[failedAppend] // the last append; nil if it succeeded
 
 	damaged atomic.Pointer[error] // set once a corrupt entry has been read
 
@@ -265,7 +265,7 @@ func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 	if err != nil {
 		err = extractErrno(err)
 		err = fmt.Errorf("append entries %d to %d to the Raft log: %w", from, logs[len(logs)-1].Index, err)
-		s.unwritten.Store(&err)
+		s.unwritten.Store(&failedAppend{err: err, from: from})
 		if s.stale != 0 && s.fatal != nil {
 			// The tail was truncated, but Raft updates its cached last entry only after a
 			// successful append. It could win an election on the strength of entries that no longer
@@ -296,11 +296,12 @@ func extractErrno(err error) error {
 }
 
 // Unwritten returns an error that wraps ErrUnwritable if the last append failed or a vote cannot be
-// stored. The next successful append clears the error. Such an append is always attempted, because
-// a leader retries replication and starts each term with a new entry.
+// stored. The next successful append clears the error, and so does a snapshot that takes its place.
+// One of them is always attempted, because a leader retries replication and starts each term with a
+// new entry.
 func (s *Store) Unwritten() error {
-	if err := s.unwritten.Load(); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnwritable, *err)
+	if failed := s.unwritten.Load(); failed != nil && !failed.isSuperseded.Load() {
+		return fmt.Errorf("%w: %w", ErrUnwritable, failed.err)
 	}
 	if f := s.failing.Load(); f != nil {
 		return fmt.Errorf("%w: %w", ErrUnwritable, f.err)
