@@ -244,6 +244,9 @@ func (b *tab) waitRow(texts ...string) {
 // given texts. It returns false if a user could not click that element. The script finds and clicks
 // the element in one step, because a live update could move it in between.
 const clickScript = `(name, beside) => {
+	// The browser applies autofocus with the first frame, before which a user has nothing to click on.
+	const isPainted = performance.getEntriesByType('paint').length > 0
+	if (!isPainted && document.querySelector('[autofocus]')) return false
 	const words = text => (text ?? '').replace(/\s+/g, ' ').trim()
 	const all = (document.querySelector('dialog[open]') ?? document).querySelectorAll('a[href], button, input, select, textarea, summary')
 	const named = [...all].filter(e => [e.ariaLabel, e.title, e.labels?.[0]?.innerText, e.innerText].some(text => words(text) === name))
