@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -153,6 +154,28 @@ func TestGateRepeatsASuiteThatHasFailedSinceItPassed(t *testing.T) {
 	c.want("suites gate flaky", false, "flaky")
 }
 
+func TestGateRepeatsASuiteWhoseFullFormHasFailedSinceItPassed(t *testing.T) {
+	c := newClone(t)
+	c.write("bin/repaired", "")
+	c.want("suites check flaky", true, "flaky")
+	c.want("rm bin/repaired", true, "")
+	c.want("suites check flaky", false, "flaky")
+	c.want("suites gate flaky", false, "flaky")
+}
+
+func TestGateRepeatsASuiteThatPassedWithAnotherGoVersion(t *testing.T) {
+	c := newClone(t)
+	c.env = append(c.env, "XDG_CACHE_HOME="+filepath.Join(c.dir, "bin"))
+	c.want("suites gate first", true, "first")
+	const file = "bin/quorate/suites/first.short.json"
+	record, err := os.ReadFile(filepath.Join(c.dir, file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.write(file, strings.Replace(string(record), runtime.Version(), "go1.0", 1))
+	c.want("suites gate first", true, "first")
+}
+
 func TestGateStartsAgainAfterAChange(t *testing.T) {
 	c := newClone(t)
 	c.want("suites gate first", true, "first")
@@ -230,6 +253,14 @@ func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 	c.want("suites changed no-such-commit", false, "", `SINCE=no-such-commit`)
 	c.git("branch", "-D", "main")
 	c.want("suites changed", false, "", `name a commit with SINCE`)
+}
+
+func TestChangedIncludesUnpublishedCommitsOnMain(t *testing.T) {
+	c := newClone(t)
+	c.git("update-ref", "refs/remotes/origin/main", "HEAD")
+	c.write("guide.txt", "")
+	c.commit()
+	c.want("suites changed", true, "first")
 }
 
 func TestChangedPassesThePackagesToASuiteThatTakesThem(t *testing.T) {
