@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -61,6 +62,26 @@ func TestDirKeepsNothingOfAFailedBuild(t *testing.T) {
 	})
 	if files, _ := os.ReadDir(dir); err != nil || !built || len(files) > 0 {
 		t.Errorf("second call: built = %t, files %v, error %v; want a new, empty directory", built, files, err)
+	}
+}
+
+func TestDirKeepsNothingOfAKilledBuild(t *testing.T) {
+	useEmptyCache(t)
+	var group sync.WaitGroup
+	group.Go(func() {
+		_, err := Dir("test", "a", func(dir string) error {
+			if err := os.WriteFile(filepath.Join(dir, "half"), nil, 0o600); err != nil {
+				return err
+			}
+			runtime.Goexit() // like a killed process, this releases the lock and leaves the file
+			return nil
+		})
+		t.Errorf("the first call returned, with error %v", err)
+	})
+	group.Wait()
+	dir, err := Dir("test", "a", func(string) error { return nil })
+	if files, _ := os.ReadDir(dir); err != nil || len(files) > 0 {
+		t.Errorf("second call: files %v, error %v; want an empty directory", files, err)
 	}
 }
 
