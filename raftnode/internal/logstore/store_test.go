@@ -493,6 +493,30 @@ func TestStoreReportsFailedAppend(t *testing.T) {
 	}
 }
 
+func TestSnapshotEndsAWriteFailureFromItsFirstEntry(t *testing.T) {
+	var below fullDisk
+	s, err := Open(Config{Dir: t.TempDir(), Disk: func(d Disk) Disk { below.Disk = d; return &below }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.StoreLogs(entries(1, 2, 1)); err != nil {
+		t.Fatal(err)
+	}
+	below.full = true
+	if err := s.StoreLogs(entries(3, 3, 1)); err == nil {
+		t.Fatal("an append to a full disk has succeeded")
+	}
+	createSnapshot(t, s.Snapshots, 2, 1)
+	if s.Unwritten() == nil {
+		t.Error("a snapshot without the entry has ended the failure")
+	}
+	createSnapshot(t, s.Snapshots, 3, 1)
+	if err := s.Unwritten(); err != nil {
+		t.Errorf("after a snapshot that ends with the entry: %v", err)
+	}
+}
+
 // Raft panics if it cannot store its term, so the Store retries and reports a write in progress.
 func TestStoreRetriesWritingTerm(t *testing.T) {
 	var below failingDisk
