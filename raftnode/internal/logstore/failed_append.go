@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"math"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +14,16 @@ type failedAppend struct {
 	// isSuperseded is set once a snapshot with that entry has been stored. The leader then does not
 	// repeat the append.
 	isSuperseded atomic.Bool
+}
+
+// deleteFailedAppend deletes any entries that bbolt has kept from a failed append. They follow the end
+// of the log. If a snapshot has emptied the log since, they are all that the file contains, and can
+// precede the next entry.
+func (s *Store) deleteFailedAppend() error {
+	if s.unwritten.Load() == nil {
+		return nil
+	}
+	return s.log.DeleteRange(s.getExtent().last+1, math.MaxUint64)
 }
 
 // supersedeFailedAppend notes that a snapshot up to index has been stored.

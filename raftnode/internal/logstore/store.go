@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -252,10 +251,7 @@ func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 	for i, l := range logs {
 		summed[i] = withChecksum(l)
 	}
-	var err error
-	if s.unwritten.Load() != nil { // first remove any entries that bbolt kept from the failed append
-		err = s.log.DeleteRange(from, math.MaxUint64)
-	}
+	err := s.deleteFailedAppend()
 	if err == nil {
 		err = s.log.StoreLogs(summed)
 	}

@@ -517,6 +517,42 @@ func TestSnapshotEndsAWriteFailureFromItsFirstEntry(t *testing.T) {
 	}
 }
 
+// The entries of an append whose fsync has failed stay in the file. If they outlasted a snapshot, the
+// next start would take them for the beginning of the log.
+func TestEntriesOfAFailedAppendDoNotOutlastASnapshot(t *testing.T) {
+	for name, snapshot := range map[string]uint64{"among them": 5, "after them": 10} {
+		t.Run(name, func(t *testing.T) {
+			var below fullDisk
+			dir := t.TempDir()
+			s, err := Open(Config{Dir: dir, Disk: func(d Disk) Disk { below.Disk = d; return &below }})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := s.StoreLogs(entries(1, 3, 1)); err != nil {
+				t.Fatal(err)
+			}
+			below.full = true
+			if err := s.StoreLogs(entries(4, 6, 1)); err == nil {
+				t.Fatal("an append to a full disk has succeeded")
+			}
+			below.full = false
+			createSnapshot(t, s.Snapshots, snapshot, 2)
+			if err := errors.Join(s.DeleteRange(1, 3), s.StoreLogs(entries(snapshot+1, snapshot+2, 2)), s.Close()); err != nil {
+				t.Fatal(err)
+			}
+
+			s, err = Open(Config{Dir: dir})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			if first, last := s.Range(); first != snapshot+1 || last != snapshot+2 {
+				t.Errorf("the log has entries %d to %d, want the two after %d", first, last, snapshot)
+			}
+		})
+	}
+}
+
 // Raft panics if it cannot store its term, so the Store retries and reports a write in progress.
 func TestStoreRetriesWritingTerm(t *testing.T) {
 	var below failingDisk
