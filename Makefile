@@ -39,7 +39,7 @@ ALL_PLATFORMS = linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x window
 .DEFAULT_GOAL := build
 
 # `make help` lists the targets in these groups. Any target that is not named here is a suite.
-EVERYDAY_TARGETS = help build demo test-short test test-e2e lint check-changed suites clean
+EVERYDAY_TARGETS = help build demo test-short test test-e2e test-docs lint check-changed suites clean
 TOOL_TARGETS     = mutate cost bench microbench profile
 RELEASE_TARGETS  = gate check soak release package image
 ALL_TARGETS      = $(shell awk -F : '/^[a-z0-9-]+:.*$(HELP_MARK) / { print $$1 }' Makefile)
@@ -96,6 +96,7 @@ test-docs: build ## Run the tests that compare the manual with the code, check i
 	$(TEST) ./internal/testutil/repocheck
 ifeq ($(shell uname),Linux)
 	$(TEST_E2E) -run '^TestTutorial' $(E2E)
+	$(CHECK) -run '^TestCheckTradesArePublished$$' $(E2E)/scorecard
 endif
 	$(RECORD)
 

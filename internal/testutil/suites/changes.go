@@ -13,26 +13,26 @@ import (
 )
 
 // selectForChanges returns the suites that the difference between a commit and the working tree
-// needs, and prints why. Without a commit, it uses the one at which the branch has left its base.
-func selectForChanges(out io.Writer, c *catalog, since string) ([]suite, error) {
+// needs, and prints why. Those that are not in the gate are left out. Without a commit, it uses the one
+// at which the branch has left its base.
+func selectForChanges(out io.Writer, c *catalog, since string) (selected, leftOut []suite, err error) {
 	if since == "" {
 		since = defaultBase()
 	}
 	if since == "" {
-		return nil, errors.New("there is no branch main to compare with; name a commit with SINCE=COMMIT")
+		return nil, nil, errors.New("HEAD shares no commit with a branch main; name a commit with SINCE=COMMIT, or run git fetch --unshallow in a shallow clone")
 	}
 	files, err := changedFiles(since)
 	if err != nil {
-		return nil, fmt.Errorf("SINCE=%s: %w", since, err)
+		return nil, nil, fmt.Errorf("SINCE=%s: %w", since, err)
 	}
 	if len(files) == 0 {
 		fmt.Fprintf(out, "No file differs from %s. SINCE=COMMIT compares with another commit.\n", since)
-		return nil, nil
+		return nil, nil, nil
 	}
 
 	fmt.Fprintf(out, "The changes since %s need:\n\n", since)
 	reasons := c.reasonsFor(files)
-	var selected, leftOut []suite
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, s := range c.Suites {
 		if len(reasons[s.Name]) == 0 {
@@ -50,10 +50,7 @@ func selectForChanges(out io.Writer, c *catalog, since string) ([]suite, error) 
 	}
 	table.Flush()
 	fmt.Fprintln(out)
-	for _, s := range leftOut {
-		fmt.Fprintf(out, "Run make %s yourself: it %s.\n", s.Name, s.NotInGate)
-	}
-	return selected, nil
+	return selected, leftOut, nil
 }
 
 // reasonsFor returns the reasons for which the files need each suite, by the name of the suite.

@@ -59,16 +59,29 @@ func dispatch(ctx context.Context, args []string) error {
 		}
 		return runSuites(ctx, suites, full, nil)
 	case "changed", "needed":
-		suites, err := selectForChanges(os.Stdout, c, strings.Join(args, " "))
-		if err != nil || command == "needed" || len(suites) == 0 {
-			return err
+		suites, leftOut, err := selectForChanges(os.Stdout, c, strings.Join(args, " "))
+		if command == "changed" && len(suites) > 0 {
+			err = runChanged(ctx, suites)
 		}
-		if isEnabled("FULL") {
-			return runSuites(ctx, suites, full, nil)
+		for _, s := range leftOut {
+			fmt.Printf("Run make %s yourself: it %s.\n", s.Name, s.NotInGate)
 		}
-		return runSuites(ctx, suites, short, nil)
+		return err
 	}
 	return fmt.Errorf("unknown command %q", command)
+}
+
+// runChanged runs the suites that a change needs.
+func runChanged(ctx context.Context, suites []suite) error {
+	f := short
+	if isEnabled("FULL") {
+		f = full
+	}
+	err := runSuites(ctx, suites, f, nil)
+	if name := selectingVariable(); name != "" {
+		fmt.Printf("This run may lack tests that the changes need, because %s is set.\n", name)
+	}
+	return err
 }
 
 // runGate runs the short forms of the named suites, or of all that belong to the gate. It skips
@@ -95,20 +108,24 @@ func runGate(ctx context.Context, c *catalog, names []string) error {
 		}
 	}
 	if len(others) > 0 {
-		fmt.Println("\nThe gate does not include:")
+		fmt.Println("\nThese suites are not steps of the gate:")
 		failure = errors.Join(failure, printLatestRuns(os.Stdout, others))
 	}
 	if now, err := currentVersion(); err != nil || now != tested {
 		return errors.Join(failure, fmt.Errorf("the checkout changed from %s to %s during the gate; run it again", tested, now))
 	}
 	if failure != nil {
-		return fmt.Errorf("%w\nmake gate resumes with the suites that have not passed at this commit", failure)
+		return fmt.Errorf("%w\nWithout FRESH=1, the same command resumes with the suites that have not passed at this commit", failure)
 	}
 	if name := selectingVariable(); name != "" {
 		fmt.Printf("\nThe selected tests have passed. This run does not count for a release, because %s is set.\n", name)
 		return nil
 	}
-	fmt.Printf("\n%d of the gate's %d suites have passed at %s.\n", len(suites), len(c.Suites)-len(others), tested)
+	if len(names) > 0 {
+		fmt.Printf("\nThe selected suites have passed at %s.\n", tested)
+		return nil
+	}
+	fmt.Printf("\nAll %d suites of the gate have passed at %s.\n", len(suites), tested)
 	return nil
 }
 

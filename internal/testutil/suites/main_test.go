@@ -141,7 +141,7 @@ func TestGateContinuesAfterAFailureAndResumes(t *testing.T) {
 		`--- FAIL: TestFlaky`, `flaky +\S+ +\S+ +FAILED, see bin/suites/flaky.log`, `not passed: flaky\n`, `windows .* never +needs Wine`)
 	c.want("suites gate", false, "flaky", `first .* ok in an earlier run`)
 	c.write("bin/repaired", "")
-	c.want("suites gate", true, "flaky", `4 of the gate's 4 suites have passed at`)
+	c.want("suites gate", true, "flaky", `All 4 suites of the gate have passed at`)
 	c.want("suites gate", true, "")
 }
 
@@ -163,7 +163,7 @@ func TestGateRepeatsASuiteWhoseFullFormHasFailedSinceItPassed(t *testing.T) {
 	c.want("suites gate flaky", false, "flaky")
 }
 
-func TestGateRepeatsASuiteThatPassedWithAnotherGoVersion(t *testing.T) {
+func TestGateRepeatsASuiteThatPassedWithAnotherGoVersionOrUser(t *testing.T) {
 	c := newClone(t)
 	c.env = append(c.env, "XDG_CACHE_HOME="+filepath.Join(c.dir, "bin"))
 	c.want("suites gate first", true, "first")
@@ -173,6 +173,8 @@ func TestGateRepeatsASuiteThatPassedWithAnotherGoVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.write(file, strings.Replace(string(record), runtime.Version(), "go1.0", 1))
+	c.want("suites gate first", true, "first")
+	c.write(file, strings.Replace(string(record), `"UserID":`, `"UserID":1`, 1))
 	c.want("suites gate first", true, "first")
 }
 
@@ -205,6 +207,7 @@ func TestFlagsOfMakeCannotPassASuite(t *testing.T) {
 	for _, flags := range []string{"i", "n", "--touch"} {
 		c.want("MAKEFLAGS="+flags+" suites gate flaky", false, "flaky")
 	}
+	c.want("GNUMAKEFLAGS=-n suites gate flaky", false, "flaky")
 }
 
 func TestGateRefusesStepsThatAreNotSuites(t *testing.T) {
@@ -212,7 +215,7 @@ func TestGateRefusesStepsThatAreNotSuites(t *testing.T) {
 	for _, steps := range []string{"first bin", "first+lats", "f.rst"} {
 		c.want("suites gate "+steps, false, "", `is not a suite`)
 	}
-	c.want("suites gate last+first", true, "first last")
+	c.want("suites gate last+first", true, "first last", `The selected suites have passed`)
 }
 
 func TestGateFailsIfTheFilesChange(t *testing.T) {
@@ -242,13 +245,14 @@ func TestChangedRunsWhatTheDifferenceNeeds(t *testing.T) {
 	c.write("docs/with space.txt", "untracked")
 	c.want("suites changed", true, "first", `first +A guide: docs/with space.txt\n`)
 	c.want("FULL=1 suites changed", true, "first-full")
+	c.want("PACKAGES=./fsm suites changed", true, "first ./fsm", `may lack tests .* PACKAGES is set`)
 	c.want("suites needed", true, "", `first +A guide`)
 
 	c.git("switch", "-q", "-c", "topic")
 	guide := c.commit()
 	c.git("mv", "source", "source.txt")
 	c.commit()
-	c.want("suites changed", true, "first last", `A guide: docs/with space.txt and 1 more`, `Run make windows yourself: it needs Wine`)
+	c.want("suites changed", true, "first last", `A guide: docs/with space.txt and 1 more`, `Run make windows yourself: it needs Wine.\n$`)
 	c.want("suites changed "+guide, true, "first last", `A guide: source.txt\n`, `last +The source: source\n`)
 	c.want("suites changed no-such-commit", false, "", `SINCE=no-such-commit`)
 	c.git("branch", "-D", "main")

@@ -51,6 +51,7 @@ func currentVersion() (version, error) {
 type run struct {
 	Version   version
 	GoVersion string
+	UserID    int // some tests skip themselves unless they run as root
 	Ended     time.Time
 	Duration  time.Duration
 }
@@ -62,7 +63,7 @@ func (v version) earlierRun(s suite) (run, bool) {
 	}
 	for _, f := range []form{short, full} {
 		r, err := latestRun(s.Name, f)
-		if err == nil && r.Version == v && r.GoVersion == runtime.Version() {
+		if err == nil && r.Version == v && r.GoVersion == runtime.Version() && r.UserID == os.Geteuid() {
 			return r, true
 		}
 	}
@@ -71,9 +72,9 @@ func (v version) earlierRun(s suite) (run, bool) {
 
 // selecting matches the settings of variables that change which tests run, or what they test.
 var selecting = regexp.MustCompile(`^(` +
-	`(CANDIDATE|COST|CUTS|EVENTS|FAULTS|FAULT_TIME|FUZZTIME|PACKAGES|PGO|PLATFORMS|RACE|RELEASES|RUNS|SEEDS|TARGETS)=.|` +
+	`(CANDIDATE|COST|CUTS|EVENTS|FAULTS|FAULT_TIME|FUZZTIME|LAST_RELEASE|PACKAGES|PGO|PLATFORMS|RACE|RELEASES|RUNS|SEEDS|TARGETS)=.|` +
 	`(GOARCH|GOOS|RAPID_CHECKS|QUORATE_\w+)=.|` +
-	`GOFLAGS=(.* )?--?(list|run|short|skip)\b)`)
+	`GOFLAGS=(.* )?--?(test\.)?(list|run|short|skip)\b)`)
 
 // selectingVariable returns the name of a variable that makes a run differ from the usual one, or
 // "" if there is none. make exports the variables on its command line.
@@ -119,7 +120,13 @@ func recordRun(args []string) error {
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(run{Version: now, GoVersion: runtime.Version(), Ended: time.Now(), Duration: time.Since(time.Unix(began, 0))})
+	text, err := json.Marshal(run{
+		Version:   now,
+		GoVersion: runtime.Version(),
+		UserID:    os.Geteuid(),
+		Ended:     time.Now(),
+		Duration:  time.Since(time.Unix(began, 0)),
+	})
 	if err != nil {
 		return err
 	}

@@ -132,7 +132,7 @@ func (r *runner) make(ctx context.Context, s suite, logFile string) (time.Durati
 
 // makeSettings matches what the calling make must not pass on. With one of its flags, such as
 // --ignore-errors, a suite could pass without having run.
-var makeSettings = regexp.MustCompile(`^(MAKEFLAGS|MFLAGS|MAKELEVEL|STEPS)=`)
+var makeSettings = regexp.MustCompile(`^(MAKEFLAGS|GNUMAKEFLAGS|MFLAGS|MAKELEVEL|STEPS)=`)
 
 // notableLine matches the lines about failed tests, and about tests that the host cannot run.
 var notableLine = regexp.MustCompile(`^( *--- FAIL: |FAIL\s+\S+/|skipped: )`)
