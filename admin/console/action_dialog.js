@@ -18,6 +18,14 @@ function openDialog(address) {
   followDialog()
 }
 
+// closeDialog ends the updates at once. The close event comes only with the next frame, by which time
+// an update could have reopened the dialog, or the user could have opened another.
+function closeDialog() {
+  actDialog.close()
+  actAddress = ''
+  followDialog()
+}
+
 // placeOf returns the function that opens the next page after a form is submitted: in the dialog if
 // the form is inside it. Call it before submitting, because a live update can remove the form
 // before the response arrives.
@@ -144,7 +152,7 @@ document.addEventListener('click', e => {
     getSelection().selectAllChildren(code) // fallback: the clipboard API requires HTTPS
     navigator.clipboard?.writeText(code.textContent).then(() => { button.textContent = 'Copied' }, () => {})
   } else if (button?.matches('dialog > .close')) {
-    actDialog.close()
+    closeDialog()
   }
 })
 
@@ -167,10 +175,7 @@ document.addEventListener('submit', async e => {
   open('/act?' + new URLSearchParams(about))
 })
 
-actDialog.addEventListener('close', () => {
-  actAddress = ''
-  followDialog()
-})
+actDialog.addEventListener('cancel', closeDialog)
 document.addEventListener('visibilitychange', followDialog)
 
 const actForm = document.getElementById('act-form') // the page can also be opened outside a dialog
