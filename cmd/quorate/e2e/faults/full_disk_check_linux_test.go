@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A replica starts and serves traffic even if its disk is completely full, and its MCMP replies
+// A follower starts and serves traffic even if its disk is completely full, and its MCMP replies
 // explain why it rejects registrations. As soon as it falls behind the other replicas, it reports
 // that it is not ready.
 func TestCheckNoDiskSpaceStillServes(t *testing.T) {
@@ -38,6 +38,12 @@ func TestCheckNoDiskSpaceStillServes(t *testing.T) {
 	})
 	c.StartAll()
 	c.StartWorker("w1", "/shop")
+	// A leader that cannot write steps down, and the elections can outlast the deadline of a message.
+	if c.LeaderIndex() == full {
+		if code, _, stderr := c.RunCLI(full, "replicas", "transfer", c.Replicas[0].Name); code != 0 {
+			t.Fatal(stderr)
+		}
+	}
 
 	tells := func() {
 		t.Helper()
