@@ -246,7 +246,8 @@ type FailingApplication struct {
 	Since time.Time `json:"since"`
 	// Primary is set if the figures cover only the [primary requests](monitoring.md#failing-applications).
 	Primary bool `json:"primary,omitempty"`
-	// BadMinutes is how many of the last 15 minutes had 5% failed requests or more. It is absent below five.
+	// BadMinutes is how many of the last 15 minutes had 5% failed requests or more, or abandoned requests and no
+	// served one. It is absent below five.
 	BadMinutes int `json:"bad_minutes,omitempty"`
 }
 

@@ -11,20 +11,53 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Every alert has a severity, a summary and a description that suggests a command, and
-// alerts_test.yaml makes it fire.
-func TestAlertsAreDocumentedAndTested(t *testing.T) {
-	var file struct {
-		Groups []struct {
-			Rules []struct {
-				Alert, Expr         string
-				Labels, Annotations map[string]string
-			}
+// A ruleFile is a file of Prometheus rules.
+type ruleFile struct {
+	Groups []struct {
+		Rules []struct {
+			Alert, Record, Expr string
+			Labels, Annotations map[string]string
 		}
 	}
+}
+
+func readRules(t *testing.T) (file ruleFile) {
+	t.Helper()
 	if err := yaml.Unmarshal([]byte(readFile(t, "monitoring/alerts.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
+	return file
+}
+
+// Releases of the Helm chart share one job, so no rule may combine series by the job alone, and each
+// summary must name the release.
+func TestRulesKeepClustersApart(t *testing.T) {
+	labelList := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)`)
+	lists := 0
+	for _, g := range readRules(t).Groups {
+		for _, r := range g.Rules {
+			for _, m := range labelList.FindAllStringSubmatch(r.Expr, -1) {
+				lists++
+				if !strings.HasPrefix(m[1], "job, namespace, service") {
+					t.Errorf("%s%s mixes clusters in %q", r.Alert, r.Record, m[0])
+				}
+			}
+			summary := r.Annotations["summary"]
+			namesRelease := strings.Contains(summary, "$labels.namespace") && strings.Contains(summary, "$labels.service")
+			if r.Alert != "" && !namesRelease {
+				t.Errorf("the summary of %s lacks the namespace or the service", r.Alert)
+			}
+		}
+	}
+	if lists == 0 {
+		t.Error("no rule has a list of labels")
+	}
+}
+
+// Every alert has a severity, a summary and a description that suggests a command, and
+// alerts_test.yaml makes it fire.
+func TestAlertsAreDocumentedAndTested(t *testing.T) {
+	file := readRules(t)
 	tested, alone, apart := readFile(t, "monitoring/alerts_test.yaml"), []string{}, []string{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
@@ -84,7 +117,7 @@ func TestDashboardPanelsAreComplete(t *testing.T) {
 		}
 		ids[p.ID] = true
 		for _, q := range p.Targets {
-			if strings.Count(q.Expr, "quorate_") != strings.Count(q.Expr, `job="$job"`) {
+			if strings.Count(q.Expr, "quorate_") != strings.Count(q.Expr, `job="$job", namespace="$namespace", service="$service"`) {
 				t.Errorf("%s shows other clusters, too: %s", p.Title, q.Expr)
 			}
 		}

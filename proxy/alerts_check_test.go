@@ -3,7 +3,11 @@
 package proxy_test
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,18 +38,24 @@ type pattern struct {
 	message       fsm.Op         // what they send instead of STOP-APP
 	hasOneAddress bool
 
-	hasCheck, failsCheck bool // the application has a health check, which can fail during the fault
+	hasCheck, failsCheck bool   // the application has a health check, which can fail during the fault
+	checkPath            string // of the health check and the monitor; /health by default
 	rule                 string
 	acceptsRuleAt        time.Duration // when the operator applies the rule that the status shows
 
 	want []claim
 }
 
-// background is part of every pattern. No fault of the pages affects it.
-var background = []flow{
-	{line: "GET /health", rate: 0.2, isOneClient: true},
-	{line: "GET /theme/*.css", rate: 1},
-	{line: "GET /wp-admin/*.php", rate: 1, isOneClient: true, usual: proxy.Reply{Status: 404}},
+func (p *pattern) monitoredPath() string { return cmp.Or(p.checkPath, "/health") }
+
+// background returns the flows that are part of every pattern: a monitor, assets and a scanner. No fault of
+// the pages affects them.
+func (p *pattern) background() []flow {
+	return []flow{
+		{line: "GET " + p.monitoredPath(), rate: 0.2, isOneClient: true},
+		{line: "GET /theme/*.css", rate: 1},
+		{line: "GET /wp-admin/*.php", rate: 1, isOneClient: true, usual: proxy.Reply{Status: 404}},
+	}
 }
 
 const (
@@ -53,16 +63,25 @@ const (
 
 	critical       = `ALERTS{alertstate="firing", severity="critical"}`
 	criticalOfShop = `ALERTS{alertstate="firing", severity="critical", host="shop.example", context="/"}`
+	failuresOfShop = `ALERTS{alertstate="firing", alertname!="QuorateSlow", host="shop.example"}`
 )
 
 func ever(expression string) string { return "max_over_time((" + expression + ")[32m:15s])" }
 
 var (
-	// The status agrees with every critical alert, and the alert ends.
-	ends = []claim{{ever(critical + " and on () status_says_served"), endAt, false}, {critical, endAt, false}}
+	// agreement holds for every pattern: the status and the console contradict no alert.
+	agreement = []claim{
+		{ever(critical + " and on () status_says_served"), endAt, false},
+		{ever(failuresOfShop + " and on () status_says_healthy"), endAt, false},
+		{ever(failuresOfShop + " and on () console_says_healthy"), endAt, false},
+		{"status_says_healthy and on () console_says_healthy", 0, true},
+	}
 
-	pagesOnce        = append([]claim{{ever(criticalOfShop), repairAt, true}}, ends...)
-	pagesUntilRepair = append([]claim{{criticalOfShop, repairAt, true}}, ends...)
+	pagingEnds      = claim{critical, endAt, false}
+	pagesByOneAlert = claim{"count(count by (alertname) (" + ever(critical) + ")) > 1", endAt, false}
+
+	pagesOnce        = []claim{{ever(criticalOfShop), repairAt, true}, pagesByOneAlert, pagingEnds}
+	pagesUntilRepair = []claim{{criticalOfShop, repairAt, true}, pagingEnds}
 	neverPages       = []claim{{ever(critical), endAt, false}}
 	onlyWarns        = append([]claim{{`ALERTS{alertstate="firing", alertname="QuorateApplicationAffected"}`, repairAt, true}}, neverPages...)
 	staysSilent      = []claim{{ever(`ALERTS{alertstate="firing"}`), endAt, false}}
@@ -104,7 +123,6 @@ func totalFailures() map[string]pattern {
 func otherOutages() map[string]pattern {
 	users := pages(1, nil)
 	return map[string]pattern{
-		"one page a minute, and each fails":   {flows: []flow{pages(1.0/60, broken)}, want: pagesUntilRepair},
 		"five pages a minute, and each fails": {flows: []flow{pages(5.0/60, broken)}, want: pagesUntilRepair},
 		"errors for one minute of five":       {flows: []flow{pages(1, broken)}, lasts: time.Minute, every: 5 * time.Minute, want: pagesUntilRepair},
 		"40% of the pages fail":               {flows: []flow{pages(0.6, nil), pages(0.4, broken)}, want: pagesUntilRepair},
@@ -112,7 +130,8 @@ func otherOutages() map[string]pattern {
 		"one worker fails":                    {flows: []flow{{line: "GET /a", rate: 1, fault: broken, onlyOn: "w1"}}, want: pagesUntilRepair},
 		"callers give up on one worker":       {flows: []flow{{line: "GET /a", rate: 5, patience: 5 * time.Second, fault: hanging, onlyOn: "w1"}}, want: pagesUntilRepair},
 		"patient callers time out":            {flows: []flow{{line: "GET /a", rate: 1, fault: hanging}}, want: pagesUntilRepair},
-		"all workers are left draining":       {flows: []flow{users}, stops: allWorkers, message: fsm.OpDisable, want: pagesUntilRepair},
+		"all workers are left draining":       {flows: []flow{users}, stops: allWorkers, message: fsm.OpDisable, want: pagesOnce},
+		"all workers stop for ten minutes":    {flows: []flow{users}, stops: allWorkers, lasts: 10 * time.Minute, want: pagesOnce},
 		"undeployed while in demand":          {flows: []flow{users}, stops: allWorkers, message: fsm.OpRemove, want: pagesUntilRepair},
 		"all checks fail":                     {flows: []flow{users}, hasCheck: true, failsCheck: true, want: pagesUntilRepair},
 		"all threads are busy for 130 s":      {flows: []flow{pages(1, hanging)}, hasCheck: true, failsCheck: true, lasts: 130 * time.Second, want: pagesOnce},
@@ -120,6 +139,20 @@ func otherOutages() map[string]pattern {
 		"busy API hangs beside an undeclared monitor":  {flows: []flow{hungAPI(4)}, want: pagesUntilRepair},
 		"quiet API hangs beside an undeclared monitor": {flows: []flow{hungAPI(1)}, want: onlyWarns},
 		"quiet API hangs beside an exempt monitor":     {flows: []flow{hungAPI(1)}, rule: "{path: /health, judge: false}", want: pagesUntilRepair},
+	}
+}
+
+// quietOutages has sites with so little traffic that the monitor's requests outnumber those of the users.
+func quietOutages() map[string]pattern {
+	onePageAMinute := []flow{pages(1.0/60, broken)}
+	oneBrokenWorker := []flow{{line: "GET /page-*", headers: navigation, rate: 6.0 / 60, fault: broken, onlyOn: "w1"}}
+	return map[string]pattern{
+		"one page a minute, and each fails":                    {flows: onePageAMinute, hasCheck: true, want: pagesUntilRepair},
+		"one page a minute fails beside an undeclared monitor": {flows: onePageAMinute, want: onlyWarns},
+		"one worker fails at six pages a minute":               {flows: oneBrokenWorker, hasCheck: true, want: pagesOnce},
+		"three calls a minute hang":                            {flows: []flow{hungAPI(3.0 / 60)}, hasCheck: true, want: onlyWarns},
+		"one call a minute hangs":                              {flows: []flow{hungAPI(1.0 / 60)}, hasCheck: true, want: onlyWarns},
+		"API hangs at the path of its health check":            {flows: []flow{hungAPI(1)}, hasCheck: true, checkPath: "/orders?wsdl", want: pagesUntilRepair},
 	}
 }
 
@@ -138,7 +171,9 @@ func harmlessTraffic() map[string]pattern {
 		"one worker restarts":               {flows: []flow{users}, stops: allWorkers[:1], lasts: 45 * time.Second, every: 2 * time.Minute, want: staysSilent},
 		"all workers restart for 45 s":      {flows: []flow{users}, stops: allWorkers, lasts: 45 * time.Second, want: staysSilent},
 		"one outage of three minutes":       {flows: []flow{pages(1, broken)}, lasts: 3 * time.Minute, want: neverPages},
-		"one tab polls at night":            {flows: []flow{{line: "GET /poll", rate: 0.04, patience: 25 * time.Second, usual: *hanging}}, hasCheck: true, want: staysSilent},
+		"one tab polls at night":            {flows: []flow{{line: "GET /poll", rate: 0.04, patience: 25 * time.Second, usual: *hanging}}, hasCheck: true, want: onlyWarns},
+		"one broken link among 16 pages":    {flows: []flow{pages(15.0/60, nil), pages(1.0/60, broken)}, hasCheck: true, want: onlyWarns},
+		"three errors in a thousand":        {flows: []flow{pages(52.0/60, nil), pages(3.0/60, broken), {line: "GET /*.png", rate: 14}}, hasCheck: true, want: neverPages},
 		"a rule rejects a crawler's page":   {flows: []flow{users, {line: "GET /old", rate: 1, usual: *broken}}, rule: "{path: /old, action: reject}", want: staysSilent},
 
 		"one client cancels":         beside(flow{line: "GET /a", rate: 1, isOneClient: true, patience: 2 * time.Second, usual: *hanging}, onlyWarns),
@@ -176,7 +211,7 @@ func expectedFailures() map[string]pattern {
 // Each pattern runs through a proxy and the status in virtual time. promtool then evaluates the shipped
 // alerts on the counters and gauges that were exported.
 func TestCheckAlertsOnTrafficPatterns(t *testing.T) {
-	for _, table := range []map[string]pattern{totalFailures(), otherOutages(), harmlessTraffic(), expectedFailures()} {
+	for _, table := range []map[string]pattern{totalFailures(), otherOutages(), quietOutages(), harmlessTraffic(), expectedFailures()} {
 		for name, p := range table {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -186,8 +221,44 @@ func TestCheckAlertsOnTrafficPatterns(t *testing.T) {
 					s.run()
 					series = s.series
 				})
-				checkClaims(t, series, p.want)
+				checkClaims(t, series, slices.Concat(agreement, p.want))
 			})
 		}
 	}
+}
+
+// Errors that occur at random for an hour page only if their share is that of an outage.
+func TestCheckAlertsOnRandomErrors(t *testing.T) {
+	for _, rate := range []int{1, 10, 1000} {
+		for share, wantsPage := range map[float64]bool{0.001: false, 0.01: false, 0.2: true} {
+			t.Run(fmt.Sprintf("%v%% at rate %d", 100*share, rate), func(t *testing.T) {
+				t.Parallel()
+				paged := claim{"max_over_time(" + critical + "[1h])", time.Hour, wantsPage}
+				checkClaims(t, hourOfRandomErrors(rate, share), []claim{paged})
+			})
+		}
+	}
+}
+
+// hourOfRandomErrors returns the counters of an application with rate requests per second, each of which
+// fails with the probability share.
+func hourOfRandomErrors(rate int, share float64) map[string][]string {
+	const counter = `quorate_application_judged_requests_total{job="quorate",host="shop.example",context="/",class="primary",result=%q}`
+	random := rand.New(rand.NewPCG(1, 2))
+	totals := map[string]int{"ok": 0, "failed": 0}
+	series := map[string][]string{}
+	for now := time.Duration(0); now <= time.Hour; now += scrapeInterval {
+		for result, total := range totals {
+			name := fmt.Sprintf(counter, result)
+			series[name] = append(series[name], strconv.Itoa(total))
+		}
+		for range rate * int(scrapeInterval.Seconds()) {
+			if random.Float64() < share {
+				totals["failed"]++
+			} else {
+				totals["ok"]++
+			}
+		}
+	}
+	return series
 }

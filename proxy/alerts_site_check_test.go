@@ -4,10 +4,14 @@ package proxy_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -21,6 +25,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
@@ -51,7 +56,9 @@ type site struct {
 	began   time.Time
 	running sync.WaitGroup
 	memory  clusterstatus.Memory
+	view    clusterstatus.View
 	current admin.Status
+	console http.Handler        // the overview page
 	series  map[string][]string // the scraped values, in promtool's notation
 }
 
@@ -64,6 +71,7 @@ func startSite(t *testing.T, p pattern) *site {
 		s.tell(fsm.OpEnable, name)
 	}
 	s.configure(p.rule)
+	s.console = s.newOverview()
 	go s.RunApplicationMonitor(t.Context(), func() error {
 		if p.failsCheck && s.isFaulty() {
 			return errors.New("no response")
@@ -71,6 +79,32 @@ func startSite(t *testing.T, p pattern) *site {
 		return nil
 	})
 	return s
+}
+
+// newOverview returns the console's start page.
+func (s *site) newOverview() http.Handler {
+	return console.New(console.Config{
+		Log:           slog.New(slog.DiscardHandler),
+		HeadlineParts: func(*admin.Status) (state, rest string) { return "", "" },
+		MayStop:       func(*admin.Status, *admin.Replica) (bool, string) { return false, "" },
+		Status:        func() admin.Status { return s.current },
+		Traffic:       func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
+		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
+		Workers: func() admin.Workers {
+			workers, _ := s.view.Workers(raftnode.Applied{State: s.state}, nil)
+			return workers
+		},
+	}).Pages()["GET /{$}"]
+}
+
+// consoleSaysHealthy reports whether the console calls the site healthy.
+func (s *site) consoleSaysHealthy() bool {
+	page := httptest.NewRecorder()
+	s.console.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/", nil))
+	if page.Code != http.StatusOK {
+		s.t.Fatalf("the console responded with %d:\n%s", page.Code, page.Body)
+	}
+	return strings.Contains(page.Body.String(), "All applications are healthy")
 }
 
 func (s *site) tell(op fsm.Op, worker fsm.JVMRoute) {
@@ -81,7 +115,7 @@ func (s *site) tell(op fsm.Op, worker fsm.JVMRoute) {
 func (s *site) configure(rule string) {
 	text := "shared:\n  rules: [" + rule + "]\n"
 	if s.hasCheck {
-		text += "  applications: [{context: /, hosts: [shop.example], health_check: {path: /health}}]\n"
+		text += "  applications: [{context: /, hosts: [shop.example], health_check: {path: '" + s.monitoredPath() + "'}}]\n"
 	}
 	cfg, err := config.LoadShared("shared.yaml", []byte(text))
 	if err != nil {
@@ -123,7 +157,7 @@ func (s *site) send(f flow) {
 
 // run plays the pattern, and scrapes the metrics.
 func (s *site) run() {
-	for _, f := range slices.Concat(background, s.flows) {
+	for _, f := range slices.Concat(s.background(), s.flows) {
 		s.running.Go(func() { s.send(f) })
 	}
 	registry := prometheus.NewRegistry()
@@ -163,9 +197,9 @@ func (s *site) updateStatus() {
 		report.Unhealthy = append(report.Unhealthy, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost,
 			Context: f.Context.Path, Alias: shopID.Host, State: f.State, AllFailing: f.AllFailing})
 	}
+	s.view = clusterstatus.View{Now: time.Now(), Table: s.Table(), Members: []raftnode.Member{{Name: "lb1", Self: true, Reachable: true, Report: report}}}
 	s.current, s.memory = clusterstatus.BuildAndRemember(&clusterstatus.Input{
-		View:  clusterstatus.View{Now: time.Now(), Table: s.Table(), Members: []raftnode.Member{{Name: "lb1", Self: true, Reachable: true, Report: report}}},
-		State: s.state, Previous: s.memory, Config: new(config.Config), LatestConfig: new(config.Config), Undeployed: s.Undeployed(),
+		View: s.view, State: s.state, Previous: s.memory, Config: new(config.Config), LatestConfig: new(config.Config), Undeployed: s.Undeployed(),
 		Raft: raftnode.Status{ClusterID: "ours", Leader: "lb1"}, Deployed: clusterstatus.CountDeployed(s.Table().Nodes(), nil),
 	})
 }
@@ -194,6 +228,12 @@ func (s *site) scrape(registry *prometheus.Registry) {
 	values := map[string]string{}
 	if s.current.Clients == problem.ClientsServed {
 		values["status_says_served"] = "1"
+		if !slices.ContainsFunc(s.current.Problems, func(p admin.Problem) bool { return p.Context != "" }) {
+			values["status_says_healthy"] = "1"
+		}
+	}
+	if s.consoleSaysHealthy() {
+		values["console_says_healthy"] = "1"
 	}
 	for _, family := range families {
 		for _, m := range family.Metric {

@@ -33,8 +33,8 @@ func isAssetPath(path string) bool {
 	return false
 }
 
-// isMonitor reports whether a program asks for the path of the application's health check. That path can
-// also be a page that users open.
+// isMonitor reports whether a program asks for the target of the application's health check. Its path can
+// also be a page that users open, or an API that programs call.
 func (x *exchange) isMonitor() bool {
 	c := x.attempt.decision.Context
 	if c == nil {
@@ -44,8 +44,26 @@ func (x *exchange) isMonitor() bool {
 	if !check.IsEnabled() {
 		return false
 	}
-	path, _, _ := strings.Cut(check.Path, "?")
-	return path == x.facts.Path.Match && !x.req.isNavigation()
+	path, query, _ := strings.Cut(check.Path, "?")
+	if path != x.facts.Path.Match {
+		return false
+	}
+	_, sentQuery, _ := strings.Cut(x.facts.Path.Target, "?")
+	if !beginsWithParameters(sentQuery, query) {
+		return false
+	}
+	switch x.facts.Method {
+	case "GET", "HEAD", "OPTIONS": // HAProxy checks with OPTIONS by default
+		return !x.req.isNavigation()
+	}
+	return false
+}
+
+// beginsWithParameters reports whether a query begins with the given parameters, which can be empty. Monitors
+// append one of their own to bypass caches.
+func beginsWithParameters(query, parameters string) bool {
+	rest, found := strings.CutPrefix(query, parameters)
+	return parameters == "" || (found && (rest == "" || rest[0] == '&'))
 }
 
 // isNavigation reports whether a browser opens a page. Browsers send Sec-Fetch-Mode only to HTTPS and

@@ -97,6 +97,44 @@ func TestAssetsAreKnownByTheirExtension(t *testing.T) {
 	}
 }
 
+func TestMonitorRequestsWhatTheHealthCheckDoes(t *testing.T) {
+	for _, c := range []struct {
+		check, request string
+		want           outcome.Class
+	}{
+		{"/health", "GET /health", outcome.Background},
+		{"/health", "HEAD /health", outcome.Background},
+		{"/health", "OPTIONS /health", outcome.Background},
+		{"/health", "GET /health?nocache=17", outcome.Background},
+		{"/health", "GET /healthy", outcome.Primary},
+		{"/orders", "POST /orders", outcome.Primary},
+		{"/orders", "PUT /orders", outcome.Primary},
+		{"/orders?wsdl", "GET /orders?wsdl", outcome.Background},
+		{"/orders?wsdl", "GET /orders?wsdl&nocache=17", outcome.Background},
+		{"/orders?wsdl", "POST /orders?wsdl", outcome.Primary},
+		{"/orders?wsdl", "GET /orders", outcome.Primary},
+		{"/orders?id=1", "GET /orders?id=17", outcome.Primary},
+	} {
+		t.Run(c.check+" "+c.request, func(t *testing.T) {
+			r := startProxy(t, nil)
+			r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+			r.register("w1", startWorker(t, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")))
+			settings := *r.state.Settings()
+			settings.Applications = []fsm.Application{{Context: "/", HealthCheck: fsm.HealthCheck{Path: c.check, Interval: 60_000, Timeout: 1000, Fall: 3, Rise: 1}}}
+			r.apply(fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
+			r.do(c.request + " HTTP/1.1\r\nHost: shop.example\r\nContent-Length: 0\r\n\r\n")
+			r.wantOutcome(appid.ID{Path: "/"}, outcome.Served)
+			got := outcome.Primary
+			if r.ApplicationErrors()[0].Background.Total() > 0 {
+				got = outcome.Background
+			}
+			if got != c.want {
+				t.Errorf("got the class %d, want %d", got, c.want)
+			}
+		})
+	}
+}
+
 func TestRuleExemptsOnlyARequestThatWasForwarded(t *testing.T) {
 	for attempts, want := range map[int32]outcome.Class{0: outcome.Background, 1: outcome.Exempt} {
 		x := new(exchange)

@@ -95,6 +95,35 @@ tests:
           - {labels: '{alertname="QuorateNoReplicaReady", severity="critical"}', value: 1}
           - {labels: '{alertname="QuorateReplicaDown", severity="warning"}', value: 2}
 
+  - name: all targets of one Helm release vanish, while the pods of another are replaced
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorate", namespace="production", service="lb-peers", instance="a"}', values: 1x5 stale}
+      - {series: 'quorate_ready{job="quorate", namespace="production", service="lb-peers", instance="a"}', values: 1x5 stale}
+      - {series: 'up{job="quorate", namespace="staging", service="lb-peers", instance="b"}', values: 1x5 stale}
+      - {series: 'quorate_ready{job="quorate", namespace="staging", service="lb-peers", instance="b"}', values: 1x5 stale}
+      - {series: 'up{job="quorate", namespace="staging", service="lb-peers", instance="c"}', values: _x5 1x70}
+      - {series: 'quorate_ready{job="quorate", namespace="staging", service="lb-peers", instance="c"}', values: _x5 1x70}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoReplicaReady", namespace="production"}', value: 1}
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []
+
+  - name: one worker of a site fails its health check
+    interval: 1m
+    input_series:
+      - {series: 'quorate_worker_context_unhealthy{job="quorate", instance="lb1:7302", worker="w1", host="shop.example", context="/", state="failing"}', values: 1x30}
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="health_check_failing", host="shop.example", context="/"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, host, worker) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateApplicationUnhealthy", host="shop.example", worker="w1"}', value: 1}
+
   - name: an application has no worker
     interval: 1m
     input_series:

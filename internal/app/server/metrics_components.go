@@ -15,14 +15,20 @@ import (
 type healthGauges struct{ proxy *proxy.Proxy }
 
 var unhealthyDesc = prometheus.NewDesc("quorate_worker_context_unhealthy", "1 for each application that this replica has found unhealthy on a worker, by state: outlier, ejected or failing.",
-	[]string{"worker", "context", "state"}, nil)
+	[]string{"worker", "context", "state", "host"}, nil)
 
 func (healthGauges) Describe(ch chan<- *prometheus.Desc) { ch <- unhealthyDesc }
 
 func (g healthGauges) Collect(ch chan<- prometheus.Metric) {
-	series := map[[3]string]bool{} // several virtual hosts of a worker can have the same path
-	for _, u := range unhealthyContexts(g.proxy) {
-		series[[3]string{strings.ToValidUTF8(string(u.Route), "?"), strings.ToValidUTF8(string(u.Context), "?"), u.State}] = true
+	series := map[[4]string]bool{} // several virtual hosts of a worker can have the same identity
+	findings := g.proxy.HealthFindings()
+	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
+		id := f.Context.ID()
+		labels := [4]string{f.Node.Route, string(id.Path), f.State, id.Host}
+		for i, value := range labels {
+			labels[i] = strings.ToValidUTF8(value, "?")
+		}
+		series[labels] = true
 	}
 	for labels := range series {
 		ch <- prometheus.MustNewConstMetric(unhealthyDesc, prometheus.GaugeValue, 1, labels[:]...)

@@ -18,7 +18,8 @@ const (
 
 func (l Level) String() string { return [...]string{"fine", "affected", "failing"}[l] }
 
-// The thresholds of Judge. docs/monitoring.md lists them, and the alert QuorateErrors has the same ones.
+// The thresholds of Judge. docs/monitoring.md lists them. Those of the alert QuorateErrors must not be
+// lower, or the status would call an application healthy while the alert fires.
 const (
 	minFailingErrors  = 10
 	minFailingPercent = 5
@@ -26,6 +27,9 @@ const (
 	minAffectedErrors   = 5
 	minAffectedPercent  = 1
 	minUndecidedPercent = 5 // browsers abandon some requests anyway
+
+	// minAbandonedAlone is how many undecided requests affect an application that has served none.
+	minAbandonedAlone = 2
 
 	// hangFactor is how many times the undecided requests must outnumber the served ones to be failures.
 	hangFactor = 9
@@ -61,7 +65,8 @@ type Verdict struct {
 	IsOfPrimary bool
 	// Cause is the most frequent outcome of the errors, or Unknown.
 	Cause outcome.Kind
-	// IsBadMinute is set if the share of failed requests is that of a failing application, however few they are.
+	// IsBadMinute is set if the share of failed requests is that of a failing application, however few they are,
+	// or if requests were abandoned and none was served.
 	IsBadMinute bool
 	// IsPersistent is set if there have been many such minutes.
 	IsPersistent bool
@@ -80,7 +85,8 @@ func Judge(m *Minute) Verdict {
 		hasLongStreak: m.Streak >= minFailingErrors,
 	})
 	isBadMinute := v.IsBadMinute || alone.IsBadMinute
-	if alone.Level > v.Level {
+	isBadOnlyAlone := alone.IsBadMinute && !v.IsBadMinute
+	if alone.Level > v.Level || (v.Level == Fine && isBadOnlyAlone) {
 		v = alone
 		v.IsOfPrimary = background.total() > 0
 	}
@@ -113,15 +119,20 @@ func (m *Minute) judgeScope(s scope) Verdict {
 		failures[outcome.Abandoned] = 0
 	}
 	v := Verdict{Errors: failed, Requests: s.total(), Cause: failures.MainFailure()}
+	// A quiet API that hangs has too few requests for the other thresholds.
+	mayHang := s.Undecided > 0 && s.OK == 0
 	switch current := m.currentFailures(s); {
 	case current.Level == Failing:
 		v = current
 	case reaches(failed, s.total(), minAffectedErrors, minAffectedPercent):
 		v.Level = Affected
-	case reaches(s.Undecided, s.total(), minAffectedErrors, minUndecidedPercent):
-		v.Level, v.Errors, v.Cause = Affected, s.Undecided, outcome.Abandoned
+	case reaches(s.Undecided, s.total(), minAffectedErrors, minUndecidedPercent), mayHang && s.Undecided >= minAbandonedAlone:
+		v.Level = Affected
+		v.Errors, v.Cause = s.Undecided, outcome.Abandoned
+	case mayHang && failed == 0: // these figures explain the level if such minutes persist
+		v.Errors, v.Cause = s.Undecided, outcome.Abandoned
 	}
-	v.IsBadMinute = reaches(failed, s.total(), 1, minFailingPercent)
+	v.IsBadMinute = mayHang || reaches(failed, s.total(), 1, minFailingPercent)
 	return v
 }
 

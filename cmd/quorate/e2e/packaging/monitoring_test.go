@@ -64,7 +64,7 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	}})
 	p := startPrometheus(t, c)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.checkAlerts("inactive", failureAlerts...) })
-	questions := p.dashboardQueries()
+	questions := p.dashboardQueries(clusterLabels{})
 	for title, query := range questions {
 		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.checkQuery(query, !emptyWhenHealthy[title] && !optionalPanels[title]) })
 	}
@@ -81,6 +81,7 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 type prometheus struct {
 	t       *testing.T
 	address string
+	process *localcluster.Process
 }
 
 // startPrometheus starts Prometheus with the configuration in deploy/monitoring, adapted to c's
@@ -102,17 +103,25 @@ func startPrometheus(t *testing.T, c *e2ekit.Cluster) *prometheus {
 	}
 	dir := t.TempDir()
 	c.WriteFile(dir+"/prometheus.yaml", strings.NewReplacer(changes...).Replace(string(text)))
-	p := &prometheus{t, e2ekit.FreeAddress(t)}
+	return runPrometheus(t, dir)
+}
+
+// runPrometheus starts Prometheus with the file prometheus.yaml in dir.
+func runPrometheus(t *testing.T, dir string) *prometheus {
+	t.Helper()
+	address := e2ekit.FreeAddress(t)
 	process, err := localcluster.Start(exec.Command("prometheus", "--config.file="+dir+"/prometheus.yaml",
-		"--storage.tsdb.path="+dir+"/data", "--web.listen-address="+p.address), dir+"/log")
-	c.Must(err)
+		"--storage.tsdb.path="+dir+"/data", "--web.listen-address="+address), dir+"/log")
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
 		process.Kill()
 		if t.Failed() {
 			t.Logf("the end of Prometheus's log:\n%s", process.Said(15))
 		}
 	})
-	return p
+	return &prometheus{t, address, process}
 }
 
 // getJSON sends a GET request and decodes the response.
@@ -163,8 +172,8 @@ func (p *prometheus) checkAlerts(state string, names ...string) error {
 }
 
 // dashboardQueries returns the dashboard's queries by panel title, with variables expanded as
-// Grafana would.
-func (p *prometheus) dashboardQueries() map[string]string {
+// Grafana would for the selected cluster.
+func (p *prometheus) dashboardQueries(selected clusterLabels) map[string]string {
 	p.t.Helper()
 	text, err := os.ReadFile(monitoringDir + "dashboard.json")
 	if err != nil {
@@ -179,10 +188,11 @@ func (p *prometheus) dashboardQueries() map[string]string {
 	if err := json.Unmarshal(text, &board); err != nil {
 		p.t.Fatal(err)
 	}
+	variables := strings.NewReplacer("$job", "quorate", "$namespace", selected.Namespace, "$service", selected.Service, "$__rate_interval", "1m")
 	all := map[string]string{}
 	for _, panel := range board.Panels {
 		for _, q := range panel.Targets {
-			all[panel.Title] = strings.NewReplacer("$job", "quorate", "$__rate_interval", "1m").Replace(q.Expr)
+			all[panel.Title] = variables.Replace(q.Expr)
 		}
 	}
 	return all

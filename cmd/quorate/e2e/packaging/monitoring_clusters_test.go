@@ -1,0 +1,130 @@
+//go:build check
+
+package packaging
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// clusterLabels are the labels that the Prometheus operator gives the targets of a Helm release, beside the job.
+type clusterLabels struct {
+	Namespace string `json:"namespace"`
+	Service   string `json:"service"`
+}
+
+var (
+	production = clusterLabels{"production", "quorate-peers"}
+	staging    = clusterLabels{"staging", "quorate-peers"}
+)
+
+const twoClustersConfig = `
+global: {scrape_interval: 1s, evaluation_interval: 1s}
+rule_files: [alerts.yaml]
+scrape_configs:
+  - job_name: quorate
+    file_sd_configs: [{files: [targets.json], refresh_interval: 1s}]
+`
+
+// A real Prometheus scrapes two clusters under one job. An upgrade of the rules raises no alert. If one
+// cluster loses its quorum, and then all of its targets, the critical alerts name only that cluster.
+func TestCheckAlertsNameOneOfTwoClusters(t *testing.T) {
+	t.Parallel()
+	clusters := map[clusterLabels]*e2ekit.Cluster{production: e2ekit.StartCluster(t), staging: e2ekit.StartCluster(t)}
+	failing := clusters[production]
+	dir := t.TempDir()
+	releasedRules, err := exec.Command("git", "show", e2ekit.Schema8Release+":deploy/monitoring/alerts.yaml").Output()
+	failing.Must(err)
+	failing.WriteFile(dir+"/alerts.yaml", string(releasedRules))
+	failing.WriteFile(dir+"/prometheus.yaml", twoClustersConfig)
+	writeTargets(t, dir, clusters)
+	p := runPrometheus(t, dir)
+	p.awaitResult(`count(quorate_ready{job="quorate"} == 1) == 6`)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the released rules", func() error { return p.checkAlerts("inactive", "QuorateNoLeader") })
+
+	rules, err := os.ReadFile(monitoringDir + "alerts.yaml")
+	failing.Must(err)
+	failing.WriteFile(dir+"/alerts.yaml", string(rules))
+	failing.Must(p.process.Signal(syscall.SIGHUP))
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the new rules", func() error {
+		return p.checkAlerts("inactive", "QuorateNoLeader", "QuorateNoReplicaReady")
+	})
+	failing.Must(p.checkQuery(`last_over_time(ALERTS{alertstate="firing"}[1h]) or ALERTS{severity="critical"}`, false))
+
+	failing.KillReplica(0)
+	failing.KillReplica(1)
+	p.awaitCriticalAlert("QuorateNoLeader", production)
+	p.awaitResult(p.dashboardQueries(production)["Failure tolerance"] + " == 0")
+	p.awaitResult(p.dashboardQueries(staging)["Failure tolerance"] + " == 1")
+	p.awaitResult("count(" + p.dashboardQueries(staging)["Raft leadership"] + ") == 3")
+
+	delete(clusters, production)
+	writeTargets(t, dir, clusters)
+	p.awaitCriticalAlert("QuorateNoReplicaReady", production)
+	failing.Must(p.checkQuery(`last_over_time(ALERTS{severity="critical", namespace!="production"}[1h])`, false))
+}
+
+// writeTargets writes the file from which Prometheus discovers the clusters' replicas.
+func writeTargets(t *testing.T, dir string, clusters map[clusterLabels]*e2ekit.Cluster) {
+	t.Helper()
+	var groups []map[string]any
+	for labels, c := range clusters {
+		var targets []string
+		for _, r := range c.Replicas {
+			targets = append(targets, r.Admin)
+		}
+		groups = append(groups, map[string]any{"labels": labels, "targets": targets})
+	}
+	text, err := json.Marshal(groups)
+	if err == nil {
+		err = os.WriteFile(dir+"/targets.json", text, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (p *prometheus) awaitResult(query string) {
+	p.t.Helper()
+	e2ekit.WaitFor(p.t, e2ekit.Timeout, query, func() error { return p.checkQuery(query, true) })
+}
+
+// awaitCriticalAlert waits until an alert fires with the labels of a cluster, and its summary names them. The
+// short form also accepts a pending alert.
+func (p *prometheus) awaitCriticalAlert(name string, of clusterLabels) {
+	p.t.Helper()
+	states := testenv.IfShort([]string{"pending", "firing"}, []string{"firing"})
+	e2ekit.WaitFor(p.t, e2ekit.Timeout+time.Minute, name, func() error {
+		var response struct {
+			Data struct {
+				Alerts []struct {
+					State               string
+					Labels, Annotations map[string]string
+				}
+			}
+		}
+		if err := p.getJSON("/api/v1/alerts", &response); err != nil {
+			return err
+		}
+		for _, a := range response.Data.Alerts {
+			if a.Labels["alertname"] != name || a.Labels["severity"] != "critical" || !slices.Contains(states, a.State) {
+				continue
+			}
+			hasLabels := clusterLabels{a.Labels["namespace"], a.Labels["service"]} == of
+			if hasLabels && strings.Contains(a.Annotations["summary"], of.Namespace+"/"+of.Service) {
+				return nil
+			}
+		}
+		return fmt.Errorf("the alerts are %v", response.Data.Alerts)
+	})
+}
