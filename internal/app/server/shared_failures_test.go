@@ -26,6 +26,22 @@ func TestStatusReportsAFailureOfDNS(t *testing.T) {
 	testenv.Eventually(t, "its end", func() bool { return len(s.Status(t).Problems) == 0 })
 }
 
+// The alert that names a failing worker replaces that of its application only if both have the same host.
+func TestMetricsOfAFailingWorkerNameItsSite(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	s.Call(t, "POST /api/v1/settings", "shared: {applications: [{context: /, health_check: {path: /, interval: 1s, fall: 1}}]}").Want(t, http.StatusOK)
+	fail := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }
+	s.AddWorker(t, servertest.Worker{Name: "w1", Alias: "shop.example", Contexts: []string{"/"}, Handler: fail})
+	s.AddWorker(t, servertest.Worker{Name: "w2", Alias: "shop.example", Contexts: []string{"/"}})
+	for _, series := range []string{
+		`quorate_worker_context_unhealthy{context="/",host="shop.example",state="failing",worker="w1"} 1`,
+		`quorate_application_problems{code="health_check_failing",context="/",host="shop.example"} 1`,
+	} {
+		testenv.Eventually(t, series, func() bool { return strings.Contains(s.Call(t, "GET /metrics", "").Body, series) })
+	}
+}
+
 func TestWhyKnowsTheGracePeriodNowAndInThePast(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
