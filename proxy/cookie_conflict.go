@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/http"
 	"slices"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -13,8 +14,9 @@ import (
 // the headers.
 func (x *exchange) yieldCookies(d *route.Decision) {
 	if d.Policy.OwnCookie != "" && len(x.response.setCookie) > 0 {
-		setsCookie := slices.ContainsFunc(x.resp.Fields, func(f http1.Field) bool { return f.ID == http1.SetCookie })
-		x.response.setCookie = d.ReviseCookies(x.response.setCookie, &x.facts, x.resp.Status >= 500 && !setsCookie, isCacheable(&x.resp, x.upstreamBuf))
+		cacheable := isCacheable(&x.resp, x.upstreamBuf)
+		withholdsBinding := x.withholdsBinding(d, cacheable)
+		x.response.setCookie = d.ReviseCookies(x.response.setCookie, &x.facts, withholdsBinding, cacheable)
 	}
 	for i := range x.resp.Fields {
 		f := &x.resp.Fields[i]
@@ -28,4 +30,40 @@ func (x *exchange) yieldCookies(d *route.Decision) {
 				"advice", "name it in route_cookie in shared.applications if it carries the route, or else choose another name for affinity_cookie")
 		}
 	}
+}
+
+// withholdsBinding reports whether the response must not bind the client to the worker, because it has
+// failed or the client may be bound already. A response that sets a cookie may have started a session,
+// so it always binds.
+func (x *exchange) withholdsBinding(d *route.Decision, cacheable bool) bool {
+	setsCookie := slices.ContainsFunc(x.resp.Fields, func(f http1.Field) bool { return f.ID == http1.SetCookie })
+	if setsCookie {
+		return false
+	}
+	if x.resp.Status >= 500 {
+		return true
+	}
+	hasRoute := d.Wanted != ""
+	return !hasRoute && x.mayHideCookies(cacheable)
+}
+
+// mayHideCookies reports whether the client can have cookies that the request lacks. A browser omits them
+// from another site's form, and a cache removes them from requests for static files.
+//
+// A page that a browser gets is never such a file, even if it is cacheable. It must bind the client before
+// its scripts make concurrent calls. An API client may see only cacheable responses, and needs a binding too.
+func (x *exchange) mayHideCookies(cacheable bool) bool {
+	if x.req.isNavigation() {
+		return x.facts.Method == http.MethodPost
+	}
+	if isAssetPath(x.facts.Path.Match) {
+		return true
+	}
+	return cacheable && x.req.isFromBrowser()
+}
+
+// isFromBrowser reports whether the request has the Fetch Metadata that browsers send to HTTPS URLs.
+func (r *request) isFromBrowser() bool {
+	mode, _ := r.HeaderValue("Sec-Fetch-Mode", 0)
+	return mode != ""
 }

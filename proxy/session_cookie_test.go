@@ -3,6 +3,7 @@ package proxy
 import (
 	"io"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -70,5 +71,52 @@ func TestOwnSessionCookie(t *testing.T) {
 	}
 	if a := r.get("/", "Cookie: ROUTEID=.w1"); a.StatusCode != 404 || sets(a) != "" {
 		t.Errorf("%s sets %q", a.Status, sets(a))
+	}
+}
+
+func TestRequestThatMayHideItsCookieIsNotBound(t *testing.T) {
+	const (
+		navigation = "Sec-Fetch-Mode: navigate\r\n"
+		script     = "Sec-Fetch-Mode: cors\r\n"
+		otherSite  = "Sec-Fetch-Site: cross-site\r\n"
+		plainHTTP  = "Upgrade-Insecure-Requests: 1\r\n"
+		leftWorker = "Cookie: ROUTEID=.gone\r\n"
+
+		cacheable = "Last-Modified: Mon, 02 Jan 2006 15:04:05 GMT\r\n"
+		session   = "Set-Cookie: SESSION=1\r\n"
+	)
+	for name, c := range map[string]struct {
+		request, headers, responseHeaders string
+		wantBound                         bool
+	}{
+		"another site's form":            {"POST /return", navigation + otherSite, "", false},
+		"a form over plain HTTP":         {"POST /return", plainHTTP, "", false},
+		"a style sheet from a cache":     {"GET /site.css", "", "", false},
+		"a browser's cacheable file":     {"GET /prices.json", script, cacheable, false},
+		"another site's link":            {"GET /page", navigation + otherSite, "", true},
+		"a link to an image":             {"GET /map.png", navigation, cacheable, true},
+		"a single-page application":      {"GET /index.html", navigation, cacheable, true},
+		"the same over plain HTTP":       {"GET /index.html", plainHTTP, cacheable, true},
+		"a script's call":                {"POST /login", script, "", true},
+		"an API client's POST":           {"POST /orders", "", "", true},
+		"an API client's cacheable call": {"GET /prices", "", cacheable, true},
+		"a form that starts a session":   {"POST /return", navigation + otherSite, session, true},
+		"an image that starts a session": {"GET /captcha.png", script, session, true},
+		"a form after the worker left":   {"POST /return", navigation + leftWorker, "", true},
+		"an image after the worker left": {"GET /logo.png", script + leftWorker, cacheable, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, _, _ := runTLS(t, nil)
+			r.setApplicationList(fsm.Application{Context: "/", SessionCookie: "ROUTEID"})
+			r.register("w1", startWorker(t, respondWith("HTTP/1.1 200 OK\r\n"+c.responseHeaders+"Content-Length: 2\r\n\r\nw1")))
+
+			response := r.do(c.request + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n" + c.headers + "\r\n")
+			response.want(t, 200, "w1")
+			cookies := response.Header["Set-Cookie"]
+			isBound := slices.Contains(cookies, "ROUTEID=.w1; Path=/; HttpOnly")
+			if isBound != c.wantBound {
+				t.Errorf("the response sets %q", cookies)
+			}
+		})
 	}
 }

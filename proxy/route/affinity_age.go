@@ -158,12 +158,12 @@ func (d *Decision) appendReplacedLastUses(to []byte, f *Request) []byte {
 	return to
 }
 
-// ReviseCookies adapts own, a result of AppendCookies, to the worker's response. A response that has
-// failed without setting a cookie has started no session, so it does not bind the client to the worker.
+// ReviseCookies adapts own, a result of AppendCookies, to the worker's response. If withholdsBinding
+// is true, a client that is not yet bound to the worker stays as it is.
 // isCacheable is true if a shared cache may store the response.
-func (d *Decision) ReviseCookies(own []byte, f *Request, failedWithoutCookie, isCacheable bool) []byte {
+func (d *Decision) ReviseCookies(own []byte, f *Request, withholdsBinding, isCacheable bool) []byte {
 	own = d.appendVersionCookie(own[:0], f)
-	if failedWithoutCookie && !d.Sticky {
+	if withholdsBinding && !d.Sticky {
 		return own
 	}
 	return d.appendAffinityCookies(own, f, isCacheable)

@@ -38,10 +38,12 @@ func TestOnlyALastingCookieOfTheApplicationIsAConflict(t *testing.T) {
 		if first != c.want || second {
 			t.Errorf("%+v: got %t, and then %t", c, first, second)
 		}
-		explained := "the application's affinity_cookie is ROUTEID"
+		explained := []string{"the application's affinity_cookie is ROUTEID"}
 		if c.want {
-			explained = "the application sets ROUTEID itself, so quorate does not: use route_cookie, or another name for affinity_cookie"
+			explained = []string{"the application sets ROUTEID itself, so quorate does not: use route_cookie, or another name for affinity_cookie"}
+		} else if c.sent == "" || c.sent == "other=xyz" {
+			explained = append(explained, "the response sets ROUTEID; for a form's POST, a static file or a 5xx, only if the worker sets a cookie too")
 		}
-		wantSteps(t, w.table, f, "cookie", explained)
+		wantSteps(t, w.table, f, "cookie", explained...)
 	}
 }

@@ -34,6 +34,7 @@ func Explain(t *Table, f *Request) Explanation {
 	d.decide(t, f, tr)
 	if d.Node != nil {
 		tr.addApplicationSettings(&d)
+		tr.addAffinityCookie(&d, f)
 	}
 	if d.Node != nil && t.IsProvisional(d.Node) {
 		tr.add("route", "%s is provisional: this replica routes to it, but the cluster has not stored its registration yet", d.Node.Route)

@@ -18,6 +18,14 @@ func (tr *trace) addApplicationSettings(d *Decision) {
 	}
 }
 
+// addAffinityCookie records whether the response binds a client without a route. d.Node must be set.
+func (tr *trace) addAffinityCookie(d *Decision, f *Request) {
+	setsCookie := len(d.AppendCookie(nil, f)) > 0
+	if setsCookie && d.Wanted == "" {
+		tr.add("cookie", "the response sets %s; for a form's POST, a static file or a 5xx, only if the worker sets a cookie too", d.Policy.OwnCookie)
+	}
+}
+
 // describeFailover states whether the session can fail over, and which setting decides that.
 func (e *selection) describeFailover() string {
 	allows, forbids := "StickySessionForce is off", "StickySessionForce is on"
