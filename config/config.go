@@ -373,7 +373,7 @@ type Affinity struct {
 	Sticky        Auto[bool]   `key:"sticky" doc:"Route each session to its worker (StickySession)"`
 	Force         Auto[bool]   `key:"force" doc:"Return 503 instead of failing over outside the worker's domain (StickySessionForce)"`
 	Remove        Auto[bool]   `key:"remove" doc:"Remove the session ID on failover outside the worker's domain (StickySessionRemove)"`
-	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (affinity_cookie). auto: no attribute"`
+	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (affinity_cookie). auto: None if the cookie is Secure, and otherwise no attribute"`
 	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: set if the client uses HTTPS"`
 }
 

@@ -54,7 +54,7 @@ func TestOwnSessionCookie(t *testing.T) {
 	}
 	io.Copy(io.Discard, resp.Body)
 	resp.Body.Close()
-	if got := resp.Header["Set-Cookie"]; resp.ProtoMajor != 2 || len(got) != 2 || got[1] != "ROUTEID=.w1; Path=/; Secure; HttpOnly" {
+	if got := resp.Header["Set-Cookie"]; resp.ProtoMajor != 2 || len(got) != 2 || got[1] != "ROUTEID=.w1; Path=/; Secure; HttpOnly; SameSite=None" {
 		t.Errorf("%s: sets %q", resp.Proto, got)
 	}
 

@@ -272,8 +272,11 @@ func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
 		to = append(to, "; Secure"...)
 	}
 	to = append(to, "; HttpOnly"...)
-	if p.sameSite != "" && (secure || p.sameSite != "None") { // browsers reject SameSite=None without Secure
-		to = append(append(to, "; SameSite="...), p.sameSite...)
+	// The default lets the POST of an identity provider reach its session. The cookie only selects a
+	// worker, and needs no protection from other sites.
+	sameSite := cmp.Or(p.sameSite, "None")
+	if secure || sameSite != "None" { // browsers reject SameSite=None without Secure
+		to = append(append(to, "; SameSite="...), sameSite...)
 	}
 	return to
 }

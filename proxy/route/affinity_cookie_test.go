@@ -186,14 +186,17 @@ func TestAffinityCookieAttributes(t *testing.T) {
 		https          bool
 		want           string
 	}{
-		{"ROUTEID", "", nil, true, "/ui; Secure; HttpOnly"},
+		{"ROUTEID", "", nil, true, "/ui; Secure; HttpOnly; SameSite=None"},
+		{"ROUTEID", "", nil, false, "/ui; HttpOnly"},
+		{"ROUTEID", "", &no, true, "/ui; HttpOnly"},
+		{"ROUTEID", "lax", nil, true, "/ui; Secure; HttpOnly; SameSite=Lax"},
 		{"ROUTEID", "lax", nil, false, "/ui; HttpOnly; SameSite=Lax"},
 		{"ROUTEID", "strict", &no, true, "/ui; HttpOnly; SameSite=Strict"},
 		{"ROUTEID", "none", nil, true, "/ui; Secure; HttpOnly; SameSite=None"},
 		{"ROUTEID", "none", nil, false, "/ui; HttpOnly"},
 		{"ROUTEID", "none", &yes, false, "/ui; Secure; HttpOnly; SameSite=None"},
-		{"__Secure-ROUTE", "", nil, false, "/ui; Secure; HttpOnly"},
-		{"__Host-ROUTE", "", &no, true, "/; Secure; HttpOnly"},
+		{"__Secure-ROUTE", "", nil, false, "/ui; Secure; HttpOnly; SameSite=None"},
+		{"__Host-ROUTE", "", &no, true, "/; Secure; HttpOnly; SameSite=None"},
 	} {
 		w := staticFixture(t, func(s *fsm.Settings) { s.Affinity.SameSite, s.Affinity.Secure = c.sameSite, c.secure }, "a1 x /ui")
 		renamed := w.state.Node("a1").Config

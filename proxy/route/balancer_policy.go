@@ -32,7 +32,7 @@ type Policy struct {
 	MaxAttempts int           // number of retries after the first attempt; none if 0 or less
 
 	forced   bool   // Force comes from a shared setting rather than from CONFIG
-	sameSite string // SameSite attribute of OwnCookie, or ""
+	sameSite string // SameSite attribute of OwnCookie, or "" for auto
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 
 	// These are set if a setting gives the name, which then overrides that of the workers.
