@@ -136,6 +136,8 @@ func checkText(rule, s string) string {
 		ok, must = s == "" || zoneForm.MatchString(s), mustBeZone
 	case "own_cookie":
 		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
+	case "cookie_domain":
+		return checkCookieDomainSyntax(s)
 	case "target":
 		if s == "" || strings.Contains(s, "$") { // see checkRedirectTarget
 			return ""

@@ -46,3 +46,14 @@ func TestJudgeAwaitsSchema8(t *testing.T) {
 		t.Errorf("in schema version 8: %s", why)
 	}
 }
+
+func TestCookieDomainAwaitsSchema9(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Applications = []Application{{Context: "/", SessionCookie: "ROUTEID", CookieDomain: "shop.example"}}
+	c := Command{Op: OpSettings, Settings: &settings}
+	why := raisedState(t, 8).NotYet(&c)
+	if !strings.Contains(why, "applications[0].affinity_cookie_domain") || !strings.HasSuffix(why, finalizeAdvice) {
+		t.Errorf("in schema version 8: %q", why)
+	}
+	mustAccept(t, raisedState(t, 9), c)
+}

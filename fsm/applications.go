@@ -29,6 +29,7 @@ type Application struct {
 	Failover         *bool       // whether a session can leave its domain; nil if the balancer decides; requires schema version 6
 	VerifyWorkers    string      // "full", "ca", "none", or "" for upstream.tls.verify; requires schema version 6
 	IgnoresZones     bool        // true if locality is "off"; requires schema version 6
+	CookieDomain     string      // Domain attribute of the affinity cookie, in lower case, or ""; requires schema version 9
 }
 
 // The values of Application.Protocol.
@@ -123,6 +124,10 @@ var applicationFields = fieldTable[Application]{
 			newField("worker_tls.verify", func(a *Application) *string { return &a.VerifyWorkers }, stringCodec, "",
 				validator("an application's worker_tls.verify must be full, ca or none", oneOf("", "full", "ca", "none"))),
 			newField("locality", func(a *Application) *bool { return &a.IgnoresZones }, localityCodec, false, nil),
+			sinceSchema(9, fieldTable[Application]{
+				newField("affinity_cookie_domain", func(a *Application) *string { return &a.CookieDomain }, stringCodec.withRename(Names.renameHost), "",
+					validator("an application's affinity_cookie_domain must be a domain name", isCookieName)),
+			}),
 		}),
 	})),
 }

@@ -128,20 +128,29 @@ func (d *Decision) appendLastUse(to []byte, f *Request, isCacheable bool) []byte
 	case isCacheable:
 		return d.appendLastUseDeletion(to, f, route)
 	}
-	to = append(appendLastUseName(to, name, route), '=')
+	var memory [maxLastUseName]byte
+	timeName := bytesconv.UnsafeString(appendLastUseName(memory[:0], name, route))
+	domain := d.cookieDomain(f)
+	if found {
+		to = d.appendNarrowerDeletions(to, f, timeName, "/", domain)
+	}
+	to = append(append(to, timeName...), '=')
 	to = append(strconv.AppendInt(to, now.UnixMilli(), 10), "; Path=/"...)
-	return append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
+	return append(d.Policy.appendCookieAttributes(to, domain, f.HTTPS), '\n')
 }
 
-// appendLastUseDeletion appends a Set-Cookie value and a line feed that delete the time of last use of a
+// appendLastUseDeletion appends Set-Cookie values and line feeds that delete the time of last use of a
 // worker, if the request has one.
 func (d *Decision) appendLastUseDeletion(to []byte, f *Request, route string) []byte {
 	_, found := f.lastUse(d.Policy.OwnCookie, route)
 	if !found {
 		return to
 	}
-	to = append(appendLastUseName(to, d.Policy.OwnCookie, route), "=; Max-Age=0; Path=/"...)
-	return append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
+	var memory [maxLastUseName]byte
+	timeName := bytesconv.UnsafeString(appendLastUseName(memory[:0], d.Policy.OwnCookie, route))
+	domain := d.cookieDomain(f)
+	to = d.appendNarrowerDeletions(to, f, timeName, "/", domain)
+	return d.appendDeletion(to, f, timeName, "/", domain)
 }
 
 // appendReplacedLastUses deletes the times of the entries that a new affinity cookie drops, so that they

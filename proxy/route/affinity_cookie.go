@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -88,8 +89,9 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	return name
 }
 
-// affinityEntries returns the entries of all cookies with the given name, in order. To avoid an
-// allocation, the result is stored in the array that the caller provides.
+// affinityEntries returns the entries of all cookies with the given name, in order, but those
+// with the widest domain first. To avoid an allocation, the result is stored in the array that the
+// caller provides.
 func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
 	n := 0
 	for _, line := range f.Cookies {
@@ -98,11 +100,15 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 				if n == len(memory) {
 					return memory[:]
 				}
-				if i := strings.Index(value[1:], entrySeparator) + 1; i > 0 {
-					memory[n], value = value[:i], value[i+1:]
-				} else {
+				i := strings.Index(value[1:], entrySeparator) + 1
+				if i == 0 {
 					memory[n], value = value, ""
+					continue
 				}
+				if strings.HasPrefix(value[i:], domainMarker) {
+					return f.entriesByDomain(name, memory)
+				}
+				memory[n], value = value[:i], value[i+1:]
 			}
 		}
 	}
@@ -124,7 +130,7 @@ func (f *Request) clientHash() uint64 {
 // AppendCookie appends the value of a Set-Cookie header if the response of d.Node must set the affinity cookie,
 // because the client's cookie does not select this worker. Entries of other applications are kept.
 func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
-	to, _ = d.appendCookie(to, f)
+	to, _ = d.appendCookie(to, f, false)
 	return to
 }
 
@@ -154,23 +160,40 @@ func (d *Decision) appendAffinityCookies(to []byte, f *Request, isCacheable bool
 	if d.Policy.OwnCookie == "" || !d.Policy.Sticky {
 		return to
 	}
+	// Widening can wait for a response that no shared cache hands to other clients.
+	widens := d.Policy.cookieDomain != "" && !isCacheable && d.mustWidenCookie(f)
 	start := len(to)
-	to, replaces := d.appendCookie(to, f)
+	to, replaces := d.appendCookie(to, f, widens)
 	if len(to) > start {
 		to = append(to, '\n')
 	}
 	if replaces {
-		if narrow := d.contextCookiePath(); narrow != d.cookiePath() {
-			to = append(append(append(to, d.Policy.OwnCookie...), "=; Max-Age=0; Path="...), narrow...)
-			to = append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
-		}
+		to = d.addDeletions(to, start, f)
 		to = d.appendReplacedLastUses(to, f)
 	}
 	return d.appendLastUse(to, f, isCacheable)
 }
 
+// addDeletions deletes the affinity cookies that would compete with the new one, which is to[start:].
+func (d *Decision) addDeletions(to []byte, start int, f *Request) []byte {
+	name, path, domain := d.Policy.OwnCookie, d.cookiePath(), d.cookieDomain(f)
+	if domain != "" {
+		// Move the new cookie behind these deletions.
+		end := len(to)
+		to = d.appendNarrowerDeletions(to, f, name, path, domain)
+		to = append(to, to[start:end]...)
+		to = slices.Delete(to, start, end)
+	}
+	if narrow := d.contextCookiePath(); narrow != path {
+		to = d.appendNarrowerDeletions(to, f, name, narrow, domain)
+		to = d.appendDeletion(to, f, name, narrow, domain)
+	}
+	return to
+}
+
 // appendCookie implements AppendCookie, and also reports whether the cookie replaces one of the request's.
-func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool) {
+// If widens is true, it also replaces a cookie that selects d.Node.
+func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, replaces bool) {
 	name, route := d.Policy.OwnCookie, d.Node.Route
 	if name == "" || !d.Policy.Sticky {
 		return to, false
@@ -180,7 +203,7 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 	if d.Context.setsCookie(name) || d.table.hasForeignEntry(entries) {
 		return to, false // see cookie_conflict.go
 	}
-	kept, after, outdated := entries[:0], more[:0], false
+	kept, after, outdated := entries[:0], more[:0], widens
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
 		if other == route && !outdated {
@@ -218,8 +241,12 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 		_, other, _ := strings.Cut(entry, ".")
 		to = append(append(to, entrySeparator...), other...)
 	}
+	domain := d.cookieDomain(f)
+	if domain != "" {
+		to = append(append(to, domainMarker...), domain...)
+	}
 	to = append(append(to, "; Path="...), d.cookiePath()...)
-	return d.Policy.appendCookieAttributes(to, f.HTTPS), len(entries) > 0
+	return d.Policy.appendCookieAttributes(to, domain, f.HTTPS), len(entries) > 0
 }
 
 // competesWith reports whether worker w could serve the request in place of d.Node, regardless of
@@ -265,7 +292,10 @@ func (d *Decision) contextCookiePath() string {
 }
 
 // appendCookieAttributes appends the attributes of the affinity cookie that follow its path.
-func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
+func (p *Policy) appendCookieAttributes(to []byte, domain string, https bool) []byte {
+	if domain != "" {
+		to = append(append(to, "; Domain="...), domain...)
+	}
 	secure := https
 	overrideIfSet(&secure, p.secure)
 	if secure = secure || rewrite.RequiresSecure(p.OwnCookie); secure {

@@ -41,7 +41,7 @@ func (e *selection) contextWithSessionSettings() (found *Context) {
 }
 
 func hasSessionSettings(a *fsm.Application) bool {
-	return a.SessionCookie != "" || a.RouteCookie != "" || a.Failover != nil
+	return a.SessionCookie != "" || a.RouteCookie != "" || a.Failover != nil || a.CookieDomain != ""
 }
 
 // hasWorkerWithCookie reports whether a static worker with an affinity cookie has the request's
@@ -73,6 +73,7 @@ func (p *Policy) withApplication(a *fsm.Application) *Policy {
 	if a.RouteCookie != "" {
 		next.Cookie, next.isCookieConfigured = a.RouteCookie, true
 	}
+	next.cookieDomain = a.CookieDomain
 	if a.Failover != nil {
 		next.Force = p.Sticky && !*a.Failover
 		next.forced = next.Force

@@ -35,6 +35,8 @@ type Policy struct {
 	sameSite string // SameSite attribute of OwnCookie, or "" for auto
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 
+	cookieDomain string // the application's affinity_cookie_domain, or ""
+
 	// These are set if a setting gives the name, which then overrides that of the workers.
 	isCookieConfigured, isPathParamConfigured bool
 

@@ -1,5 +1,7 @@
 package route
 
+import "cmp"
+
 // addApplicationSettings records the settings of shared.applications that affect the request, other
 // than failover, which belongs to the session's route. d.Node must be set.
 func (tr *trace) addApplicationSettings(d *Decision) {
@@ -18,8 +20,18 @@ func (tr *trace) addApplicationSettings(d *Decision) {
 	}
 }
 
-// addAffinityCookie records whether the response binds a client without a route. d.Node must be set.
+// addAffinityCookie records the affinity cookie's domain, and whether the response binds a client without
+// a route. d.Node must be set.
 func (tr *trace) addAffinityCookie(d *Decision, f *Request) {
+	switch name, domain := d.Policy.OwnCookie, d.Policy.cookieDomain; {
+	case domain == "":
+	case name == "":
+		tr.add("cookie", "the application's affinity_cookie_domain %s has no effect without an affinity_cookie", domain)
+	case f.allowsCookieDomain(name, domain):
+		tr.add("cookie", "the application's affinity_cookie_domain is %s", domain)
+	default:
+		tr.add("cookie", "the application's affinity_cookie_domain %s does not apply to %s on the host %q", domain, name, cmp.Or(f.PublicHost, f.host))
+	}
 	setsCookie := len(d.AppendCookie(nil, f)) > 0
 	if setsCookie && d.Wanted == "" {
 		tr.add("cookie", "the response sets %s; for a form's POST, a static file or a 5xx, only if the worker sets a cookie too", d.Policy.OwnCookie)

@@ -21,6 +21,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		IgnoresZones:     a.Locality == "off",
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
 		SessionCookie:    a.SessionCookie,
+		CookieDomain:     a.CookieDomain,
 		RouteCookie:      a.RouteCookie,
 		Failover:         AutoToPtr(a.Failover),
 	}
@@ -61,6 +62,7 @@ func applicationInFile(a fsm.Application) config.Application {
 		Protocol:         cmp.Or(a.Protocol, "auto"),
 		SessionTimeout:   time.Duration(a.SessionTimeout) * time.Millisecond,
 		SessionCookie:    a.SessionCookie,
+		CookieDomain:     a.CookieDomain,
 		RouteCookie:      a.RouteCookie,
 		Failover:         ptrToAuto(a.Failover),
 		WorkerTLS:        config.WorkerTLS{Verify: cmp.Or(a.VerifyWorkers, "auto")},

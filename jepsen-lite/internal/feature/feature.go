@@ -58,6 +58,9 @@ var All = []Feature{
 	{Name: AffinityCookies, Text: "static workers rely on quorate's affinity cookie", workers: []Worker{
 		{Name: "docs1", App: "/docs", Balancer: "docs", Static: true, Host: Host, AffinityCookie: "ROUTEID"},
 		{Name: "docs2", App: "/docs", Balancer: "docs", Static: true, Host: Host, AffinityCookie: "ROUTEID"},
+	}, configure: func(s *Settings) {
+		// The clients' host is outside these domains, so they must keep a working host-only cookie.
+		s.application("/docs", "affinity_cookie_domain: %s", s.oneOf("docs.test", "manuals.test"))
 	}},
 	{Name: TwoBalancers, Text: "a rule sends testers to a second balancer", workers: []Worker{
 		{Name: "beta1", App: Shop, Balancer: "beta", OptIn: "beta=1"},

@@ -18,10 +18,10 @@ import (
 
 // finalizeOutput has a part of what `upgrade finalize` prints after an upgrade from each recent release.
 var finalizeOutput = map[string]string{
-	e2ekit.Schema5Release: "from log schema 5 to 8",
-	e2ekit.Schema6Release: "from log schema 6 to 8",
-	e2ekit.Schema7Release: "from log schema 7 to 8",
-	e2ekit.Schema8Release: "Nothing to finalize",
+	e2ekit.Schema5Release: "from log schema 5 to 9",
+	e2ekit.Schema6Release: "from log schema 6 to 9",
+	e2ekit.Schema7Release: "from log schema 7 to 9",
+	e2ekit.Schema8Release: "from log schema 8 to 9",
 }
 
 // forRecentReleases runs a test in parallel for each of e2ekit.Releases, or under -short for the last.
@@ -172,7 +172,7 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 	for i := range c.Replicas {
 		c.UpgradeReplica(i)
 	}
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 8")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 9")
 	c.WantOutput("config apply "+file, 0)
 	checkKept()
 	checkUpgraded(t, c, clients, e2ekit.Schema4Release)
@@ -218,7 +218,7 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 	c.UpgradeReplica(2)
 
 	c.RestartWith(0, nil) // the replica that finalizes has to learn the name from another one
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 8")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 9")
 	c.RestartWith(0, nil)
 	e2ekit.CheckHostStatus(t, c, "sso.example", 404)
 	c.WantOutput("hosts forget sso.example", 0)
@@ -236,7 +236,7 @@ func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	e2ekit.AwaitCLI(t, c, "rollout promote /shop", 0, "at 50%")
 	c.UpgradeReplica(1)
 	c.UpgradeReplica(2)
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 8")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 9")
 	c.WantOutput("rollout promote /shop", 0, "at 100%")
 	c.WantOutput("rollout finish /shop", 0, "out of service on w1")
 	checkUpgraded(t, c, clients, e2ekit.Schema5Release)

@@ -1,10 +1,12 @@
 package httpd
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/ruletext"
 )
@@ -242,7 +244,8 @@ var routeCookie = regexp.MustCompile(`^([^=;\s]+)=[^;]*%\{BALANCER_WORKER_ROUTE\
 // convertRouteCookie converts the Set-Cookie value with which httpd stored the worker's route.
 func (w *walker) convertRouteCookie(d *source.Directive, s scope, cookie string) outcome {
 	const key = "shared.workers[].affinity_cookie"
-	w.server.routeCookies = append(w.server.routeCookies, routeCookie.FindStringSubmatch(cookie)[1])
+	cookieName := routeCookie.FindStringSubmatch(cookie)[1]
+	w.server.routeCookies = append(w.server.routeCookies, cookieName)
 	secure, sameSite := "auto", "auto"
 	var lost []string
 	for _, attribute := range strings.Split(cookie, ";")[1:] {
@@ -252,6 +255,10 @@ func (w *walker) convertRouteCookie(d *source.Directive, s scope, cookie string)
 			secure = "true"
 		case "samesite":
 			sameSite = strings.ToLower(value)
+		case "domain":
+			if !w.server.keepCookieDomain(cookieName, value) {
+				lost = append(lost, name)
+			}
 		case "", "path", "httponly":
 		default:
 			lost = append(lost, name)
@@ -260,9 +267,27 @@ func (w *walker) convertRouteCookie(d *source.Directive, s scope, cookie string)
 	w.setScoped(d, s, "shared.affinity.secure", secure)
 	w.setScoped(d, s, "shared.affinity.same_site", sameSite)
 	if lost != nil {
-		return manual(key, "quorate sets the cookie for one host name and one browser session, without "+strings.Join(lost, " and "))
+		return manual(key, "quorate sets the cookie for one browser session, without "+strings.Join(lost, " and "))
 	}
 	return converted(key, "")
+}
+
+// keepCookieDomain records the Domain attribute of a route cookie. It returns false if quorate does not
+// accept the domain, or if the cookie already has another.
+func (s *server) keepCookieDomain(cookie, domain string) bool {
+	domain = strings.ToLower(strings.TrimPrefix(domain, "."))
+	if earlier, ok := s.cookieDomains[cookie]; ok {
+		return earlier == domain
+	}
+	settings := fmt.Sprintf("shared: {applications: [{context: /, affinity_cookie: %q, affinity_cookie_domain: %q}]}", cookie, domain)
+	if _, err := config.LoadShared("", []byte(settings)); err != nil {
+		return false
+	}
+	if s.cookieDomains == nil {
+		s.cookieDomains = map[string]string{}
+	}
+	s.cookieDomains[cookie] = domain
+	return true
 }
 
 // mayUseAJP reports whether a directive of h can apply to the requests for a static AJP worker.

@@ -113,6 +113,7 @@ type server struct {
 	globalValues    map[string]globalValue
 	cluster         bool                // workers register with mod_cluster
 	routeCookies    []string            // session cookies that a Header directive sets
+	cookieDomains   map[string]string   // the Domain attributes of routeCookies, by name
 	defaultBalancer string              // of the workers that name none
 	logFormats      map[string]string   // LogFormat strings by nickname
 	accessLogs      []*source.Directive // CustomLog and TransferLog

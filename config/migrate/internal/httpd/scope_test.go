@@ -295,7 +295,9 @@ func TestNoBehaviorIsDroppedSilently(t *testing.T) {
 	}
 	runScopeCases(t, []scopeCase{
 		{name: "attributes of the route cookie", text: routeCookie("Secure;SameSite=None"), want: map[string]string{"shared.affinity.secure": "true", "shared.affinity.same_site": "none"}},
-		{name: "domain of the route cookie", text: routeCookie("Domain=example"), manual: "Header"},
+		{name: "domain of the route cookie", text: routeCookie("Domain=.Shop.example"), want: map[string]string{
+			"shared.applications": "{context: /, balancer: b, affinity_cookie: ROUTEID, affinity_cookie_domain: shop.example}"}},
+		{name: "domain that browsers reject", text: routeCookie("Domain=example"), manual: "Header"},
 		{name: "built-in DocumentRoot", text: "ProxyPass /.well-known ! ; " + all, warning: "without a DocumentRoot"},
 		{name: "DocumentRoot beside mod_cluster", text: cluster + "DocumentRoot /srv/www", want: map[string]string{"traffic.allowed_directories": "/srv/www"}},
 		{name: "exclusion after the main server's ProxyPass", text: virtualHost("a", "ProxyPassMatch ^/actuator !") + all, warning: "this exclusion has no effect"},

@@ -323,6 +323,7 @@ func (c *converter) writeWorkers(s *server) {
 		}
 		p.contexts = p.contextPaths()
 		c.writeProtocol(p)
+		c.writeCookieDomain(p, cookie, s.cookieDomains[cookie])
 		c.writeMembers(p, cookie, names)
 	}
 	c.reportBalancers(s)
@@ -342,6 +343,19 @@ func (c *converter) writeProtocol(p *balancer) {
 	}
 	for _, context := range p.contexts {
 		*result.Descend(c.applicationItem(p, context), []string{"protocol"}) = *result.Scalar("h2")
+	}
+}
+
+// writeCookieDomain gives the affinity cookie of a balancer's members a domain, unless that is "".
+// The item repeats the cookie's name, because it is validated without the workers.
+func (c *converter) writeCookieDomain(p *balancer, cookie, domain string) {
+	if domain == "" {
+		return
+	}
+	for _, context := range p.contexts {
+		item := c.applicationItem(p, context)
+		*result.Descend(item, []string{"affinity_cookie"}) = *result.Scalar(cookie)
+		*result.Descend(item, []string{"affinity_cookie_domain"}) = *result.Scalar(domain)
 	}
 }
 

@@ -1,0 +1,156 @@
+package route
+
+import (
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// domainFixture has two static workers with an affinity cookie, to which an application gives a domain.
+func domainFixture(t *testing.T, domain string) *fixture {
+	w := staticFixture(t, nil, "a1 x /", "a2 x /")
+	w.setApplicationItems(t, fsm.Application{Context: "/", CookieDomain: domain})
+	return w
+}
+
+func publicRequest(host string, cookies ...string) *Request {
+	f := pathRequest("/", cookies...)
+	f.PublicHost = host
+	return f
+}
+
+func TestCookieDomainAppliesOnlyToItsHosts(t *testing.T) {
+	w := domainFixture(t, "shop.example")
+	for host, isWithin := range map[string]bool{
+		"shop.example": true, "Pay.Shop.Example:8443": true,
+		"myshop.example": false, "example": false, "localhost": false, "10.0.0.1:80": false, "[::1]:80": false, "shop.example.": false, "": false,
+	} {
+		f := publicRequest(host)
+		d := Decide(w.table, f)
+		want, explained := "ROUTEID=.a1; Path=/; HttpOnly\n", "affinity_cookie_domain shop.example does not apply"
+		if isWithin {
+			want = "ROUTEID=.a1|.domain:shop.example; Path=/; Domain=shop.example; HttpOnly\n"
+			explained = "affinity_cookie_domain is shop.example"
+		}
+		if got := string(d.AppendCookies(nil, f)); got != want {
+			t.Errorf("%q: sets %q, want %q", host, got, want)
+		}
+		steps := w.explainedSteps(f)
+		if !strings.Contains(steps, explained) || !strings.Contains(steps, "the response sets ROUTEID") {
+			t.Errorf("%q: the steps are\n%s", host, steps)
+		}
+	}
+}
+
+func TestCookiesOfSeveralDomains(t *testing.T) {
+	const (
+		wide       = "|.domain:shop.example"
+		narrow     = "|.domain:eu.shop.example"
+		deleteHost = "ROUTEID=; Max-Age=0; Path=/; HttpOnly\n"
+		deleteEU   = "ROUTEID=; Max-Age=0; Path=/; Domain=eu.shop.example; HttpOnly\n"
+		bindA1     = "ROUTEID=.a1" + wide + "; Path=/; Domain=shop.example; HttpOnly\n"
+		bindA2     = "ROUTEID=.a2" + wide + "; Path=/; Domain=shop.example; HttpOnly\n"
+	)
+	for name, c := range map[string]struct {
+		setting, cookies string
+		isCacheable      bool
+		worker, want     string
+	}{
+		"bound":                  {"shop.example", "ROUTEID=.a2" + wide, false, "a2", ""},
+		"setting added":          {"shop.example", "ROUTEID=.a2", false, "a2", deleteHost + bindA2},
+		"added, but cacheable":   {"shop.example", "ROUTEID=.a2", true, "a2", ""},
+		"stale host-only cookie": {"shop.example", "ROUTEID=.a1; ROUTEID=.a2" + wide, false, "a2", ""},
+		"stale narrower cookie":  {"shop.example", "ROUTEID=.a1" + narrow + "; ROUTEID=.a2" + wide, false, "a2", ""},
+		"setting widened":        {"shop.example", "ROUTEID=.a2" + narrow, false, "a2", deleteHost + deleteEU + bindA2},
+		"setting narrowed":       {"eu.shop.example", "ROUTEID=.a2" + wide, false, "a2", ""},
+		"setting removed":        {"", "ROUTEID=.a2" + wide, false, "a2", ""},
+		"removed, and failover":  {"", "ROUTEID=.gone" + wide, false, "a1", deleteHost + bindA1},
+		"forged domain":          {"", "ROUTEID=.gone|.domain:other.example", false, "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
+		"forged top level":       {"", "ROUTEID=.gone|.domain:example", false, "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
+		"application's cookie":   {"shop.example", "ROUTEID=own", false, "a1", ""},
+	} {
+		w := domainFixture(t, c.setting)
+		f := publicRequest("www.eu.shop.example", c.cookies)
+		if c.worker == "a1" {
+			f.Avoid(Decide(w.table, pathRequest("/", "ROUTEID=.a2")).Node)
+		}
+		var d Decision
+		set := make([]byte, 0, 1024)
+		allocations := testing.AllocsPerRun(10, func() {
+			d.Decide(w.table, f)
+			set = d.ReviseCookies(set, f, false, c.isCacheable)
+		})
+		if d.Node.Route != c.worker || string(set) != c.want || allocations > 0 {
+			t.Errorf("%s: %s sets %q with %v allocations, want %s and %q", name, d.Node.Route, set, allocations, c.worker, c.want)
+		}
+	}
+}
+
+// net/http's jar does not distinguish a host-only cookie from one whose domain is that host.
+func TestExistingSessionSpreadsToSubdomains(t *testing.T) {
+	w := staticFixture(t, nil, "a1 x /", "a2 x /")
+	jar, _ := cookiejar.New(nil)
+	visit := func(host string) Decision {
+		u := &url.URL{Scheme: "http", Host: host, Path: "/"}
+		var pairs []string
+		for _, c := range jar.Cookies(u) {
+			pairs = append(pairs, c.String())
+		}
+		f := publicRequest(host, strings.Join(pairs, "; "))
+		d := Decide(w.table, f)
+		d.Begin()
+		d.End()
+		for line := range strings.Lines(string(d.AppendCookies(nil, f))) {
+			c, err := http.ParseSetCookie(strings.TrimSpace(line))
+			if err != nil {
+				t.Fatal(err)
+			}
+			jar.SetCookies(u, []*http.Cookie{c})
+		}
+		return d
+	}
+	own, stale := visit("shop.example").Node.Route, visit("pay.shop.example").Node.Route
+	if own == stale {
+		t.Fatalf("both hosts are bound to %s", own)
+	}
+	w.setApplicationItems(t, fsm.Application{Context: "/", CookieDomain: "shop.example"})
+	for _, host := range []string{"shop.example", "pay.shop.example", "new.shop.example", "shop.example"} {
+		if d := visit(host); d.Node.Route != own || !d.Sticky {
+			t.Errorf("%s reaches %s, want the session on %s", host, d.Node.Route, own)
+		}
+	}
+}
+
+func TestTimeOfLastUseHasTheCookieDomain(t *testing.T) {
+	w := staticFixture(t, nil, "a1 x /")
+	w.setApplicationItems(t, fsm.Application{Context: "/", CookieDomain: "shop.example", SessionTimeout: 60_000})
+	name := string(appendLastUseName(nil, "ROUTEID", "a1"))
+	f := publicRequest("pay.shop.example", "ROUTEID=.a1|.domain:shop.example; "+name+"=1")
+	d := Decide(w.table, f)
+	deleteHost := name + "=; Max-Age=0; Path=/; HttpOnly\n"
+
+	set := make([]byte, 0, 1024)
+	allocations := testing.AllocsPerRun(10, func() { set = d.ReviseCookies(set, f, false, false) })
+	renewal := string(set)
+	if !strings.HasPrefix(renewal, deleteHost+name+"=") || !strings.HasSuffix(renewal, "; Path=/; Domain=shop.example; HttpOnly\n") || allocations > 0 {
+		t.Errorf("a renewal sets %q with %v allocations", renewal, allocations)
+	}
+	deletion := string(d.ReviseCookies(nil, f, false, true))
+	if want := deleteHost + name + "=; Max-Age=0; Path=/; Domain=shop.example; HttpOnly\n"; deletion != want {
+		t.Errorf("a cacheable response sets %q, want %q", deletion, want)
+	}
+}
+
+func TestHostCookieGetsNoDomain(t *testing.T) {
+	w := staticFixture(t, nil, "a1 x /")
+	w.setApplicationItems(t, fsm.Application{Context: "/", SessionCookie: "__Host-ROUTE", CookieDomain: "shop.example"})
+	f := publicRequest("shop.example")
+	d := Decide(w.table, f)
+	if got, want := string(d.AppendCookie(nil, f)), "__Host-ROUTE=.a1; Path=/; Secure; HttpOnly; SameSite=None"; got != want {
+		t.Errorf("sets %q, want %q", got, want)
+	}
+}
