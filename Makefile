@@ -223,7 +223,7 @@ check-older-servers: build ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 a
 	$(CHECK) -parallel 2 $(E2E)/olderservers
 	$(RECORD)
 
-check-console: build ## Test the web console in Chromium
+check-console: build ## Test the web console and the affinity cookie in Chromium
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/console
 	$(RECORD)

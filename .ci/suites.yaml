@@ -190,6 +190,9 @@ changes:
   - subject: The web console or the admin API
     paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
     suites: [test, test-e2e, check-console, check-api]
+  - subject: The affinity cookie
+    paths: ['proxy/route/affinity_*', proxy/cookie_conflict.go]
+    suites: [check-console]
   - subject: quorate migrate
     paths: [config/migrate, 'internal/app/cli/migrate*']
     suites: [test, check-interop]

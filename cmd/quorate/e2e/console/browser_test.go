@@ -47,13 +47,15 @@ type tab struct {
 	errors []string // errors that the browser has logged; guarded by mu
 }
 
-// startBrowser starts Chromium, configured so that it can reach only the loopback address.
-func startBrowser(t testing.TB) *tab {
+// startBrowser starts Chromium, configured so that it can reach only the loopback address. The
+// given options take precedence.
+func startBrowser(t testing.TB, extra ...chromedp.ExecAllocatorOption) *tab {
 	t.Helper()
 	b := &tab{t: t}
-	all, end := chromedp.NewExecAllocator(context.Background(), append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
+	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-quic", true), chromedp.Flag("no-proxy-server", true),
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+	all, end := chromedp.NewExecAllocator(context.Background(), append(options, extra...)...)
 	ctx, leave := chromedp.NewContext(all, chromedp.WithListener(b.handleEvent))
 	t.Cleanup(func() {
 		leave()
