@@ -226,6 +226,23 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 	checkUpgraded(t, c, clients, e2ekit.Schema5Release)
 }
 
+// Beside replicas of release 0.7.0, the other settings of an application can still change.
+func TestCheckUpgradeEnablesTheCookieDomain(t *testing.T) {
+	t.Parallel()
+	c, clients := startReleasedCluster(t, e2ekit.Schema8Release)
+	withoutDomain := c.WriteShared("applications: [{context: /other, affinity_cookie: ROUTEID}]")
+	withDomain := c.WriteShared("applications: [{context: /other, affinity_cookie: ROUTEID, affinity_cookie_domain: shop.example}]")
+	for i := range c.Replicas {
+		e2ekit.AwaitCLI(t, c, "config apply "+withoutDomain, 0)
+		c.UpgradeReplica(i)
+		c.WantOutput("config apply "+withDomain, 1, "affinity_cookie_domain", "quorate upgrade finalize")
+		c.CheckSameState()
+	}
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[e2ekit.Schema8Release])
+	e2ekit.AwaitCLI(t, c, "config apply "+withDomain, 0)
+	checkUpgraded(t, c, clients, e2ekit.Schema8Release)
+}
+
 // A rollout that release 0.4.0 has started advances in a mixed cluster, and ends after the finalization.
 func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	t.Parallel()
