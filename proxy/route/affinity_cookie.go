@@ -259,12 +259,22 @@ func (d *Decision) competesWith(w *worker, f *Request) bool {
 	if hasSites && w.balancer.Name != d.Balancer.Name {
 		return false
 	}
+	// A cookie with a domain also has the entries of other hosts, whose sessions must survive.
+	spansHosts := f.widestCookieDomain(d.Policy.OwnCookie) != ""
 	for i := range w.entries {
-		if string(w.entries[i].id.path) == d.Path {
+		x := &w.entries[i]
+		if string(x.id.path) == d.Path && (!spansHosts || d.admitsHostOf(w, x, f)) {
 			return true
 		}
 	}
 	return false
+}
+
+// admitsHostOf reports whether the virtual host of x, an entry of w, can serve the request's host.
+func (d *Decision) admitsHostOf(w *worker, x *entry, f *Request) bool {
+	var filter contextFilter
+	d.table.findGroupIn(&filter, d.table.siteOf(f), f.host, d.Path, f.matched.RequiredBalancer())
+	return filter.admits(&hostGroup{balancer: w.balancer, aliases: x.aliases})
 }
 
 // cookiePath returns a path that covers all URLs of d.Node. It is the context's path if the worker has no other

@@ -23,6 +23,29 @@ func publicRequest(host string, cookies ...string) *Request {
 	return f
 }
 
+// visitHost routes a request with the cookies in jar, stores those of the response and returns the decision.
+func visitHost(t *testing.T, w *fixture, jar http.CookieJar, host string) Decision {
+	t.Helper()
+	u := &url.URL{Scheme: "http", Host: host, Path: "/"}
+	var pairs []string
+	for _, c := range jar.Cookies(u) {
+		pairs = append(pairs, c.String())
+	}
+	f := publicRequest(host, strings.Join(pairs, "; "))
+	f.host = host
+	d := Decide(w.table, f)
+	d.Begin()
+	d.End()
+	for line := range strings.Lines(string(d.AppendCookies(nil, f))) {
+		c, err := http.ParseSetCookie(strings.TrimSpace(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		jar.SetCookies(u, []*http.Cookie{c})
+	}
+	return d
+}
+
 func TestCookieDomainAppliesOnlyToItsHosts(t *testing.T) {
 	w := domainFixture(t, "shop.example")
 	for host, isWithin := range map[string]bool{
@@ -94,25 +117,7 @@ func TestCookiesOfSeveralDomains(t *testing.T) {
 func TestExistingSessionSpreadsToSubdomains(t *testing.T) {
 	w := staticFixture(t, nil, "a1 x /", "a2 x /")
 	jar, _ := cookiejar.New(nil)
-	visit := func(host string) Decision {
-		u := &url.URL{Scheme: "http", Host: host, Path: "/"}
-		var pairs []string
-		for _, c := range jar.Cookies(u) {
-			pairs = append(pairs, c.String())
-		}
-		f := publicRequest(host, strings.Join(pairs, "; "))
-		d := Decide(w.table, f)
-		d.Begin()
-		d.End()
-		for line := range strings.Lines(string(d.AppendCookies(nil, f))) {
-			c, err := http.ParseSetCookie(strings.TrimSpace(line))
-			if err != nil {
-				t.Fatal(err)
-			}
-			jar.SetCookies(u, []*http.Cookie{c})
-		}
-		return d
-	}
+	visit := func(host string) Decision { return visitHost(t, w, jar, host) }
 	own, stale := visit("shop.example").Node.Route, visit("pay.shop.example").Node.Route
 	if own == stale {
 		t.Fatalf("both hosts are bound to %s", own)
@@ -152,5 +157,50 @@ func TestHostCookieGetsNoDomain(t *testing.T) {
 	d := Decide(w.table, f)
 	if got, want := string(d.AppendCookie(nil, f)), "__Host-ROUTE=.a1; Path=/; Secure; HttpOnly; SameSite=None"; got != want {
 		t.Errorf("sets %q, want %q", got, want)
+	}
+}
+
+// The shop's cookie also reaches the blog, whose workers have the same context and cookie name.
+func TestOtherSiteInTheDomainKeepsTheSession(t *testing.T) {
+	for _, blogBalancer := range []string{"x", "y"} {
+		w := newFixture()
+		for i, worker := range []struct{ route, balancer, host string }{
+			{"a1", "x", "shop.example"},
+			{"a2", "x", "shop.example"},
+			{"b1", blogBalancer, "blog.shop.example"},
+			{"b2", blogBalancer, "blog.shop.example"},
+		} {
+			c := nodeConfig(9000 + i)
+			c.Fixed, c.Cookie, c.Balancer = true, "ROUTEID", worker.balancer
+			for _, cmd := range []fsm.Command{
+				{Op: fsm.OpConfig, Route: fsm.JVMRoute(worker.route), Config: c},
+				appCommand(fsm.OpEnable, worker.route, worker.host, "/"),
+				statusCommand(worker.route, 100),
+			} {
+				cmd.Origin = fsm.FromOperator
+				w.apply(t, cmd)
+			}
+		}
+		w.setApplicationItems(t, fsm.Application{Context: "/", Hosts: []string{"shop.example"}, CookieDomain: "shop.example"})
+		jar, _ := cookiejar.New(nil)
+		sessions := map[string]string{}
+		for _, host := range []string{"shop.example", "blog.shop.example"} {
+			sessions[host] = visitHost(t, w, jar, host).Node.Route
+		}
+		for _, host := range []string{"shop.example", "blog.shop.example", "shop.example"} {
+			if d := visitHost(t, w, jar, host); d.Node.Route != sessions[host] || !d.Sticky {
+				t.Errorf("with the blog in balancer %s: %s reaches %s, want the session on %s", blogBalancer, host, d.Node.Route, sessions[host])
+			}
+		}
+
+		// A failover replaces only the entry of its own site.
+		f := siteRequest("shop", "ROUTEID=.a1|.b1|.domain:shop.example")
+		f.Avoid(w.table.Node("a1"))
+		d := Decide(w.table, f)
+		set := make([]byte, 0, 1024)
+		allocations := testing.AllocsPerRun(10, func() { set = d.AppendCookie(set[:0], f) })
+		if !strings.HasPrefix(string(set), "ROUTEID=.b1|.a2|.domain:shop.example;") || allocations > 0 {
+			t.Errorf("with the blog in balancer %s: a failover sets %q with %v allocations", blogBalancer, set, allocations)
+		}
 	}
 }
