@@ -204,3 +204,19 @@ func TestOtherSiteInTheDomainKeepsTheSession(t *testing.T) {
 		}
 	}
 }
+
+// A cookie for the context's path would take precedence over the new one, which is for "/".
+func TestWideningDeletesCookiesOfTheContextPath(t *testing.T) {
+	w := staticFixture(t, nil, "a1 x /ui,/api")
+	w.setApplicationItems(t, fsm.Application{Context: "/ui", CookieDomain: "shop.example"})
+	f := pathRequest("/ui", "ROUTEID=.a1")
+	f.PublicHost = "shop.example"
+	d := Decide(w.table, f)
+	want := "ROUTEID=; Max-Age=0; Path=/; HttpOnly\n" +
+		"ROUTEID=.a1|.domain:shop.example; Path=/; Domain=shop.example; HttpOnly\n" +
+		"ROUTEID=; Max-Age=0; Path=/ui; HttpOnly\n" +
+		"ROUTEID=; Max-Age=0; Path=/ui; Domain=shop.example; HttpOnly\n"
+	if got := string(d.AppendCookies(nil, f)); got != want {
+		t.Errorf("sets %q, want %q", got, want)
+	}
+}
