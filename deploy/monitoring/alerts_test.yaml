@@ -170,6 +170,24 @@ tests:
         eval_time: 33m
         exp_samples: []
 
+  - name: one application has no worker, while another context of its host and another site fail
+    interval: 1m
+    input_series:
+      - {series: 'quorate_application_problems{job="quorate", instance="lb1:7302", code="no_usable_worker", host="shop.example", context="/"}', values: 1x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="shop.example", context="/", class="primary", result="ok"}', values: 0+0x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="shop.example", context="/", class="primary", result="failed"}', values: 0+60x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="shop.example", context="/api", class="primary", result="ok"}', values: 0+0x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="shop.example", context="/api", class="primary", result="failed"}', values: 0+60x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="blog.example", context="/", class="primary", result="ok"}', values: 0+0x20}
+      - {series: 'quorate_application_judged_requests_total{job="quorate", instance="lb1:7302", host="blog.example", context="/", class="primary", result="failed"}', values: 0+60x20}
+    promql_expr_test:
+      - expr: count by (alertname, host, context) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateContextWithoutWorker", host="shop.example", context="/"}', value: 1}
+          - {labels: '{alertname="QuorateErrors", host="shop.example", context="/api"}', value: 1}
+          - {labels: '{alertname="QuorateErrors", host="blog.example", context="/"}', value: 1}
+
   - name: one request in 25 fails, and the status has yet to end its problem
     interval: 1m
     input_series:
