@@ -53,13 +53,25 @@ func (x *exchange) withholdsBinding(d *route.Decision, cacheable bool) bool {
 // A page that a browser gets is never such a file, even if it is cacheable. It must bind the client before
 // its scripts make concurrent calls. An API client may see only cacheable responses, and needs a binding too.
 func (x *exchange) mayHideCookies(cacheable bool) bool {
+	method := x.facts.Method
 	if x.req.isNavigation() {
-		return x.facts.Method == http.MethodPost
+		return method == http.MethodPost && x.req.mayBeCrossSite()
+	}
+	if method != http.MethodGet && method != http.MethodHead {
+		return false
 	}
 	if isAssetPath(x.facts.Path.Match) {
 		return true
 	}
-	return cacheable && x.req.isFromBrowser()
+	authorization, _ := x.req.HeaderValue("Authorization", 0)
+	return cacheable && authorization == "" && x.req.isFromBrowser()
+}
+
+// mayBeCrossSite reports whether another site can have caused a browser's request. Over plain HTTP, a browser
+// does not say.
+func (r *request) mayBeCrossSite() bool {
+	site, _ := r.HeaderValue("Sec-Fetch-Site", 0)
+	return site != "same-origin" && site != "same-site"
 }
 
 // isFromBrowser reports whether the request has the Fetch Metadata that browsers send to HTTPS URLs.

@@ -42,7 +42,7 @@ func TestOnlyALastingCookieOfTheApplicationIsAConflict(t *testing.T) {
 		if c.want {
 			explained = []string{"the application sets ROUTEID itself, so quorate does not: use route_cookie, or another name for affinity_cookie"}
 		} else if c.sent == "" || c.sent == "other=xyz" {
-			explained = append(explained, "the response sets ROUTEID; for a form's POST, a static file or a 5xx, only if the worker sets a cookie too")
+			explained = append(explained, "the response sets ROUTEID; for another site's form, a static file or a 5xx, only if the worker sets a cookie too")
 		}
 		wantSteps(t, w.table, f, "cookie", explained...)
 	}

@@ -34,7 +34,7 @@ func (tr *trace) addAffinityCookie(d *Decision, f *Request) {
 	}
 	setsCookie := len(d.AppendCookie(nil, f)) > 0
 	if setsCookie && d.Wanted == "" {
-		tr.add("cookie", "the response sets %s; for a form's POST, a static file or a 5xx, only if the worker sets a cookie too", d.Policy.OwnCookie)
+		tr.add("cookie", "the response sets %s; for another site's form, a static file or a 5xx, only if the worker sets a cookie too", d.Policy.OwnCookie)
 	}
 }
 

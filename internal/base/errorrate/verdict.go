@@ -174,5 +174,5 @@ func reaches(errors, requests, minErrors, minPercent uint64) bool {
 
 // DescribeBadMinutes describes a value of Minute.BadMinutes in a clause.
 func DescribeBadMinutes(n int) string {
-	return fmt.Sprintf("requests failed in %d of the last %.0f minutes", n, BadMinutesPeriod.Minutes())
+	return fmt.Sprintf("requests failed or were abandoned in %d of the last %.0f minutes", n, BadMinutesPeriod.Minutes())
 }
