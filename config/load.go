@@ -88,6 +88,7 @@ func newLoader(file string) *loader {
 		cfg:  &Config{file: file, positions: &positionTree{}},
 		errs: Errors{File: file},
 		bad:  &positionTree{},
+		file: file,
 	}
 }
 
@@ -109,6 +110,10 @@ type loader struct {
 	errs Errors
 	bad  *positionTree // the keys that have errors
 	size expansion
+
+	file       string // the file that is being decoded
+	fileNumber int64  // how many files of a directory precede it
+	teams      []team // see LoadDirectory
 
 	misspelled []string // valid keys that the user probably meant when writing an unknown key
 	skipped    []skippedKey

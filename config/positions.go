@@ -15,6 +15,9 @@ const (
 	orderSet int64 = 1 << 41
 )
 
+// orderOfFile separates the sort keys of a directory's files, which are never combined with other sources.
+const orderOfFile int64 = 1 << 42
+
 // A positionTree maps the path of every key that was set to its position. A list has an entry for
 // itself and one per item. A key without an entry has its default value.
 //

@@ -35,7 +35,7 @@ func TestSchemaAcceptsAllExamples(t *testing.T) {
 var yamlBlockInMarkdown = regexp.MustCompile("(?ms)^ *```yaml\n(.*?)^ *```")
 
 // manualExamples returns the YAML blocks of the manual. Each is a configuration, or values for the
-// Helm chart with a configuration in them.
+// Helm chart with a configuration in them. Prometheus's configurations are left out.
 func manualExamples(t *testing.T) map[string]any {
 	pages := []string{"../README.md"}
 	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
@@ -50,6 +50,9 @@ func manualExamples(t *testing.T) map[string]any {
 	examples := map[string]any{}
 	for _, page := range pages {
 		for i, block := range yamlBlockInMarkdown.FindAllSubmatch(readTestFile(t, page), -1) {
+			if strings.HasPrefix(string(block[1]), "scrape_configs:") {
+				continue
+			}
 			example := parseInstance(t, string(block[1]))
 			if inChart := configInChartValues(example); inChart != nil {
 				example = inChart

@@ -43,7 +43,7 @@ func splitShared(top *yaml.Node) (shared, others *yaml.Node) {
 // checkOtherSections decodes the sections other than `shared` into a scratch configuration, and
 // reports the errors that can hide shared settings.
 func (l *loader) checkOtherSections(sections *yaml.Node) {
-	scratch := newLoader(l.errs.File)
+	scratch := newLoader(l.file)
 	scratch.decodeNode(reflect.ValueOf(scratch.cfg).Elem(), "", "", sections)
 	if len(scratch.errs.List) > maxErrors { // the unlisted errors cannot be judged
 		l.errs.List = scratch.errs.List

@@ -28,6 +28,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkSites()
 	l.checkRules()
 	l.checkApplications()
+	l.checkTeams()
 	l.checkWorkers()
 	l.checkZones()
 	l.checkFloatingIPs()

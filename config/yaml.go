@@ -35,13 +35,20 @@ func (l *loader) decodeFile(root reflect.Value, name string) error {
 
 // decodeText decodes YAML or JSON into root.
 func (l *loader) decodeText(root reflect.Value, text []byte) {
+	l.parseText(text, func(top *yaml.Node) { l.decodeDocument(root, top) })
+}
+
+// parseText parses YAML or JSON, and passes its top node to decode, unless the text is empty, invalid or too large.
+func (l *loader) parseText(text []byte, decode func(top *yaml.Node)) {
 	text, err := textfile.Clean(text)
 	if err != nil {
 		l.failWhole(l.linePosition(1, 0), "invalid YAML: the file "+err.Error())
 		return
 	}
 	if top := parseJSON(text); top != nil {
-		l.decodeDocument(root, top)
+		if l.withinLimits(top) {
+			decode(top)
+		}
 		return
 	}
 	if line := firstNonTextLine(text); line > 0 {
@@ -56,7 +63,9 @@ func (l *loader) decodeText(root reflect.Value, text []byte) {
 		l.addSyntaxError(text, err)
 		return
 	}
-	l.decodeDocument(root, doc.Content[0])
+	if l.withinLimits(doc.Content[0]) {
+		decode(doc.Content[0])
+	}
 	if err := dec.Decode(&more); err == nil {
 		l.failWhole(l.lineOf(&more), "multiple YAML documents are not supported: merge them into one")
 	} else if !errors.Is(err, io.EOF) {
@@ -66,9 +75,6 @@ func (l *loader) decodeText(root reflect.Value, text []byte) {
 
 // decodeDocument decodes a document's top node into root.
 func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node) {
-	if !l.withinLimits(top) {
-		return
-	}
 	if l.omitsShared && top.Kind == yaml.MappingNode {
 		_, top = splitShared(top)
 	}
@@ -143,9 +149,10 @@ func firstNonTextLine(text []byte) int {
 	return 0
 }
 
-// linePosition returns the position of a line and column in the file.
+// linePosition returns the position of a line and column in the current file.
 func (l *loader) linePosition(n, column int) position {
-	return position{place: l.errs.File + ":" + strconv.Itoa(n), order: int64(n)<<16 + int64(min(column, 1<<16-1))}
+	withinFile := int64(n)<<16 + int64(min(column, 1<<16-1))
+	return position{place: l.file + ":" + strconv.Itoa(n), order: l.fileNumber*orderOfFile + withinFile}
 }
 
 // lineOf returns the position of a node, including its value as text.
@@ -313,10 +320,16 @@ func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 // decodeList decodes a sequence, replacing any existing items.
 func (l *loader) decodeList(v reflect.Value, path string, tag reflect.StructTag, n *yaml.Node) {
 	v.SetZero()
+	l.appendItems(v, path, tag, n)
+}
+
+// appendItems decodes a sequence, and appends its items to the list v.
+func (l *loader) appendItems(v reflect.Value, path string, tag reflect.StructTag, n *yaml.Node) {
 	if isObjects(v.Type()) && !l.admitSections(path, n) {
 		return
 	}
-	for i, item := range n.Content {
+	for _, item := range n.Content {
+		i := v.Len()
 		e := reflect.New(v.Type().Elem()).Elem()
 		if isSection(e.Type()) {
 			setDefaults(e)

@@ -25,10 +25,11 @@ func configCommand(g *globals) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
-		Use:        "check [FILE]",
+		Use:        "check [FILE|DIRECTORY]",
 		SuggestFor: []string{"validate", "configtest"},
-		Short:      "Validate a configuration file",
-		Long:       `Reports every error with its line number, and exits with 2 if there are any.`,
+		Short:      "Validate a configuration file or directory",
+		Long: `Reports every error with its line number, and exits with 2 if there are any.
+A DIRECTORY has the files of several teams, as for config apply.`,
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),
@@ -39,7 +40,11 @@ func configCommand(g *globals) *cobra.Command {
 			if g.file == "" {
 				return usageError{errors.New("config check requires a file: quorate config check FILE")}
 			}
-			conf, err := g.loadConfig()
+			load := g.loadConfig
+			if isDirectory(g.file) {
+				load = g.loadDirectory
+			}
+			conf, err := load()
 			if err != nil {
 				return err
 			}

@@ -17,7 +17,6 @@ import (
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -25,30 +24,30 @@ import (
 func configApplyCommand(g *globals) *cobra.Command {
 	var change settingsChange
 	c := &cobra.Command{
-		Use:   "apply FILE",
-		Short: "Apply the shared settings in a file to the running cluster",
+		Use:   "apply FILE|DIRECTORY",
+		Short: "Apply the shared settings in a file or directory to the cluster",
 		Long: `Only the shared settings that FILE contains are changed, unless you add --prune.
 Other settings need a reload or restart. Exits with 0 even if nothing changed.
+
+A DIRECTORY has the operator's shared.yaml, and for each balancer with a site, a
+file teams/BALANCER.yaml with its applications and rules. They are merged.
 
 Warning: changes affect all replicas immediately. If FILE sets shared.workers,
 static workers that it does not list are removed.`,
 		Example: `  quorate config apply quorate.yaml --dry-run
-  quorate config apply shared.yaml --prune --if-index 812 --reason "a1b2c3d"`,
+  quorate config apply shared.yaml --prune --if-index 812 --reason "a1b2c3d"
+  quorate config apply /srv/git/load-balancer --prune`,
 		Args: cobra.ExactArgs(1),
 		RunE: interruptibleCommand(func(cmd *cobra.Command, args []string) error {
-			written, err := textfile.Read(args[0], config.MaxFile)
+			conf, err := loadSharedSettings(args[0])
 			if err != nil {
-				return localconfig.Error{Err: fmt.Errorf("config apply: %w", err)}
+				return err
 			}
-			conf, err := config.LoadShared(args[0], written)
-			if err == nil {
-				err = sharedsettings.CheckChange(conf, change.Prune)
-			}
-			if err != nil {
+			if err := sharedsettings.CheckChange(conf.Config, change.Prune); err != nil {
 				return localconfig.Error{Err: unprefixedError{err}}
 			}
-			g.printConfigWarnings(conf)
-			for _, e := range config.WrongBeside(args[0], written) {
+			g.printConfigWarnings(conf.Config)
+			for _, e := range conf.wrongBeside {
 				g.printWarning(e.String())
 			}
 			if !conf.Given("shared") && change.Prune {
@@ -60,8 +59,9 @@ static workers that it does not list are removed.`,
 			if endpoint.CodeOf(err) == endpoint.SettingsChanged {
 				return textfmt.WithHint(fmt.Errorf("config apply: %w", err), "`quorate config history` shows the author. Review that change, and repeat the dry run")
 			} else if err != nil {
-				return fmt.Errorf("config apply: %s%w", placeOfRefusal(conf, err), err)
+				return fmt.Errorf("config apply: %s%w", conf.placeOfRefusal(err), err)
 			}
+			conf.addPlaces(did.Doubts)
 			return change.report(g, raw, did)
 		}),
 	}
@@ -71,24 +71,13 @@ static workers that it does not list are removed.`,
 	return c
 }
 
-// placeOfRefusal returns "FILE:LINE: " if the replica has refused a setting of conf, and otherwise "". The replica
-// cannot know the line, because it receives only the shared section.
-func placeOfRefusal(conf *config.Config, err error) string {
-	refusal, ok := errors.AsType[*endpoint.Error](err)
-	if !ok || refusal.Field == "" || !conf.Given(refusal.Field) {
-		return ""
-	}
-	located, _ := errors.AsType[config.Errors](conf.Refused(map[string]string{refusal.Field: refusal.Detail}))
-	return located.List[0].Place + ": "
-}
-
 // A settingsChange is a request to change the shared settings.
 type settingsChange struct{ admin.SettingsRequest }
 
 func (s *settingsChange) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.Reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().BoolVar(&s.DryRun, "dry-run", false, "only show the changes; exit with 3 if there are any")
-	c.Flags().BoolVar(&s.Force, "force", false, "change shared.sites even if clients lose an application")
+	c.Flags().BoolVar(&s.Force, "force", false, "change shared.sites even if clients lose an application, reach another one or escape an access rule")
 	c.Flags().Func("if-index", "refuse if the settings have changed since the dry run that printed `N`", func(v string) error {
 		if n, err := strconv.ParseUint(v, 10, 64); err != nil || n == 0 {
 			return errors.New("must be the index that a dry run has printed")
@@ -158,7 +147,7 @@ func printSettings(w io.Writer, did admin.Settings) {
 // previewApply performs a dry run of `config apply` against the replica that the file configures.
 // It returns an empty result if that replica does not respond within a second.
 func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+	if info, err := os.Stat(file); err != nil || !(info.Mode().IsRegular() || info.IsDir()) {
 		return would // a pipe cannot be read again
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -168,13 +157,10 @@ func (g *globals) previewApply(ctx context.Context, file string, conf *config.Co
 	if err != nil {
 		return would
 	}
-	written, err := textfile.Read(file, config.MaxFile)
-	if err != nil {
-		return would
-	}
 	// Load the file alone, without overrides from the environment or --set.
-	if shared, err := config.LoadShared(file, written); err == nil {
+	if shared, err := loadSharedSettings(file); err == nil {
 		_, did, _ := settingsChange{admin.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
+		shared.addPlaces(did.Doubts)
 		would = *did
 	}
 	return would
