@@ -38,10 +38,37 @@ const (
 	roleView  = "view"
 	roleDrain = "drain"
 	roleAdmin = "admin"
+
+	// roleDeploy reads what roleView can, and changes one balancer. It is not in roleRank, so that it
+	// passes no check that does not name it. See deploy_scope.go.
+	roleDeploy = "deploy"
 )
 
 // roleRank orders the roles. A role includes all permissions of the lower roles.
 var roleRank = map[string]int{roleView: 1, roleDrain: 2, roleAdmin: 3}
+
+// A permission is what a request requires of its token.
+type permission struct {
+	role         string // the lowest role in roleRank that has it
+	admitsDeploy bool   // the deploy role has it too, within its balancer
+}
+
+// allows reports whether t has the permission that r requires.
+func (t *Token) allows(r *http.Request, need permission) bool {
+	if t.Role != roleDeploy {
+		return roleRank[t.Role] >= roleRank[need.role]
+	}
+	isRead := need.role == roleView && !changesState(r) // a dry run needs only the view role too
+	return isRead || need.admitsDeploy
+}
+
+// readRank returns the rank of the role whose queries t can send.
+func (t *Token) readRank() int {
+	if t.Role == roleDeploy {
+		return roleRank[roleView]
+	}
+	return roleRank[t.Role]
+}
 
 // userHeader carries the user name in requests from the command line. A web page cannot make a
 // browser send a header that starts with Sec-, so requests with this header are exempt from the
@@ -54,6 +81,7 @@ type caller struct {
 	// the client sent or its address.
 	name     string
 	role     string // the token's role; roleAdmin if no tokens are configured
+	balancer string // the only balancer that the deploy role can change
 	hasToken bool
 }
 
@@ -65,7 +93,7 @@ func callerOf(r *http.Request) caller {
 	return c
 }
 
-// UserOf returns the name and role (view, drain or admin) of the token that authorized a request.
+// UserOf returns the name and role (view, deploy, drain or admin) of the token that authorized a request.
 // If no tokens are configured, the name is empty and the role is admin.
 func UserOf(r *http.Request) (name, role string) {
 	c := callerOf(r)
@@ -75,19 +103,19 @@ func UserOf(r *http.Request) (name, role string) {
 	return name, c.role
 }
 
-// An authorizer returns the sender of a request, or an error if it lacks the given role. It can add
+// An authorizer returns the sender of a request, or an error if it lacks the permission. It can add
 // a challenge to the response headers.
-type authorizer func(w http.ResponseWriter, r *http.Request, role string) (caller, error)
+type authorizer func(w http.ResponseWriter, r *http.Request, need permission) (caller, error)
 
 // authorize is the authorizer of the API.
-func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
+func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
 	if isCrossSiteFetch(r) {
 		return caller{}, s.reject(r, endpoint.Forbidden, "cross-site requests are not allowed")
 	}
 	if s.tokens.Load() != nil {
-		c, err := s.authorizeToken(w, r, role)
+		c, err := s.authorizeToken(w, r, need)
 		// Browsers also attach the Basic password to cross-site requests, so a change needs the
 		// X-Quorate-Request header, which other sites cannot send.
 		if _, bearer := bearerToken(r); err == nil && change && !marked && !bearer {
@@ -101,7 +129,7 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 	if user := r.Header.Get(userHeader); user != "" {
 		return caller{name: user, role: roleAdmin}, nil
 	}
-	if change || role == roleAdmin || s.listensOnLoopback() {
+	if change || need.role == roleAdmin || s.listensOnLoopback() {
 		if err := s.checkHost(r); err != nil {
 			return caller{}, err
 		}
@@ -110,11 +138,11 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 }
 
 // authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.
-func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
+func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	if s.tokens.Load() != nil {
 		w.Header().Set("WWW-Authenticate", basicChallenge)
 	}
-	c, err := s.authorize(w, r, role)
+	c, err := s.authorize(w, r, need)
 	if err == nil {
 		w.Header().Del("WWW-Authenticate")
 	}
@@ -122,7 +150,7 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role s
 }
 
 // authorizeToken is an authorizer that checks only the token. Tokens must be configured.
-func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
+func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	token, sent := requestToken(r)
 	t, mayBeUnknown := s.lookupToken(token), false
 	if t == nil && token != "" && s.cfg.ReplicatedTokens != nil {
@@ -139,16 +167,18 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role str
 		why = "the supplied token is not listed in admin.tokens_file or by `quorate tokens list`"
 	case t.hasExpired():
 		why = "token " + t.Name + " expired at " + t.expires.UTC().Format(time.RFC3339)
-	case roleRank[t.Role] >= roleRank[role]:
+	case t.allows(r, need):
 		s.uses.Store(t.Name, time.Now())
-		return caller{name: t.Name, role: t.Role, hasToken: true}, nil
+		return caller{name: t.Name, role: t.Role, balancer: t.Balancer, hasToken: true}, nil
+	case t.Role == roleDeploy:
+		why = "token " + t.Name + " has the deploy role, which can only drain, hold, release, roll and roll out in the balancer " + t.Balancer + "; ask an operator"
 	case t.replicated:
 		why = "token " + t.Name + " has the " + t.Role + " role"
 	default:
 		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
 	}
 	w.Header().Add("WWW-Authenticate", "Bearer")
-	return caller{}, s.reject(r, code, "a token with the "+role+" role is required: "+why)
+	return caller{}, s.reject(r, code, "a token with the "+need.role+" role is required: "+why)
 }
 
 // reject returns the error for a request without permission, and logs it unless too many requests
@@ -240,7 +270,7 @@ func (s *Server) lookupToken(token string) (found *Token) {
 		text := []byte(hex.EncodeToString(hash[:]))
 		for _, t := range s.cfg.ReplicatedTokens() {
 			if subtle.ConstantTimeCompare([]byte(t.Hash), text) == 1 {
-				if found = (&Token{Name: t.Name, Role: t.Role, replicated: true}); t.Expires != 0 {
+				if found = (&Token{Name: t.Name, Role: t.Role, Balancer: t.Balancer, replicated: true}); t.Expires != 0 {
 					found.expires = time.UnixMilli(t.Expires)
 				}
 			}
@@ -259,7 +289,7 @@ var errTokenRevoked = errors.New("the token is no longer valid")
 type activeRequest struct {
 	w      http.ResponseWriter
 	token  string
-	rank   int // rank of the token's role when the request arrived
+	rank   int // the token's readRank when the request arrived
 	cancel context.CancelCauseFunc
 }
 
@@ -277,7 +307,7 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 		defer end(nil)
 		s.active.Lock()
 		if t := s.lookupToken(token); t != nil {
-			if a.rank = roleRank[t.Role]; !t.expires.IsZero() {
+			if a.rank = t.readRank(); !t.expires.IsZero() {
 				defer time.AfterFunc(time.Until(t.expires)+time.Millisecond, s.TokensChanged).Stop()
 			}
 		}
@@ -296,7 +326,7 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 // be locked.
 func (s *Server) cancelRevoked() {
 	for a := range s.active.open {
-		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || t.hasExpired() || roleRank[t.Role] < a.rank) {
+		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || t.hasExpired() || t.readRank() < a.rank) {
 			a.cancel(errTokenRevoked)
 			// The deadline also interrupts a write to a slow client.
 			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))

@@ -126,7 +126,8 @@ func (c *call) latestState() (*fsm.State, error) {
 // reauthorize repeats the router's authorization check after a long wait, during which the token
 // may have been revoked.
 func (c *call) reauthorize() error {
-	_, err := c.server.authorize(c.response, c.request, c.spec.Role)
+	need := permission{role: c.spec.Role, admitsDeploy: c.spec.AdmitsDeploy}
+	_, err := c.server.authorize(c.response, c.request, need)
 	return err
 }
 
@@ -134,8 +135,11 @@ func (c *call) reauthorize() error {
 func (c *call) source() string { return changeSource(c.request, c.user.name) }
 
 // propose appends the caller's commands to the Raft log in order, and returns the index of the last
-// one. It stops at the first that fails.
+// one. It stops at the first that fails, and proposes none if one is beyond the caller's balancer.
 func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, err error) {
+	if err := c.checkScope(commands...); err != nil {
+		return 0, err
+	}
 	operate := &c.server.cfg.Operate
 	for _, command := range commands {
 		command.Origin, command.Replica, command.Source = fsm.FromOperator, operate.Replica, c.source()

@@ -34,7 +34,7 @@ type Drain struct {
 	// Sessions is present if one of the applications has a
 	// [`session_timeout`](workers.md#draining-a-worker).
 	Sessions *DrainSessions `json:"sessions,omitempty"`
-	// Clients lists the clients that delay the drain the longest. It is omitted for the `view` role.
+	// Clients lists the clients that delay the drain the longest. It is omitted for the `view` and `deploy` roles.
 	Clients []DrainClient `json:"clients,omitempty"`
 	// Losing lists the worker's versions that stay out of service. Only the release of a worker has it.
 	Losing []LosingVersion `json:"losing,omitempty"`

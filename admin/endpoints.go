@@ -206,17 +206,20 @@ var (
 	// DrainWorker stops new sessions on a worker.
 	DrainWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "DrainWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/drain", Role: roleDrain, DryRunRole: roleView,
+		AdmitsDeploy: true,
 	}
 
 	// HoldWorker stops all requests to a worker.
 	HoldWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "HoldWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/hold", Role: roleDrain, DryRunRole: roleView,
+		AdmitsDeploy: true,
 	}
 
 	// ReleaseWorker returns a drained or held worker to service. A version that has lost a rollout returns only
 	// if the request names its application.
 	ReleaseWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "ReleaseWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/release", Role: roleDrain, DryRunRole: roleView,
+		AdmitsDeploy: true,
 	}
 
 	// GetWorkerDrain returns the progress of a worker's drain.
@@ -248,7 +251,7 @@ var (
 	// version that cannot drain or hold an application on all workers.
 	DrainApplication = endpoint.Endpoint[IntentRequest, Drain]{
 		Name: "DrainApplication", Method: http.MethodPost, Path: "/api/v1/contexts/drain", Role: roleDrain, DryRunRole: roleView,
-		MaxBody: maxPageBody,
+		AdmitsDeploy: true, MaxBody: maxPageBody,
 	}
 
 	// HoldApplication stops all requests to an application on all workers.
@@ -257,13 +260,13 @@ var (
 	// needs replicas that support it.
 	HoldApplication = endpoint.Endpoint[IntentRequest, Drain]{
 		Name: "HoldApplication", Method: http.MethodPost, Path: "/api/v1/contexts/hold", Role: roleDrain, DryRunRole: roleView,
-		MaxBody: maxPageBody,
+		AdmitsDeploy: true, MaxBody: maxPageBody,
 	}
 
 	// ReleaseApplication ends the drain or hold of an application on all workers.
 	ReleaseApplication = endpoint.Endpoint[IntentRequest, Drain]{
 		Name: "ReleaseApplication", Method: http.MethodPost, Path: "/api/v1/contexts/release", Role: roleDrain, DryRunRole: roleView,
-		MaxBody: maxPageBody,
+		AdmitsDeploy: true, MaxBody: maxPageBody,
 	}
 
 	// GetApplicationDrain returns the progress of an application's drain.
@@ -310,31 +313,37 @@ var (
 	// [`rollout`](configuration.md#sharedapplications) section.
 	StartRollout = endpoint.Endpoint[RolloutRequest, RolloutResult]{
 		Name: "StartRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/start", Role: roleAdmin,
+		AdmitsDeploy: true,
 	}
 
 	// PauseRollout keeps a rollout at its step.
 	PauseRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "PauseRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/pause", Role: roleDrain,
+		AdmitsDeploy: true,
 	}
 
 	// ResumeRollout continues a paused rollout.
 	ResumeRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "ResumeRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/resume", Role: roleAdmin,
+		AdmitsDeploy: true,
 	}
 
 	// PromoteRollout begins the next step of a rollout.
 	PromoteRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "PromoteRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/promote", Role: roleAdmin,
+		AdmitsDeploy: true,
 	}
 
 	// RollBackRollout sends all new sessions to the old version.
 	RollBackRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "RollBackRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/rollback", Role: roleDrain,
+		AdmitsDeploy: true,
 	}
 
 	// FinishRollout ends a rollout, and leaves the losing version drained.
 	FinishRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "FinishRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/finish", Role: roleAdmin,
+		AdmitsDeploy: true,
 	}
 )
 
@@ -351,16 +360,19 @@ var (
 	// another command resume the deployment.
 	StartRoll = endpoint.Endpoint[RollStartRequest, RollResult]{
 		Name: "StartRoll", Method: http.MethodPost, Path: "/api/v1/rolls/start", Role: roleDrain, DryRunRole: roleView, MaxBody: fsm.MaxCommandBytes,
+		AdmitsDeploy: true,
 	}
 
 	// UpdateRoll records the progress of a rolling deployment, or that it has stopped.
 	UpdateRoll = endpoint.Endpoint[RollUpdateRequest, RollResult]{
 		Name: "UpdateRoll", Method: http.MethodPost, Path: "/api/v1/rolls/update", Role: roleDrain, MaxBody: fsm.MaxCommandBytes,
+		AdmitsDeploy: true,
 	}
 
 	// EndRoll deletes the record of a rolling deployment.
 	EndRoll = endpoint.Endpoint[RollEndRequest, RollResult]{
 		Name: "EndRoll", Method: http.MethodPost, Path: "/api/v1/rolls/end", Role: roleDrain,
+		AdmitsDeploy: true,
 	}
 )
 

@@ -92,6 +92,9 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 		return Drain{}, invalidField("for_zone", "for_zone applies only to a worker: omit it, or name a worker")
 	}
 	commands := s.intentCommands(c.state, route, op, q)
+	if err := c.checkScope(commands...); err != nil {
+		return Drain{}, err
+	}
 	if q.ForZone && c.state.NotYet(&commands[0]) != "" {
 		return Drain{}, endpoint.Errorf(endpoint.Refused, "for_zone is new: omit it, or first run `quorate upgrade finalize`").In("for_zone")
 	}
@@ -116,7 +119,7 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 			return Drain{}, err
 		}
 	}
-	result := s.drained(c.request.Context(), route, q)
+	result := s.drained(c.request.Context(), route, q).visibleTo(c.user)
 	if op == fsm.OpRelease && route != "" {
 		result.setLosingVersions(c.state, route, commands)
 		if q.Context == "" {

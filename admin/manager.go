@@ -121,7 +121,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveInfo(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
 	case what != "": // also for HEAD, because scripts use curl -I
-		user, err := m.authorize(w, r, roleFor(what))
+		user, err := m.authorize(w, r, permission{role: roleFor(what)})
 		if err != nil {
 			writeError(w, err)
 			return
@@ -150,12 +150,12 @@ func (m *manager) setSecurityHeaders(h http.Header) {
 
 // authorize is the authorizer of the manager page. Its commands are GET requests, so without tokens the Host header
 // is always checked.
-func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
+func (m *manager) authorize(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	if m.s.tokens.Load() == nil {
 		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(r)
 	}
 	w.Header().Set("WWW-Authenticate", basicChallenge)
-	c, err := m.s.authorizeToken(w, r, role)
+	c, err := m.s.authorizeToken(w, r, need)
 	if err == nil {
 		w.Header().Del("WWW-Authenticate")
 	}

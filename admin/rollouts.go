@@ -238,6 +238,9 @@ func rolloutChoices(st *fsm.State, list []*fsm.Rollout) (choices []string) {
 // proposeRollout proposes a command, and returns the rollout after it. Unless force is set, it refuses
 // a command that would make an application unavailable.
 func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout, force bool) (RolloutResult, error) {
+	if err := c.checkScope(command); err != nil {
+		return RolloutResult{}, err
+	}
 	if err := checkSchema(c.state, &command); err != nil {
 		return RolloutResult{}, err
 	}

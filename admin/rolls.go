@@ -203,14 +203,18 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 // startRoll stores the record of a rolling deployment. If the record cannot say yet that the judgement is
 // skipped, the reason of its event does.
 func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
-	var err error
-	if q.ToBalancer != "" {
-		err = s.checkMove(c.state, q)
-	} else {
-		err = q.checkBalancer(c.state)
+	if q.ToBalancer == "" {
+		if err := q.checkBalancer(c.state); err != nil {
+			return RollResult{}, err
+		}
 	}
-	if err != nil {
+	if err := c.checkRollScope(q); err != nil {
 		return RollResult{}, err
+	}
+	if q.ToBalancer != "" {
+		if err := s.checkMove(c.state, q); err != nil {
+			return RollResult{}, err
+		}
 	}
 	canRecord := func(r fsm.Roll) bool { return c.state.NotYet(new(r.StartCommand(0))) == "" }
 	reason := ""
@@ -228,6 +232,15 @@ func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
 		return RollResult{}, err
 	}
 	return c.proposeRoll(q, reason)
+}
+
+// checkRollScope is checkScope for the command of q.
+func (c *call) checkRollScope(q *RollStartRequest) error {
+	command, err := q.Command()
+	if err != nil {
+		return err
+	}
+	return c.checkScope(command)
 }
 
 // preview returns the state with the record of q.

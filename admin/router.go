@@ -79,11 +79,11 @@ func (rt *route) check(w http.ResponseWriter, r *http.Request) (caller, error) {
 	}
 	// An invalid request never reaches the handler, so the dry-run role is enough to receive its
 	// validation error.
-	role := rt.role
+	need := permission{role: rt.role, admitsDeploy: rt.endpoint.AdmitsDeploy}
 	if rt.endpoint.DryRunRole != "" && (invalid != nil || isDryRun(r)) {
-		role = rt.endpoint.DryRunRole
+		need.role = rt.endpoint.DryRunRole
 	}
-	user, err := rt.authorize(w, r, role)
+	user, err := rt.authorize(w, r, need)
 	switch {
 	case err != nil:
 		return user, err

@@ -169,7 +169,7 @@ func TestSetTokens(t *testing.T) {
 func TestReadTokensNamesTheLine(t *testing.T) {
 	for content, want := range map[string]string{
 		"a view":       ":1: expected NAME ROLE HASH",
-		"\na boss 00":  `:2: role "boss": must be view, drain or admin`,
+		"\na boss 00":  `:2: role "boss": must be view, deploy, drain or admin`,
 		"a view 00":    ":1: hash: must be 64 hex digits",
 		"a view zz00":  ":1: hash: must be 64 hex digits",
 		"# none yet\n": ": the file contains no tokens",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/workertoken"
 )
 
 // Tokens is the response to GET /api/v1/tokens.
@@ -23,12 +24,14 @@ type Tokens struct {
 // TokenInfo describes a token without its secret.
 type TokenInfo struct {
 	Name     string     `json:"name"`      // the name of the token
-	Role     string     `json:"role"`      // `view`, `drain` or `admin`
+	Role     string     `json:"role"`      // `view`, `deploy`, `drain` or `admin`
 	File     bool       `json:"file"`      // it is in this replica's `admin.tokens_file`
 	Added    *time.Time `json:"added"`     // when it was added; null for a token of the file
 	By       string     `json:"by"`        // who added it; empty for a token of the file
 	Expires  *time.Time `json:"expires"`   // when it expires; null if it does not
 	LastUsed *time.Time `json:"last_used"` // its last use since the replicas started; null if there was none
+
+	Balancer string `json:"balancer,omitempty"` // the balancer of a token with the `deploy` role
 }
 
 // TokenChange is the response to adding or revoking a token.
@@ -38,6 +41,8 @@ type TokenChange struct {
 	Index       uint64   `json:"index"`           // the log index of the change
 	Required    bool     `json:"required"`        // false if this replica has no `admin.tokens_file`, and so checks no tokens
 	Unconfirmed []string `json:"unconfirmed"`     // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+
+	Warning string `json:"warning,omitempty"` // why the new token is probably not what was intended
 }
 
 func timeOrNil(millis int64) *time.Time {
@@ -67,10 +72,10 @@ func (s *Server) listTokens(c *call, _ *endpoint.None) (Tokens, error) {
 		return nil
 	}
 	for _, t := range st.Tokens() {
-		out.Tokens = append(out.Tokens, TokenInfo{Name: t.Name, Role: t.Role, Added: timeOrNil(t.Since), By: t.By, Expires: timeOrNil(t.Expires), LastUsed: lastUse(t.Name, t.Since)})
+		out.Tokens = append(out.Tokens, TokenInfo{Name: t.Name, Role: t.Role, Balancer: t.Balancer, Added: timeOrNil(t.Since), By: t.By, Expires: timeOrNil(t.Expires), LastUsed: lastUse(t.Name, t.Since)})
 	}
 	for _, t := range s.fileTokens() {
-		out.Tokens = append(out.Tokens, TokenInfo{Name: t.Name, Role: t.Role, File: true, LastUsed: lastUse(t.Name, 0)})
+		out.Tokens = append(out.Tokens, TokenInfo{Name: t.Name, Role: t.Role, Balancer: t.Balancer, File: true, LastUsed: lastUse(t.Name, 0)})
 	}
 	return out, nil
 }
@@ -80,9 +85,10 @@ const maxTokenLifetime = 10 * 365 * 24 * 3600
 
 // AddTokenRequest is the request to create a token.
 type AddTokenRequest struct {
-	Name     string  `json:"name" required:"true"`                         // the name of the token: one word of at most 100 bytes
-	Role     string  `json:"role" required:"true" enum:"view,drain,admin"` // the [role](security.md#authentication-and-roles) of the token
-	Lifetime float64 `json:"lifetime,omitempty"`                           // in seconds; by default, the token does not expire
+	Name     string  `json:"name" required:"true"`                                // the name of the token: one word of at most 100 bytes
+	Role     string  `json:"role" required:"true" enum:"view,deploy,drain,admin"` // the [role](security.md#authentication-and-roles) of the token
+	Balancer string  `json:"balancer,omitempty"`                                  // the balancer that the token can change; required for the `deploy` role, and only allowed there
+	Lifetime float64 `json:"lifetime,omitempty"`                                  // in seconds; by default, the token does not expire
 	Reason   string  `json:"reason,omitempty"`
 }
 
@@ -91,12 +97,30 @@ func (q *AddTokenRequest) validate() error {
 	switch {
 	case q.Name == "" || len(q.Name) > 100 || strings.ContainsFunc(q.Name, isInvisible):
 		return invalidField("name", "name is %q: must be one word of at most 100 bytes", q.Name)
-	case roleRank[q.Role] == 0:
-		return invalidField("role", "role is %q: must be view, drain or admin", q.Role)
+	case !isRole(q.Role):
+		return invalidField("role", "role is %q: must be view, deploy, drain or admin", q.Role)
 	case q.Lifetime < 0 || q.Lifetime > maxTokenLifetime:
 		return invalidField("lifetime", "lifetime is %v: must be 0 to %d seconds", q.Lifetime, maxTokenLifetime)
 	}
+	if err := checkTokenBalancer(q.Role, q.Balancer); err != nil {
+		return err
+	}
 	return checkReason(q.Reason)
+}
+
+func isRole(name string) bool { return roleRank[name] > 0 || name == roleDeploy }
+
+// checkTokenBalancer returns an error unless a token has a valid balancer if, and only if, it has the deploy role.
+func checkTokenBalancer(role, balancer string) error {
+	switch {
+	case role == roleDeploy && balancer == "":
+		return invalidField("balancer", "the deploy role requires a balancer")
+	case role != roleDeploy && balancer != "":
+		return invalidField("balancer", "the %s role applies to all balancers: omit the balancer, or use the deploy role", role)
+	case balancer != "" && !workertoken.IsBalancerName(balancer):
+		return invalidField("balancer", "balancer is %q: %s", balancer, workertoken.BalancerNameRule)
+	}
+	return nil
 }
 
 func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
@@ -105,7 +129,12 @@ func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
 	}
 	secret := rand.Text()
 	hash := sha256.Sum256([]byte(secret))
-	token := fsm.Token{Name: q.Name, Role: q.Role, Hash: hex.EncodeToString(hash[:])}
+	token := fsm.Token{Name: q.Name, Role: q.Role, Balancer: fsm.Lower(q.Balancer), Hash: hex.EncodeToString(hash[:])}
+	if why := c.state.NotYet(new(fsm.AddToken(token))); why != "" && token.Role == roleDeploy {
+		refusal := endpoint.Errorf(endpoint.Refused, "%s", why)
+		refusal.Hint = "Until then, put a line from `quorate tokens generate` into admin.tokens_file on the upgraded replicas"
+		return TokenChange{}, refusal
+	}
 	if q.Lifetime > 0 {
 		token.Expires = time.Now().Add(secondsToDuration(q.Lifetime)).UnixMilli()
 	}
@@ -114,7 +143,16 @@ func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
 	}
 	change, err := s.changeToken(c, q.Name, q.Reason, fsm.AddToken(token))
 	change.Token = secret
+	change.Warning = unknownBalancerWarning(c.state, token.Balancer)
 	return change, err
+}
+
+// unknownBalancerWarning returns a warning if the balancer of a token may be misspelled, or else "".
+func unknownBalancerWarning(st *fsm.State, balancer string) string {
+	if balancer == "" || st.Balancer(balancer) != nil || len(st.SitesOf(balancer)) > 0 {
+		return ""
+	}
+	return "no worker or site has the balancer " + balancer + " yet; check its spelling with `quorate workers`"
 }
 
 // makeRoomFor revokes an expired token, because those count towards the limit before schema version 7.

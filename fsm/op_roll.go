@@ -191,6 +191,15 @@ func (r *Roll) EndCommand() Command {
 	return Command{Op: OpRoll, payload: &rollChange{action: rollEnd, roll: Roll{Path: r.Path, Alias: r.Alias, Run: r.Run}}}
 }
 
+// ChangedRoll returns the record that the OpRoll c carries. The caller must not modify it.
+func (c *Command) ChangedRoll() *Roll { return &rollChangePayload.get(c).roll }
+
+// StartsRoll reports whether the OpRoll c is a start, and returns the run that it replaces, or 0.
+func (c *Command) StartsRoll() (replaces int64, isStart bool) {
+	change := rollChangePayload.get(c)
+	return change.replaces, change.action == rollStart
+}
+
 func (*State) validateRoll(c *Command) string {
 	change := rollChangePayload.get(c)
 	if change == nil || change.action < rollStart || change.action > rollEnd || change.roll.Run == 0 {

@@ -31,9 +31,13 @@ func AddToken(token Token) Command { return Command{Op: OpToken, Token: &token} 
 // RevokeToken returns the command that revokes a token. The caller adds By and Reason.
 func RevokeToken(name string) Command { return Command{Op: OpToken, Token: &Token{Name: name}} }
 
-func (*State) validateToken(c *Command) string {
+func (s *State) validateToken(c *Command) string {
 	if c.Token == nil {
 		return "No token"
+	}
+	isDeploy, hasBalancer := c.Token.Role == "deploy", c.Token.Balancer != ""
+	if isDeploy != hasBalancer || (isDeploy && s.Schema() < deployTokenSchema) {
+		return "The role is unknown"
 	}
 	return tokenFields.check(c.Token)
 }
@@ -59,6 +63,9 @@ func (t applier) applyToken() {
 		return
 	default:
 		token.Since, token.By, detail = t.timestamp(), t.c.By, token.Name+" added with the "+token.Role+" role"
+	}
+	if token.Balancer != "" {
+		detail += " for the balancer " + token.Balancer
 	}
 	t.putToken(&token)
 	t.addEvent(Event{Detail: strings.TrimSpace(detail + " " + quoteReason(t.c.Reason))})

@@ -51,6 +51,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "skipping the judgement is new: " + upgradeAdvice
 	case version < balancersSchema && c.hasRollBalancer():
 		return "the balancer of a rolling deployment is new: " + upgradeAdvice
+	case c.Token != nil && c.Token.Balancer != "" && version < deployTokenSchema:
+		return "a stored token with the deploy role is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.Zone != "" && version < zonesSchema:
 		return "the zone of a worker is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.KeepsBalancer && version < 5:

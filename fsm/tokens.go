@@ -8,12 +8,17 @@ import (
 // A Token grants access to the admin API. It is immutable, and requires schema version 5.
 type Token struct {
 	Name    string
-	Role    string // view, drain or admin; in a command, "" revokes the token
+	Role    string // view, deploy, drain or admin; in a command, "" revokes the token
 	Hash    string // SHA-256 of the token, in hexadecimal
 	Expires int64  // Unix time in milliseconds, or 0 for never
 	Since   int64  // leader time at which it was added
 	By      string
+
+	Balancer string // the only balancer that the deploy role can change; requires schema version 9
 }
+
+// deployTokenSchema is the first schema version that has the deploy role.
+const deployTokenSchema = 9
 
 // maxTokens is the maximum number of tokens.
 const maxTokens = 1000
@@ -74,11 +79,14 @@ var userCodec = stringCodec.withRename(func(n Names, v string) string { return n
 // tokenFields lists the fields of a token in encoding order.
 var tokenFields = fieldTable[Token]{
 	newField("name", func(t *Token) *string { return &t.Name }, userCodec, "", validator("A name has bad value", func(v string) bool { return v != "" && isShortName(v) })),
-	newField("role", func(t *Token) *string { return &t.Role }, stringCodec, "", validator("The role is unknown", oneOf("", "view", "drain", "admin"))),
+	newField("role", func(t *Token) *string { return &t.Role }, stringCodec, "", validator("The role is unknown", oneOf("", "view", "deploy", "drain", "admin"))),
 	newField("hash", func(t *Token) *string { return &t.Hash }, textCodec, "", validator("The hash has bad value", isShortName)),
 	newField("expires", func(t *Token) *int64 { return &t.Expires }, millisCodec, 0, nil),
 	newField("since", func(t *Token) *int64 { return &t.Since }, millisCodec, 0, nil),
 	newField("by", func(t *Token) *string { return &t.By }, userCodec, "", nil),
+	sinceSchema(deployTokenSchema, fieldTable[Token]{
+		newField("balancer", func(t *Token) *string { return &t.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
+	}),
 }
 
 func (t *Token) write(w *writer) { tokenFields.write(w, t) }

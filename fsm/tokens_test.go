@@ -73,3 +73,29 @@ func TestExpiredTokensAreDeletedAfterADayOrAtTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestDeployTokenHasABalancerAndAwaitsSchema9(t *testing.T) {
+	add := AddToken(Token{Name: "ci", Role: "deploy", Balancer: "shop"})
+	if why := raisedState(t, 8).NotYet(&add); !strings.Contains(why, "deploy role") || !strings.HasSuffix(why, finalizeAdvice) {
+		t.Errorf("in schema version 8: %q", why)
+	}
+	if _, result := Preview(raisedState(t, 8), add); result.Code == OK {
+		t.Error("schema version 8 stores the token")
+	}
+	for _, token := range []Token{{Role: "deploy"}, {Role: "admin", Balancer: "shop"}, {Role: "deploy", Balancer: "a\nb"}} {
+		token.Name = "ci"
+		if _, why := try(t, raisedState(t, 9), AddToken(token)); why == "" {
+			t.Errorf("accepted: %+v", token)
+		}
+	}
+
+	added := mustAccept(t, raisedState(t, 9), add)
+	backup, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, added)))
+	if err != nil || backup.Tokens()[0].Balancer != "shop" {
+		t.Fatalf("the snapshot lacks the balancer: %v", err)
+	}
+	renamed := added.Renamed(func(_, name string) string { return strings.ReplaceAll(name, "shop", "b1") })
+	if got := renamed.Tokens()[0].Balancer; got != "b1" {
+		t.Errorf("the pseudonym of the balancer is %q", got)
+	}
+}

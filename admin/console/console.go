@@ -221,7 +221,7 @@ type request struct {
 	At   string        // index or time being viewed; empty means now
 	Then *admin.Moment // the At field resolved to an index and time; nil if At is empty or invalid
 	User string        // token name; empty if tokens are disabled
-	Role string        // view, drain or admin
+	Role string        // view, deploy, drain or admin
 	Body any           // page-specific data
 
 	cachedTraffic *admin.TrafficHistory // see the traffic method
@@ -312,7 +312,8 @@ func (c *Console) Build() string { return c.Version + " " + c.assets["/console.j
 // have no buttons.
 func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
-// May reports whether the user has at least the given role.
+// May reports whether the user has at least the given role. The deploy role has no rank, so the console
+// offers it no actions.
 func (q *request) May(role string) bool {
 	order := []string{"view", "drain", "admin"}
 	return slices.Index(order, q.Role) >= slices.Index(order, role)

@@ -82,12 +82,15 @@ func (l *localRunner) raceSettingsChanges(ctx context.Context, ifIndex string) e
 	return err
 }
 
+// tokenBalancer is the balancer of the deploy tokens that setToken adds.
+const tokenBalancer = "team"
+
 // setToken adds or revokes a token. It repeats the request until it has had its effect, because the
 // response can be lost.
 func (l *localRunner) setToken(ctx context.Context, r *localcluster.Replica, name string, exists bool) error {
 	request := admin.RevokeToken.Request(admin.RevokeTokenRequest{Name: name})
 	if exists {
-		request = admin.AddToken.Request(admin.AddTokenRequest{Name: name, Role: "view"})
+		request = admin.AddToken.Request(admin.AddTokenRequest{Name: name, Role: "deploy", Balancer: tokenBalancer})
 	}
 	return localcluster.Wait(ctx, "a change of "+name, func() error {
 		notSent := l.sendOrderTo(ctx, r, order{"token " + name, request})
@@ -101,5 +104,5 @@ func (l *localRunner) setToken(ctx context.Context, r *localcluster.Replica, nam
 
 func hasToken(ctx context.Context, r *localcluster.Replica, name string) (bool, error) {
 	list, _, err := admin.ListTokens.Call(ctx, r, endpoint.None{})
-	return slices.ContainsFunc(list.Tokens, func(t admin.TokenInfo) bool { return t.Name == name }), err
+	return slices.ContainsFunc(list.Tokens, func(t admin.TokenInfo) bool { return t.Name == name && t.Balancer == tokenBalancer }), err
 }

@@ -37,7 +37,7 @@ var flagNames = map[string]nameSource{
 	"output":       words("text", "json"),
 	"path":         contextPaths,
 	"replica":      replicaNames,
-	"role":         words("view", "drain", "admin"),
+	"role":         words("view", "deploy", "drain", "admin"),
 	"scheme":       words("http", "https"),
 	"set":          settings,
 	"status":       words("1xx", "2xx", "3xx", "4xx", "5xx"),

@@ -110,7 +110,7 @@ func TestCompletionOffersTheRightNames(t *testing.T) {
 		"contexts forget ":                  "/old",
 		"hosts forget ":                     "old.example",
 		"tokens revoke ":                    "alice",
-		"token ops --role ":                 "admin drain view",
+		"token ops --role ":                 "admin deploy drain view",
 		"rollout pause ":                    "/shop",
 		"rollout start /shop --to ":         "green",
 		"rollout start /shop --balancer ":   "main",

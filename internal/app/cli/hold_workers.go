@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -237,10 +238,54 @@ func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, a
 	if err == nil && op == drainIntent && i.group.zone != "" {
 		workers, err = i.withoutHeldWorkers(ctx, g, workers)
 	}
+	if err == nil {
+		err = i.checkPermission(ctx, g, op, workers)
+	}
 	if err != nil {
 		return err
 	}
 	return i.forEachName(ctx, g, func() error { return i.withdraw(ctx, g, op, workers, do) })
+}
+
+// checkPermission returns an error if the token can change only some of the workers, as with a domain that spans
+// balancers. Without it, the command would stop halfway. It leaves all other errors to the change itself.
+func (i *holdTarget) checkPermission(ctx context.Context, g *globals, op *intent, workers []string) error {
+	if len(workers) < 2 || g.client.token == "" {
+		return nil
+	}
+	list, err := g.client.workers(ctx)
+	if err != nil {
+		return err
+	}
+	samples := oneOfEachBalancer(workers, list.Workers)
+	if len(samples) < 2 {
+		return nil
+	}
+	for _, name := range samples {
+		sample := *i
+		sample.worker = name
+		if _, _, err := sample.call(ctx, g, op, true); endpoint.CodeOf(err) == endpoint.Forbidden {
+			return fmt.Errorf("%s: %w", op, err)
+		}
+	}
+	return nil
+}
+
+// oneOfEachBalancer returns the first of the names in each balancer, and all that are not registered.
+func oneOfEachBalancer(names []string, registered []admin.Worker) (samples []string) {
+	balancerOf := map[string]string{}
+	for _, w := range registered {
+		balancerOf[w.Route] = w.Balancer
+	}
+	hasSample := map[string]bool{}
+	for _, name := range names {
+		balancer, isRegistered := balancerOf[name]
+		if !isRegistered || !hasSample[balancer] {
+			samples = append(samples, name)
+		}
+		hasSample[balancer] = true
+	}
+	return samples
 }
 
 // withdraw is withdrawEach for the selected workers and one host name.

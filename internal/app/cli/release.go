@@ -93,6 +93,9 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 		return err
 	}
 	r.WorkerOnly = r.group.zone != "" && r.Path == "" // an application's own drain outlasts the maintenance of a zone
+	if err := r.checkPermission(ctx, r.g, releaseIntent, workers); err != nil {
+		return err
+	}
 	if r.wait {
 		return r.releaseAndWait(ctx, workers)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// tokensLine matches a line of admin.tokens_file: the name, role and hash of a token.
-var tokensLine = regexp.MustCompile(`^\S+ (view|drain|admin) [0-9a-fA-F]{64}$`)
+// tokensLine matches a line of admin.tokens_file: the name, role and hash of a token, and possibly its balancer.
+var tokensLine = regexp.MustCompile(`^\S+ (view|deploy|drain|admin) [0-9a-fA-F]{64}( balancer=\S+)?$`)
 
 // readToken reads a file that must contain one token and nothing else. Errors include the line
 // number.

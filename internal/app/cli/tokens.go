@@ -53,30 +53,35 @@ func parseLifetime(v string) (time.Duration, error) {
 }
 
 func tokensAddCommand(g *globals) *cobra.Command {
-	var role, reason string
+	var rights tokenRights
+	var reason string
 	var lifetime time.Duration
 	c := &cobra.Command{
 		Use:   "add NAME --role ROLE",
 		Short: "Create a token, and print it once",
 		Example: `  quorate tokens add alice --role drain --expires 90d
-  quorate tokens add pipeline --role admin > pipeline.token`,
+  quorate tokens add shop-ci --role deploy --balancer shop > shop-ci.token`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkRole(role); err != nil {
+			if err := rights.validate(); err != nil {
 				return err
 			}
-			did, raw, err := admin.AddToken.Call(cmd.Context(), g.client, admin.AddTokenRequest{Name: args[0], Role: role, Lifetime: lifetime.Seconds(), Reason: reason})
+			request := admin.AddTokenRequest{Name: args[0], Role: rights.role, Balancer: rights.balancer, Lifetime: lifetime.Seconds(), Reason: reason}
+			did, raw, err := admin.AddToken.Call(cmd.Context(), g.client, request)
 			if err != nil {
 				return fmt.Errorf("tokens add: %w", err)
 			}
 			g.warnUnlessRequired(did.Required)
+			if did.Warning != "" {
+				g.printWarning(did.Warning)
+			}
 			if len(did.Unconfirmed) > 0 {
 				g.printWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may not work there yet")
 			}
 			return g.printResult(raw, "%s", did.Token)
 		},
 	}
-	addRoleFlag(c, &role)
+	rights.addFlags(c)
 	c.Flags().Func("expires", "let the token expire after this `DURATION`, such as 90d", func(v string) (err error) {
 		lifetime, err = parseLifetime(v)
 		return err
@@ -110,7 +115,11 @@ func (g *globals) listTokens(ctx context.Context) error {
 		if x.File {
 			store = "file"
 		}
-		t.Add(x.Name, x.Role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
+		role := x.Role
+		if x.Balancer != "" {
+			role += " (" + x.Balancer + ")"
+		}
+		t.Add(x.Name, role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
 	}
 	t.Print(g.stdout)
 	return nil

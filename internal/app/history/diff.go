@@ -325,7 +325,11 @@ func findRoll(s *fsm.State, r *fsm.Roll) *fsm.Roll {
 func tokensOnlyIn(a, b *fsm.State, change string) (list []Change) {
 	for _, t := range a.Tokens() {
 		if !slices.ContainsFunc(b.Tokens(), func(other *fsm.Token) bool { return other.Hash == t.Hash }) {
-			list = append(list, Change{Change: change, Detail: "token " + t.Name + ", with the " + t.Role + " role", ops: []string{fsm.EventToken}})
+			detail := "token " + t.Name + ", with the " + t.Role + " role"
+			if t.Balancer != "" {
+				detail += " for the balancer " + t.Balancer
+			}
+			list = append(list, Change{Change: change, Detail: detail, ops: []string{fsm.EventToken}})
 		}
 	}
 	return list

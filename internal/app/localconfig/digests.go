@@ -58,7 +58,11 @@ func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 	if read.Taken[adminTokensKey] {
 		var lines []string
 		for _, t := range read.Admin {
-			lines = append(lines, t.Name+" "+t.Role+" "+l.ifKeyed(hex.EncodeToString(t.Hash[:])))
+			line := t.Name + " " + t.Role + " " + l.ifKeyed(hex.EncodeToString(t.Hash[:]))
+			if t.Balancer != "" { // other lines must have the same digest as in earlier releases
+				line += " " + t.Balancer
+			}
+			lines = append(lines, line)
 		}
 		l.contents[adminTokensKey] = joinAsSet(lines)
 	}

@@ -102,3 +102,15 @@ func TestDigestsCoverTheBindingsOfTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestDigestsCoverTheBalancerOfADeployToken(t *testing.T) {
+	digest := func(balancer string) string {
+		var l Digests
+		token := admin.Token{Name: "ci", Role: "deploy", Balancer: balancer}
+		l.Update(loadConfig(t), &Credentials{Taken: map[string]bool{adminTokensKey: true}, Admin: []admin.Token{token}})
+		return l.Published().ByKey[adminTokensKey]
+	}
+	if digest("shop") == digest("billing") {
+		t.Error("the digest does not depend on the balancer")
+	}
+}

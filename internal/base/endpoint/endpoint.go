@@ -32,6 +32,9 @@ type Spec struct {
 
 	Role       string // the lowest role that may call the endpoint
 	DryRunRole string // the lowest role that may call it with dry_run=true; empty if it has no dry run
+	// AdmitsDeploy marks a change that a token with the deploy role may request for its own balancer. Such a
+	// token can call no other change, not even as a dry run.
+	AdmitsDeploy bool
 
 	// Local marks a change that concerns only the responding replica. All other changes, and their
 	// dry runs, need a quorum.

@@ -32,7 +32,7 @@ func Parse(text string) (Line, error) {
 	}
 	line := Line{Token: words[0], Balancer: fsm.Lower(strings.TrimPrefix(words[1], bindingPrefix))}
 	switch {
-	case len(words) > 2 || !strings.HasPrefix(words[1], bindingPrefix) || !isBalancerName(line.Balancer):
+	case len(words) > 2 || !strings.HasPrefix(words[1], bindingPrefix) || !IsBalancerName(line.Balancer):
 		return Line{}, errors.New("must be TOKEN balancer=NAME, with one unquoted name and no space around =; use another line for each further balancer or comment")
 	case !line.CanMatch():
 		return Line{}, errors.New("the token must not contain / or ?")
@@ -53,8 +53,11 @@ func (l Line) Text() string {
 
 func isBlank(r rune) bool { return r == ' ' || r == '\t' }
 
-// isBalancerName reports whether a CONFIG can register the name unchanged.
-func isBalancerName(name string) bool {
-	hasForbidden := strings.ContainsAny(name, `,<>"'\`) || strings.ContainsFunc(name, unicode.IsControl)
+// BalancerNameRule describes the names that IsBalancerName accepts, for error messages.
+const BalancerNameRule = `must be one word of at most 1024 bytes, without commas, quotes, backslashes, < or >`
+
+// IsBalancerName reports whether a CONFIG can register the name unchanged, and a file of tokens can list it.
+func IsBalancerName(name string) bool {
+	hasForbidden := strings.ContainsAny(name, ` ,<>"'\`) || strings.ContainsFunc(name, unicode.IsControl)
 	return name != "" && len(name) <= fsm.MaxBalancer && utf8.ValidString(name) && !hasForbidden
 }

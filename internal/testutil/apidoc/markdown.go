@@ -69,6 +69,9 @@ func (op *operation) access() string {
 	if op.DryRunRole != "" && op.DryRunRole != op.Role {
 		text = "Role: `" + op.Role + "`, or `" + op.DryRunRole + "` for a dry run."
 	}
+	if op.AdmitsDeploy {
+		text += " The `deploy` role can call it for its own balancer."
+	}
 	if op.Local {
 		text += " The change is local, so it needs no quorum."
 	}

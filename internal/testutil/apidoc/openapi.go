@@ -47,7 +47,7 @@ func (api *API) OpenAPI() (string, error) {
 			"schemas":   schemas,
 			"responses": errorResponses(),
 			"securitySchemes": node{"token": node{"type": "http", "scheme": "bearer",
-				"description": "Required if the replica has `admin.tokens_file`. `x-quorate-role` gives the role that an operation needs."}},
+				"description": "Required if the replica has `admin.tokens_file`. `x-quorate-role` gives the role that an operation needs, and `x-quorate-deploy` marks the changes that the `deploy` role can make in its own balancer."}},
 		},
 	}
 	var text bytes.Buffer
@@ -77,6 +77,7 @@ func (api *API) describeOperation(op *operation) node {
 	}
 	if op.Changes() {
 		out["x-quorate-local"] = op.Local
+		out["x-quorate-deploy"] = op.AdmitsDeploy
 		parameters = append(parameters, node{"name": "X-Quorate-Request", "in": "header", "required": false,
 			"description": "Must be 1 unless the request has a bearer token", "schema": node{"type": "string", "default": "1"}})
 	}
