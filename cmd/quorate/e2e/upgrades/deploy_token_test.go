@@ -59,7 +59,7 @@ func TestCheckUpgradeEnablesDeployTokens(t *testing.T) {
 	_, mcmp := c.Addresses()
 	for name, balancer := range map[string]string{"shop-1": "shop", "billing-1": "billing"} {
 		e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: name, Contexts: []string{"/" + balancer}, Balancers: mcmp,
-			Registration: func(conf *client.Config) { conf.Balancer = balancer }}).Register()
+			Registration: func(conf *client.Config) { conf.Node.Balancer = balancer }}).Register()
 	}
 	c.StopReplica(0)
 	upgrade(0)
