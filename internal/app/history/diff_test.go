@@ -35,6 +35,8 @@ func TestChangesDescribeWhatACommandDid(t *testing.T) {
 		{canary.Command(fsm.RolloutStart, fsm.Figures{}), "changed /shop: rollout running at 0% to green", "changed /shop: rollout to green finished"},
 		{fsm.Command{Op: fsm.OpToken, Token: &fsm.Token{Name: "ci", Role: "view", Hash: strings.Repeat("a", 64)}},
 			"added : token ci, with the view role", "removed : token ci, with the view role"},
+		{fsm.AddToken(fsm.Token{Name: "shop-ci", Role: "deploy", Balancer: "shop", Hash: strings.Repeat("b", 64)}),
+			"added : token shop-ci, with the deploy role for the balancer shop", "removed : token shop-ci, with the deploy role for the balancer shop"},
 	} {
 		after := statetest.MustApply(t, before, c.command)
 		wantEqual(t, "change", describeFirst(Changes(before, after)), c.change)
