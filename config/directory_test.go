@@ -64,7 +64,7 @@ func TestDirectoryEqualsTheSameSettingsInOneFile(t *testing.T) {
 		"teams/shop.yaml":    "shared:\n  rules:\n" + shop + item,
 		"teams/billing.yaml": "\ufeffrules:\r\n" + billing + "applications:\r\n",
 		"teams/blog.yaml":    "# Nothing yet.\n",
-		"teams/README.md":    "Each team has a file.",
+		"teams/README":    "Each team has a file.",
 		"teams/.#shop.yaml":  "an editor's lock",
 	})
 	single, err := LoadShared("q.yaml", []byte(companySites+"  rules:\n"+operator+billing+shop+item))

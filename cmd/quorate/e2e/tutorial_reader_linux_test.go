@@ -143,7 +143,25 @@ func (r *reader) omit(prefix, reason string) {
 
 // saveYAML writes the page's first YAML block to a file.
 func (r *reader) saveYAML(name string) {
-	r.must(os.WriteFile(filepath.Join(r.home, name), []byte(r.find("(?s)```yaml\n(.*?)```")), 0o644))
+	r.save(name, r.find("(?s)```yaml\n(.*?)```"))
+}
+
+// saveNamedYAML writes the first YAML block after the mention of a file to that file, and returns its text.
+func (r *reader) saveNamedYAML(name string) string {
+	text := r.find("(?s)`" + regexp.QuoteMeta(name) + "`.*?```yaml\n(.*?)```")
+	r.save(name, text)
+	return text
+}
+
+func (r *reader) save(name, text string) {
+	file := filepath.Join(r.home, name)
+	r.must(os.MkdirAll(filepath.Dir(file), 0o755))
+	r.must(os.WriteFile(file, []byte(text), 0o644))
+}
+
+// output returns a pattern for the page's text block that starts with prefix.
+func (r *reader) output(prefix string) string {
+	return regexp.QuoteMeta(r.find("(?s)```text\n(" + regexp.QuoteMeta(prefix) + ".*?)```"))
 }
 
 // install writes a script that stands in for another product's program.

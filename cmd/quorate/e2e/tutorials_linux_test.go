@@ -97,3 +97,29 @@ func TestTutorialWildFly(t *testing.T) {
 		}
 	})
 }
+
+func TestTutorialTeams(t *testing.T) {
+	followTutorial(t, "teams.md", func(r *reader) {
+		const shopFile = "settings/teams/shop.yaml"
+		r.saveNamedYAML("quorate.yaml")
+		r.run("umask", 0, "")
+		r.saveNamedYAML("settings/shared.yaml")
+		r.saveNamedYAML("settings/teams/billing.yaml")
+		shop := r.saveNamedYAML(shopFile)
+		r.run("quorate config check", 0, "(?s)valid.*Applied at index")
+		r.run("quorate demo worker --name shop-1", 0, "")
+		r.expect("quorate workers", "quorate workers", 0, "3 workers, 3 available")
+		r.await("curl", "200\n403\n")
+
+		r.save(shopFile, shop+"    - "+r.find("adds `(.*?)`")+"\n")
+		r.expect("quorate config apply settings", "", 2, r.output(shopFile))
+
+		r.run("quorate tokens add", 0, "")
+		r.run("quorate hold billing-1", 1, r.output("quorate: "))
+		r.run("cat > deploy.sh", 0, "(?s)shop-1.*shop-2")
+		r.run("export QUORATE_TOKEN_FILE=billing-ci", 0, "")
+		r.expect("quorate workers", "quorate workers", 0, `billing-2`)
+		r.run("quorate rollout rollback", 0, `(?s)shop-ci.*billing-ci.*wrong prices`)
+		r.run("kill", 0, "")
+	})
+}

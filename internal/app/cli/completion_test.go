@@ -30,7 +30,7 @@ var freeFlags = []string{
 
 // A new flag or argument fails this test until it has a completion, or is declared to need none.
 func TestEveryNameHasACompletion(t *testing.T) {
-	takesFilesOrTimes := regexp.MustCompile(`^(\[?(FILE|DIR|FILE\|DIR\.\.\.|FROM|TO)\]? ?)*$`)
+	takesFilesOrTimes := regexp.MustCompile(`^(\[?(FILE|DIR|FILE\|DIR(\.\.\.)?|FROM|TO)\]? ?)*$`)
 	arguments := regexp.MustCompile(`^\S+ ?(.*?) ?(\(?--.*)?$`)
 	for _, c := range allCommands(rootCommand(new(globals))) {
 		command := strings.TrimPrefix(c.CommandPath(), "quorate ")

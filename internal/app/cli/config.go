@@ -25,11 +25,11 @@ func configCommand(g *globals) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	check := &cobra.Command{
-		Use:        "check [FILE|DIRECTORY]",
+		Use:        "check [FILE|DIR]",
 		SuggestFor: []string{"validate", "configtest"},
 		Short:      "Validate a configuration file or directory",
 		Long: `Reports every error with its line number, and exits with 2 if there are any.
-A DIRECTORY has the files of several teams, as for config apply.`,
+A directory has the files of several teams, as for config apply.`,
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),

@@ -24,12 +24,12 @@ import (
 func configApplyCommand(g *globals) *cobra.Command {
 	var change settingsChange
 	c := &cobra.Command{
-		Use:   "apply FILE|DIRECTORY",
+		Use:   "apply FILE|DIR",
 		Short: "Apply the shared settings in a file or directory to the cluster",
 		Long: `Only the shared settings that FILE contains are changed, unless you add --prune.
 Other settings need a reload or restart. Exits with 0 even if nothing changed.
 
-A DIRECTORY has the operator's shared.yaml, and for each balancer with a site, a
+A directory has the operator's shared.yaml, and for each balancer with a site, a
 file teams/BALANCER.yaml with its applications and rules. They are merged.
 
 Warning: changes affect all replicas immediately. If FILE sets shared.workers,

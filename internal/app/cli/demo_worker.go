@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,13 +10,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/mcmp/client"
 	"github.com/spf13/cobra"
 )
 
 func demoWorkerCommand(g *globals) *cobra.Command {
 	w := localcluster.WorkerConfig{}
-	var mcmp, contexts, domain string
+	var mcmp, contexts, domain, balancer string
 	var errorRate float64
 	c := &cobra.Command{
 		Use:   "worker --name N --mcmp ADDR,...",
@@ -50,7 +53,15 @@ and "plain".`,
 			if !(errorRate >= 0 && errorRate <= 1) {
 				return usageError{fmt.Errorf("demo worker: --error-rate: %v: must be 0 to 1", errorRate)}
 			}
+			if balancer != "" && !workertoken.IsBalancerName(balancer) {
+				return usageError{fmt.Errorf("demo worker: --balancer: %q: %s", balancer, workertoken.BalancerNameRule)}
+			}
 			makeVersion(&w, domain, errorRate, new(atomic.Int64))
+			registerVersion := w.Registration
+			w.Registration = func(c *client.Config) {
+				registerVersion(c)
+				c.Node.Balancer = cmp.Or(balancer, c.Node.Balancer)
+			}
 			w.Log = slog.New(slog.NewTextHandler(g.stderr, nil))
 			started, err := localcluster.NewWorker(w)
 			if err != nil {
@@ -67,6 +78,7 @@ and "plain".`,
 	f.StringVar(&w.Listen, "listen", "", "listen `ADDR` (default: a free port, on loopback if the replicas are local)")
 	f.StringVar(&contexts, "context", "/shop,/api", "context paths, `PATH,...`")
 	f.StringVar(&domain, "domain", "", "`NAME` of the domain (load-balancing group)")
+	f.StringVar(&balancer, "balancer", "", "`NAME` of the balancer (default: shared.default_balancer)")
 	f.Float64Var(&errorRate, "error-rate", 0, "`FRACTION` of requests that get 500")
 	f.DurationVar(&w.Period, "period", 10*time.Second, "interval between STATUS messages")
 	return c
