@@ -7,11 +7,11 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // maxSpread is the number of hosts on which a path is requested, in addition to its own host.
@@ -238,50 +238,5 @@ func examples(pattern string, isRegex bool) []string {
 	if pattern = strings.TrimPrefix(strings.Trim(pattern, `"`), "!"); !isRegex {
 		return []string{wildcards.Replace(pattern)}
 	}
-	re, err := syntax.Parse(lookaround.ReplaceAllString(pattern, "(?:|"), syntax.Perl)
-	if err != nil {
-		return nil
-	}
-	return expand(re)
-}
-
-func expand(re *syntax.Regexp) (all []string) {
-	const maxExamples = 12
-	switch re.Op {
-	case syntax.OpLiteral:
-		if re.Flags&syntax.FoldCase != 0 {
-			return []string{strings.ToLower(string(re.Rune))}
-		}
-		return []string{string(re.Rune)}
-	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
-		return []string{"x"}
-	case syntax.OpCharClass:
-		for _, c := range "x1abcdefghijklmnopqrstuvwyzX0-_/" + string(re.Rune) {
-			for i := 0; i < len(re.Rune); i += 2 {
-				if re.Rune[i] <= c && c <= re.Rune[i+1] {
-					return []string{string(c)}
-				}
-			}
-		}
-	case syntax.OpQuest:
-		all = append(expand(re.Sub[0]), "")
-	case syntax.OpCapture, syntax.OpStar, syntax.OpPlus, syntax.OpRepeat, syntax.OpAlternate:
-		for _, sub := range re.Sub {
-			for _, s := range expand(sub) {
-				all = append(all, strings.Repeat(s, max(1, re.Min)))
-			}
-		}
-	default: // a concatenation, or an assertion, which has no subexpressions
-		all = []string{""}
-		for _, sub := range re.Sub {
-			var longer []string
-			for _, tail := range expand(sub) {
-				for _, head := range all {
-					longer = append(longer, head+tail)
-				}
-			}
-			all = longer[:min(len(longer), maxExamples)]
-		}
-	}
-	return all[:min(len(all), maxExamples)]
+	return ruletext.Examples(lookaround.ReplaceAllString(pattern, "(?:|"))
 }
