@@ -11,9 +11,14 @@ func (s *Server) impactOf(st *fsm.State, commands ...fsm.Command) []string {
 	if s.cfg.Impact == nil {
 		return nil
 	}
+	return s.cfg.Impact(st, previewAsOperator(st, commands))
+}
+
+// previewAsOperator returns the state after an operator's commands.
+func previewAsOperator(st *fsm.State, commands []fsm.Command) *fsm.State {
 	commands = slices.Clone(commands)
 	for i := range commands {
 		commands[i].Origin = fsm.FromOperator
 	}
-	return s.cfg.Impact(st, st.PreviewAll(commands))
+	return st.PreviewAll(commands)
 }

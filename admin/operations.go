@@ -40,6 +40,9 @@ type Operations struct {
 	// Doubts returns warnings about probably unintended effects of the settings after the commands
 	// have been applied.
 	Doubts func(*fsm.State, []fsm.Command) []string
+	// Hazards, which can be nil, returns a refusal for each way in which a change of the settings sends
+	// requests to another site or past an access rule.
+	Hazards func(before, after *fsm.State) []*endpoint.Error
 	// Backup returns a function that writes the latest state. Without a quorum it writes the local
 	// state, and age is an upper bound on that state's age.
 	Backup func(ctx context.Context) (write func(io.Writer) error, age time.Duration, err error)

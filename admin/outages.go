@@ -22,6 +22,8 @@ type Outage struct {
 	Worker   string    `json:"worker"`                 // the last worker
 	Since    time.Time `json:"since"`                  // when that worker was removed
 	Why      string    `json:"why"`                    // the cause, such as `its last worker, app-1, expired`
+
+	SitePath string `json:"site_path,omitempty"` // the path of the declared site that the context served from outside that path
 }
 
 // Unavailable is an application whose clients cannot start a session, although it is not in
@@ -78,8 +80,9 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 	if len(c.state.OutagesAt(path)) == 0 {
 		path = contextPath(q.Context)
 	}
-	if !slices.ContainsFunc(c.state.OutagesAt(path), func(o *fsm.Outage) bool { return o.HasAlias(q.Alias) }) {
+	if !hasOutage(c.state, path, q.Alias) {
 		q.Alias, _ = c.state.SiteOfContext(q.Alias, path)
+		path = outerOutagePath(c.state, path, q.Alias)
 	}
 	command := fsm.Command{Op: fsm.OpForget, Context: path, Alias: q.Alias}
 	if err := cmp.Or(checkSchema(c.state, &command), checkOutage(c.state, path, q.Alias)); err != nil {
@@ -89,10 +92,29 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 	return Forgotten{Index: index, Context: string(path), Unconfirmed: c.unconfirmed(index)}, err
 }
 
+func hasOutage(st *fsm.State, path fsm.Path, alias string) bool {
+	return slices.ContainsFunc(st.OutagesAt(path), func(o *fsm.Outage) bool { return o.HasAlias(alias) })
+}
+
+// outerOutagePath returns the path under which the outage of a site is stored, if its context is outside the
+// site's path. Otherwise it returns the given path.
+func outerOutagePath(st *fsm.State, path fsm.Path, alias string) fsm.Path {
+	if alias == "" || hasOutage(st, path, alias) {
+		return path
+	}
+	sitePaths := appid.SitePathsOf(st)
+	for _, o := range st.Outages() {
+		if o.HasAlias(alias) && sitePaths.Of(o.Balancer, o.Aliases, o.Path) == path {
+			return o.Path
+		}
+	}
+	return path
+}
+
 // checkOutage returns an error unless an application has an outage. An empty alias stands for any.
 func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
 	id := appid.ID{Host: alias, Path: path}
-	if slices.ContainsFunc(st.OutagesAt(path), func(o *fsm.Outage) bool { return o.HasAlias(alias) }) {
+	if hasOutage(st, path, alias) {
 		return nil
 	}
 	for _, n := range st.Nodes() {

@@ -23,6 +23,9 @@ type Settings struct {
 	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 	// Impact lists the [applications](sites.md#naming-an-application) that the change makes unavailable.
 	Impact []string `json:"impact,omitempty"`
+	// NeedsForce is set in a dry run if the change [is refused](sites.md#changes-that-are-refused) without
+	// `force`. The reasons are in `doubts`.
+	NeedsForce bool `json:"needs_force,omitempty"`
 	// Warnings lists what `quorate config check` finds in the body alone: probable mistakes in `shared`, and
 	// invalid keys and values in the other sections, which are not applied.
 	Warnings []string `json:"warnings,omitempty"`

@@ -66,7 +66,7 @@ type SettingsRequest struct {
 	DryRun bool   `query:"dry_run" json:"-"`
 	Reason string `query:"reason" json:"-"`
 	Prune  bool   `query:"prune" json:"-"` // resets the settings that the body omits
-	Force  bool   `query:"force" json:"-"` // applies a change of `shared.sites` even if it has an `impact`
+	Force  bool   `query:"force" json:"-"` // applies a change even if its dry run has `needs_force`
 	// IfIndex is the `base_index` of a dry run. If the settings have changed since, the response is 409 with
 	// their diff.
 	IfIndex *string `query:"if_index" json:"-"`
@@ -190,11 +190,16 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if len(commands) == 0 {
 		return out, nil
 	}
+	// The refusal for the impact comes second, because the operator may force that without knowing the hazards.
+	if err := s.checkHazards(st, commands, q, &out); err != nil {
+		return out, err
+	}
 	out.Impact = s.impactOf(st, commands...)
 	if len(out.Impact) > 0 && !q.Force && slices.ContainsFunc(out.Changes, changesSites) {
 		if !q.DryRun {
 			return out, refuseSites(out.Impact)
 		}
+		out.NeedsForce = true
 		out.Doubts = append(out.Doubts, "shared.sites: this change takes applications from their clients, so it requires --force")
 	}
 	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
@@ -254,6 +259,6 @@ func refuseSites(lost []string) error {
 	return &Refused{
 		Detail: "after this change of shared.sites, clients would no longer reach " + textfmt.Some(lost, 20),
 		Hint: "Declare a site for each of them, or first move their workers to the site's balancer. " +
-			"--dry-run shows the details, and --force (force=true in the API) applies the change anyway",
+			"--dry-run shows the details, and " + forceHint,
 	}
 }

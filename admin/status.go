@@ -437,6 +437,10 @@ type Context struct {
 	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain or hold is stricter
 	Requests  int64    `json:"requests"`               // the requests in flight on this replica
 
+	// SitePath is the path of the [declared site](sites.md#sites-that-share-workers-or-paths) that the context
+	// serves from outside that path. It replaces `path` in the application's identity.
+	SitePath string `json:"site_path,omitempty"`
+
 	Displaced bool `json:"displaced,omitempty"` // all of its site names belong to declared sites of other balancers
 
 	Obstacles eligibility.Obstacles `json:"obstacles,omitzero"` // what [speaks against](health-checks.md#when-a-worker-is-available) the application on this worker

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -27,7 +28,7 @@ func resolveRoute(st *fsm.State, name string) fsm.JVMRoute {
 // checkTarget returns an error unless the worker and context of a change exist.
 func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
 	if r == "" {
-		return checkAppChange(st, q)
+		return cmp.Or(checkAppChange(st, q), checkSitePath(st, op, q))
 	}
 	if q.Page != "" {
 		return invalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")
@@ -47,6 +48,25 @@ func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) err
 		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, id, hint).In("context")
 	}
 	return nil
+}
+
+// checkSitePath refuses the URL of a site with a final slash, whose hold would cover none of the site's pages.
+// Such a hold can still be released.
+func checkSitePath(st *fsm.State, op fsm.Op, q *IntentRequest) error {
+	path := strings.TrimRight(q.Context, "/")
+	if op == fsm.OpRelease || path == q.Context || path == "" {
+		return nil
+	}
+	hasPath := func(site fsm.Site) bool { return site.Path == path }
+	isSite := slices.ContainsFunc(st.Settings().Sites, hasPath)
+	if q.Alias != "" {
+		site := st.SiteAt(q.Alias, fsm.Path(path))
+		isSite = site != nil && hasPath(*site)
+	}
+	if !isSite {
+		return nil
+	}
+	return invalidField("context", "context is %q: to select the site %s, omit the final slash", q.Context, q.Alias+path)
 }
 
 func workerNames(st *fsm.State) (names []string) {

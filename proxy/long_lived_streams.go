@@ -71,7 +71,7 @@ func (w *roundTrip) beginStream() {
 func (w *roundTrip) addStreams(n int32) {
 	w.u.node.AddStreams(int64(n))
 	if x := w.x; !x.grpc && !x.attempt.decision.Exempt { // a silent call may be hung
-		x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddStreams(n)
+		w.applicationStats().meter.AddStreams(n)
 	}
 }
 

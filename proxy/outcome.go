@@ -158,12 +158,19 @@ func (w *roundTrip) establishStream() {
 // waiting. If patient clients were counted only at the timeout, a hung application would look idle until then.
 func (w *roundTrip) overdueAfter() time.Duration { return w.timeout - w.timeout/3 }
 
+// applicationStats returns the counters of the request's application. A decision with a worker determines that
+// without the table or the request, so the result does not depend on when it is called.
+func (w *roundTrip) applicationStats() *contextStats {
+	x := w.x
+	return x.p.stats.forApplication(x.p.table.Load().ApplicationOf(&x.facts, &x.attempt.decision))
+}
+
 // noteIfOverdue counts the request for its application if a wait that began at the given time is overdue.
 func (w *roundTrip) noteIfOverdue(since time.Time) {
 	if x := w.x; !w.overdue && time.Since(since) >= w.overdueAfter() {
 		w.overdue = true
 		if x.hasWaited(since, 0) && x.class() == outcome.Primary {
-			x.p.stats.forApplication(x.attempt.decision.Context.ID()).meter.AddOverdue()
+			w.applicationStats().meter.AddOverdue()
 		}
 	}
 }

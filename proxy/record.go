@@ -129,7 +129,7 @@ func (r *record) describeResult(x *exchange) {
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
 	if d.Why == route.NoContext || (res.status == http.StatusNotFound && d.Node != nil) {
-		id, ok := x.p.undeployed.find(table, &x.facts, r.application.Path)
+		id, ok := x.p.undeployed.find(table, &x.facts, fsm.Path(d.Path))
 		if !ok && d.Node == nil {
 			id, ok = x.p.displaced.find(table, &x.facts, "")
 		}

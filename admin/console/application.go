@@ -39,7 +39,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := appid.Parse(q.URL.Query().Get("path"))
+	id := identityOf(list.Workers, appid.Parse(q.URL.Query().Get("path")))
 	isSelected := contextFilter(list.Workers, id)
 	p := &applicationPage{Name: id.String(), Path: string(id.Path)}
 	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path]
@@ -61,7 +61,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	if q.At == "" {
 		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool {
-			return u.Context != p.Path || (id.Host != "" && u.Alias != "" && u.Alias != query.Host)
+			return !p.hasContext(u.Context) || (id.Host != "" && u.Alias != "" && u.Alias != query.Host)
 		})
 	}
 	var all []applicationWorker
@@ -96,13 +96,39 @@ func (q *request) findFailureSource(v *verdict) *failuresource.Source {
 	return failuresource.Find(id, found.Requests)
 }
 
+// identityPath returns the path in the identity of a context's application.
+func identityPath(c *admin.Context) fsm.Path { return fsm.Path(cmp.Or(c.SitePath, c.Path)) }
+
+// identityOf returns the URL of a site for the name of its context, if that names no other application. Otherwise
+// it returns id.
+func identityOf(workers []admin.Worker, id appid.ID) appid.ID {
+	result := id
+	for i := range workers {
+		for _, c := range workers[i].Contexts {
+			if !id.Selects(c.Aliases, fsm.Path(c.Path)) {
+				continue
+			}
+			if c.SitePath == "" {
+				return id
+			}
+			result = appid.ID{Host: c.Host, Path: fsm.Path(c.SitePath)}
+		}
+	}
+	return result
+}
+
+// hasContext reports whether the workers have registered one of the page's applications at a path.
+func (p *applicationPage) hasContext(path string) bool {
+	return slices.ContainsFunc(p.Hosts, func(a *application) bool { return a.ContextPath() == path })
+}
+
 // contextFilter returns a predicate for the contexts that a selector matches. A wildcard alias counts
 // only if no worker has a closer one.
 func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) bool {
 	var all []appid.Deployment
 	for i := range workers {
 		for _, c := range workers[i].Contexts {
-			if c.Path == string(id.Path) {
+			if identityPath(&c) == id.Path {
 				all = append(all, appid.Deployment{Aliases: c.Aliases, Site: c.Host})
 			}
 		}
@@ -112,13 +138,13 @@ func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) boo
 		receivers[strings.Join(d.Aliases, ",")] = true
 	}
 	return func(c *admin.Context) bool {
-		return c.Path == string(id.Path) && (id.Host == "" || c.Host == id.Host || receivers[strings.Join(c.Aliases, ",")])
+		return identityPath(c) == id.Path && (id.Host == "" || c.Host == id.Host || receivers[strings.Join(c.Aliases, ",")])
 	}
 }
 
 // isCoveredBy reports whether r is a rollout of the page's application, which has the given workers.
 func (p *applicationPage) isCoveredBy(r *admin.Rollout, workers []applicationWorker) bool {
-	if r.Context != p.Path {
+	if !p.hasContext(r.Context) {
 		return false
 	}
 	scope := fsm.Rollout{Alias: r.Alias}

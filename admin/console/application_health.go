@@ -57,7 +57,9 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		a.Recent = recent.Sites[a.Host+a.Path]
 	}
 	for i := range list.Applications {
-		if x := &list.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
+		x := &list.Applications[i]
+		holdsContext := x.Context == a.contextPath && a.Hold != nil && a.Hold.AllWorkers
+		if (x.Context == a.Path || holdsContext) && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
 			a.Closed = x
 			break
 		}

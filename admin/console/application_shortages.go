@@ -13,7 +13,9 @@ import (
 func withShortages(all []*application, list *admin.Workers) []*application {
 	for i := range list.Outages {
 		o := &list.Outages[i]
-		all = append(all, &application{Context: &admin.Context{Path: o.Context, Host: o.Host, Aliases: o.Aliases, More: o.More}, Outage: o})
+		a := &application{Context: &admin.Context{Path: o.Context, SitePath: o.SitePath, Host: o.Host, Aliases: o.Aliases, More: o.More}, Outage: o}
+		a.nameBySite()
+		all = append(all, a)
 	}
 	if len(list.Shortages) == 0 {
 		return all
@@ -71,7 +73,7 @@ func indexShortages(list []admin.Shortage) shortageIndex {
 func (x shortageIndex) assign(a *application) {
 	last := -1
 	for _, host := range append([]string{""}, a.Aliases...) {
-		for _, i := range x.positions[pathOnHost{a.Path, strings.ToLower(host)}] {
+		for _, i := range x.positions[pathOnHost{a.ContextPath(), strings.ToLower(host)}] {
 			balancer := x.list[i].Balancer
 			inBalancer := func(c fleetCell) bool { return strings.EqualFold(c.Workers[0].Balancer, balancer) }
 			if balancer == "" || len(a.cells) == 0 || slices.ContainsFunc(a.cells, inBalancer) {

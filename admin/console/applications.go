@@ -35,6 +35,7 @@ type applicationsPage struct {
 type application struct {
 	*admin.Context        // the application as reported by its first worker
 	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
+	contextPath    string // set if Path is that of a declared site, and the context is outside it
 	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
 	State       appState
@@ -65,6 +66,21 @@ func (a *application) Name() string {
 		return a.Path
 	}
 	return a.Host + a.Path
+}
+
+// ContextPath returns the path that the workers have registered.
+func (a *application) ContextPath() string { return cmp.Or(a.contextPath, a.Path) }
+
+// nameBySite gives an application whose context is outside the path of its site the URL of that site as its name.
+func (a *application) nameBySite() {
+	if a.SitePath == "" {
+		return
+	}
+	named := *a.Context
+	named.Path = a.SitePath
+	a.contextPath = a.Path
+	a.Context = &named
+	a.Alias = a.Host
 }
 
 // HostParts splits the list of aliases at the points where a line can break.
@@ -145,9 +161,10 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 			if i := len(all); a == nil {
 				a = &memory[i]
 				a.Context, a.key, a.cells = c, at, cells[i:i:i+1]
+				a.nameBySite()
 				known[at] = a
 				all = append(all, a)
-				oneVHost = oneVHost && at.hosts == all[0].key.hosts
+				oneVHost = oneVHost && at.hosts == all[0].key.hosts && c.SitePath == ""
 			}
 			takes := f.Usable - f.off[at]
 			a.cells = append(a.cells, fleetCell{f, takes})
@@ -180,17 +197,16 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 
 // addDistinguishingAliases sets Alias in the applications that share their path with another one.
 func addDistinguishingAliases(all []*application) {
-	first := make(map[string]*application, len(all))
+	users := make(map[string]int, len(all)) // by path
 	for _, a := range all {
-		other := first[a.Path]
-		if other == nil {
-			first[a.Path] = a
-			continue
+		users[a.Path]++
+		if a.contextPath != "" {
+			users[a.contextPath]++
 		}
-		for _, x := range []*application{a, other} {
-			if len(x.Aliases) > 0 {
-				x.Alias = cmp.Or(x.Host, x.Aliases[0])
-			}
+	}
+	for _, a := range all {
+		if users[a.Path] > 1 && len(a.Aliases) > 0 {
+			a.Alias = cmp.Or(a.Host, a.Aliases[0])
 		}
 	}
 }

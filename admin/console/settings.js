@@ -48,7 +48,7 @@ document.addEventListener('submit', async e => {
   if (!answer.changes.length) return
   form.seen = body
   form.baseIndex = answer.base_index
-  form.needsForce = form.dataset.setting === 'shared.sites' && answer.impact?.length > 0
+  form.needsForce = answer.needs_force
   form.querySelector('.does').textContent = form.needsForce ? 'Force on all replicas' : 'Apply to all replicas'
 })
 

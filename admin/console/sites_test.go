@@ -138,3 +138,21 @@ func TestDeclaredSiteWithoutWorkersIsListedWithTheReason(t *testing.T) {
 	}).URL
 	assertPageContains(t, url+"/applications", "new.example", "the reason")
 }
+
+func TestSiteUnderASharedHostHasItsOwnRow(t *testing.T) {
+	home, wiki := siteWorker("home-1", "p.example"), siteWorker("wiki-1", "p.example")
+	wiki.Contexts[0].SitePath = "/wiki"
+	url := startSites(t, home, wiki)
+	assertPageContains(t, url+"/application?path=p.example/wiki", "wiki-1")
+	assertPageLacks(t, url+"/application?path=p.example/wiki", "home-1")
+	assertPageLacks(t, url+"/application?path=p.example/", "wiki-1")
+	assertPageContains(t, startSites(t, wiki)+"/application?path=p.example/", "<bdi>p.example/wiki</bdi>")
+
+	list := admin.Workers{Workers: []admin.Worker{home, wiki}}
+	failing := verdictsOf(admin.WorkerSums{Failing: []admin.FailingApplication{{Host: "p.example", Context: "/wiki", Workers: []string{"wiki-1"}}}})
+	states := map[string]appState{}
+	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, failing) {
+		states[a.Name()] = a.State
+	}
+	wantEqual(t, "states", states, map[string]appState{"p.example/": appHealthy, "p.example/wiki": appFailing})
+}

@@ -43,11 +43,19 @@ func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
 					hosts += maphash.String(seed, name) << 1
 				}
 			}
-			if !yield(appKey{maphash.String(seed, c.Path), hosts}, c) {
+			if !yield(appKey{maphash.String(seed, c.Path) + hashOfSitePath(c), hosts}, c) {
 				return
 			}
 		}
 	}
+}
+
+// hashOfSitePath tells apart the sites under one host that have the same context path.
+func hashOfSitePath(c *admin.Context) uint64 {
+	if c.SitePath == "" {
+		return 0
+	}
+	return maphash.String(seed, c.SitePath) << 1
 }
 
 func fleetKeyOf(w *admin.Worker) fleetKey {

@@ -14,13 +14,20 @@ type aliasIndex struct {
 	once     sync.Once
 	contexts map[appid.ID][]*Context
 	ofSites  map[appid.ID][]*entry // only those of declared sites
+
+	outer map[fsm.Path][]*Context // by the path of the declared site that they serve from outside
 }
 
 func (x *aliasIndex) build(t *Table) {
 	x.contexts, x.ofSites = map[appid.ID][]*Context{}, map[appid.ID][]*entry{}
+	x.outer = map[fsm.Path][]*Context{}
+	sitePaths := appid.SitePathsOf(t.state)
 	t.nodes.each(func(_ string, w *worker) {
 		for i := range w.entries {
 			e := &w.entries[i]
+			if path := sitePaths.Of(e.aliases.owner, e.aliases.raw, e.id.path); path != "" {
+				x.outer[path] = append(x.outer[path], e.context)
+			}
 			for _, alias := range e.aliases.raw {
 				id := appid.ID{Host: fsm.CanonicalHost(alias), Path: e.id.path}
 				if e.aliases.owner != "" {
@@ -52,6 +59,16 @@ func (t *Table) receiversOf(id appid.ID) []*Context {
 		}
 	}
 	return catchAll
+}
+
+// outerContextsAt returns the contexts that serve the declared sites at a path from outside that path.
+func (t *Table) outerContextsAt(path fsm.Path) []*Context {
+	if t.sites == nil || !t.sites.hasPaths {
+		return nil
+	}
+	x := t.byAlias
+	x.once.Do(func() { x.build(t) })
+	return x.outer[path]
 }
 
 // receiversInSite returns the contexts of the declared site to which a selector belongs.

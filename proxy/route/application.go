@@ -19,8 +19,11 @@ func (c *Context) ID() appid.ID { return appid.ID{Host: *c.host.Load(), Path: c.
 
 // ApplicationOf returns the identity of the application that the request f is for, according to its
 // decision d, even if no worker is available or the request has ended before a decision.
-// The path is empty if no context matches.
+// The path is empty if no context matches. For a context outside the path of its site, it is that of the site.
 func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
+	if d.outerSite != nil {
+		return d.outerSite.id()
+	}
 	if d.Context != nil {
 		return d.Context.ID()
 	}
@@ -33,6 +36,13 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 		f, m = t.rulesFor(f)
 	}
 	g, filter := t.matchGroup(f, m.RequiredBalancer())
+	context := d.Path
+	if context == "" && g != nil {
+		context = g.path
+	}
+	if s := t.sites.outerSite(t.siteOf(f), &filter, f.host, context); s != nil && context != "" {
+		return s.id()
+	}
 	if s := filter.site; s != nil && d.Path != "" {
 		return appid.ID{Host: appid.MainHost(t.state, s.Hosts, "", ""), Path: id.Path}
 	}

@@ -14,7 +14,7 @@ import (
 
 // An Unserved is an application whose clients cannot start a session.
 type Unserved struct {
-	Path  string
+	Path  string   // that of the context, or of the declared site that the context serves from outside
 	Hosts []string // the hosts of the samples that failed; empty for hosts that no worker has as an alias
 
 	// Partial is true if other samples for the path are served.
@@ -101,7 +101,8 @@ type findingKey struct {
 	workers  uint64 // sum of the hashes of the contexts' routes
 	missing  *expectedApp
 	vacant   *declaredSite
-	balancer string // set if that balancer lacks the application
+	outer    *declaredSite // see siteTable.outerSite
+	balancer string        // set if that balancer lacks the application
 }
 
 // findDoubtfulPaths finds the paths at which a request can fail. If every host group of a path serves
@@ -235,8 +236,8 @@ func (s *survey) route(f *Request) sampleResult {
 	g, filter := t.matchGroup(f, balancer)
 	if d.Balancer == nil && d.Why == NoWorker { // first, because a host without workers matches the contexts of all others
 		if a := t.missingApp(f, g, &filter); a != nil {
-			key := findingKey{missing: a}
-			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
+			key := findingKey{missing: a, outer: t.sites.outerSite(t.siteOf(f), &filter, f.host, a.path)}
+			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: key.outer.pathOr(a.path), Outage: a.outage, MinWorkers: a.required})
 			return sampleResult{failure: s.findings[key]}
 		}
 		if g == nil && filter.site != nil {
@@ -245,10 +246,10 @@ func (s *survey) route(f *Request) sampleResult {
 	}
 	deployments := s.listContexts(g, &filter, d.Balancer)
 	if d.Balancer != nil && slices.ContainsFunc(deployments, func(x Deployment) bool { return x.Enabled && s.isAvailable(x) }) {
-		s.served[d.Path] = true
+		s.served[d.outerSite.pathOr(d.Path)] = true
 		return sampleResult{served: true}
 	}
-	return s.failure(findingKey{}, g, deployments)
+	return s.failure(findingKey{outer: d.outerSite}, g, deployments)
 }
 
 // matchGroup returns the group that matches f, without an index, or nil.
@@ -306,7 +307,7 @@ func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment)
 		key.workers += d.Node.routeHash
 	}
 	if s.findings[key] == nil {
-		s.findings[key] = &Unserved{Path: g.path, Misrouted: key.balancer != "", Deployments: deployments}
+		s.findings[key] = &Unserved{Path: key.outer.pathOr(g.path), Misrouted: key.balancer != "", Deployments: deployments}
 	}
 	return sampleResult{failure: s.findings[key]}
 }

@@ -43,6 +43,14 @@ func (s *survey) vacantSiteFailure(x *declaredSite) sampleResult {
 	return sampleResult{failure: s.findings[key]}
 }
 
+// pathOr returns the path of s, or the given one if s is nil.
+func (s *declaredSite) pathOr(context string) string {
+	if s == nil {
+		return context
+	}
+	return s.Path
+}
+
 // classOf returns a number that is equal for normalized hosts that match the same sites, and 0 if there are none.
 // It accepts a nil table.
 func (x *siteTable) classOf(host string) (sum uint64) {

@@ -56,9 +56,10 @@ type Decision struct {
 	inRoll     assignment     // in a rolling deployment, which can run beside a rollout
 	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
 
-	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
-	outlierTurn  cursorUpdate // a second cursor change; see divertFromOutlier
-	table        *Table       // the table that made this decision; set if Node is set
+	cursorUpdate cursorUpdate  // the cursor change that Begin commits, if round-robin selected Node
+	outlierTurn  cursorUpdate  // a second cursor change; see divertFromOutlier
+	table        *Table        // the table that made this decision; set if Node is set
+	outerSite    *declaredSite // see siteTable.outerSite
 }
 
 // Begin advances the round-robin cursor, and counts the request as in flight for the node and the
@@ -147,7 +148,11 @@ func (d *Decision) decideForHost(t *Table, f *Request, host string, tr *trace) {
 	if t.sites == nil { // saves a call
 		g = t.guessGroup(&e.filter, host, f.Path.Match, m.RequiredBalancer())
 	} else {
-		g = t.findGroupIn(&e.filter, t.siteOf(f), host, f.Path.Match, m.RequiredBalancer())
+		own := t.siteOf(f)
+		g = t.findGroupIn(&e.filter, own, host, f.Path.Match, m.RequiredBalancer())
+		if t.sites.hasPaths && g != nil {
+			d.outerSite = t.sites.outerSite(own, &e.filter, host, g.path)
+		}
 	}
 
 	d.applyRules(t, f, m, g, tr)

@@ -90,6 +90,10 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 			all.Requests += int(inFlight)
 			all.Idle = min(all.Idle, running-ended)
 		}
+		for _, c := range t.outerContextsAt(h.Path) {
+			all.Requests += int(c.InFlight())
+			all.Idle = min(all.Idle, running-time.Duration(c.ended.Load()))
+		}
 		list = append(list, all)
 	}
 	return list

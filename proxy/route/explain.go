@@ -32,6 +32,9 @@ func Explain(t *Table, f *Request) Explanation {
 	tr := &trace{request: *f}
 	var d Decision
 	d.decide(t, f, tr)
+	if s := d.outerSite; s != nil {
+		tr.add("site", "the context is outside the site's path, so the application is named %s", s.id())
+	}
 	if d.Node != nil {
 		tr.addApplicationSettings(&d)
 		tr.addAffinityCookie(&d, f)

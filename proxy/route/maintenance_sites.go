@@ -18,7 +18,10 @@ func (t *Table) holdOfURL(f *Request, own *declaredSite, g *pathGroup) (h *fsm.A
 // coversURL reports whether h names the original URL of a request that has no context within the path of
 // its site, which can be nil.
 func (h *heldApp) coversURL(f *Request, own *declaredSite, g *pathGroup) bool {
-	if own == nil || (g != nil && isWithinContext(g.path, own.Path)) || !h.belongsTo(own) {
+	if own == nil || (g != nil && isWithinContext(g.path, own.Path)) {
+		return false
+	}
+	if len(h.hosts) > 0 && !h.belongsTo(own) {
 		return false
 	}
 	return isWithinContext(f.originalPath(), string(h.Path)) && own.isHeldBy(h, f.host, false)

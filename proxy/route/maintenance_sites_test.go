@@ -64,3 +64,31 @@ func TestItemAppliesToAnOuterContextOnlyWithItsBalancer(t *testing.T) {
 		}
 	}
 }
+
+func TestOuterContextIsNamedAfterItsSite(t *testing.T) {
+	w := portalWithOuterContexts(t)
+	for _, url := range portalURLs {
+		f := urlRequest("www." + url)
+		for _, d := range []Decision{Decide(w.table, f), {}} {
+			if got := w.table.ApplicationOf(f, &d).String(); got != url {
+				t.Errorf("%s is counted as %s; with a decision: %t", url, got, d.Node != nil)
+			}
+		}
+	}
+	for down, url := range portalURLs {
+		list := w.table.Unserved(func(d Deployment) bool { return d.Node.Route != down })
+		if len(list) != 1 || "p.example"+list[0].Path != url || list[0].Partial {
+			t.Errorf("without %s: got %+v, want only %s", down, list, url)
+		}
+	}
+}
+
+func TestContextOfASiteWithTheSameWorkersKeepsItsName(t *testing.T) {
+	w := portalWithOuterContexts(t)
+	w.declareSite(t, "p.example,www.p.example", "/wiki/old", "home")
+	f := urlRequest("p.example/wiki/old")
+	d := Decide(w.table, f)
+	if got := w.table.ApplicationOf(f, &d).String(); got != "p.example/" || d.Node == nil {
+		t.Errorf("got %s, %v; want p.example/", got, d.Why)
+	}
+}

@@ -80,6 +80,9 @@ func (t *Table) eachContext(r fsm.JVMRoute, id appid.ID, visit func(*Context)) {
 	}
 	if r == "" {
 		t.nodes.each(each)
+		for _, c := range t.outerContextsAt(id.Path) {
+			visit(c)
+		}
 	} else if w, ok := t.nodes.get(string(r)); ok {
 		each("", w)
 	}

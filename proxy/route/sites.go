@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
@@ -25,6 +26,7 @@ type siteTable struct {
 	byHost       map[string][]*declaredSite // by normalized host; sorted by path
 	byBalancer   map[string][]*declaredSite
 	hasWildcards bool
+	hasPaths     bool // some site has another path than /
 }
 
 // compileSites returns nil for an empty list.
@@ -36,6 +38,7 @@ func compileSites(list []fsm.Site) *siteTable {
 	for i := range list {
 		s := &declaredSite{Site: &list[i], position: i, vhost: newSiteAliases(list[i].Hosts, list[i].Balancer)}
 		s.usageKey = s.vhost.key + s.Path
+		x.hasPaths = x.hasPaths || s.Path != "/"
 		x.byBalancer[s.Balancer] = append(x.byBalancer[s.Balancer], s)
 		for _, name := range s.vhost.names {
 			x.byHost[name] = append(x.byHost[name], s)
@@ -126,6 +129,21 @@ func (t *Table) siteOf(f *Request) *declaredSite {
 	}
 	return t.sites.find(f.host, f.originalPath())
 }
+
+// outerSite returns own, the site of a request, if the filter admits its contexts, and the given one is outside
+// its path. The name of that context can be another site's, so the site's URL names the application. Otherwise it
+// returns nil.
+func (x *siteTable) outerSite(own *declaredSite, s *contextFilter, host, context string) *declaredSite {
+	if own == nil || own != s.site || isWithinContext(context, own.Path) {
+		return nil
+	}
+	if owner := x.find(host, context); owner != nil && owner.vhost.key == own.vhost.key {
+		return nil // the context is named after a site with the same hosts and balancer
+	}
+	return own
+}
+
+func (s *declaredSite) id() appid.ID { return appid.ID{Host: s.Hosts[0], Path: fsm.Path(s.Path)} }
 
 // isDeclaredRoute reports whether shared.sites decides where a request goes, given its site, which can be nil,
 // and the balancer that a rule requires, or "".

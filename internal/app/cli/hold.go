@@ -207,7 +207,8 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 			return
 		}
 		rows := applicationsOf(list.Workers)
-		if !slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path }) {
+		isDeployed := slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path })
+		if !isDeployed && len(i.outerWorkers(list.Workers)) == 0 {
 			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
 		}
 		i.warnIfUnknownAlias(g, list.Workers)
@@ -222,6 +223,21 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	for _, path := range preview.Unserved {
 		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: new sessions will fail%s\n", path, more)
 	}
+}
+
+// outerWorkers returns the workers that serve a declared site at the target's path with a context outside that path.
+// Each has only those contexts. The result is empty if the target has a host, for which resolveSite finds them.
+func (i *holdTarget) outerWorkers(workers []admin.Worker) (list []admin.Worker) {
+	if i.Alias != "" {
+		return nil
+	}
+	for _, w := range workers {
+		w.Contexts = slices.DeleteFunc(slices.Clone(w.Contexts), func(c admin.Context) bool { return c.SitePath != i.Path })
+		if len(w.Contexts) > 0 {
+			list = append(list, w)
+		}
+	}
+	return list
 }
 
 // warnAboutScope warns if a change on the listed workers affects several applications, or only some host names of one.

@@ -236,6 +236,9 @@ func (i *holdTarget) describeService(workers []admin.Worker) string {
 	for _, path := range append([]string{i.Path}, i.outerContexts...) {
 		usable = max(usable, countUsableWorkers(workers, appid.ID{Host: i.application().Host, Path: fsm.Path(path)}))
 	}
+	for _, row := range applicationsOf(i.outerWorkers(workers)) {
+		usable = max(usable, row.Usable)
+	}
 	return textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
 }
 

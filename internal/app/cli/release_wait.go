@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,6 +42,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	}
 	began := time.Now()
 	maintenance := r.watchMaintenance(ctx)
+	mayHaveSites := r.awaited.Alias == "" // a host already requires its site
 	return wait.run(ctx, names, func(worker string, now *admin.Readiness, raw []byte) error {
 		r.worker = worker
 		result := "released, and accepts new sessions after " + textfmt.Duration(time.Since(began))
@@ -52,8 +54,36 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 			result = "is released and ready after " + textfmt.Duration(time.Since(began))
 			r.g.printWarning(caveat)
 		}
+		if mayHaveSites {
+			list, _ := r.g.client.workers(ctx) // an error only skips the warning
+			mayHaveSites = slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.HasSites })
+			r.warnIfOutsideSites(worker, list.Workers)
+		}
 		return r.g.printResult(raw, "%s %s.%s", r, result, keptOn(now).describe())
 	})
+}
+
+// warnIfOutsideSites warns if a worker serves no declared site, although the workers of one have an awaited path. It
+// may have lost its balancer, or be meant for undeclared hosts.
+func (r *releaser) warnIfOutsideSites(worker string, workers []admin.Worker) {
+	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == worker })
+	if at < 0 || workers[at].HasSites {
+		return
+	}
+	siteByPath := map[string]string{}
+	for _, w := range workers {
+		for _, c := range w.Contexts {
+			if w.HasSites && siteByPath[c.Path] == "" {
+				siteByPath[c.Path] = c.Host + cmp.Or(c.SitePath, c.Path)
+			}
+		}
+	}
+	for _, c := range workers[at].Contexts {
+		if site := siteByPath[c.Path]; site != "" && c.Host == "" && r.awaits(&c) {
+			r.g.printWarning(fmt.Sprintf("%s is in the balancer %s, so it does not serve %s", worker, workers[at].Balancer, site))
+			return
+		}
+	}
 }
 
 // watchMaintenance returns a function that describes the maintenance of a worker's awaited applications, or

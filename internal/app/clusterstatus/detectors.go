@@ -39,6 +39,7 @@ var detectors = []detector{
 	failingProblems, // after the problems that can name its cause
 	sinceFirstSeen(unregisteredHostProblems),
 	sinceFirstSeen(fallbackProblems),
+	sinceFirstSeen(mismatchProblems),
 	sinceFirstSeen(disagreementProblems),
 	hostLimitProblems,
 	sinceFirstSeen(floatingIPProblems),
@@ -50,7 +51,7 @@ var detectors = []detector{
 
 // pastDetectors are the detectors that need only the replicated state and the routing table, and
 // therefore also work for an earlier point in time.
-var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, fallbackProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
+var pastDetectors = []detector{unservedProblems, shortageProblems, unregisteredHostProblems, fallbackProblems, mismatchProblems, disagreementProblems, hostLimitProblems, rolloutProblems}
 
 // detect runs the detectors and returns their problems, which is never nil.
 func (a *analysis) detect(list []detector) []admin.Problem {

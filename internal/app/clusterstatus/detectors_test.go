@@ -113,6 +113,7 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.FewWorkers, shop.settings(func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/shop", MinWorkers: 3}} }), nil},
 		{problem.HostUnregistered, scenario{fsm.RememberHosts("old.example")}, nil},
 		{problem.BalancerFallback, withStaging.operator(fsm.OpDrain, "w1", ""), nil},
+		{problem.AliasesDiffer, billingWorker.app(fsm.OpEnable, "b1", "a.example", "/billing").withBillingSite(), nil},
 		{problem.WorkersDisagree, withOddWorker(func(c *fsm.NodeConfig) { c.Sticky = false }), nil},
 		{problem.HostsFull, scenario{fsm.RememberHosts(hosts...)}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},

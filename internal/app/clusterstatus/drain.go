@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/drainclient"
@@ -70,8 +71,25 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JV
 	for _, d := range id.Receivers(all) {
 		workers = append(workers, d.Worker)
 	}
+	if id.Host == "" && id.Path != "" {
+		workers = append(workers, workersOutside(s, id.Path)...)
+	}
 	slices.Sort(workers)
 	return slices.Compact(workers)
+}
+
+// workersOutside returns the workers that serve the declared sites at a path with a context outside that path.
+func workersOutside(s *fsm.State, path fsm.Path) (workers []fsm.JVMRoute) {
+	sitePaths := appid.SitePathsOf(s)
+	for _, n := range stateview.LiveNodes(s) {
+		for _, v := range n.VHosts {
+			servesSite := func(c fsm.Context) bool { return sitePaths.Of(n.Config.Balancer, v.Aliases, c.Path) == path }
+			if slices.ContainsFunc(v.Contexts, servesSite) {
+				workers = append(workers, n.Route)
+			}
+		}
+	}
+	return workers
 }
 
 // AddDraining adds the members' reports about a worker to d. A member has seen the change once it

@@ -159,6 +159,7 @@ func hasSiteName(s *fsm.State, u *route.Unserved) bool {
 
 // nameIn returns the identity of an application in u, or another of its names if only that is affected.
 func nameIn(u *route.Unserved, id appid.ID) appid.ID {
+	id.Path = fsm.Path(u.Path) // that of the site, if the context is outside it
 	i := slices.IndexFunc(u.Hosts, appid.IsSiteName)
 	if u.Partial && i >= 0 && !slices.Contains(u.Hosts, id.Host) {
 		id.Host = u.Hosts[i]

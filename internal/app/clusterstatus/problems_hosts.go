@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/siteimpact"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/outcome"
@@ -110,6 +111,20 @@ func fallbackProblems(a *analysis) (list []admin.Problem) {
 		summary := fmt.Sprintf("the balancer %s receives the traffic of %s", balancers[id], id)
 		list = append(list, admin.Problem{Code: problem.BalancerFallback, Host: id.Host, Context: string(id.Path), Summary: summary,
 			Detail: summary + ", although a rule names it for another host, because the application's own balancer no longer accepts new sessions"})
+	}
+	return list
+}
+
+// mismatchProblems reports the hosts of declared sites whose requests reach another application.
+func mismatchProblems(a *analysis) (list []admin.Problem) {
+	isListed := map[string]bool{}
+	for _, m := range siteimpact.Mismatches(a.Table) {
+		if isListed[m.Host] || len(list) == maxHostProblems {
+			continue
+		}
+		isListed[m.Host] = true
+		list = append(list, admin.Problem{Code: problem.AliasesDiffer, Host: m.Host, Alias: m.Host,
+			Summary: "the requests for " + m.Host + " reach another application", Detail: m.Effect()})
 	}
 	return list
 }

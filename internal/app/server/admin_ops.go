@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/app/siteimpact"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/appid"
@@ -60,6 +61,7 @@ func (o operator) operations() admin.Operations {
 		Settle:      o.mergeSettings,
 		Unmet:       o.unmetNeeds,
 		Doubts:      sharedsettings.Warnings,
+		Hazards:     siteimpact.Hazards,
 		Backup:      o.backup,
 		Restore:     o.restore,
 		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.bodies.PlanStaticWorkers, Together: o.proposeAtomically},

@@ -196,7 +196,11 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if first := firstWorker(r); first != "" && why.Worker != "" && why.Worker != first {
 		report.Routing = append(report.Routing, admin.Step{Step: "choose", Detail: first + " was selected"})
 	}
-	if (why.Context != r.Context && r.Context != "") || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.Table.State().Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
+	// The record has the path of a declared site if the context is outside it.
+	site := p.Table.State().SiteAt(r.Host, fsm.Path(r.Path))
+	isNamedBySite := site != nil && site.Path == r.Context && why.Context != ""
+	hasOtherContext := why.Context != r.Context && r.Context != "" && !isNamedBySite
+	if hasOtherContext || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.Table.State().Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
 		report.Notes = append(report.Notes, "The routing steps can differ from what happened: records have no headers, cookies or query, and the history has reachability only to the second")
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -44,8 +45,11 @@ func (s *Server) newObservations() *observations {
 func (s *Server) workerLoads() map[appid.ID]map[string]uint64 {
 	recent := s.proxy.Hour().Minute.Workers
 	loads := map[appid.ID]map[string]uint64{}
-	for d := range s.proxy.Table().Deployments() {
+	table := s.proxy.Table()
+	sitePaths := appid.SitePathsOf(table.State())
+	for d := range table.Deployments() {
 		id := d.Context.ID()
+		id.Path = cmp.Or(sitePaths.Of(d.Balancer(), d.Aliases(), id.Path), id.Path)
 		if loads[id] == nil {
 			loads[id] = map[string]uint64{}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -41,7 +42,11 @@ func (s *Server) openReplica() error {
 		Report:            s.peerReport,
 		WorkerReport:      s.workerReport,
 		Unready: func(ctx context.Context, q raftnode.ReadinessQuery) string {
-			return s.proxy.UnreadyOf(ctx, q.Route, appid.ID{Host: q.Host, Path: q.Context}, q.IfReleased)
+			id := appid.ID{Host: q.Host, Path: q.Context}
+			if why := stateview.WhyDisplaced(s.proxy.Table().State(), q.Route, id); why != "" && !q.IfReleased {
+				return why
+			}
+			return s.proxy.UnreadyOf(ctx, q.Route, id, q.IfReleased)
 		},
 		Traffic:      func() any { return s.proxy.Hour() },
 		Query:        s.handlePeerQuery,

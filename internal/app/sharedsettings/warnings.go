@@ -25,8 +25,8 @@ func Warnings(s *fsm.State, commands []fsm.Command) []string {
 		c.Origin = fsm.FromOperator
 		s, _ = fsm.Preview(s, c)
 	}
-	return slices.Concat(siteimpact.Of(before, s).Warnings, ruleWarnings(s), applicationWarnings(s), zoneWarnings(s),
-		CatchAllWarnings(s, commands), IgnoredHostsWarnings(s, commands))
+	return slices.Concat(siteimpact.Of(before, s).Warnings, siteimpact.MismatchWarnings(before, s), ruleWarnings(s),
+		applicationWarnings(s), listedHostWarnings(before, s), zoneWarnings(s), CatchAllWarnings(s, commands), IgnoredHostsWarnings(s, commands))
 }
 
 // zoneWarnings reports the workers that shared.zones leaves without a zone, and those that name an

@@ -1,4 +1,4 @@
-// Package siteimpact finds what a change of shared.sites takes from clients.
+// Package siteimpact finds what a change of shared.sites takes from clients, and where it sends their requests by mistake.
 //
 // Such a change renames applications, so their identities cannot be compared. Instead, the package routes the
 // same sample requests before and after the change, and compares the workers that they reach.
@@ -55,7 +55,7 @@ func (c *comparison) losses() (lost []appid.ID) {
 		case c.isOwnAddress(d) && !c.isRetired(d):
 			lost = append(lost, appid.ID{Host: d.host, Path: fsm.Path(d.path)})
 			isListed[keyOf(d.from[0])] = true
-		case !slices.ContainsFunc(d.from, c.isStillReached):
+		case !slices.ContainsFunc(d.from, c.isStillReached) && !c.keepsOtherHosts(d):
 			unreached = append(unreached, d.from[0])
 		}
 	}
@@ -121,6 +121,13 @@ func (c *comparison) isSameApplication(from, to []route.Deployment) bool {
 }
 
 func (c *comparison) isStillReached(d route.Deployment) bool { return c.stillReached[keyOf(d)] }
+
+// keepsOtherHosts reports whether the names that nothing lists still reach the application of d. The samples have
+// those names only for workers without a site name.
+func (c *comparison) keepsOtherHosts(d diversion) bool {
+	to, _ := c.after.Reached(otherHosts, d.context())
+	return c.isSameApplication(d.from, to)
+}
 
 // isOwnAddress reports whether a site, a rule or an alias has assigned the address of d to its application. Other
 // addresses reached it as an unknown host, through a wildcard, or as a part of its path.

@@ -55,6 +55,7 @@ func TestImpact(t *testing.T) {
 		"a new site below another":      {workers: shop, before: shop, after: shop + ";" + billing, warning: "requests for a.example/billing"},
 		"a new site within a wildcard":  {workers: "blog localhost /", before: "blog *.example /", after: "blog *.example /;" + shop, warning: "requests for a.example/"},
 		"a new name":                    {workers: shop, before: shop, after: bothNames},
+		"a new name beside a stray":     {workers: shop + "; stray a.example /", before: shop, after: bothNames, warning: "requests for www.a.example/"},
 		"another first name":            {workers: shop, before: bothNames, after: "shop www.a.example,a.example /"},
 		"a retired name":                {workers: bothNames, before: bothNames, after: shop, warning: "requests for www.a.example/"},
 		"a harmless removal":            {workers: shop, before: shop, warning: "no longer declares a.example/ (shop)"},
@@ -75,6 +76,7 @@ func TestImpact(t *testing.T) {
 		"a replaced wildcard":             {workers: shop, before: "shop *.a.example /", after: shop, lost: "*.a.example/"},
 		"a site over a context":           {workers: shop + " /billing", before: shop, after: shop + ";" + billing, lost: "a.example/billing"},
 		"the last name of an impostor":    {workers: shop + "; blog a.example,www.a.example /; home localhost /", before: shop, after: bothNames + "; blog b.example /b", lost: "www.a.example/"},
+		"the alias of a stray":            {workers: shop + "; stray www.a.example /", before: shop, after: bothNames, lost: "www.a.example/"},
 		"a removal beside an impostor":    {workers: "shop localhost /; blog a.example /", before: shop, lost: "a.example/"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,11 +12,13 @@ import (
 
 // OutagesOf lists the applications that lost their last worker through a failure.
 func OutagesOf(s *fsm.State) (list []admin.Outage) {
+	sitePaths := appid.SitePathsOf(s)
 	for _, o := range s.Outages() {
 		shown := min(len(o.Aliases), admin.MostAliases)
 		list = append(list, admin.Outage{
 			Host:     appid.MainHost(s, o.Aliases, o.Worker, ""),
 			Context:  string(o.Path),
+			SitePath: string(sitePaths.Of(o.Balancer, o.Aliases, o.Path)),
 			Aliases:  o.Aliases[:shown],
 			More:     len(o.Aliases) - shown,
 			Balancer: o.Balancer,

@@ -40,6 +40,32 @@ func isDisplaced(s *fsm.State, n *fsm.Node, aliases []string, path fsm.Path) boo
 	return len(names) > 0 && !slices.ContainsFunc(names, isFree)
 }
 
+// WhyDisplaced returns why declared sites keep all requests for the selected applications from a worker, or "". An
+// empty path selects all of its applications.
+func WhyDisplaced(s *fsm.State, worker fsm.JVMRoute, id appid.ID) string {
+	n := s.Node(worker)
+	if n == nil || !isSelectedByAlias(s, n) {
+		return ""
+	}
+	hasApplication := false
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			if id.Path != "" && !id.Selects(v.Aliases, c.Path) {
+				continue
+			}
+			isHostTaken := id.Host != "" && SiteThatTakes(s, n.Config.Balancer, id.Host, c.Path) != nil
+			if !isHostTaken && !isDisplaced(s, n, v.Aliases, c.Path) {
+				return ""
+			}
+			hasApplication = true
+		}
+	}
+	if !hasApplication {
+		return ""
+	}
+	return "is in the balancer " + n.Config.Balancer + ", but shared.sites gives its requests to another; see `quorate contexts`"
+}
+
 // countsFor reports whether a context that matches an item of shared.applications counts towards its min_workers.
 func countsFor(s *fsm.State, item *fsm.Application, n *fsm.Node, aliases []string) bool {
 	if len(s.SitesOf(item.Balancer)) > 0 {

@@ -110,6 +110,7 @@ func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 		many += len(n.VHosts[i].Contexts)
 	}
 	list := make([]admin.Context, 0, many)
+	sitePaths := appid.SitePathsOf(s)
 	for _, v := range n.VHosts {
 		some := min(len(v.Aliases), admin.MostAliases)
 		host := appid.MainHost(s, v.Aliases, n.Route, n.Config.Host)
@@ -123,6 +124,7 @@ func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 				Status:    c.Status.String(),
 				Hold:      HoldOf(c.Hold),
 				Effective: n.Effective(c).String(),
+				SitePath:  string(sitePaths.Of(n.Config.Balancer, v.Aliases, c.Path)),
 				Displaced: isDisplaced(s, n, v.Aliases, c.Path),
 			})
 		}

@@ -15,6 +15,7 @@ const (
 	AliasUnserved      = "alias_unserved"
 	HostUnregistered   = "host_unregistered"
 	BalancerFallback   = "balancer_fallback"
+	AliasesDiffer      = "aliases_differ"
 	WorkersDisagree    = "workers_disagree"
 	HostsFull          = "hosts_full"
 	NoLeader           = "no_leader"
@@ -220,6 +221,10 @@ var kinds = []Kind{
 		"An application's own balancer has lost it, so its new sessions go to a balancer that rules name for other hosts, such as a staging environment.",
 		"Deploy or release the application in its own balancer.",
 		"To decide where these clients go, add a last rule that routes the path to one balancer with `quorate config apply`.", "routing.md#several-balancers"},
+	{AliasesDiffer, Warning, noEffect,
+		"Going by the workers' aliases, the requests for a declared site reach another application: the workers of another site in the same balancer, or the default virtual host of a worker that has several.",
+		"Give each site a balancer of its own. On a worker with several virtual hosts, add every host of the site as an alias.",
+		"Or add a rule that redirects the host or sets its `Host` header, with `quorate config apply`.", "sites.md#changes-that-are-refused"},
 	{WorkersDisagree, Warning, noEffect,
 		"Workers have registered other session or retry settings than their balancer uses. This is normal during a rolling restart that changes a setting.",
 		"Restart the workers with equal settings, or with a balancer of their own.",

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +35,8 @@ type cluster struct {
 	now     time.Time
 	table   *route.Table
 	updater route.Updater
+
+	requested atomic.Pointer[fsm.Settings] // see requestSettings
 }
 
 func startCluster(t *testing.T) *cluster {
@@ -159,14 +162,14 @@ func (c *cluster) adminConfig() admin.Config {
 		Readiness: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) admin.Readiness {
 			return c.readiness(ctx, r, appid.ID{Path: p}, ifReleased)
 		},
-		Operate: admin.Operations{
+		Operate: c.withSettingsChanges(admin.Operations{
 			Read:      func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
 			Propose:   c.propose,
 			DrainedOf: c.drained,
 			Drained: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
 				return c.drained(ctx, r, appid.ID{Path: p})
 			},
-		},
+		}),
 	}
 }
 
@@ -199,7 +202,11 @@ func (c *cluster) status() (s admin.Status) {
 }
 
 func (c *cluster) readiness(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
-	if _, why := c.table.UnreadyOf(r, id, ifReleased); why != "" {
+	_, why := c.table.UnreadyOf(r, id, ifReleased)
+	if !ifReleased {
+		why = cmp.Or(stateview.WhyDisplaced(c.state(), r, id), why)
+	}
+	if why != "" {
 		return admin.Readiness{Waiting: map[string]string{"lb1": why}}
 	}
 	return admin.Readiness{Ready: true}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -161,5 +162,30 @@ func TestDrainWaitsForTheBalancerThatARuleSelects(t *testing.T) {
 	c.mustApply(fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Alias: "shop.example", Context: "/"})
 	if got := c.table.DrainingHosts(0); len(got) != 1 || got[0].Requests != 1 {
 		t.Errorf("got %+v, want one request", got)
+	}
+}
+
+func TestOutageOfASiteUnderASharedHostIsNamedByItsURL(t *testing.T) {
+	c := startWithSites(t, "home=portal.example")
+	c.changeSettings(func(s *fsm.Settings) {
+		s.Sites = append(slices.Clone(s.Sites), fsm.Site{Hosts: []string{"portal.example"}, Path: "/wiki", Balancer: "wiki"})
+		s.Rules = []fsm.Rule{{PathPrefix: "/wiki", ReplacePrefix: "/"}}
+	})
+	c.startWorker("home-blue", "localhost")
+	c.startWorker("wiki-blue", "localhost")
+	drop := fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "wiki-blue"}
+	drop.MarkUnreachable()
+	c.mustApply(drop)
+
+	problems := c.fullStatus(nil).Problems
+	if len(problems) != 1 || problems[0].Application != "portal.example/wiki" || !strings.Contains(problems[0].Detail, "its last worker") {
+		t.Errorf("got %+v, want the outage of portal.example/wiki", problems)
+	}
+	if got := stateview.OutagesOf(c.state()); len(got) != 1 || got[0].SitePath != "/wiki" {
+		t.Errorf("got the outages %+v", got)
+	}
+	refusal := c.post("/api/v1/contexts/forget", `{"context": "portal.example/wiki"}`)
+	if refusal != "" || len(c.state().Outages()) > 0 {
+		t.Errorf("the outage is not forgotten: %s", refusal)
 	}
 }

@@ -15,6 +15,9 @@
 // A second test, in isolation_test.go, declares random sites. Its workers register any alias, path and cookie
 // name, also without a quorum, and no spelling of a request may reach the balancer of another site.
 //
+// A third test, in hazards_test.go, adds and replaces the hosts of sites that share balancers, beside workers with
+// several virtual hosts and stray ones. It checks which changes are refused, and what the status reports.
+//
 // The model must not call the product. Where it cannot promise a result, it names one of the exceptions in
 // exceptions_test.go. Add a kind of site in layout_test.go, and a command in scenario_test.go.
 //

@@ -26,7 +26,6 @@ import org.jboss.modcluster.container.listeners.ServletRequestListener;
 /** Shows an embedded Tomcat to the mod_cluster client through its container SPI. */
 final class Container implements Server {
     final AppEngine engine;
-    private final Map<String, AppContext> contexts = new LinkedHashMap<>();
     private final Tomcat tomcat;
 
     Container(Tomcat tomcat) {
@@ -39,31 +38,34 @@ final class Container implements Server {
         return Set.of(engine);
     }
 
-    /** The context of a path ("/" for the root), as the same object each time. */
-    synchronized AppContext context(String path) {
-        String name = path.equals("/") ? "" : path;
-        return contexts.computeIfAbsent(name, n -> {
-            org.apache.catalina.Context context = (org.apache.catalina.Context) tomcat.getHost().findChild(n);
-            return context == null ? null : new AppContext(context);
-        });
+    /** The context of a path ("/" for the root) on the default host, as the same object each time. */
+    AppContext context(String path) {
+        return engine.host.findContext(path);
     }
 
-    synchronized void forget(String path) {
-        contexts.remove(path.equals("/") ? "" : path);
+    void forget(String path) {
+        engine.host.forget(path);
     }
 
     final class AppEngine implements Engine {
-        private final AppHost host = new AppHost(this);
+        private final AppHost host = new AppHost(this, tomcat.getHost());
+        private final Map<String, Host> hosts = new LinkedHashMap<>(Map.of(host.getName(), host));
         private final AppConnector connector = new AppConnector();
+
+        AppEngine() {
+            for (org.apache.catalina.Container child : tomcat.getEngine().findChildren()) {
+                hosts.computeIfAbsent(child.getName(), name -> new AppHost(this, (org.apache.catalina.Host) child));
+            }
+        }
 
         @Override public String getName() { return tomcat.getEngine().getName(); }
         @Override public Server getServer() { return Container.this; }
-        @Override public Iterable<Host> getHosts() { return Set.of(host); }
+        @Override public Iterable<Host> getHosts() { return hosts.values(); }
         @Override public Connector getProxyConnector() { return connector; }
         @Override public Iterable<Connector> getConnectors() { return Set.of(connector); }
         @Override public String getJvmRoute() { return tomcat.getEngine().getJvmRoute(); }
         @Override public void setJvmRoute(String route) { tomcat.getEngine().setJvmRoute(route); }
-        @Override public Host findHost(String name) { return name.equals(host.getName()) ? host : null; }
+        @Override public Host findHost(String name) { return hosts.get(name); }
         @Override public String getSessionCookieName() { return "JSESSIONID"; }
         @Override public String getSessionParameterName() { return "jsessionid"; }
         @Override public String getDefaultHost() { return tomcat.getEngine().getDefaultHost(); }
@@ -71,27 +73,40 @@ final class Container implements Server {
 
     final class AppHost implements Host {
         private final Engine engine;
+        private final org.apache.catalina.Host host;
+        private final Map<String, AppContext> contexts = new LinkedHashMap<>();
 
-        AppHost(Engine engine) {
+        AppHost(Engine engine, org.apache.catalina.Host host) {
             this.engine = engine;
+            this.host = host;
         }
 
-        @Override public String getName() { return tomcat.getHost().getName(); }
+        @Override public String getName() { return host.getName(); }
         @Override public Engine getEngine() { return engine; }
         @Override
         public Set<String> getAliases() {
             Set<String> all = new LinkedHashSet<>(Set.of(getName()));
-            all.addAll(Arrays.asList(tomcat.getHost().findAliases()));
+            all.addAll(Arrays.asList(host.findAliases()));
             return all;
         }
 
-        @Override public Context findContext(String path) { return context(path.isEmpty() ? "/" : path); }
+        @Override
+        public synchronized AppContext findContext(String path) {
+            return contexts.computeIfAbsent(path.equals("/") ? "" : path, name -> {
+                org.apache.catalina.Context context = (org.apache.catalina.Context) host.findChild(name);
+                return context == null ? null : new AppContext(context);
+            });
+        }
+
+        synchronized void forget(String path) {
+            contexts.remove(path.equals("/") ? "" : path);
+        }
 
         @Override
         public Iterable<Context> getContexts() {
             Set<Context> all = new LinkedHashSet<>();
-            for (org.apache.catalina.Container child : tomcat.getHost().findChildren()) {
-                all.add(context(child.getName().isEmpty() ? "/" : child.getName()));
+            for (org.apache.catalina.Container child : host.findChildren()) {
+                all.add(findContext(child.getName()));
             }
             return all;
         }
@@ -99,10 +114,12 @@ final class Container implements Server {
 
     final class AppContext implements Context {
         final org.apache.catalina.Context tomcat;
+        private final String hostName;
         private final CopyOnWriteArrayList<ServletRequestListener> requests = new CopyOnWriteArrayList<>();
 
         AppContext(org.apache.catalina.Context context) {
             this.tomcat = context;
+            this.hostName = context.getParent().getName();
             context.getPipeline().addValve(new ValveBase(true) {
                 @Override
                 public void invoke(org.apache.catalina.connector.Request request, org.apache.catalina.connector.Response response)
@@ -117,7 +134,7 @@ final class Container implements Server {
             });
         }
 
-        @Override public Host getHost() { return engine.host; }
+        @Override public Host getHost() { return engine.findHost(hostName); }
         @Override public String getPath() { return tomcat.getPath(); }
         @Override public boolean isStarted() { return tomcat.getState() == LifecycleState.STARTED; }
         @Override public void addRequestListener(ServletRequestListener l) { requests.add(l); }

@@ -30,6 +30,7 @@ import org.apache.catalina.Lifecycle;
 import org.apache.catalina.LifecycleListener;
 import org.apache.catalina.connector.Connector;
 import org.apache.catalina.core.StandardContext;
+import org.apache.catalina.core.StandardHost;
 import org.apache.catalina.startup.Tomcat;
 import org.apache.catalina.valves.LoadBalancerDrainingValve;
 import org.jboss.modcluster.ModClusterService;
@@ -41,6 +42,8 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve, release and hangs (see package releasetest).
+ * The property virtualHosts, such as a.example,www.a.example;b.example, adds hosts that have a root context.
+ * Each response then names its host and context in X-Application.
  * The property brokenPage names a page of each application, such as /session, that responds with 500.
  * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
@@ -56,6 +59,7 @@ public final class Worker {
     static final String ADDRESS = System.getProperty("address", "127.0.0.1");
     static final String HOST_NAME = System.getProperty("hostName");
 
+    private static final String VIRTUAL_HOSTS = System.getProperty("virtualHosts");
     private static final Set<String> broken = ConcurrentHashMap.newKeySet();
     private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
     private static final AtomicLong requests = new AtomicLong();
@@ -117,6 +121,11 @@ public final class Worker {
 
         for (String path : args[3].split(",")) {
             add(tomcat, path);
+        }
+        if (VIRTUAL_HOSTS != null) {
+            for (String aliases : VIRTUAL_HOSTS.split(";")) {
+                addHost(tomcat, aliases.split(","));
+            }
         }
         tomcat.start();
         Container server = new Container(tomcat);
@@ -211,6 +220,16 @@ public final class Worker {
         addApp(context, tomcat.getEngine().getJvmRoute());
     }
 
+    private static void addHost(Tomcat tomcat, String[] names) {
+        StandardHost host = new StandardHost();
+        host.setName(names[0]);
+        for (int i = 1; i < names.length; i++) {
+            host.addAlias(names[i]);
+        }
+        tomcat.getEngine().addChild(host);
+        addApp(tomcat.addContext(host, "", new File(".").getAbsolutePath()), tomcat.getEngine().getJvmRoute());
+    }
+
     private static void addVersion(Tomcat tomcat, String name, boolean starts) {
         Context context = new StandardContext();
         context.setName(name);
@@ -263,6 +282,10 @@ public final class Worker {
             String path = request.getPathInfo() == null ? "/" : request.getPathInfo();
             response.setContentType("text/plain;charset=UTF-8");
             response.setHeader("X-Worker", route);
+            if (VIRTUAL_HOSTS != null) {
+                String host = request.getServletContext().getVirtualServerName().replaceFirst(".*/", "");
+                response.setHeader("X-Application", host + (request.getContextPath().isEmpty() ? "/" : request.getContextPath()));
+            }
             if (broken.contains(request.getContextPath()) || path.equals(brokenPage) || requests.incrementAndGet() % failEvery == 0) {
                 response.setStatus(500);
             } else if (path.startsWith("/session")) {

@@ -1,0 +1,38 @@
+package admin
+
+import (
+	"github.com/quorate/quorate/fsm"
+)
+
+// forceHint ends the hint of a refusal that --force overrides.
+const forceHint = "--force (force=true in the API) applies the change anyway"
+
+// checkHazards refuses commands that send requests to another site or past an access rule. For a dry run or a
+// forced change, it describes them in out instead.
+func (s *Server) checkHazards(st *fsm.State, commands []fsm.Command, q *SettingsRequest, out *Settings) error {
+	if s.cfg.Operate.Hazards == nil {
+		return nil
+	}
+	hazards := s.cfg.Operate.Hazards(st, previewAsOperator(st, commands))
+	if len(hazards) == 0 {
+		return nil
+	}
+	if !q.Force && !q.DryRun {
+		refusal := *hazards[0]
+		refusal.Detail = "after this change, " + refusal.Detail
+		refusal.Hint += ". "
+		if len(hazards) > 1 {
+			refusal.Hint += "--dry-run lists further hazards, and "
+		}
+		refusal.Hint += forceHint
+		return &refusal
+	}
+	for _, h := range hazards {
+		out.Doubts = append(out.Doubts, "after this change, "+h.Detail+". "+h.Hint)
+	}
+	if !q.Force {
+		out.NeedsForce = true
+		out.Doubts = append(out.Doubts, "this change sends requests to another site or past an access rule, so it requires --force")
+	}
+	return nil
+}
