@@ -20,10 +20,10 @@ type Origin struct {
 	// or malformed: such a client must not gain the rights of the proxy.
 	Addr netip.Addr
 
-	Port      uint16 // the client's source port; 0 if unknown
-	HTTPS     bool   // the client used HTTPS
 	Host      string // the Host header that the client sent; "" if none
 	AskedPort string // the port in the URL that the client requested
+	Port      uint16 // the client's source port; 0 if unknown
+	HTTPS     bool   // the client used HTTPS
 	Behind    bool   // the peer is a trusted proxy that sent forwarding headers
 	Agreed    bool   // the trusted proxy's Forwarded header is consistent with this Origin
 
