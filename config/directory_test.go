@@ -64,7 +64,7 @@ func TestDirectoryEqualsTheSameSettingsInOneFile(t *testing.T) {
 		"teams/shop.yaml":    "shared:\n  rules:\n" + shop + item,
 		"teams/billing.yaml": "\ufeffrules:\r\n" + billing + "applications:\r\n",
 		"teams/blog.yaml":    "# Nothing yet.\n",
-		"teams/README":    "Each team has a file.",
+		"teams/README":       "Each team has a file.",
 		"teams/.#shop.yaml":  "an editor's lock",
 	})
 	single, err := LoadShared("q.yaml", []byte(companySites+"  rules:\n"+operator+billing+shop+item))
@@ -208,6 +208,20 @@ func TestOnlyTheOperatorHasKeysThatReachBeyondASite(t *testing.T) {
 		wantTeamItem(t, "shop", "rules:\n- {hosts: [shop.example], path_prefix: /a, "+key+"}", "is not allowed in a team's file")
 	}
 	wantTeamItem(t, "shop", "rules:\n- {hosts: [shop.example], error_page_files: {503: /etc/hostname}}", "write the page into error_pages")
+}
+
+// The replicas remove the identity headers of any rule from the requests of all sites.
+func TestTeamsLoginCannotAffectOtherSites(t *testing.T) {
+	const refused = ": is not allowed in a team's file"
+	for auth, want := range map[string]string{
+		"type: none": "",
+		"type: basic, file: /etc/quorate/users, realm: Shop, users: [ann]":         "",
+		"type: basic, file: /etc/quorate/users, user_header: X-Api-Key":            "auth.user_header: X-Api-Key" + refused,
+		"type: forward, url: 'http://sso.example/', identity_headers: [X-Api-Key]": "auth.identity_headers",
+		"type: forward, url: 'http://billing-1.example/'":                          "auth.url: http://billing-1.example/" + refused,
+	} {
+		wantTeamItem(t, "shop", "rules:\n- {hosts: [shop.example], auth: {"+auth+"}}", want)
+	}
 }
 
 func TestTeamThatExemptsItsHostFromTheOperatorsRuleIsWarned(t *testing.T) {

@@ -18,6 +18,9 @@ var (
 		"request_headers", "response_headers", "ajp_attributes", "error_pages", "replace_worker_errors",
 		"compress", "trace", "judge",
 	}
+	// The identity headers of a rule are removed from the requests of all sites, and a url can be that of any worker.
+	teamAuthKeys = []string{"type", "file", "realm", "users"}
+
 	teamApplicationKeys = []string{
 		"context", "hosts", "balancer", "min_workers", "health_check", "outlier_detection", "slow_start",
 		"balancing", "locality", "session_timeout", "affinity_cookie", "session_cookie", "affinity_cookie_domain",
@@ -31,6 +34,7 @@ const askOperator = "ask the operator to put this item into " + operatorFile
 func (l *loader) checkTeamKeys(t *team) {
 	for _, i := range t.rules {
 		l.refuseOtherKeys(indexPath(rulesKey, i), reflect.TypeFor[Rule](), teamRuleKeys)
+		l.refuseOtherKeys(indexPath(rulesKey, i)+".auth", reflect.TypeFor[RuleAuth](), teamAuthKeys)
 		l.cfg.Shared.Rules[i].ErrorPageFiles = nil
 	}
 	for _, i := range t.applications {
