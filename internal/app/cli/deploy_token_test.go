@@ -418,6 +418,11 @@ func TestDeployTokenStaysInItsBalancer(t *testing.T) {
 		c.wantRefused(t, command+" --context www.shop.example/", "was set by ops", "ask an operator")
 	}
 	c.ops.run("release --context shop.example/").want(t, 0)
+	stored := c.ops.run("tokens add on-call --role drain").want(t, 0)
+	onCall := newTokenUser(t, c.Server, strings.TrimSpace(stored.stdout))
+	onCall.run("hold --context shop.example/").want(t, 0)
+	c.wantRefused(t, "release --context shop.example/", "was set by on-call")
+	onCall.run("release --context shop.example/").want(t, 0)
 	c.addToken(t, "shop-night", "shop").run("hold --context shop.example/").want(t, 0)
 	c.shop.run("release --context shop.example/").want(t, 0)
 

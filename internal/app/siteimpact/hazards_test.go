@@ -151,6 +151,7 @@ func TestNewHostsMustNotEscapeAccessRules(t *testing.T) {
 		"a replaced name":         {before: a, after: replaced, rulesBefore: guarded, rulesAfter: rules(on(host, redirect), on(host, office)), want: "shared.rules[1]: "},
 		"a site with a path":      {before: "web a.example /wiki", after: "web a.example,b.example /wiki", rulesBefore: rules(on(host, below("/", office))), rulesAfter: rules(on(host, below("/", office))), want: "restricts /wiki"},
 		"a listed host leaves *":  {before: a, after: added, rulesBefore: rules(on("*", office)), rulesAfter: rules(on("*", office), on(www, setHost)), want: "allow_clients"},
+		"another balancer's name": {before: a + "; blog www.a.example /", after: added, rulesBefore: guarded, rulesAfter: guarded, want: "new host www.a.example"},
 		"one of two new names":    {before: a, after: "web b.example,c.example /", rulesBefore: guarded, rulesAfter: rules(on("b.example", office)), want: "new host c.example"},
 
 		"a rule for all hosts":       adding("", office),
