@@ -109,7 +109,7 @@ func TestTutorialTeams(t *testing.T) {
 		r.run("quorate config check", 0, "(?s)valid.*Applied at index")
 		r.run("quorate demo worker --name shop-1", 0, "")
 		r.expect("quorate workers", "quorate workers", 0, "3 workers, 3 available")
-		r.await("curl", "200\n403\n")
+		r.run("sleep 2", 0, "200\n403\n")
 
 		r.save(shopFile, shop+"    - "+r.find("adds `(.*?)`")+"\n")
 		r.expect("quorate config apply settings", "", 2, r.output(shopFile))

@@ -80,7 +80,7 @@ func (r *releaser) warnIfOutsideSites(worker string, workers []admin.Worker) {
 	}
 	for _, c := range workers[at].Contexts {
 		if site := siteByPath[c.Path]; site != "" && c.Host == "" && r.awaits(&c) {
-			r.g.printWarning(fmt.Sprintf("%s is in the balancer %s, so it does not serve %s", worker, workers[at].Balancer, site))
+			r.g.printWarning(fmt.Sprintf("%s is in the balancer %s, so it does not serve %s, unless a rule routes requests to that balancer", worker, workers[at].Balancer, site))
 			return
 		}
 	}

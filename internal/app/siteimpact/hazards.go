@@ -105,7 +105,7 @@ func refuseMismatch(s *fsm.State, m Mismatch) *endpoint.Error {
 
 func (m Mismatch) remedy() string {
 	if m.Alias != "" {
-		return "Give each site a balancer of its own, with `quorate workers roll --to-balancer`. If the workers run the same application, list the hosts in one site"
+		return "Give each site a balancer of its own, by moving its workers (see \"Moving workers to another balancer\" in docs/deploying.md). If the workers run the same application, list the hosts in one site"
 	}
 	return fmt.Sprintf("Add the alias to the site's virtual host on all workers, or add the rule {hosts: [%q], request_headers: {set: {Host: %s}}}, "+
 		"or a rule that redirects the host", m.Host, m.Registered)

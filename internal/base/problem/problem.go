@@ -223,7 +223,7 @@ var kinds = []Kind{
 		"To decide where these clients go, add a last rule that routes the path to one balancer with `quorate config apply`.", "routing.md#several-balancers"},
 	{AliasesDiffer, Warning, noEffect,
 		"Going by the workers' aliases, the requests for a declared site reach another application: the workers of another site in the same balancer, or the default virtual host of a worker that has several.",
-		"Give each site a balancer of its own. On a worker with several virtual hosts, add every host of the site as an alias.",
+		"This is normal while a worker registers its virtual hosts. Otherwise, add every host of the site as an alias on a worker with several virtual hosts. If the workers of two sites share a balancer, give each site one of its own.",
 		"Or add a rule that redirects the host or sets its `Host` header, with `quorate config apply`.", "sites.md#changes-that-are-refused"},
 	{WorkersDisagree, Warning, noEffect,
 		"Workers have registered other session or retry settings than their balancer uses. This is normal during a rolling restart that changes a setting.",
