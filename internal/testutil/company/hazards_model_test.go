@@ -137,8 +137,7 @@ func (e estate) harmsOfChange(next estate) (list []harm) {
 		if old == nil || slices.ContainsFunc(old.Hosts, e.isAdminOpen) {
 			continue
 		}
-		isRestricted := func(host string) bool { return !slices.Contains(e.redirected, host) }
-		wasRestricted := slices.ContainsFunc(old.Hosts, isRestricted)
+		wasRestricted := overlap(e.restricted, old.Hosts) // even if that host is redirected
 		staysRestricted := overlap(next.restricted, slices.Concat(old.Hosts, site.Hosts))
 		for _, host := range site.Hosts {
 			if wasRestricted && staysRestricted && !slices.Contains(old.Hosts, host) && next.isAdminOpen(host) {
