@@ -27,7 +27,7 @@ const (
 	CertificatePending  = "pending"  // the first certificate is being ordered
 	CertificateRenewing = "renewing" // the renewal is due or in progress
 	CertificateFailing  = "failing"  // the last attempt to obtain a certificate failed
-	CertificateExpiring = "expiring" // a certificate from a file expires within two weeks
+	CertificateExpiring = "expiring" // the renewal of a certificate from a file is overdue
 	CertificateExpired  = "expired"
 )
 
@@ -38,7 +38,7 @@ type Certificate struct {
 	Source string   `json:"source"`         // `acme` or `file`
 	File   string   `json:"file,omitempty"` // the path of the file
 	// State is `valid` or `expired`. For ACME it can also be `pending`, `renewing` or `failing`, and
-	// for a file `expiring` (within two weeks).
+	// for a file `expiring` (its [renewal is overdue](tls.md#expiry-warnings)).
 	State    string     `json:"state"`
 	Issuer   string     `json:"issuer,omitempty"` // the name of the certificate authority
 	Serial   string     `json:"serial,omitempty"` // the serial number, in hexadecimal

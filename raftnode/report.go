@@ -60,6 +60,10 @@ type Report struct {
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 	CRLs         map[string]time.Time `json:"crls,omitempty"`         // the same for certificate revocation lists
 
+	// ExpiringSince has the times from which the Certificates count as expiring, by file. It is nil in
+	// older versions, which use two weeks for every certificate.
+	ExpiringSince map[string]time.Time `json:"expiring_since,omitempty"`
+
 	Local *Digests `json:"local,omitempty"` // local settings that should be equal on all replicas; nil in older versions
 
 	TicketKeys string `json:"ticket_keys,omitempty"` // digest of the replica's TicketKeys

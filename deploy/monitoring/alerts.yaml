@@ -402,8 +402,13 @@ groups:
             Slow writes delay worker registrations. Check which other processes write to the disk. `quorate doctor`
             measures the write latency.
 
+      # Certificates are usually renewed after two thirds of their lifetime. A short-lived one therefore warns only in its
+      # last quarter, and is critical in its last eighth. The fixed times apply alone if the lifetime is absent, as for
+      # replicas up to release 0.7.0, and for a chain whose issuer expires first.
       - alert: QuorateCertificateEnds
-        expr: quorate_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: >-
+          quorate_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless quorate_certificate_expiry_timestamp_seconds - time() >= quorate_certificate_lifetime_seconds / 4
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -415,7 +420,9 @@ groups:
             and `quorate doctor` shows the new expiration date.
 
       - alert: QuorateCertificateEnds
-        expr: quorate_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        expr: >-
+          quorate_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+          unless quorate_certificate_expiry_timestamp_seconds - time() >= quorate_certificate_lifetime_seconds / 8
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -437,6 +444,23 @@ groups:
           description: >-
             `quorate certificates` shows the last error and when the current certificate expires. The leader keeps
             retrying.
+
+      # The limits are those of a certificate file. A six-day certificate is due with 53 hours left, and critical with 20.
+      - alert: QuorateACMEFailing
+        expr: >-
+          (max by (job, namespace, service, host) (quorate_acme_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+          unless max by (job, namespace, service, host) (quorate_acme_certificate_expiry_timestamp_seconds) - time()
+          >= max by (job, namespace, service, host) (quorate_acme_certificate_lifetime_seconds) / 8)
+          and max by (job, namespace, service, host) (quorate_acme_consecutive_failures) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.job }}: the certificate of {{ $labels.host }} cannot be renewed, and expires in {{ $value | humanizeDuration }}
+            {{- with $labels.namespace }} ({{ . }}/{{ $labels.service }}){{ end }}
+          description: >-
+            TLS connections will fail when the certificate expires. `quorate certificates` shows the last error. Correct
+            its cause, and run `quorate certificates renew HOST`.
 
       - alert: QuorateACMENoCertificate
         expr: max by (job, namespace, service) (quorate_problems{code="acme_no_certificate"}) > 0

@@ -484,7 +484,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateDiskSlow", severity="warning"}', value: 1}
 
-  - name: one certificate expires in ten days, another in one day
+  - name: one certificate expires in ten days, another in one day, and the replica exports no lifetimes
     interval: 1m
     input_series:
       - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="shop.pem"}', values: 864000+0x30}
@@ -495,6 +495,167 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 2}
           - {labels: '{alertname="QuorateCertificateEnds", severity="critical"}', value: 1}
+
+  # The next tests show certificates of 160 hours, 47 days and 200 days at several ages. The clock starts at 0, so an
+  # expiry time is also the time that is left.
+  - name: certificate files and ACME certificates are due for renewal, with a third of their lifetime left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 192000+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 576000+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 1353600+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 4060800+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 5760000+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 192000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 576000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="6d.example"}', values: 0+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 1353600+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 4060800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="47d.example"}', values: 0+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 5760000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="200d.example"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []
+
+  - name: certificate files are an hour short of a warning, with 41 hours, 283 hours and 337 hours left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 147600+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 576000+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 1018800+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 4060800+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 1213200+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 17280000+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []
+
+  - name: certificate files are overdue, with 40 hours, 282 hours and 14 days left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 144000+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 576000+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 1015200+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 4060800+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 1209600+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 17280000+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 3}
+
+  - name: certificate files are an hour short of critical, with 21 hours and 49 hours left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 75600+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 576000+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 176400+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 4060800+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 176400+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 17280000+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 3}
+
+  - name: certificate files have 20 hours and two days left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 72000+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="6d.pem"}', values: 576000+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 172800+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="47d.pem"}', values: 4060800+0x40}
+      - {series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 172800+0x40}
+      - {series: 'quorate_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", file="200d.pem"}', values: 17280000+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 3}
+          - {labels: '{alertname="QuorateCertificateEnds", severity="critical"}', value: 3}
+
+  - name: ACME renewals fail from the time at which they are due
+    interval: 1m
+    input_series:
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 192000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 576000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="6d.example"}', values: 1+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 1353600+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 4060800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="47d.example"}', values: 1+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 5760000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="200d.example"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateACMEFailing", severity="warning"}', value: 3}
+
+  - name: ACME renewals still fail with 21 hours and 49 hours left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 75600+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 576000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="6d.example"}', values: 9+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 176400+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 4060800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="47d.example"}', values: 9+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 176400+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="200d.example"}', values: 9+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateACMEFailing", severity="warning"}', value: 3}
+
+  - name: ACME renewals still fail with 20 hours and two days left, also on a replica that exports no lifetime
+    interval: 1m
+    input_series:
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 72000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 576000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="6d.example"}', values: 9+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 4060800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="47d.example"}', values: 9+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="200d.example"}', values: 9+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="older.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="older.example"}', values: 9+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="QuorateACMEFailing", severity="warning"}', value: 4}
+          - {labels: '{alertname="QuorateACMEFailing", severity="critical"}', value: 4}
+
+  - name: ACME certificates have little time left, but no renewal has failed
+    interval: 1m
+    input_series:
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 72000+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="6d.example"}', values: 576000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="6d.example"}', values: 0+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="47d.example"}', values: 4060800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="47d.example"}', values: 0+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_certificate_lifetime_seconds{job="quorate", instance="lb1:7302", host="200d.example"}', values: 17280000+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="200d.example"}', values: 0+0x40}
+      - {series: 'quorate_acme_certificate_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", host="older.example"}', values: 172800+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="older.example"}', values: 0+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: []
 
   - name: one ACME host has no certificate, and another recovers
     interval: 1m

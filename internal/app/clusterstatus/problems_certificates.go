@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/listenertls"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -124,7 +125,11 @@ func expiryProblems(a *analysis) []admin.Problem {
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
-			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: end.Add(-listenertls.ExpiryWarning)}
+			since, isReported := m.Report.ExpiringSince[file]
+			if !isReported {
+				since = end.Add(-certfile.MaxExpiryWarning)
+			}
+			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
 			if end.Before(a.Now) && m.Reachable {
 				p.Cause, p.Summary = problem.CauseExpired, "the certificate "+file+" of "+m.Name+" has expired"
 			}

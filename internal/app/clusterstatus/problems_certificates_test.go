@@ -90,3 +90,13 @@ func TestExpiredFilesOfAnUnreachableReplicaDoNotFailClients(t *testing.T) {
 		{Code: problem.CRLExpires, Replica: "lb2", Detail: "CRL a.pem expired 1m ago", Since: end},
 	})
 }
+
+func TestExpiryProblemStartsWhenItsReplicaSays(t *testing.T) {
+	end := testTime.Add(10 * time.Hour)
+	since := end.Add(-40 * time.Hour)
+	report := raftnode.Report{Certificates: map[string]time.Time{"a.pem": end}, ExpiringSince: map[string]time.Time{"a.pem": since}}
+	a := reportsOf(nil, testTime, raftnode.Member{Name: "lb2", Reachable: true, Report: report})
+	wantEqual(t, "problems", expiryProblems(a), []admin.Problem{
+		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate a.pem expires in 10h", Since: since},
+	})
+}

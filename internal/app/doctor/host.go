@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/clientca"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
@@ -117,15 +118,17 @@ func (x *report) checkConfiguration(conf *config.Config) {
 	}
 }
 
-// checkExpiry reports when each certificate expires, given the expiry times by file. It reports
-// those that expire within listenertls.ExpiryWarning through the "soon" callback.
-func (x *report) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
+// checkExpiry reports when each certificate expires, given the chains by file. It reports those whose
+// renewal is overdue through the "soon" callback.
+func (x *report) checkExpiry(chains map[string]certfile.Summary, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
-	for _, file := range slices.Sorted(maps.Keys(ends)) {
-		switch left := time.Until(ends[file]); {
+	now := time.Now()
+	for _, file := range slices.Sorted(maps.Keys(chains)) {
+		chain := chains[file]
+		switch left := chain.NotAfter.Sub(now); {
 		case left <= 0:
 			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), problem.For(problem.CertificateExpires, problem.CauseExpired).Advice(true))
-		case left < listenertls.ExpiryWarning:
+		case chain.IsExpiring(now):
 			soon("certificate "+file, "expires in %s. %s", textfmt.Duration(left), advice)
 		default:
 			x.ok("certificate "+file, "expires in %s", textfmt.Duration(left))
@@ -135,11 +138,11 @@ func (x *report) checkExpiry(ends map[string]time.Time, soon func(what, format s
 
 // checkCertificateFiles loads the certificates of all listeners.
 func (x *report) checkCertificateFiles(conf *config.Config) {
-	ends, crls, failures := listenertls.Inspect(conf)
+	chains, crls, failures := listenertls.Inspect(conf)
 	for _, key := range slices.Sorted(maps.Keys(failures)) {
 		x.fail(key, "%v", failures[key])
 	}
-	x.checkExpiry(ends, x.warn)
+	x.checkExpiry(chains, x.warn)
 	x.checkCRLs(crls)
 }
 

@@ -50,11 +50,11 @@ func loopbackConfig(t *testing.T) *config.Config {
 	return cfg
 }
 
-// writeTLSFiles writes a certificate and a CRL that both expire at end.
+// writeTLSFiles writes a 90-day certificate and a CRL that both expire at end.
 func writeTLSFiles(t *testing.T, end time.Time) config.AdminTLS {
 	t.Helper()
 	dir, ca := t.TempDir(), testcert.New("ca")
-	certFile, keyFile, err := ca.IssueUntil(end, "lb1").Write(dir, "lb1")
+	certFile, keyFile, err := ca.IssueBetween(end.AddDate(0, 0, -90), end, "lb1").Write(dir, "lb1")
 	must(t, err)
 	files := config.AdminTLS{CertFile: certFile, KeyFile: keyFile, ClientCAFile: filepath.Join(dir, "ca.pem")}
 	files.ClientCRLFile = filepath.Join(dir, "ca.crl")
@@ -107,6 +107,22 @@ func TestNearestExistingDirectory(t *testing.T) {
 	for _, path := range []string{dir, filepath.Join(dir, "a", "b")} {
 		if got := nearestExisting(path); got != dir {
 			t.Errorf("%s: got %s, want %s", path, got, dir)
+		}
+	}
+}
+
+func TestDoctorWarnsOnlyOfOverdueRenewals(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, lifetime := range []time.Duration{6 * day, 47 * day, 200 * day} {
+		for left, result := range map[time.Duration]string{lifetime: "ok", lifetime / 3: "ok", lifetime / 15: "warn"} {
+			end := time.Now().Add(left)
+			certFile, keyFile, err := testcert.NewBetween(end.Add(-lifetime), end, "lb1").Write(t.TempDir(), "lb1")
+			must(t, err)
+			cfg := loopbackConfig(t)
+			cfg.Admin.TLS = config.AdminTLS{CertFile: certFile, KeyFile: keyFile}
+			var x report
+			x.checkCertificateFiles(cfg)
+			wantFindings(t, x.findings, result+" certificate "+certFile+": expires in ")
 		}
 	}
 }

@@ -62,7 +62,7 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 		func(x *report) { x.checkDataDir(r.Config.Replica.DataDir) },
 		func(x *report) { x.checkOpenFiles(r.Config.Traffic.Limits.Connections) },
 		func(x *report) { x.checkConfiguration(r.Config) },
-		func(x *report) { x.checkExpiry(r.Certificates.ExpiryTimes(), x.fail) },
+		func(x *report) { x.checkExpiry(r.Certificates.CurrentChains(), x.fail) },
 		func(x *report) { x.checkCRLs(r.Certificates.CurrentCRLs()) },
 		func(x *report) { x.checkListeners(addresses.Traffic) },
 		func(x *report) { x.checkCluster(r.Status) },

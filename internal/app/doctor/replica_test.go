@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/statetest"
@@ -35,7 +36,7 @@ func TestDoctorAdvisesRouteCookie(t *testing.T) {
 // peer.
 func TestDoctorReportsCertificateOnce(t *testing.T) {
 	var x report
-	x.checkExpiry(map[string]time.Time{"own.pem": time.Now().Add(50*time.Hour - time.Minute)}, x.fail)
+	x.checkExpiry(map[string]certfile.Summary{"own.pem": {NotAfter: time.Now().Add(50*time.Hour - time.Minute)}}, x.fail)
 	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},

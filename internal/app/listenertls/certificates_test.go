@@ -313,6 +313,12 @@ func TestCertificateExpiry(t *testing.T) {
 // expiryMetrics returns the values of the expiry metric, by file.
 func (s *certFixture) expiryMetrics() map[string]float64 {
 	s.t.Helper()
+	return s.gauges("quorate_certificate_expiry_timestamp_seconds")
+}
+
+// gauges returns the values of one of the certificates' metrics, by file.
+func (s *certFixture) gauges(name string) map[string]float64 {
+	s.t.Helper()
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(s.Certificates)
 	families, err := registry.Gather()
@@ -321,8 +327,11 @@ func (s *certFixture) expiryMetrics() map[string]float64 {
 	}
 	all := map[string]float64{}
 	for _, f := range families {
-		if f.GetName() != "quorate_certificate_expiry_timestamp_seconds" {
+		if f.GetName() != "quorate_certificate_expiry_timestamp_seconds" && f.GetName() != "quorate_certificate_lifetime_seconds" {
 			s.t.Errorf("metric %s", f.GetName())
+		}
+		if f.GetName() != name {
+			continue
 		}
 		for _, m := range f.Metric {
 			all[m.Label[0].GetValue()] = m.GetGauge().GetValue()
@@ -353,7 +362,7 @@ func TestReloadFailureLastsUntilCorrected(t *testing.T) {
 
 func TestChainExpiresWithItsIntermediate(t *testing.T) {
 	issuer := testcert.New("root").IssueCA("issuer")
-	leaf := issuer.IssueUntil(time.Now().AddDate(1, 0, 0), "a.example")
+	leaf := issuer.IssueBetween(time.Now(), time.Now().Add(2*day), "a.example")
 	certFile, keyFile, err := leaf.Write(t.TempDir(), "a")
 	if err != nil {
 		t.Fatal(err)
@@ -366,6 +375,12 @@ func TestChainExpiresWithItsIntermediate(t *testing.T) {
 	end := issuer.TLS.Leaf.NotAfter
 	if got := s.expiryMetrics()[certFile]; got != float64(end.Unix()) {
 		t.Errorf("the metric is %v, want %d", got, end.Unix())
+	}
+	if got := s.gauges("quorate_certificate_lifetime_seconds"); len(got) > 0 {
+		t.Errorf("the leaf's lifetime would delay the alerts: %v", got)
+	}
+	if got := s.ExpiringSince(time.Now())[certFile]; !got.Equal(end.Add(-14 * day)) {
+		t.Errorf("expiring since %s, want two weeks before %s", got, end)
 	}
 	if got := s.DescribeFiles(end.Add(time.Second))[0]; got.State != "expired" || !got.NotAfter.Equal(end) {
 		t.Errorf("%+v", got)

@@ -37,7 +37,7 @@ func TestCRLFileExpiresWithItsEarliestList(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(s.Certificates)
 	families, err := registry.Gather()
-	if err != nil || len(families) != 2 || families[1].Metric[0].GetGauge().GetValue() != float64(end.Unix()) {
+	if err != nil || len(families) != 3 || families[2].Metric[0].GetGauge().GetValue() != float64(end.Unix()) {
 		t.Errorf("the metrics are %v, %v", families, err)
 	}
 }

@@ -13,32 +13,31 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// ExpiryWarning is how long before its expiry a certificate is reported as a problem. Automatic
-// renewal happens earlier than that.
-const ExpiryWarning = 14 * 24 * time.Hour
-
-// ExpiringSoon returns the expiry times that are less than ExpiryWarning away, by file.
+// ExpiringSoon returns the expiry times of the chains whose renewal is overdue, by file.
 func (c *Certificates) ExpiringSoon(now time.Time) map[string]time.Time {
-	soon := map[string]time.Time{}
-	for file, end := range c.ExpiryTimes() {
-		if end.Sub(now) < ExpiryWarning {
-			soon[file] = end
+	ends := map[string]time.Time{}
+	for file, chain := range c.CurrentChains() {
+		if chain.IsExpiring(now) {
+			ends[file] = chain.NotAfter
 		}
 	}
-	return soon
+	return ends
 }
 
-// ExpiryTimes returns the expiry time of every certificate chain in use, by file.
-func (c *Certificates) ExpiryTimes() map[string]time.Time {
-	times := map[string]time.Time{}
-	for file, chain := range c.currentChains() {
-		times[file] = chain.NotAfter
+// ExpiringSince returns the times at which the chains of ExpiringSoon became overdue, by file.
+func (c *Certificates) ExpiringSince(now time.Time) map[string]time.Time {
+	starts := map[string]time.Time{}
+	for file, chain := range c.CurrentChains() {
+		if chain.IsExpiring(now) {
+			starts[file] = chain.ExpiringFrom()
+		}
 	}
-	return times
+	return starts
 }
 
-// currentChains returns every certificate chain in use, by file. It is safe for concurrent use.
-func (c *Certificates) currentChains() map[string]certfile.Summary {
+// CurrentChains returns every certificate chain in use, by file. It is safe for concurrent use, and
+// the caller must not change the result.
+func (c *Certificates) CurrentChains() map[string]certfile.Summary {
 	if all := c.chains.Load(); all != nil {
 		return *all
 	}
@@ -55,7 +54,7 @@ func DescribeExpiry(end, now time.Time) string {
 
 // DescribeFiles lists the certificates that have been loaded from files.
 func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
-	chains := c.currentChains()
+	chains := c.CurrentChains()
 	for _, file := range slices.Sorted(maps.Keys(chains)) {
 		chain := chains[file]
 		leaf := chain.Leaf
@@ -66,9 +65,9 @@ func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 		if len(x.Names) == 0 {
 			x.Names = []string{leaf.Subject.String()}
 		}
-		if left := chain.NotAfter.Sub(now); left < 0 {
+		if now.After(chain.NotAfter) {
 			x.State = admin.CertificateExpired
-		} else if left < ExpiryWarning {
+		} else if chain.IsExpiring(now) {
 			x.State = admin.CertificateExpiring
 		}
 		stateview.SetCertificateDetails(&x, chain)
@@ -77,11 +76,11 @@ func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 	return list
 }
 
-// Inspect loads the TLS files of all listeners without using them. It returns the expiry times of the
-// certificates and the CRLs, both by file, and the errors by the key of the listener's tls section.
-func Inspect(cfg *config.Config) (ends map[string]time.Time, crls map[string]*clientca.CRL, failures map[string]error) {
+// Inspect loads the TLS files of all listeners without using them. It returns the certificate chains
+// and the CRLs, both by file, and the errors by the key of the listener's tls section.
+func Inspect(cfg *config.Config) (chains map[string]certfile.Summary, crls map[string]*clientca.CRL, failures map[string]error) {
 	c := New(nil)
-	ends, failures = map[string]time.Time{}, map[string]error{}
+	chains, failures = map[string]certfile.Summary{}, map[string]error{}
 	for key, files := range listenerFiles(cfg) {
 		if err := c.loadNew(files); err != nil {
 			failures[key] = err
@@ -89,8 +88,8 @@ func Inspect(cfg *config.Config) (ends map[string]time.Time, crls map[string]*cl
 	}
 	for k, p := range c.pairs {
 		if p.cert.Leaf != nil {
-			ends[k.CertFile] = certfile.Summarize(&p.cert).NotAfter
+			chains[k.CertFile] = certfile.Summarize(&p.cert)
 		}
 	}
-	return ends, c.crlsByFile(), failures
+	return chains, c.crlsByFile(), failures
 }

@@ -14,8 +14,11 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
+const day = 24 * time.Hour
+
 func TestCertificateIsDescribedAsItAges(t *testing.T) {
-	s, cert := newCertFixture(t), testcert.New("a.example", "192.0.2.1")
+	s := newCertFixture(t)
+	cert := testcert.NewBetween(time.Now(), time.Now().AddDate(0, 0, 90), "a.example", "192.0.2.1")
 	k, end := s.save("a", cert), cert.TLS.Leaf.NotAfter
 	if err := s.TrackExpiry(k); err != nil {
 		t.Fatal(err)
@@ -24,7 +27,7 @@ func TestCertificateIsDescribedAsItAges(t *testing.T) {
 		left          time.Duration
 		state, phrase string
 	}{
-		{ExpiryWarning, "valid", "expires in 14d"},
+		{14 * day, "valid", "expires in 14d"},
 		{72 * time.Hour, "expiring", "expires in 3d"},
 		{-2 * time.Hour, "expired", "expired 2h ago"},
 	} {
@@ -37,6 +40,36 @@ func TestCertificateIsDescribedAsItAges(t *testing.T) {
 		}
 		if got := DescribeExpiry(end, now); got != c.phrase {
 			t.Errorf("got %q, want %q", got, c.phrase)
+		}
+	}
+}
+
+func TestWarningFollowsTheLifetime(t *testing.T) {
+	for lifetime, warning := range map[time.Duration]time.Duration{
+		160 * time.Hour: 40 * time.Hour,
+		47 * day:        282 * time.Hour,
+		200 * day:       14 * day,
+	} {
+		s := newCertFixture(t)
+		start := time.Now().Truncate(time.Second)
+		end := start.Add(lifetime)
+		k := s.save("a", testcert.NewBetween(start, end, "a.example"))
+		s.serve(tlsFiles{pairs: []config.Certificate{k}}, &tls.Config{})
+		if got := s.gauges("quorate_certificate_lifetime_seconds")[k.CertFile]; got != lifetime.Seconds() {
+			t.Errorf("%s: the metric is %v", lifetime, got)
+		}
+		for _, left := range []time.Duration{lifetime, lifetime / 3, warning} {
+			now := end.Add(-left)
+			state := s.DescribeFiles(now)[0].State
+			if state != "valid" || len(s.ExpiringSoon(now)) > 0 || len(s.ExpiringSince(now)) > 0 {
+				t.Errorf("%s of %s left: %s, and %v expire soon", left, lifetime, state, s.ExpiringSoon(now))
+			}
+		}
+		since := end.Add(-warning)
+		now := since.Add(time.Second)
+		state := s.DescribeFiles(now)[0].State
+		if state != "expiring" || !s.ExpiringSoon(now)[k.CertFile].Equal(end) || !s.ExpiringSince(now)[k.CertFile].Equal(since) {
+			t.Errorf("%s of %s left: %s since %v", warning, lifetime, state, s.ExpiringSince(now))
 		}
 	}
 }
@@ -66,9 +99,9 @@ func TestInspectReportsEveryListener(t *testing.T) {
 	k := s.save("a", cert)
 	cfg := s.trafficConfig(k)
 	cfg.MCMP.Listeners[0].TLS = &config.TLS{CertFile: filepath.Join(s.dir, "missing.pem"), KeyFile: k.KeyFile}
-	ends, crls, failures := Inspect(cfg)
-	if len(ends) != 1 || !ends[k.CertFile].Equal(cert.TLS.Leaf.NotAfter) || len(crls) > 0 {
-		t.Errorf("the expiry times are %v, and the CRLs %v", ends, crls)
+	chains, crls, failures := Inspect(cfg)
+	if len(chains) != 1 || !chains[k.CertFile].NotAfter.Equal(cert.TLS.Leaf.NotAfter) || len(crls) > 0 {
+		t.Errorf("the chains are %v, and the CRLs %v", chains, crls)
 	}
 	if len(failures) != 1 || failures["mcmp.listeners[0].tls"] == nil {
 		t.Errorf("the failures are %v", failures)

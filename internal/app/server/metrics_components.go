@@ -41,6 +41,8 @@ type acmeMetrics struct{ s *Server }
 var (
 	acmeExpiryDesc = prometheus.NewDesc("quorate_acme_certificate_expiry_timestamp_seconds",
 		"Expiry time of a host's ACME certificate, as a Unix timestamp.", []string{"host"}, nil)
+	acmeLifetimeDesc = prometheus.NewDesc("quorate_acme_certificate_lifetime_seconds",
+		"Validity period of a host's ACME certificate. Absent if an issuer in its chain expires first.", []string{"host"}, nil)
 	acmeFailuresDesc = prometheus.NewDesc("quorate_acme_consecutive_failures",
 		"Consecutive failed attempts to obtain a host's ACME certificate.", []string{"host"}, nil)
 	acmeOrdersDesc = prometheus.NewDesc("quorate_acme_orders_total", "ACME orders that this replica has created.", nil, nil)
@@ -48,16 +50,22 @@ var (
 
 func (acmeMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- acmeExpiryDesc
+	ch <- acmeLifetimeDesc
 	ch <- acmeFailuresDesc
 	ch <- acmeOrdersDesc
 }
 
 func (m acmeMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range stateview.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Summary) {
+	state := m.s.replica.State().State
+	for _, c := range stateview.CertificatesOf(state, time.Now(), m.s.acme.store.Summary) {
+		host := c.Names[0]
 		if c.NotAfter != nil {
-			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Names[0])
+			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), host)
 		}
-		ch <- prometheus.MustNewConstMetric(acmeFailuresDesc, prometheus.GaugeValue, float64(c.Failures), c.Names[0])
+		if chain := m.s.acme.store.Summary(state.ACMERecord(host)); chain.Lifetime > 0 {
+			ch <- prometheus.MustNewConstMetric(acmeLifetimeDesc, prometheus.GaugeValue, chain.Lifetime.Seconds(), host)
+		}
+		ch <- prometheus.MustNewConstMetric(acmeFailuresDesc, prometheus.GaugeValue, float64(c.Failures), host)
 	}
 	ch <- prometheus.MustNewConstMetric(acmeOrdersDesc, prometheus.CounterValue, float64(m.s.acme.manager.Orders()))
 }

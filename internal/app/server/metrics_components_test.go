@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/statusmetrics"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/metrictest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
@@ -17,15 +19,38 @@ func TestACMECertificatesAreExportedByHost(t *testing.T) {
 		f.changeSettings(func(s *fsm.Settings) {
 			s.ACME = fsm.ACMESettings{Hosts: []string{"a.test", "b.test"}, AcceptTerms: true}
 		})
-		cert := testcert.New("a.test")
+		cert := testcert.NewBetween(time.Now(), time.Now().Add(48*time.Hour), "a.test")
 		f.commit(fsm.FromSystem, fsm.ACMERecord{Host: "a.test", Chain: string(cert.CertPEM()), Failures: 2}.WriteCommand(""))
 		wantEqual(t, "series", metrictest.Series(t, acmeMetrics{f.Server}.Collect), []string{
 			fmt.Sprint("quorate_acme_certificate_expiry_timestamp_seconds a.test ", cert.TLS.Leaf.NotAfter.Unix()),
+			"quorate_acme_certificate_lifetime_seconds a.test 172800",
 			"quorate_acme_consecutive_failures a.test 2",
 			"quorate_acme_consecutive_failures b.test 0",
 			"quorate_acme_orders_total 0",
 		})
 	})
+}
+
+func TestACMECertificateIsAProblemOnlyIfItsRenewalFails(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, lifetime := range []time.Duration{6 * day, 47 * day, 200 * day} {
+		for failures, want := range [][]string{nil, {problem.ACMERenewalFailing}} {
+			withLeader(t, func(t *testing.T, f *fixture) {
+				f.changeSettings(func(s *fsm.Settings) { s.ACME = fsm.ACMESettings{Hosts: []string{"a.test"}, AcceptTerms: true} })
+				end := time.Now().Add(lifetime / 3)
+				cert := testcert.NewBetween(end.Add(-lifetime), end, "a.test")
+				f.commit(fsm.FromSystem, fsm.ACMERecord{Host: "a.test", Chain: string(cert.CertPEM()), Failures: failures}.WriteCommand(""))
+				status, _ := f.statusAndState()
+				var codes []string
+				for _, p := range status.Problems {
+					if p.Alias == "a.test" || p.Code == problem.CertificateExpires {
+						codes = append(codes, p.Code)
+					}
+				}
+				wantEqual(t, fmt.Sprint("problems with a lifetime of ", lifetime), codes, want)
+			})
+		}
+	}
 }
 
 func (f *fixture) addOutage(path fsm.Path) {

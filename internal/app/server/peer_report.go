@@ -26,6 +26,7 @@ import (
 func (s *Server) peerReport() raftnode.Report {
 	unchecked := s.proxy.Unchecked() // call before Unreachable, or a worker whose first check fails in between would appear in neither list
 	unreachable := s.proxy.Unreachable()
+	now := time.Now()
 	r := raftnode.Report{
 		Ready:         len(s.notReady()) == 0,
 		Addresses:     raftnode.Addresses(s.listenAddresses()),
@@ -34,8 +35,9 @@ func (s *Server) peerReport() raftnode.Report {
 		Unchecked:     unchecked,
 		Shared:        s.sharedKeyDrift(),
 		Local:         s.localDigests.Published(),
-		Certificates:  s.certificates.ExpiringSoon(time.Now()),
-		CRLs:          s.certificates.OverdueCRLs(time.Now()),
+		Certificates:  s.certificates.ExpiringSoon(now),
+		ExpiringSince: s.certificates.ExpiringSince(now),
+		CRLs:          s.certificates.OverdueCRLs(now),
 		ACME:          s.acmeReport(),
 		Heard:         wiring.Heard(s.mcmp.Heard()),
 		Refused:       s.recentRefusals(),

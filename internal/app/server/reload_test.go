@@ -76,7 +76,7 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	wantEqual(t, "header limit", settings.Limits.Headers, 42)
 	wantEqual(t, "connect timeout", settings.Upstream.ConnectTimeout, 7*time.Second)
 	wantEqual(t, "expiry", f.replica.ExpireAfter(), time.Hour)
-	wantEqual(t, "certificates", slices.Sorted(maps.Keys(f.certificates.ExpiryTimes())), []string{certFile, clientCert})
+	wantEqual(t, "certificates", slices.Sorted(maps.Keys(f.certificates.CurrentChains())), []string{certFile, clientCert})
 	wantEqual(t, "the digests are unchanged", maps.Equal(f.localDigests.Published().ByKey, digests.ByKey), false)
 	wantEqual(t, "latest tokens file", f.latestCfg.Load().MCMP.TokensFile, tokens)
 

@@ -78,5 +78,5 @@ func TestCertificatesForWorkersAreWatchedFromTheStart(t *testing.T) {
 	must(t, err)
 	f := newFixture(t, "upstream.tls.cert_file="+certFile, "upstream.tls.key_file="+keyFile)
 	must(t, f.open())
-	wantEqual(t, "certificates", slices.Collect(maps.Keys(f.certificates.ExpiryTimes())), []string{certFile})
+	wantEqual(t, "certificates", slices.Collect(maps.Keys(f.certificates.CurrentChains())), []string{certFile})
 }

@@ -183,7 +183,7 @@ var kinds = []Kind{
 		"Correct the configuration file.",
 		"Or apply its values to the cluster with `quorate config apply FILE`.", "operations.md#shared-settings"},
 	{CertificateExpires, Error, noEffect,
-		"A certificate, or another one in its chain, has expired or expires within two weeks.",
+		"A certificate, or another one in its chain, has expired or expires within two weeks. A short-lived certificate is reported only in the last quarter of its lifetime.",
 		"Renew the certificate, and replace the whole chain. The replica reloads the file within two seconds.", "", "tls.md#certificate-renewal"},
 	{ACMENoCertificate, Error, noEffect,
 		"A host in `shared.acme.hosts` has no valid certificate, or a replica cannot serve it. Clients get a TLS error, unless a certificate from a file covers the host.",

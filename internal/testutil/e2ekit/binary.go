@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
@@ -54,10 +55,11 @@ func RunWithExitCode(t testing.TB, code int, args ...string) string {
 }
 
 // WriteCertificate writes a new certificate for names and returns the paths of the certificate and
-// its key.
+// its key. The certificate has one of its 90 days left, so the status reports it as expiring.
 func WriteCertificate(t testing.TB, names ...string) (cert, key string) {
 	t.Helper()
-	cert, key, err := testcert.New(names...).Write(t.TempDir(), "cert")
+	end := time.Now().Add(24 * time.Hour)
+	cert, key, err := testcert.NewBetween(end.AddDate(0, 0, -90), end, names...).Write(t.TempDir(), "cert")
 	if err != nil {
 		t.Fatal(err)
 	}

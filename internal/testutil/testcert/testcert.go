@@ -24,7 +24,14 @@ type Certificate struct {
 
 // New generates a self-signed certificate that can act as a CA. The arguments are host names and IP
 // addresses; the first is also the common name.
-func New(names ...string) Certificate { return create(nil, true, time.Now().Add(24*time.Hour), names) }
+func New(names ...string) Certificate {
+	return NewBetween(time.Now().Add(-24*time.Hour), time.Now().Add(24*time.Hour), names...)
+}
+
+// NewBetween is like New, but the certificate is valid from start to end.
+func NewBetween(start, end time.Time, names ...string) Certificate {
+	return create(nil, true, start, end, names)
+}
 
 // Issue generates a leaf certificate signed by ca.
 func (ca Certificate) Issue(names ...string) Certificate {
@@ -33,17 +40,22 @@ func (ca Certificate) Issue(names ...string) Certificate {
 
 // IssueUntil is like Issue, but the certificate expires at the given time.
 func (ca Certificate) IssueUntil(end time.Time, names ...string) Certificate {
-	return create(&ca, false, end, names)
+	return ca.IssueBetween(time.Now().Add(-24*time.Hour), end, names...)
+}
+
+// IssueBetween is like Issue, but the certificate is valid from start to end.
+func (ca Certificate) IssueBetween(start, end time.Time, names ...string) Certificate {
+	return create(&ca, false, start, end, names)
 }
 
 // IssueCA generates an intermediate CA signed by ca.
 func (ca Certificate) IssueCA(name string) Certificate {
-	return create(&ca, true, time.Now().Add(24*time.Hour), []string{name})
+	return create(&ca, true, time.Now().Add(-24*time.Hour), time.Now().Add(24*time.Hour), []string{name})
 }
 
 // create generates a certificate signed by ca, or a self-signed one if ca is nil. It panics on
 // error, because only an invalid template can cause one.
-func create(ca *Certificate, isCA bool, end time.Time, names []string) Certificate {
+func create(ca *Certificate, isCA bool, start, end time.Time, names []string) Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		panic(err)
@@ -54,7 +66,7 @@ func create(ca *Certificate, isCA bool, end time.Time, names []string) Certifica
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: names[0]},
-		NotBefore: time.Now().Add(-24 * time.Hour), NotAfter: end,
+		NotBefore: start, NotAfter: end,
 		IsCA: isCA, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
 	}
 	for _, name := range names {
