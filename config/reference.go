@@ -66,8 +66,8 @@ relations between settings.
 ## Reloading
 
 ` + "`quorate reload`" + ` or SIGHUP applies changes to the settings marked *Reloadable* and rereads their files. Other
-settings outside ` + "`shared`" + ` require a restart, as does setting a file for the first time or unsetting it. Listener
-certificates are reloaded automatically when their files change.
+settings outside ` + "`shared`" + ` require a restart, as does setting a file for the first time or unsetting it. The TLS files
+of the listeners, the cluster port and the connections to workers are [reloaded automatically](tls.md#certificate-renewal).
 
 ## Size limits
 

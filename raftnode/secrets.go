@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"slices"
 
@@ -96,3 +97,9 @@ func (r *Replica) UseSecrets(next []Secret) error {
 
 // UseCredentials is like UseSecrets, for operator-provided certificates.
 func (r *Replica) UseCredentials(c *Credentials) { r.port.Trust(c) }
+
+// RenewCredentials uses an operator-provided certificate and CAs for new connections. Unlike
+// UseCredentials, it keeps the open connections, even to peers that these CAs would reject.
+func (r *Replica) RenewCredentials(leaf tls.Certificate, roots *x509.CertPool) {
+	r.port.Renew(leaf, roots)
+}

@@ -416,7 +416,7 @@ groups:
             {{ $labels.instance }}: certificate {{ $labels.file }} expires in {{ $value | humanizeDuration }}
             {{- with $labels.namespace }} ({{ . }}/{{ $labels.service }}){{ end }}
           description: >-
-            Renew the certificate and replace the file. The replica reloads a listener certificate within two seconds,
+            Renew the certificate and replace the file. The replica reloads it within two seconds,
             and `quorate doctor` shows the new expiration date.
 
       - alert: QuorateCertificateEnds
@@ -431,7 +431,7 @@ groups:
             {{- with $labels.namespace }} ({{ . }}/{{ $labels.service }}){{ end }}
           description: >-
             TLS connections will fail when the certificate expires. Renew it and replace the file now. The replica
-            reloads a listener certificate within two seconds, and `quorate doctor` shows the new expiration date.
+            reloads it within two seconds, and `quorate doctor` shows the new expiration date.
 
       - alert: QuorateACMEFailing
         expr: max by (job, namespace, service, host) (quorate_acme_consecutive_failures) > 0

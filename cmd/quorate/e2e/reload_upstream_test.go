@@ -77,14 +77,18 @@ func TestReloadUpstreamCertificate(t *testing.T) {
 	}()
 
 	for _, name := range []string{"a.example", "b.example", "new.example"} {
+		before := len(c.LogLines(0, "certificate reloaded"))
 		write(testcert.New(name), "client")
-		if changed, restart := reloadWith(c); !slices.Contains(changed, any("upstream.tls.cert_file")) || len(restart) > 0 {
-			t.Errorf("changed %v, needs_restart %v", changed, restart)
+		changed, restart := reloadWith(c)
+		isListed := slices.Contains(changed, any("upstream.tls.cert_file"))
+		wasAutomatic := len(c.LogLines(0, "certificate reloaded")) > before // on a busy host, the signal can be late
+		if isListed == wasAutomatic || len(restart) > 0 {
+			t.Errorf("changed %v, needs_restart %v, reloaded automatically: %t", changed, restart, wasAutomatic)
 		}
 		c.Must(post(name))
 	}
 
-	c.ExpectedError = "configuration not reloaded"
+	c.ExpectedError = "not reloaded" // the configuration, and the file itself
 	c.WriteFile(ca, "not a certificate")
 	c.SignalReplica(syscall.SIGHUP)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the reload to fail", func() error {

@@ -29,12 +29,12 @@ type Certificates struct {
 	pairs        map[config.Certificate]*keyPair
 	clientTrusts map[clientca.Source]*clientTrust
 	listeners    map[string]*listenerTLS // by configuration key
+	sections     map[string]*Section     // by configuration key; see Watch
 	Tickets      *tlstickets.Keyring     // for traffic listeners
 
-	otherChains map[string]certfile.Summary                 // non-listener certificates, by file
-	chains      atomic.Pointer[map[string]certfile.Summary] // all certificates in use, by file
-	crls        atomic.Pointer[map[string]*clientca.CRL]    // see crlsByFile
-	failures    atomic.Pointer[[]filewatch.Files]           // those whose latest version could not be loaded
+	chains   atomic.Pointer[map[string]certfile.Summary] // all certificates in use, by file
+	crls     atomic.Pointer[map[string]*clientca.CRL]    // see crlsByFile
+	failures atomic.Pointer[[]filewatch.Files]           // those whose latest version could not be loaded
 }
 
 // keyPair is a certificate chain and its private key.
@@ -69,7 +69,7 @@ func New(log *slog.Logger) *Certificates {
 		clientTrusts: map[clientca.Source]*clientTrust{},
 		Tickets:      tlstickets.NewKeyring(),
 		listeners:    map[string]*listenerTLS{},
-		otherChains:  map[string]certfile.Summary{},
+		sections:     map[string]*Section{},
 	}
 }
 
@@ -96,17 +96,6 @@ func (l *listenerTLS) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error)
 		}
 	}
 	return l.current.Load(), nil
-}
-
-// TrackExpiry records the expiry of a certificate that does not belong to a listener.
-func (c *Certificates) TrackExpiry(k config.Certificate) error {
-	cert, err := k.Files().Load()
-	if err != nil {
-		return err
-	}
-	c.otherChains[k.CertFile] = certfile.Summarize(&cert)
-	c.rebuild()
-	return nil
 }
 
 // setFiles switches listeners to other files. On error, no listener is changed.
@@ -154,8 +143,8 @@ func (c *Certificates) loadNew(files tlsFiles) error {
 
 // Reload reloads the files that have changed. If the "awaitStable" argument is true, a changed file is
 // loaded only once two consecutive calls see the same version, because a renewal writes the
-// certificate and its key separately.
-func (c *Certificates) Reload(awaitStable bool) {
+// certificate and its key separately. It returns the keys of the Sections that have new contents.
+func (c *Certificates) Reload(awaitStable bool) (renewedSections []string) {
 	some := false
 	var failures []filewatch.Files
 	report := func(w filewatch.Files, changed bool, err error, more ...any) {
@@ -180,11 +169,19 @@ func (c *Certificates) Reload(awaitStable bool) {
 		changed, err := a.Reload(awaitStable, a.load)
 		report(a.Files, changed, err, "crls", len(a.CRLs))
 	}
+	for key, s := range c.sections {
+		changed, err := s.files.Reload(awaitStable, s.reload)
+		report(s.files, changed, err, s.logAttributes()...)
+		if changed {
+			renewedSections = append(renewedSections, key)
+		}
+	}
 	slices.SortFunc(failures, func(a, b filewatch.Files) int { return slices.Compare(a.Names, b.Names) })
 	c.failures.Store(&failures)
 	if some {
 		c.rebuild()
 	}
+	return renewedSections
 }
 
 // ReloadFailures returns the files that the last call of Reload left unloaded. It is safe for
@@ -217,7 +214,10 @@ func (c *Certificates) rebuild() {
 	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedTrusts[s] })
 	crls := c.crlsByFile()
 	c.crls.Store(&crls)
-	chains := maps.Clone(c.otherChains)
+	chains := map[string]certfile.Summary{}
+	for _, s := range c.sections {
+		s.addChainTo(chains)
+	}
 	for k, p := range c.pairs {
 		chains[k.CertFile] = certfile.Summarize(&p.cert)
 	}
@@ -237,13 +237,3 @@ func (p *keyPair) load() (changed bool, err error) {
 
 // Reconfigure switches the listeners to the files that cfg names. On error, no listener is changed.
 func (c *Certificates) Reconfigure(cfg *config.Config) error { return c.setFiles(listenerFiles(cfg)) }
-
-// TrackUpstream replaces the client certificates for workers, so that the earlier ones no longer cause
-// expiry warnings.
-func (c *Certificates) TrackUpstream(cfg *config.Config, certs []tls.Certificate) {
-	maps.DeleteFunc(c.otherChains, func(file string, _ certfile.Summary) bool { return file != cfg.Cluster.TLS.CertFile })
-	for _, cert := range certs {
-		c.otherChains[cfg.Upstream.TLS.CertFile] = certfile.Summarize(&cert)
-	}
-	c.rebuild()
-}

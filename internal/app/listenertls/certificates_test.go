@@ -294,9 +294,7 @@ func TestCertificateFilesChanged(t *testing.T) {
 func TestCertificateExpiry(t *testing.T) {
 	s := newCertFixture(t)
 	a, fixed := s.writeCert("a", "a.example"), s.writeCert("fixed", "fixed")
-	if err := s.TrackExpiry(fixed); err != nil {
-		t.Fatal(err)
-	}
+	s.watchCluster(fixed, "")
 	s.serve(tlsFiles{pairs: []config.Certificate{a}}, &tls.Config{})
 	got := s.expiryMetrics()
 	for _, k := range []config.Certificate{a, fixed} {

@@ -76,8 +76,8 @@ func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 	return list
 }
 
-// Inspect loads the TLS files of all listeners without using them. It returns the certificate chains
-// and the CRLs, both by file, and the errors by the key of the listener's tls section.
+// Inspect loads the TLS files of all listeners and Sections without using them. It returns the
+// certificate chains and the CRLs, both by file, and the errors by the key of the tls section.
 func Inspect(cfg *config.Config) (chains map[string]certfile.Summary, crls map[string]*clientca.CRL, failures map[string]error) {
 	c := New(nil)
 	chains, failures = map[string]certfile.Summary{}, map[string]error{}
@@ -85,6 +85,15 @@ func Inspect(cfg *config.Config) (chains map[string]certfile.Summary, crls map[s
 		if err := c.loadNew(files); err != nil {
 			failures[key] = err
 		}
+	}
+	for _, s := range []*Section{upstreamSection(cfg), clusterSection(cfg)} {
+		contents, err := s.read()
+		if err != nil {
+			failures[s.key] = err
+			continue
+		}
+		s.contents = contents
+		s.addChainTo(chains)
 	}
 	for k, p := range c.pairs {
 		if p.cert.Leaf != nil {

@@ -2,7 +2,6 @@ package listenertls
 
 import (
 	"crypto/tls"
-	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -20,9 +19,7 @@ func TestCertificateIsDescribedAsItAges(t *testing.T) {
 	s := newCertFixture(t)
 	cert := testcert.NewBetween(time.Now(), time.Now().AddDate(0, 0, 90), "a.example", "192.0.2.1")
 	k, end := s.save("a", cert), cert.TLS.Leaf.NotAfter
-	if err := s.TrackExpiry(k); err != nil {
-		t.Fatal(err)
-	}
+	s.watchCluster(k, "")
 	for _, c := range []struct {
 		left          time.Duration
 		state, phrase string
@@ -77,19 +74,16 @@ func TestWarningFollowsTheLifetime(t *testing.T) {
 func TestUpstreamCertificateReplacesOnlyItsPredecessor(t *testing.T) {
 	s := newCertFixture(t)
 	cluster := s.writeCert("cluster", "lb1")
-	if err := errors.Join(s.TrackExpiry(cluster), s.TrackExpiry(s.writeCert("old", "old"))); err != nil {
-		t.Fatal(err)
-	}
-	var cfg config.Config
-	cfg.Cluster.TLS.CertFile, cfg.Upstream.TLS.CertFile = cluster.CertFile, "new.pem"
-	next := testcert.New("new").TLS
-	next.Leaf.DNSNames = nil // like many client certificates, it has only a subject
-	s.TrackUpstream(&cfg, []tls.Certificate{next})
+	s.watchCluster(cluster, "")
+	s.watchUpstream(s.writeCert("old", "old"), "")
+	next := s.save("new", testcert.New("new"))
+	s.watchUpstream(next, "")
+	s.CurrentChains()[next.CertFile].Leaf.DNSNames = nil // like many client certificates, it has only a subject
 	got := map[string]string{}
 	for _, c := range s.DescribeFiles(time.Now()) {
 		got[c.File] = strings.Join(c.Names, " ")
 	}
-	if want := map[string]string{cluster.CertFile: "lb1", "new.pem": "CN=new"}; !maps.Equal(got, want) {
+	if want := map[string]string{cluster.CertFile: "lb1", next.CertFile: "CN=new"}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -104,6 +98,22 @@ func TestInspectReportsEveryListener(t *testing.T) {
 		t.Errorf("the chains are %v, and the CRLs %v", chains, crls)
 	}
 	if len(failures) != 1 || failures["mcmp.listeners[0].tls"] == nil {
+		t.Errorf("the failures are %v", failures)
+	}
+}
+
+func TestInspectIncludesClusterAndUpstream(t *testing.T) {
+	s := newCertFixture(t)
+	k := s.writeCert("cluster", "lb1")
+	var cfg config.Config
+	cfg.Cluster.TLS.CertFile = k.CertFile
+	cfg.Cluster.TLS.KeyFile = k.KeyFile
+	cfg.Upstream.TLS.CAFile = filepath.Join(s.dir, "missing.pem")
+	chains, _, failures := Inspect(&cfg)
+	if len(chains) != 1 || chains[k.CertFile].Leaf == nil {
+		t.Errorf("the chains are %v", chains)
+	}
+	if len(failures) != 1 || failures["upstream.tls"] == nil {
 		t.Errorf("the failures are %v", failures)
 	}
 }

@@ -63,7 +63,12 @@ type Credentials struct {
 
 	Secrets []raftnode.Secret
 	Cluster *raftnode.Credentials // from cluster.tls
-	Pair    config.Certificate    // the files of cluster.tls
+}
+
+// ReloadsClusterTLS reports whether a reload applies the files of cluster.tls. Adding or removing that
+// section requires a restart. The arguments are those of ReadCredentials.
+func ReloadsClusterTLS(next, conf *config.Config) bool {
+	return conf.Cluster.TLS.CertFile != "" && conf.Cluster.TLS == next.Cluster.TLS
 }
 
 // ReadCredentials reads the credential files that a reload can apply. These are the files that have
@@ -77,12 +82,11 @@ func ReadCredentials(next, conf *config.Config) (t Credentials, err error) {
 			return t, err
 		}
 	}
-	if c := conf.Cluster.TLS; c.CertFile != "" && c == next.Cluster.TLS {
+	if ReloadsClusterTLS(next, conf) {
 		for _, key := range []string{"cert_file", "key_file", "chain_file", "ca_file"} {
 			t.Taken["cluster.tls."+key] = true
 		}
-		t.Pair = c.Pair()
-		t.Cluster, err = ClusterCredentials(c)
+		t.Cluster, err = ClusterCredentials(conf.Cluster.TLS)
 		if err != nil {
 			return t, fmt.Errorf("cluster.tls: %w", err)
 		}

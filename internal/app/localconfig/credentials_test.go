@@ -52,7 +52,6 @@ func TestCredentialsAreReadOnlyFromFilesInEffect(t *testing.T) {
 		Admin:        []admin.Token{{Name: "ops", Role: "view", Hash: [32]byte{31: 4}}},
 		Secrets:      []raftnode.Secret{{31: 1}, {31: 2}},
 		Cluster:      got.Cluster,
-		Pair:         config.Certificate{CertFile: "a.pem", KeyFile: "a-key.pem"},
 	}
 	for _, key := range CredentialKeys {
 		want.Taken[key] = true

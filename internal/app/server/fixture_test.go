@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
@@ -79,6 +80,7 @@ func newFixture(t *testing.T, settings ...string) *fixture {
 	output, err := os.Create(f.logFile)
 	must(t, err)
 	f.log = slog.New(slog.NewTextHandler(output, nil))
+	f.certificates = listenertls.New(f.log)
 	t.Cleanup(func() {
 		for _, l := range slices.Concat(f.floating.traffic, f.floating.mcmp) {
 			l.Close()

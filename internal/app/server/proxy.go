@@ -1,11 +1,11 @@
 package server
 
 import (
-	"fmt"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy"
@@ -26,7 +26,7 @@ func (s *Server) openAccessLog() error {
 
 // openTraffic opens the traffic listeners and builds the first routing table.
 func (s *Server) openTraffic() error {
-	t, u := s.cfg.Traffic, s.cfg.Upstream
+	t := s.cfg.Traffic
 	windowBudget, strictWindows := localconfig.WindowBudget(s.cfg, hostenv.MemoryLimit())
 	pc := proxy.Config{
 		Name:              s.cfg.Replica.Name,
@@ -54,15 +54,14 @@ func (s *Server) openTraffic() error {
 		Log:               s.log,
 	}
 	localconfig.ConfigureFiles(pc.Files, s.cfg, s.cfg)
-	var err error
+	upstreamFiles, err := listenertls.LoadUpstream(s.cfg)
+	if err != nil {
+		return err
+	}
 	if pc.Upstream, err = localconfig.ProxyUpstream(s.cfg); err != nil {
 		return err
 	}
-	if u.TLS.CertFile != "" {
-		if err := s.certificates.TrackExpiry(u.TLS.Pair()); err != nil {
-			return fmt.Errorf("upstream.tls: %w", err)
-		}
-	}
+	s.certificates.Watch(upstreamFiles, s.renewUpstreamTLS)
 	sockets, err := hostenv.InheritedSockets()
 	if err != nil {
 		return err

@@ -76,10 +76,8 @@ func (s *Server) openReplica() error {
 		}
 		if c.Cluster.TLS.CertFile == "" {
 			rc.Secrets = secrets
-		} else if rc.Credentials, err = localconfig.ClusterCredentials(c.Cluster.TLS); err != nil {
-			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
-		} else if err := s.certificates.TrackExpiry(c.Cluster.TLS.Pair()); err != nil {
-			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
+		} else if rc.Credentials, err = s.openClusterTLS(); err != nil {
+			return localconfig.Error{Err: err}
 		}
 		if len(keys) == 0 {
 			s.log.Warn("gossip is not encrypted", "advice", "set cluster.secret_file in addition to cluster.tls")

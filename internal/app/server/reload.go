@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/proxy"
 )
@@ -25,7 +26,7 @@ const certCheckInterval = time.Second
 //	SIGHUP         certificates, tokens, cluster secret, advertise key, log level, timeouts,
 //	               limits, trusted proxies, the sections upstream and tracing
 //	SIGUSR1        reopens the log files
-//	automatically  certificates whose files have changed
+//	automatically  certificate, key, CA and CRL files that have changed
 //
 // The admin API offers the same operations as the signals. Changes to other keys are logged and take
 // effect at the next restart. docs/configuration.md marks the reloadable keys.
@@ -76,9 +77,21 @@ func (r *reloader) Run(ctx context.Context) error {
 		case operation := <-r.requests:
 			operation()
 		case <-tick.C:
-			r.s.certificates.Reload(true)
+			r.reloadCertificates()
 			r.s.certificates.Tickets.Rotate()
 			r.s.configFile.refresh(r.s.options.ConfigFile, r.load, r.s.replica.State().State.Settings(), len(r.s.sharedKeyDrift()) > 0)
+		}
+	}
+}
+
+// reloadCertificates applies the TLS files that have changed. It records their digests, so that a later
+// reload of the configuration does not list them as its own changes.
+func (r *reloader) reloadCertificates() {
+	for _, section := range r.s.certificates.Reload(true) {
+		for key, digest := range localconfig.FileDigests(r.running) {
+			if strings.HasPrefix(key, section+".") {
+				r.digests[key] = digest
+			}
 		}
 	}
 }
@@ -132,6 +145,16 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 		return nil, nil, err
 	}
 	next, held := localconfig.MergeReloadable(r.running, conf), localconfig.FileDigests(conf)
+	var clusterFiles *listenertls.Section
+	if localconfig.ReloadsClusterTLS(next, conf) {
+		if clusterFiles, err = listenertls.LoadCluster(next); err != nil {
+			return nil, nil, err
+		}
+	}
+	upstreamFiles, err := listenertls.LoadUpstream(next)
+	if err != nil {
+		return nil, nil, err
+	}
 	t, err := localconfig.ReadCredentials(next, conf)
 	if err != nil {
 		return nil, nil, err
@@ -163,7 +186,6 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	for _, w := range conf.Warnings {
 		r.s.log.Warn("configuration", "warning", w)
 	}
-	r.s.certificates.Reload(false)
 	changed = config.Changed(r.running, next)
 	restart = slices.DeleteFunc(config.Changed(next, conf), func(key string) bool { return strings.HasPrefix(key, "shared.") })
 	for _, key := range localconfig.CredentialKeys {
@@ -188,6 +210,11 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err := r.s.useUpstream(next, upstream); err != nil {
 		return nil, nil, err
 	}
+	if clusterFiles != nil {
+		r.s.certificates.Watch(clusterFiles, r.s.renewClusterTLS)
+	}
+	r.s.certificates.Watch(upstreamFiles, r.s.renewUpstreamTLS)
+	r.s.certificates.Reload(false)
 	for _, key := range slices.Concat(localconfig.UpstreamFileKeys, localconfig.ACMEFileKeys, localconfig.TracingFileKeys) {
 		if held[key] != r.digests[key] {
 			r.digests[key] = held[key]
@@ -233,8 +260,6 @@ func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
 		return err
 	}
 	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
-
-	s.certificates.TrackUpstream(c, u.TLS.Certificates)
 	return nil
 }
 
@@ -251,9 +276,6 @@ func (s *Server) useCredentials(t *localconfig.Credentials) error {
 	}
 	if t.Cluster != nil {
 		s.replica.UseCredentials(t.Cluster)
-		if err := s.certificates.TrackExpiry(t.Pair); err != nil {
-			return err
-		}
 	}
 	if t.MCMP != nil {
 		if err := s.mcmp.SetTokens(t.MCMP); err != nil {

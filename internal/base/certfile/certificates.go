@@ -45,6 +45,15 @@ func Pool(file string) (*x509.CertPool, error) {
 	return nil, f.missingError(certificate)
 }
 
+// CheckComplete returns an error if a file has a damaged PEM block, which Pool would skip.
+func CheckComplete(file string) error {
+	f, err := readPEM(file)
+	if err != nil {
+		return err
+	}
+	return f.checkDamage()
+}
+
 // DecodePEM returns the PEM blocks in text, and reports whether all blocks could be decoded. Unlike
 // package pem, it tolerates what editors add to a file.
 func DecodePEM(text []byte) (blocks []*pem.Block, complete bool) {

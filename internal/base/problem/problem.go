@@ -286,7 +286,7 @@ var kinds = []Kind{
 		"A replica has not been able to send its spans to `tracing.endpoint` for ten seconds or more. Spans are dropped; requests are not affected.",
 		"Check the collector, and run `quorate doctor` on that replica to test the endpoint and its credentials.", "", "tracing.md"},
 	{TLSFileUnusable, Warning, noEffect,
-		"A listener's certificate, key, CA or CRL file has changed and cannot be loaded. The replica keeps using the previous contents, but cannot start with these files.",
+		"A certificate, key, CA or CRL file of a listener, `cluster.tls` or `upstream.tls` has changed and cannot be loaded. The replica keeps using the previous contents, but loses them if it restarts, and usually cannot start with these files.",
 		"Correct the file or its permissions. The replica reloads it within two seconds.", "", "tls.md#certificate-renewal"},
 	{PutBack, Warning, noEffect,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",

@@ -83,7 +83,11 @@ func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
-	return &Credentials{leaf: leaf, roots: roots, now: time.Now, untrusted: ErrUntrusted}, nil
+	return operatorCredentials(leaf, roots), nil
+}
+
+func operatorCredentials(leaf tls.Certificate, roots *x509.CertPool) *Credentials {
+	return &Credentials{leaf: leaf, roots: roots, now: time.Now, untrusted: ErrUntrusted}
 }
 
 // caCertificate returns the certificate of the CA derived from s. Ed25519 signatures are
@@ -194,6 +198,13 @@ func (c *Credentials) checkIdentity(state tls.ConnectionState, id string) error 
 func (l *Port) Trust(c *Credentials) {
 	l.creds.Store(c)
 	l.peers.closeMatching(func(w *connection) bool { return c.verifyPeer(w.tlsState) != nil })
+}
+
+// Renew switches to an operator-provided certificate and CAs for new connections. Unlike Trust, it
+// closes none: new files reach the replicas at different times, and a peer that is still waiting
+// for its own could not reconnect.
+func (l *Port) Renew(leaf tls.Certificate, roots *x509.CertPool) {
+	l.creds.Store(operatorCredentials(leaf, roots))
 }
 
 // translateAlert converts the peer's "bad certificate" alert to the error that this side reports

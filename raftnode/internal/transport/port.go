@@ -82,7 +82,7 @@ type Port struct {
 	handshakes chan struct{}  // semaphore for inbound handshakes
 	fatal      chan error     // error that makes Run return
 
-	creds atomic.Pointer[Credentials] // credentials for new connections; replaced by Trust
+	creds atomic.Pointer[Credentials] // credentials for new connections; replaced by Trust and Renew
 
 	peers connTable
 }

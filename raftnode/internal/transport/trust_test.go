@@ -3,6 +3,8 @@ package transport
 import (
 	"errors"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // During a secret rotation, the two replicas can be at different steps. Once a secret is dropped,
@@ -55,5 +57,33 @@ func TestDroppedSecret(t *testing.T) {
 	use(a, fresh)
 	if _, err := a.meet(t.Context(), b.Addr().String()); err != nil {
 		t.Errorf("both use the new one: %v", err)
+	}
+}
+
+func TestRenewalAffectsOnlyNewConnections(t *testing.T) {
+	renew := func(l *testPort, ca testcert.Certificate) { l.Renew(ca.Issue(l.id).TLS, ca.Pool()) }
+	oldCA := testcert.New("old CA")
+	newCA := testcert.New("new CA")
+	a := startPort(t, "a", nil)
+	b := startPort(t, "b", nil)
+	renew(a, oldCA)
+	renew(b, oldCA)
+	conn, _, err := a.dial(t.Context(), b.Addr().String(), "b", protoAPI)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.NetConn().Close()
+	eventually(t, "b to have the connection", func() bool { return b.connected("a") == 1 })
+
+	renew(b, newCA)
+	if _, err := a.meet(t.Context(), b.Addr().String()); !errors.Is(err, ErrUntrusted) {
+		t.Errorf("a has only the old CA: %v", err)
+	}
+	if b.connected("a") != 1 {
+		t.Error("the renewal has closed the connection")
+	}
+	renew(a, newCA)
+	if _, err := a.meet(t.Context(), b.Addr().String()); err != nil {
+		t.Errorf("both have the new CA: %v", err)
 	}
 }
