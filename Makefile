@@ -176,6 +176,7 @@ PROXY_PROTOCOLS = ^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)
 LATENCY         = ^TestCheckLatency
 KEEPALIVED      = ^TestCheckLatencyAgainstKeepalived
 ALERTS          = ^TestCheckAlerts
+DNS_01          = ^TestCheckDNS01
 TOMCAT          = ^TestCheckTomcat$$
 CHECK           = $(WITH_PROGRAM) $(GOTEST) -vet=off -p 1 -tags check -count=1 -timeout 45m -parallel 4 -v $(if $(SHORT),-short)
 
@@ -273,7 +274,13 @@ check-floating-ips: build ## Compare floating IPs with keepalived under faults, 
 	$(RECORD)
 
 check-acme: build ## Renew 60-second certificates for ten minutes while leaders are killed
-	$(CHECK) -run '^TestCheck' $(E2E)/acme
+	$(CHECK) -run '^TestCheck' -skip '$(DNS_01)' $(E2E)/acme
+	$(RECORD)
+
+check-dns-01: build ## Obtain wildcard certificates with Pebble and BIND, by both providers and under faults (needs root)
+	.ci/install dns
+	go mod download
+	$(ISOLATED) $(CHECK) -run '$(DNS_01)' $(E2E)/acme
 	$(RECORD)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root and micromamba)

@@ -40,6 +40,7 @@ suites:
   - {name: test-e2e, cores: 1.8}
   - {name: check-zones, cores: 0.5}
   - {name: check-acme, cores: 0.3}
+  - {name: check-dns-01, cores: 0.5}
   - {name: check-latency, alone: true}
   - {name: check-floating-ips, alone: true}
   - {name: scorecard, alone: true}
@@ -197,8 +198,8 @@ changes:
     paths: [config/migrate, 'internal/app/cli/migrate*']
     suites: [test, check-interop]
   - subject: ACME
-    paths: [internal/app/autotls]
-    suites: [test-e2e, check-acme]
+    paths: [internal/app/autotls, internal/app/dns01]
+    suites: [test-e2e, check-acme, check-dns-01]
   - subject: Floating IP addresses
     paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
     suites: [check-floating-ips]
@@ -281,7 +282,7 @@ changes:
   - subject: The test networks
     paths: [internal/testutil/sitenet, internal/testutil/sitetest]
     suites: [check-sites, check-zones]
-  - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme, check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, internal/testutil/bystander], suites: [check-bystanders]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}

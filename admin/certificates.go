@@ -70,8 +70,9 @@ type RenewalRequest struct {
 // renewCertificate makes a host's renewal due, and ends its backoff and that of the account.
 func (s *Server) renewCertificate(c *call, q *RenewalRequest) (renewal CertificateRenewal, err error) {
 	renewal.Host = q.Host
-	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(q.Host, ".")); err == nil {
-		renewal.Host = name // the form in which shared.acme.hosts is stored
+	domain := strings.TrimPrefix(q.Host, "*.")
+	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(domain, ".")); err == nil {
+		renewal.Host = strings.TrimSuffix(q.Host, domain) + name // the form in which shared.acme.hosts is stored
 	}
 	if !slices.Contains(c.state.Settings().ACME.Hosts, renewal.Host) {
 		return renewal, notChanged(&Refused{Detail: renewal.Host + " is not in shared.acme.hosts",

@@ -19,20 +19,27 @@ import (
 
 // SharedACME configures automatic certificates.
 type SharedACME struct {
-	Hosts       []string       `key:"hosts" also:"domains|names" doc:"Host names to obtain certificates for, one certificate each. Wildcards are not supported"`
+	Hosts       []string       `key:"hosts" also:"domains|names" doc:"Host names to obtain certificates for, one certificate each. A wildcard such as *.example.org requires acme.dns"`
 	Email       string         `key:"email" also:"contact" doc:"Contact address of the ACME account"`
 	AcceptTerms bool           `key:"accept_terms" also:"agree_tos|agree" default:"false" doc:"Accept the CA's terms of service. Required if hosts is set"`
 	Directory   Auto[string]   `key:"directory" also:"ca|server|url" doc:"URL of the CA's ACME directory. auto: Let's Encrypt"`
 	Profile     string         `key:"profile" doc:"Certificate profile that the CA offers, such as shortlived. Empty: the CA's default"`
-	Challenges  Auto[[]string] `key:"challenges" oneof:"http-01|tls-alpn-01" doc:"Challenge types, in the order in which they are tried. auto: those that the listeners can respond to"`
+	Challenges  Auto[[]string] `key:"challenges" oneof:"http-01|tls-alpn-01|dns-01" doc:"Challenge types, in the order in which they are tried. A wildcard always uses dns-01. auto: those that the listeners can respond to"`
 	EABKeyID    string         `key:"eab_key_id" also:"eab_kid" doc:"Key ID for external account binding. Requires acme.eab_key_file on every replica"`
 }
 
-// ACME holds the local files for automatic certificates.
+// needsDNS reports whether a host needs the DNS-01 challenge.
+func (a *SharedACME) needsDNS() bool {
+	return len(a.Hosts) > 0 && fsm.ACMESettings{Hosts: a.Hosts, Challenges: a.Challenges.Value}.UsesDNS()
+}
+
+// ACME holds the local settings for automatic certificates.
 type ACME struct {
 	CAFile     string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying the ACME server. Defaults to the system's CAs"`
 	EABKeyFile string `key:"eab_key_file" file:"secret" reload:"yes" doc:"MAC key for external account binding, in base64url"`
 	KeyFile    string `key:"key_file" file:"secret" reload:"yes" doc:"Secrets that encrypt the private keys if there is no cluster.secret_file. Generate the file with quorate secret, outside the data directory"`
+
+	DNS *ACMEDNS `key:"dns" also:"dns01|dns_provider" reload:"yes" doc:"How this replica publishes the TXT records of the dns-01 challenge"`
 }
 
 // EABKey returns the content of acme.eab_key_file in base64url without padding.
@@ -74,7 +81,7 @@ func (l *loader) checkACME() {
 	}
 	if list := a.Challenges.Value; a.Challenges.Given && !l.hasError("shared.acme.challenges") &&
 		(len(list) == 0 || len(slices.Compact(slices.Sorted(slices.Values(list)))) < len(list)) {
-		l.addError("shared.acme.challenges", "must be auto, or list http-01, tls-alpn-01 or both, once each", "")
+		l.addError("shared.acme.challenges", "must be auto, or list some of http-01, tls-alpn-01 and dns-01, once each", "")
 	}
 	// A text with only shared settings is merged with the cluster's, which can supply the rest.
 	partial := l.sent || c.isForCluster()
@@ -83,6 +90,7 @@ func (l *loader) checkACME() {
 	}
 	if !partial {
 		l.checkACMEFiles()
+		l.checkACMEDNS()
 	}
 }
 
@@ -95,12 +103,17 @@ func (l *loader) checkACMEHosts() {
 	}
 	for i, text := range hosts {
 		path := indexPath(key, i)
-		name, err := idna.Lookup.ToASCII(strings.TrimSuffix(text, "."))
-		_, notAddress := netip.ParseAddr(text)
+		domain, isWildcard := strings.CutPrefix(text, "*.")
+		name, err := idna.Lookup.ToASCII(strings.TrimSuffix(domain, "."))
+		_, notAddress := netip.ParseAddr(domain)
+		isName := err == nil && notAddress != nil && isHost(name) && !strings.HasSuffix(name, ".")
+		if isWildcard {
+			name = "*." + name
+		}
 		switch {
-		case strings.Contains(text, "*"):
-			l.addError(path, "must not be a wildcard, because that requires the DNS-01 challenge", "list each name, or use cert_file")
-		case err != nil || notAddress == nil || !isHost(name) || strings.HasSuffix(name, "."):
+		case strings.Contains(domain, "*"):
+			l.addError(path, "can have * only as its whole first label, as in *.example.org", "")
+		case !isName:
 			l.addError(path, "must be a DNS name such as shop.example.org, without a scheme or port", "")
 		case seen[name] != "":
 			l.addError(path, "is the same name as "+seen[name], "")

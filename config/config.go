@@ -34,7 +34,7 @@ type Config struct {
 	Traffic   Traffic   `key:"traffic" doc:"Client connections and requests"`
 	Upstream  Upstream  `key:"upstream" doc:"Connections and requests to workers"`
 	Shared    Shared    `key:"shared" doc:"Settings that are replicated to all replicas. The values in the file are used only when the cluster is formed; change them later with quorate config apply"`
-	ACME      ACME      `key:"acme" doc:"Local files for automatic certificates. The host names are in shared.acme"`
+	ACME      ACME      `key:"acme" doc:"Local settings for automatic certificates. The host names are in shared.acme"`
 	Admin     Admin     `key:"admin" doc:"Admin API, metrics endpoint and web console"`
 	Archive   Archive   `key:"archive" doc:"Retention of the history that quorate events and quorate replay show"`
 	Log       Log       `key:"log" doc:"Process log"`

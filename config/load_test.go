@@ -49,11 +49,16 @@ func TestReleasedKeys(t *testing.T) {
 	n := 0
 	visitKeys(reflect.ValueOf(c).Elem(), "", func(path string) {
 		n++
-		if !c.Given(path) {
+		if !c.Given(path) && !isOptionalSection(c, path) {
 			t.Errorf("%s is not in released.yaml", path)
 		}
 	})
 	t.Logf("%d keys", n)
+}
+
+// isOptionalSection reports whether a key is a section that is absent by default, which no file can spell out.
+func isOptionalSection(c *Config, path string) bool {
+	return isOptional(valueAt(reflect.ValueOf(c).Elem(), path).Type())
 }
 
 func TestStarterFileHasDefaults(t *testing.T) {
@@ -73,7 +78,7 @@ func TestStarterFileHasDefaults(t *testing.T) {
 		t.Errorf("uncommented:\n%+v\nwant\n%+v", valuesOnly(c), valuesOnly(want))
 	}
 	visitKeys(reflect.ValueOf(c).Elem(), "", func(path string) {
-		if !c.Given(path) {
+		if !c.Given(path) && !isOptionalSection(c, path) {
 			t.Errorf("%s is missing", path)
 		}
 	})

@@ -47,6 +47,11 @@ func starterKeys(b *strings.Builder, v reflect.Value, indent string) {
 			starterKeys(b, fv, indent+"  ")
 			continue
 		}
+		if isOptional(f.typ) { // even an empty section would have an effect, so it is only described
+			keys := strings.Join(itemKeys(f.typ.Elem(), ""), ", ")
+			writeWrapped(b, indent+"# ", doc+" is set in the optional section "+f.name+", with: "+keys)
+			continue
+		}
 		writeWithDoc(b, indent+"#"+f.name+": "+shortFlow(fv), doc, indent)
 		if isObjects(f.typ) {
 			item := "Settings of each item: "

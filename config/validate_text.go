@@ -52,6 +52,9 @@ func checkText(rule, s string) string {
 		ok, must = nameForm.MatchString(s), "must be 1 to 64 letters, digits, dots, hyphens or underscores"
 	case "address", "address_or_none":
 		ok, must = isAddress(s, true) || (s == "" && rule == "address_or_none"), "must be HOST:PORT or :PORT"
+	case "name_server", "name_server_or_none":
+		isOmitted := s == "" && rule == "name_server_or_none"
+		ok, must = isOmitted || isAddress(hostport.WithDefaultPort(s, "53"), false), "must be the HOST or HOST:PORT of a name server"
 	case "remote":
 		ok, must = isAddress(withGossipPort(s), false), "must be the HOST or HOST:PORT of another replica"
 	case "host":

@@ -20,6 +20,26 @@ type ACMESettings struct {
 	EABKeyID    string
 }
 
+const (
+	dnsChallenge       = "dns-01"
+	dnsChallengeSchema = 9
+)
+
+// UsesDNS reports whether the settings list a wildcard or the challenge dns-01, which need schema version 9.
+func (a ACMESettings) UsesDNS() bool {
+	isWildcard := func(host string) bool { return strings.HasPrefix(host, "*.") }
+	return slices.Contains(a.Challenges, dnsChallenge) || slices.ContainsFunc(a.Hosts, isWildcard)
+}
+
+// isChallengeList reports whether a list has at most the two original challenge types, and dns-01.
+func isChallengeList(list []string) bool {
+	limit := 2
+	if slices.Contains(list, dnsChallenge) {
+		limit++
+	}
+	return isNameSet(list, limit)
+}
+
 // An ACMERecord holds the certificate and the pending order of one host, or the account. Times are
 // in Unix milliseconds, and private keys are encrypted. Apply interprets neither.
 type ACMERecord struct {
@@ -39,6 +59,11 @@ type ACMERecord struct {
 	OrderKey         string // private key of the certificate being ordered, or the account's next key
 	Challenge        string // type of the pending challenge, or the type to try next
 	KeyAuthorization string // response to the pending challenge
+
+	// The TXT record of a DNS-01 challenge, from before it is added until it has been deleted. It outlasts
+	// its order, and requires schema version 9.
+	TXTName  string
+	TXTValue string
 
 	Failures     int // consecutive failed attempts
 	FailingSince int64
@@ -163,7 +188,7 @@ var acmeSettingsFields = fieldTable[Settings]{
 	newField("acme.directory", func(s *Settings) *string { return &s.ACME.Directory }, acmeCodec, "", validator("acme.directory is too long", isShortName)),
 	newField("acme.profile", func(s *Settings) *string { return &s.ACME.Profile }, acmeCodec, "", validator("acme.profile is too long", isShortName)),
 	newField("acme.challenges", func(s *Settings) *[]string { return &s.ACME.Challenges }, stringsCodec, nil,
-		validator("acme.challenges has bad value", func(list []string) bool { return isNameSet(list, 2) })),
+		validator("acme.challenges has bad value", isChallengeList)),
 	newField("acme.eab_key_id", func(s *Settings) *string { return &s.ACME.EABKeyID }, acmeCodec, "", validator("acme.eab_key_id is too long", isShortName)),
 }
 
@@ -185,4 +210,8 @@ var acmeRecordFields = fieldTable[ACMERecord]{
 	newField("failing_since", func(r *ACMERecord) *int64 { return &r.FailingSince }, millisCodec, 0, nil),
 	newField("retry_at", func(r *ACMERecord) *int64 { return &r.RetryAt }, millisCodec, 0, nil),
 	newField("error", func(r *ACMERecord) *string { return &r.Error }, maskedCodec, "", nil),
+	sinceSchema(dnsChallengeSchema, fieldTable[ACMERecord]{
+		newField("txt_name", func(r *ACMERecord) *string { return &r.TXTName }, maskedCodec, "", nil),
+		newField("txt_value", func(r *ACMERecord) *string { return &r.TXTValue }, maskedCodec, "", nil),
+	}),
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -128,5 +129,25 @@ func TestACMERequiresSchema4(t *testing.T) {
 		if _, r := Preview(s, c); s.NotYet(&c) == "" || r.Code != Mem {
 			t.Errorf("%v is accepted in schema version 3", c.Op)
 		}
+	}
+}
+
+func TestDNSChallengeRequiresSchema9(t *testing.T) {
+	for name, c := range map[string]Command{
+		"a wildcard":     acmeSettings(func(a *ACMESettings) { a.Hosts = []string{"*.a.example"} }),
+		"dns-01":         acmeSettings(func(a *ACMESettings) { a.Challenges = []string{"dns-01"} }),
+		"all challenges": acmeSettings(func(a *ACMESettings) { a.Challenges = []string{"http-01", "tls-alpn-01", "dns-01"} }),
+		"a TXT record":   ACMERecord{TXTName: "_acme-challenge.a.example", TXTValue: "v"}.WriteCommand(""),
+	} {
+		if why := stateWithSchema(t, 8).NotYet(&c); !strings.Contains(why, "upgrade finalize") {
+			t.Errorf("%s in schema version 8: %q", name, why)
+		}
+		newest := stateWithSchema(t, 9)
+		if _, r := Preview(newest, c); newest.NotYet(&c) != "" || r.Code != OK {
+			t.Errorf("%s in schema version 9: %+v", name, r)
+		}
+	}
+	if c := acmeSettings(func(*ACMESettings) {}); stateWithSchema(t, 8).NotYet(&c) != "" {
+		t.Error("the other challenges need schema version 9")
 	}
 }

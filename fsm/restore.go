@@ -333,6 +333,7 @@ func (r *restorePlanner) restoreACME() {
 		record, existing := *stored, r.state.ACMERecord(stored.Host)
 		if record.Key != "" && existing.Key == "" {
 			record.Revision = existing.Revision
+			record.TXTName, record.TXTValue = existing.TXTName, existing.TXTValue
 			record.ClearOrder()
 			record.ClearFailures()
 			r.skipIf(describeACMERecord(stored), r.add(record.WriteCommand("restored")))

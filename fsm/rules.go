@@ -285,6 +285,9 @@ func (s *Settings) unsupportedField(version uint16) string {
 	if key := settingsFields.unsupportedField(s, version); key != "" {
 		return needsUpgrade(key)
 	}
+	if version < dnsChallengeSchema && s.ACME.UsesDNS() {
+		return needsUpgrade("acme with a wildcard or dns-01")
+	}
 	for i := range s.Rules {
 		if why := unsupportedRuleField(s.Rules, i, version); why != "" {
 			return why

@@ -53,6 +53,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the balancer of a rolling deployment is new: " + upgradeAdvice
 	case c.Token != nil && c.Token.Balancer != "" && version < deployTokenSchema:
 		return "a stored token with the deploy role is new: " + upgradeAdvice
+	case c.ACME != nil && acmeRecordFields.unsupportedField(c.ACME, version) != "":
+		return "the challenge dns-01 is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.Zone != "" && version < zonesSchema:
 		return "the zone of a worker is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.KeepsBalancer && version < 5:

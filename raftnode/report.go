@@ -142,6 +142,8 @@ func (r *Report) DrainingOf(route fsm.JVMRoute, p fsm.Path) *Draining {
 type ACMEReport struct {
 	SecretIDs  []string `json:"secret_ids,omitempty"` // the secrets with which it can decrypt private keys
 	Challenges []string `json:"challenges,omitempty"` // the challenge types that its listeners are set up for
+
+	HasDNSProvider bool `json:"has_dns_provider,omitempty"` // its configuration has acme.dns
 }
 
 // Moved records a leadership transfer that an operator requested.

@@ -28,6 +28,7 @@ jobs:
           - check-cluster
           - check-console
           - check-deployments
+          - check-dns-01
           - check-floating-ips
           - check-grpc
           - check-interop

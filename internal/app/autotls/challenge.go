@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -17,8 +18,8 @@ const (
 	maxPeerWait = 30 * time.Second
 )
 
-// authorize publishes the response to a challenge on all replicas, and has the CA validate it. After
-// a failed validation, the next order uses the next challenge type.
+// authorize publishes the response to a challenge on all replicas or in DNS, and has the CA validate it.
+// After a failed validation, the next order uses the next challenge type.
 func (t *task) authorize(ctx context.Context, account acme.Account, url string) error {
 	authz, err := t.client.GetAuthorization(ctx, account, url)
 	if err != nil || authz.Status == acme.StatusValid {
@@ -27,6 +28,9 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 	r, candidates := &t.record, t.usableChallenges(authz.Challenges)
 	if len(candidates) == 0 {
 		r.ClearOrder()
+		if slices.Equal(t.challengeTypes(), []string{DNS01}) {
+			return errors.New("the CA does not offer the challenge dns-01 for this name")
+		}
 		return errors.New("no usable challenge type: check shared.acme.challenges, and that there is a traffic listener without TLS or one with tls.acme")
 	}
 	i := max(0, slices.IndexFunc(candidates, func(c acme.Challenge) bool { return c.Type == r.Challenge }))
@@ -36,7 +40,11 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 		return err
 	}
 	if authz.Status == acme.StatusPending && challenge.Status == acme.StatusPending {
-		t.awaitPeers(ctx, t.lastIndex)
+		if challenge.Type != DNS01 {
+			t.awaitPeers(ctx, t.lastIndex)
+		} else if err := t.publishTXT(ctx); err != nil {
+			return err
+		}
 		// If a previous leader has started the validation, the CA can reject a second request.
 		if _, err = t.client.InitiateChallenge(ctx, account, challenge); err != nil && problemType(err) != acme.ProblemTypeMalformed {
 			return err
@@ -87,7 +95,11 @@ func (t *task) awaitValidation(ctx context.Context, account acme.Account, url st
 }
 
 // challengeTypes returns the types that may be used, in order of preference.
+// Unless the operator lists DNS-01, only wildcards use it, so that configuring it changes nothing for other hosts.
 func (t *task) challengeTypes() []string {
+	if strings.HasPrefix(t.record.Host, "*.") {
+		return []string{DNS01}
+	}
 	if len(t.settings.Challenges) > 0 {
 		return t.settings.Challenges
 	}

@@ -13,6 +13,7 @@ import (
 	"crypto/x509"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -46,6 +47,8 @@ type Config struct {
 
 	RootCAs func() (*x509.CertPool, error) // for verifying the CA's server; a nil pool means the system's
 	EABKey  func() (string, error)         // the MAC key for external account binding, in base64url
+
+	DNSSolver func() (DNSSolver, error) // returns an error if this replica has none
 }
 
 // A Peer is what the leader knows about a replica.
@@ -63,6 +66,7 @@ type Manager struct {
 	orders atomic.Int64
 
 	accountLostAt atomic.Int64 // when the account was replaced, in Unix seconds; 0 after an issuance
+	txtLocks      sync.Map     // by the name of a TXT record, a channel that holds one value while it is being changed
 }
 
 // NewManager returns a Manager. It does nothing until Run is called.

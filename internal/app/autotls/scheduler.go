@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/dns01"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -24,6 +25,9 @@ type scheduler struct {
 	running  map[string]*runningTask // by host
 	wake     chan struct{}           // signals that a task has succeeded
 	finished sync.WaitGroup
+
+	lastStarted map[string]time.Time    // by host, when its last task started
+	published   map[string]dns01.Record // by host, its TXT record, which the state forgets when the host is removed
 }
 
 type runningTask struct {
@@ -35,7 +39,13 @@ type runningTask struct {
 
 // lead starts the tasks as they become due, until ctx is canceled. It then waits for them.
 func (m *Manager) lead(ctx context.Context) error {
-	s := &scheduler{Manager: m, running: map[string]*runningTask{}, wake: make(chan struct{}, 1)}
+	s := &scheduler{
+		Manager:     m,
+		running:     map[string]*runningTask{},
+		wake:        make(chan struct{}, 1),
+		lastStarted: map[string]time.Time{},
+		published:   map[string]dns01.Record{},
+	}
 	defer s.finished.Wait()
 	for ctx.Err() == nil {
 		m.cfg.Store.forgetRemovedHosts()
@@ -60,6 +70,7 @@ func (m *Manager) pauseAfter(ctx context.Context, err error) {
 func (s *scheduler) startDueTasks(ctx context.Context) error {
 	state := s.cfg.Store.state()
 	s.pruneTasks(state)
+	s.deleteTXTOfRemovedHosts(ctx, state)
 	if len(state.Settings().ACME.Hosts) == 0 && len(state.ACMERecords()) == 0 {
 		return nil
 	}
@@ -91,6 +102,7 @@ func (s *scheduler) pruneTasks(state *fsm.State) {
 		select {
 		case <-t.done:
 			delete(s.running, host)
+			s.rememberTXT(t.record)
 		default:
 			if t.isOutdated(host, state) {
 				t.cancel()
@@ -129,13 +141,14 @@ func (s *scheduler) startableTasks(r *round) (tasks []*task) {
 		}
 		tasks, room = append(tasks, r.newTask(record, step)), room-1
 	}
-	return tasks
+	return append(tasks, s.cleanUpTasks(r, tasks)...)
 }
 
 func (s *scheduler) start(ctx context.Context, t *task) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	s.running[t.record.Host] = &runningTask{t, time.Now(), cancel, done}
+	s.lastStarted[t.record.Host] = time.Now()
 	s.finished.Go(func() {
 		defer cancel()
 		err := t.run(ctx)

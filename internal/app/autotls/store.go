@@ -21,6 +21,7 @@ import (
 const (
 	HTTP01    = acme.ChallengeTypeHTTP01
 	TLSALPN01 = acme.ChallengeTypeTLSALPN01
+	DNS01     = acme.ChallengeTypeDNS01
 )
 
 // A Store serves certificates and challenge responses from a replica's current state. It needs
@@ -66,7 +67,7 @@ func (s *Store) CheckKeyring(next *Keyring) error {
 	return nil
 }
 
-// Certificate returns the certificate of a host, or nil if there is none.
+// Certificate returns the certificate of an item of shared.acme.hosts, or nil if there is none.
 func (s *Store) Certificate(host string) *tls.Certificate {
 	return s.load(s.state().ACMERecord(host)).serving
 }

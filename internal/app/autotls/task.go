@@ -55,16 +55,24 @@ func (t *task) save(event string) error {
 	return nil
 }
 
-// run calls the step with a client for the CA. If it fails, run stores the error and the backoff.
+// run makes the attempt, and then cleans up after it.
 func (t *task) run(ctx context.Context) error {
+	if err := t.attempt(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
+	return t.deleteLeftoverTXT(ctx)
+}
+
+// attempt calls the step with a client for the CA. If it fails, attempt stores the error and the backoff.
+func (t *task) attempt(ctx context.Context) error {
 	roots, err := t.cfg.RootCAs()
 	t.lifetime, t.transport = ctx, newCATransport(roots)
 	defer t.transport.base.CloseIdleConnections()
 	t.client = &acme.Client{Directory: cmp.Or(t.settings.Directory, DefaultDirectory), HTTPClient: t.transport.client(), UserAgent: t.cfg.UserAgent}
 	if err == nil {
-		attempt, cancel := context.WithTimeout(ctx, t.timing.attempt)
+		limited, cancel := context.WithTimeout(ctx, t.timing.attempt+t.maxDNSWait())
 		defer cancel()
-		err = t.step(t, attempt)
+		err = t.step(t, limited)
 	}
 	if err == nil || ctx.Err() != nil || errors.As(err, new(logError)) {
 		return err

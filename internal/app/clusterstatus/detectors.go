@@ -44,6 +44,7 @@ var detectors = []detector{
 	hostLimitProblems,
 	sinceFirstSeen(floatingIPProblems),
 	orderProblems,
+	sinceFirstSeen(dnsProviderProblems),
 	accountProblems,
 	sinceFirstSeen(servingProblems),
 	sinceFirstSeen(emptyListenerProblems),

@@ -144,6 +144,7 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.FloatingIPConflict, withAddress(floatingAddress), addressAtPeer(floatingip.AddressStatus{Conflict: "02:01"})},
 		{problem.FloatingIPWorker, withAddress("10.0.0.1"), nil},
 		{problem.ACMERenewalFailing, nil, failedOrder(&testTime)},
+		{problem.ACMEDNSMissing, shop.settings(func(s *fsm.Settings) { s.ACME = fsm.ACMESettings{Hosts: []string{"*.a.example"}, AcceptTerms: true} }), nil},
 		{problem.ACMEAccountFailing, withACME.then(account.WriteCommand("")), nil},
 		{problem.ACMENoCertificate, nil, failedOrder(nil)},
 		{problem.ACMENoCertificate, withACME, nil}, // no listener serves the certificates

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/config"
@@ -106,22 +107,30 @@ func (c *Certificates) Listener(cfg *config.Config, key string, t config.TLS, pr
 
 // selectCertificate implements tls.Config.GetCertificate. A host's ACME certificate takes precedence
 // over the listener's files, which remain a fallback while it is missing, expired or unsupported by
-// the client. A staging certificate never replaces a valid file for the same host.
+// the client. A staging certificate never replaces a valid file for the same host, and a wildcard from
+// ACME never replaces a valid certificate with the exact name.
 func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if l.acme == nil {
 		return files.get(hello)
 	}
 	host, now := fsm.Lower(hello.ServerName), time.Now()
-	cert := l.acme.Certificate(host)
-	isUsable := func() bool {
+	isUsable := func(cert *tls.Certificate) bool {
 		return cert != nil && !now.After(cert.Leaf.NotAfter) && hello.SupportsCertificate(cert) == nil
 	}
+	listed, cert := host, l.acme.Certificate(host)
+	if _, domain, hasDomain := strings.Cut(host, "."); hasDomain {
+		wildcard := l.acme.Certificate("*." + domain)
+		mayReplace := wildcard != nil && (cert == nil || isUsable(wildcard))
+		if mayReplace && !isUsable(cert) && !slices.ContainsFunc(files[host], isUsable) {
+			listed, cert = "*."+domain, wildcard
+		}
+	}
 	switch {
-	case len(files) > 0 && !isUsable():
+	case len(files) > 0 && !isUsable(cert):
 		return files.get(hello)
 	case cert == nil:
 		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name
-	case len(files) > 0 && l.acme.IsStaging(host):
+	case len(files) > 0 && l.acme.IsStaging(listed):
 		if file, _ := files.get(hello); now.Before(file.Leaf.NotAfter) && file.Leaf.VerifyHostname(host) == nil {
 			return file, nil
 		}

@@ -146,21 +146,27 @@ func TestChoiceBetweenACMEAndFiles(t *testing.T) {
 	const host, staging = "a.example", "https://staging.ca.test/"
 	ca, past := testcert.New("ca"), time.Now().Add(-time.Hour)
 	automatic, file, foreign, expired := new(ca.Issue(host)), new(ca.Issue(host)), new(ca.Issue("b.example")), new(ca.IssueUntil(past, host))
+	wildcard, wildcardFile := new(ca.Issue("*.example")), new(ca.Issue("*.example"))
 	for name, c := range map[string]struct {
 		acme, file, want *testcert.Certificate
 		directory        string
 		onlyRSA          bool
 	}{
-		"both are valid":        {acme: automatic, file: file, want: automatic},
-		"not issued":            {acme: foreign, file: file, want: file},
-		"not issued, no file":   {acme: foreign, want: foreign},
-		"expired":               {acme: expired, file: file, want: file},
-		"expired, no file":      {acme: expired, want: expired},
-		"unsupported key":       {acme: automatic, file: file, want: file, onlyRSA: true},
-		"staging":               {acme: automatic, file: file, want: file, directory: staging},
-		"staging, no file":      {acme: automatic, want: automatic, directory: staging},
-		"staging, expired file": {acme: automatic, file: expired, want: automatic, directory: staging},
-		"staging, foreign file": {acme: automatic, file: foreign, want: automatic, directory: staging},
+		"wildcard":               {acme: wildcard, file: foreign, want: wildcard},
+		"wildcard, exact file":   {acme: wildcard, file: file, want: file},
+		"wildcard, expired file": {acme: wildcard, file: expired, want: wildcard},
+		"wildcard, also a file":  {acme: wildcard, file: wildcardFile, want: wildcard},
+		"staging wildcard":       {acme: wildcard, file: wildcardFile, want: wildcardFile, directory: staging},
+		"both are valid":         {acme: automatic, file: file, want: automatic},
+		"not issued":             {acme: foreign, file: file, want: file},
+		"not issued, no file":    {acme: foreign, want: foreign},
+		"expired":                {acme: expired, file: file, want: file},
+		"expired, no file":       {acme: expired, want: expired},
+		"unsupported key":        {acme: automatic, file: file, want: file, onlyRSA: true},
+		"staging":                {acme: automatic, file: file, want: file, directory: staging},
+		"staging, no file":       {acme: automatic, want: automatic, directory: staging},
+		"staging, expired file":  {acme: automatic, file: expired, want: automatic, directory: staging},
+		"staging, foreign file":  {acme: automatic, file: foreign, want: automatic, directory: staging},
 	} {
 		s := newCertFixture(t)
 		section := &config.TrafficTLS{ACME: true}

@@ -1,6 +1,7 @@
 package localconfig
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -17,12 +18,13 @@ var (
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
 	UpstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file", "upstream.tls.chain_file"}
 	TracingFileKeys  = []string{"tracing.headers_file", "tracing.ca_file"}
-	ACMEFileKeys     = []string{"acme.ca_file", "acme.eab_key_file", "acme.key_file"}
+	ACMEFileKeys     = []string{"acme.ca_file", "acme.eab_key_file", "acme.key_file", "acme.dns.tsig_key_file"}
 )
 
 // FileDigests returns the SHA-256 digests of the files that a reload compares, by key.
 func FileDigests(c *config.Config) map[string]string {
 	all := map[string]string{}
+	acmeDNS := cmp.Or(c.ACME.DNS, new(config.ACMEDNS))
 	for key, file := range map[string]string{
 		"mcmp.tokens_file":                 c.MCMP.TokensFile,
 		"admin.tokens_file":                c.Admin.TokensFile,
@@ -42,6 +44,7 @@ func FileDigests(c *config.Config) map[string]string {
 		"acme.ca_file":                     c.ACME.CAFile,
 		"acme.eab_key_file":                c.ACME.EABKeyFile,
 		"acme.key_file":                    c.ACME.KeyFile,
+		"acme.dns.tsig_key_file":           acmeDNS.TSIGKeyFile,
 	} {
 		if file == "" {
 			continue

@@ -30,6 +30,8 @@ func CheckFiles(c *config.Config) error {
 	check(err)
 	_, err = ACMEKeyring(c)
 	check(err)
+	_, err = DNSSolver(c)
+	check(err)
 	_, err = MCMPTokens(c)
 	check(err)
 	_, err = AdvertiseKey(c)

@@ -43,6 +43,7 @@ func (s *Server) openACME() error {
 		RootCAs: func() (*x509.CertPool, error) {
 			return localconfig.ReadKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, certfile.Pool)
 		},
+		DNSSolver: func() (autotls.DNSSolver, error) { return localconfig.DNSSolver(s.latestCfg.Load()) },
 		EABKey: func() (string, error) {
 			files := s.latestCfg.Load().ACME
 			if files.EABKeyFile == "" {
@@ -56,7 +57,7 @@ func (s *Server) openACME() error {
 
 // acmeReport returns this replica's part of the reports that acmePeers reads.
 func (s *Server) acmeReport() raftnode.ACMEReport {
-	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs()}
+	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs(), HasDNSProvider: s.latestCfg.Load().ACME.DNS != nil}
 	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil }) {
 		report.Challenges = append(report.Challenges, autotls.HTTP01)
 	}

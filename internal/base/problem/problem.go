@@ -71,6 +71,7 @@ const (
 	ACMENoCertificate  = "acme_no_certificate"
 	ACMERenewalFailing = "acme_renewal_failing"
 	ACMEAccountFailing = "acme_account_failing"
+	ACMEDNSMissing     = "acme_dns_missing"
 )
 
 // Severity determines how `quorate doctor` reports a problem.
@@ -232,6 +233,9 @@ var kinds = []Kind{
 	{HostsFull, Warning, noEffect,
 		"The cluster cannot remember more host names. The names that it has stay protected, but the requests for a new name can reach another site while no worker has that name.",
 		"List the names with `quorate hosts`, and delete obsolete ones with `quorate hosts forget HOST`.", "", "sites.md#remembered-host-names"},
+	{ACMEDNSMissing, Warning, noEffect,
+		"`shared.acme` has a wildcard or the challenge `dns-01`, but a replica cannot publish TXT records. Those certificates are not renewed while it is the leader.",
+		"Add the section `acme.dns` to that replica's configuration, and reload it.", "", "acme.md#dns-01"},
 	{ACMEAccountFailing, Warning, noEffect,
 		"The contact address or the key of the ACME account could not be changed. Certificates are still ordered and renewed.",
 		"Correct the reported cause, such as `shared.acme.email`. The leader retries automatically.", "", "acme.md#the-account"},

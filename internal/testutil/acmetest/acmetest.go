@@ -6,10 +6,12 @@
 package acmetest
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -53,6 +55,7 @@ const (
 type Options struct {
 	Validity   time.Duration // lifetime of certificates; default 90 days
 	RequireEAB bool
+	DNSServer  string // HOST:PORT of the server that Pebble asks; by default, one that has the values of AddTXT
 }
 
 // A CA is a running Pebble behind a reverse proxy that observes and intercepts its requests.
@@ -67,6 +70,26 @@ type CA struct {
 
 	intercept atomic.Pointer[func(http.ResponseWriter, *http.Request) bool]
 	pebble    http.Handler
+
+	dnsManagement string // HOST:PORT
+}
+
+// AddTXT adds a TXT value at the default DNS server.
+func (ca *CA) AddTXT(name, value string) error {
+	body, err := json.Marshal(map[string]string{"host": name + ".", "value": value})
+	if err != nil {
+		return err
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Post("http://"+ca.dnsManagement+"/set-txt", "application/json", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return errors.New(response.Status)
+	}
+	return nil
 }
 
 // Intercept passes each request to f first. If f returns true, the request does not reach Pebble.
@@ -102,8 +125,13 @@ func Start(t testing.TB, o Options) *CA {
 	}})
 	must(err)
 	must(os.WriteFile(filepath.Join(dir, "pebble.json"), settings, 0o600))
-	startTool(t, dir, []string{dns}, "pebble-challtestsrv", "-dnsserver", dns, "-management", freeAddress(), "-defaultIPv4", "127.0.0.1",
-		"-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "")
+	if o.DNSServer != "" {
+		dns = o.DNSServer
+	} else {
+		ca.dnsManagement = freeAddress()
+		startTool(t, dir, []string{dns, ca.dnsManagement}, "pebble-challtestsrv", "-dnsserver", dns, "-management", ca.dnsManagement,
+			"-defaultIPv4", "127.0.0.1", "-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", "", "-doh", "")
+	}
 	startTool(t, dir, []string{listen, management}, "pebble", "-config", filepath.Join(dir, "pebble.json"), "-dnsserver", dns)
 
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: cert.Pool()}}

@@ -56,8 +56,10 @@ func startACMECluster(t *testing.T, ca *acmetest.CA, replicas int, set ...string
 }
 
 // served returns the verified certificate that replica i presents for acmeHost.
-func (c *acmeCluster) served(i int) (*x509.Certificate, error) {
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.secure[i], &tls.Config{ServerName: acmeHost, RootCAs: c.ca.Roots})
+func (c *acmeCluster) served(i int) (*x509.Certificate, error) { return c.servedFor(i, acmeHost) }
+
+func (c *acmeCluster) servedFor(i int, host string) (*x509.Certificate, error) {
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.secure[i], &tls.Config{ServerName: host, RootCAs: c.ca.Roots})
 	if err != nil {
 		return nil, err
 	}

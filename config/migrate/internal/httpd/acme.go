@@ -25,7 +25,7 @@ func handleMDomain(w *walker, d *source.Directive, _ scope) outcome {
 		}
 		plain := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return strings.ContainsAny(n, "*?") })
 		if len(plain) < len(names) {
-			w.conv.Note(d, result.Manual, "shared.acme.hosts", "wildcard names were omitted, because they require the DNS-01 challenge")
+			w.conv.Note(d, result.Manual, "shared.acme.hosts", "wildcard names were omitted: add them when you have configured acme.dns")
 		}
 		if w.server.managedNames = appendNew(w.server.managedNames, plain...); len(plain) == 0 {
 			return manual("shared.acme.hosts", "no name remains")
@@ -56,7 +56,7 @@ func handleMDCertificateAgreement(w *walker, d *source.Directive, _ scope) outco
 func handleMDCAChallenges(w *walker, d *source.Directive, _ scope) outcome {
 	supported := slices.DeleteFunc(appendNew(nil, d.Args...), func(c string) bool { return c != "http-01" && c != "tls-alpn-01" })
 	if len(supported) == 0 {
-		return manual("shared.acme.challenges", "quorate supports only http-01 and tls-alpn-01")
+		return manual("shared.acme.challenges", "for dns-01, list it here and configure acme.dns")
 	}
 	w.conv.Doc.List("shared.acme.challenges", supported, d.Where())
 	return converted("shared.acme.challenges", "")
