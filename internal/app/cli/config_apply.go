@@ -77,7 +77,7 @@ type settingsChange struct{ admin.SettingsRequest }
 func (s *settingsChange) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&s.Reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().BoolVar(&s.DryRun, "dry-run", false, "only show the changes; exit with 3 if there are any")
-	c.Flags().BoolVar(&s.Force, "force", false, "change shared.sites even if clients lose an application, reach another one or escape an access rule")
+	c.Flags().BoolVar(&s.Force, "force", false, "change sites or rules even if clients lose an application, reach another one or escape an access rule")
 	c.Flags().Func("if-index", "refuse if the settings have changed since the dry run that printed `N`", func(v string) error {
 		if n, err := strconv.ParseUint(v, 10, 64); err != nil || n == 0 {
 			return errors.New("must be the index that a dry run has printed")
