@@ -13,6 +13,7 @@ import (
 	"maps"
 	"path/filepath"
 	"runtime/pprof"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -91,7 +92,8 @@ func (r *Replica) describeHistory(w io.Writer) error {
 }
 
 // writeConfigWithoutSecrets writes the effective configuration without shared.rules, and with the
-// secrets in health checks masked. The rules that are in effect are part of the state.
+// secrets in health checks and the arguments of acme.dns.command masked. The rules that are in effect
+// are part of the state.
 func writeConfigWithoutSecrets(w io.Writer, cfg config.Config) error {
 	cfg.Shared.Rules = nil
 	cfg.Shared.Applications = sharedsettings.ToConfig(sharedsettings.FromConfig(cfg.Shared, 1).Redacted()).Applications
@@ -102,8 +104,22 @@ func writeConfigWithoutSecrets(w io.Writer, cfg config.Config) error {
 			cfg.Upstream.HealthHeaders[name] = "*"
 		}
 	}
+	if cfg.ACME.DNS != nil {
+		section := *cfg.ACME.DNS
+		section.Command = maskArguments(section.Command)
+		cfg.ACME.DNS = &section
+	}
 	fmt.Fprintln(w, "# shared.rules is omitted. state.snapshot has the rules in effect, with secrets masked.")
 	return cfg.Effective(w)
+}
+
+// maskArguments returns a copy of a command that shows only its program. Any argument can be a token.
+func maskArguments(command []string) []string {
+	masked := slices.Clone(command)
+	for i := 1; i < len(masked); i++ {
+		masked[i] = "*"
+	}
+	return masked
 }
 
 func (r *Replica) writeMetrics(w io.Writer) error {

@@ -126,3 +126,17 @@ func TestBundleExplainsAMissingDataDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestBundleMasksTheArgumentsOfTheDNSCommand(t *testing.T) {
+	section := &config.ACMEDNS{Command: []string{"/usr/bin/acme-dns", "--token", "hunter2"}}
+	var bundle strings.Builder
+	if err := writeConfigWithoutSecrets(&bundle, config.Config{ACME: config.ACME{DNS: section}}); err != nil {
+		t.Fatal(err)
+	}
+	if text := bundle.String(); strings.Contains(text, "hunter2") || !strings.Contains(text, "/usr/bin/acme-dns") {
+		t.Errorf("the bundle:\n%s", text)
+	}
+	if section.Command[2] != "hunter2" {
+		t.Errorf("the running command has changed to %q", section.Command)
+	}
+}
