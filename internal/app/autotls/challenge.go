@@ -43,6 +43,12 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 		if challenge.Type != DNS01 {
 			t.awaitPeers(ctx, t.lastIndex)
 		} else if err := t.publishTXT(ctx); err != nil {
+			// The host's zone may be one that acme.dns cannot change, so that the CA never gets to
+			// report a failure. DNS may also only be slow, so it gets a second attempt.
+			if t.resumed && len(candidates) > 1 {
+				r.Challenge = candidates[(i+1)%len(candidates)].Type
+				r.KeyAuthorization = ""
+			}
 			return err
 		}
 		// If a previous leader has started the validation, the CA can reject a second request.

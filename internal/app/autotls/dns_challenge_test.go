@@ -22,8 +22,8 @@ const testWildcard = "*." + testHost
 type testSolver struct {
 	l *testLeader
 
-	failsAdd, failsDelete, isSlow atomic.Bool
-	changing, adds                atomic.Int64
+	failsAdd, failsDelete, isSlow, lags atomic.Bool
+	changing, adds, deletes             atomic.Int64
 
 	mu     sync.Mutex
 	values map[string]bool
@@ -55,6 +55,7 @@ func (s *testSolver) Add(_ context.Context, r dns01.Record) error {
 }
 
 func (s *testSolver) Delete(_ context.Context, r dns01.Record) error {
+	s.deletes.Add(1)
 	if s.failsDelete.Load() {
 		return errors.New("the server is down")
 	}
@@ -75,6 +76,9 @@ func (s *testSolver) change(edit func()) {
 }
 
 func (s *testSolver) Await(ctx context.Context, _ dns01.Record) error {
+	if s.lags.Load() {
+		return errors.New("a secondary lags")
+	}
 	if s.isSlow.Load() {
 		<-ctx.Done()
 	}
@@ -158,6 +162,56 @@ func TestFailedDeletionBlocksNoCertificateAndIsRetried(t *testing.T) {
 	l.start()
 	l.awaitCleanRecord(testWildcard)
 	s.awaitValues(0)
+}
+
+func TestFailedDeletionWaitsForItsRetry(t *testing.T) {
+	l, s := newDNSLeader(t, testWildcard)
+	s.failsDelete.Store(true)
+	l.start()
+	testenv.EventuallyWithin(t, time.Minute, "a deletion", func() bool { return s.deletes.Load() > 0 })
+
+	// Another host's order takes several rounds of the scheduler.
+	l.configure(func(a *fsm.ACMESettings) { a.Hosts = []string{testWildcard, testHost} })
+	l.awaitCertificate(testHost)
+	if deletes := s.deletes.Load(); deletes > 2 { // after the order, and after asking for its renewal window
+		t.Errorf("%d deletions", deletes)
+	}
+}
+
+func TestValueStaysForALaggingDNSServer(t *testing.T) {
+	l, s := newDNSLeader(t, testWildcard)
+	s.lags.Store(true)
+	l.start()
+	for failures := 1; failures <= 3; failures++ {
+		l.await(testWildcard, "a failure", func(r fsm.ACMERecord) bool { return r.Failures >= failures })
+		l.skipBackoff(testWildcard)
+	}
+	if deletes := s.deletes.Load(); deletes > 0 {
+		t.Errorf("%d deletions", deletes)
+	}
+	s.lags.Store(false)
+	l.skipBackoff(testWildcard)
+	l.awaitCleanRecord(testWildcard)
+}
+
+func TestHostThatCannotUseDNSReturnsToAnotherChallenge(t *testing.T) {
+	l, s := newDNSLeader(t, testHost)
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{HTTP01, DNS01} })
+	l.edit(testHost, func(r *fsm.ACMERecord) { r.Challenge = DNS01 }) // as after one failed validation
+	s.lags.Store(true)
+	l.start()
+	for i, want := range []string{DNS01, HTTP01} {
+		r := l.await(testHost, "a failure", func(r fsm.ACMERecord) bool { return r.Failures > i })
+		if r.Challenge != want {
+			t.Fatalf("after %d failures, the challenge is %s, want %s", r.Failures, r.Challenge, want)
+		}
+		l.skipBackoff(testHost)
+	}
+	l.awaitCleanRecord(testHost)
+	s.awaitValues(0)
+	if orders := l.ca.Orders.Load(); orders != 1 {
+		t.Errorf("%d orders", orders)
+	}
 }
 
 func TestFailingProviderKeepsTheOrder(t *testing.T) {
