@@ -1,8 +1,11 @@
 package dns01
 
 import (
+	"context"
+	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -40,18 +43,33 @@ type testServer struct {
 }
 
 func startServer(t *testing.T, lines ...string) *testServer {
-	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &testServer{address: conn.LocalAddr().String()}
+	udp, tcp := listenOnOnePort(t)
+	s := &testServer{address: udp.LocalAddr().String()}
 	s.add(t, slices.Concat(strings.Split(baseRecords, "\n"), lines)...)
-	started := make(chan struct{})
-	server := &dns.Server{PacketConn: conn, Handler: s, NotifyStartedFunc: func() { close(started) }}
-	go server.ActivateAndServe()
-	<-started
-	t.Cleanup(func() { server.Shutdown() })
+	for _, server := range []*dns.Server{{PacketConn: udp}, {Listener: tcp}} {
+		started := make(chan struct{})
+		server.Handler = s
+		server.NotifyStartedFunc = func() { close(started) }
+		go server.ActivateAndServe()
+		<-started
+		t.Cleanup(func() { server.Shutdown() })
+	}
 	return s
+}
+
+// listenOnOnePort finds a port that is free for both UDP and TCP.
+func listenOnOnePort(t *testing.T) (net.PacketConn, net.Listener) {
+	for {
+		tcp, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		udp, err := net.ListenPacket("udp", tcp.Addr().String())
+		if err == nil {
+			return udp, tcp
+		}
+		tcp.Close()
+	}
 }
 
 func (s *testServer) add(t *testing.T, lines ...string) {
@@ -104,6 +122,9 @@ func (s *testServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 			answer.Header().Name = q.Name
 			response.Answer = append(response.Answer, answer)
 		}
+	}
+	if w.LocalAddr().Network() == "udp" {
+		response.Truncate(dns.MinMsgSize)
 	}
 	w.WriteMsg(response)
 }
@@ -251,6 +272,48 @@ func TestCommandReceivesItsArgumentsAndIsLimited(t *testing.T) {
 	hanging := script(`sleep 600 & wait`)
 	hanging.CommandTimeout = 50 * time.Millisecond
 	wantError(t, hanging.Delete(t.Context(), record), "cannot delete", "killed after 50ms (acme.dns.command_timeout)")
+}
+
+func TestCanceledCommandLeavesNoChild(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the commands need a POSIX shell")
+	}
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	if err := exec.Command("mkfifo", pipe).Run(); err != nil {
+		t.Fatal(err)
+	}
+	const script = `(sleep 20; echo a late change) > "$0" & wait`
+	solver := &Solver{Command: []string{"/bin/sh", "-c", script, pipe}, CommandTimeout: time.Minute}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- solver.Add(ctx, Record{challenge, "v"}) }()
+
+	fromChild, err := os.Open(pipe) // blocks until the child runs
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fromChild.Close()
+	cancel()
+	wantError(t, <-result, "cannot add")
+	if output, err := io.ReadAll(fromChild); len(output) > 0 || err != nil {
+		t.Errorf("the child has survived: got %q and %v", output, err)
+	}
+}
+
+func TestTruncatedResponseIsRepeatedOverTCP(t *testing.T) {
+	var lines []string
+	for n := range 20 { // more than fits into a datagram
+		lines = append(lines, challenge+". TXT "+strings.Repeat("v", 43+n))
+	}
+	s := startServer(t, lines...)
+	response, err := exchange(t.Context(), s.address, challenge+".", dns.TypeTXT, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(response.Answer) != len(lines) {
+		t.Errorf("got %d values, want %d", len(response.Answer), len(lines))
+	}
 }
 
 func TestUpdateChangesOneValueAndNamesARefusal(t *testing.T) {
