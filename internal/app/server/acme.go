@@ -88,6 +88,18 @@ func checkACMESettings(next fsm.ACMESettings, store *autotls.Store) error {
 		Err: errors.New("shared.acme.hosts: requires cluster.secret_file or acme.key_file on the replicas, to encrypt the private keys")}
 }
 
+// checkDNSProvider refuses the first host that needs DNS-01 while this replica cannot publish its record. Settings
+// that need it already are not refused, because the status reports that.
+func checkDNSProvider(now, next fsm.ACMESettings, cfg *config.Config) error {
+	needsDNS := func(a fsm.ACMESettings) bool { return len(a.Hosts) > 0 && a.UsesDNS() }
+	isFirstUse := needsDNS(next) && !needsDNS(now)
+	if !isFirstUse || cfg.ACME.DNS != nil {
+		return nil
+	}
+	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+		Err: errors.New("shared.acme.hosts: a wildcard or dns-01 requires the section acme.dns: first add it to every replica's configuration, and reload")}
+}
+
 // describeRestoredACME describes the account and the certificates among the commands of a restore.
 func describeRestoredACME(cmds []fsm.Command, store *autotls.Store) (lines []string) {
 	for _, c := range cmds {

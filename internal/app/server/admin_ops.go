@@ -262,6 +262,9 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 	if err := checkACMESettings(next.ACME, o.acme); err != nil {
 		return nil, nil, err
 	}
+	if err := checkDNSProvider(now.ACME, next.ACME, o.latestCfg()); err != nil {
+		return nil, nil, err
+	}
 	return next, changes, nil
 }
 
