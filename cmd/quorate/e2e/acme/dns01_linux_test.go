@@ -189,6 +189,23 @@ func TestCheckDNS01LeaderIsKilled(t *testing.T) {
 	c.awaitBothNames()
 }
 
+// renewUntilChallenged renews the wildcard until an attempt fails, and returns the serial numbers and the number of
+// orders before that. One order in a hundred needs no challenge, because Pebble reuses an authorization.
+func (c *acmeCluster) renewUntilChallenged() (serials string, orders int64) {
+	c.T.Helper()
+	hasFailed := func() bool { return c.Status(0).Certificates[0].Failures > 0 }
+	for range 5 {
+		serials, orders = c.awaitBothNames(), c.ca.Orders.Load()
+		c.mustRun("Ordering", "certificates", "renew", wildcardHost)
+		testenv.EventuallyWithin(c.T, time.Minute, "the result", func() bool { return hasFailed() || c.awaitBothNames() != serials })
+		if hasFailed() {
+			return serials, orders
+		}
+	}
+	c.T.Fatal("the renewals succeed despite the fault")
+	return "", 0
+}
+
 // After each fault, the old certificate stays, and the status names the cause. The order is resumed, and the CA
 // sees no failed validation.
 func TestCheckDNS01Faults(t *testing.T) {
@@ -217,7 +234,7 @@ func TestCheckDNS01Faults(t *testing.T) {
 				set = []string{"acme.dns.command=" + script, "acme.dns.command_timeout=5s", "acme.dns.resolvers=" + primary.ip}
 			}
 			c := startDNSCluster(t, 1, primary, set...)
-			old := c.awaitBothNames()
+			c.awaitBothNames()
 			wantOnlyForeignValue(t, primary)
 			originals := map[string][]byte{primary.keyFile: nil, script: nil}
 			for file := range originals {
@@ -227,7 +244,7 @@ func TestCheckDNS01Faults(t *testing.T) {
 			}
 
 			f.begin(primary, script)
-			c.mustRun("Ordering", "certificates", "renew", wildcardHost)
+			old, orders := c.renewUntilChallenged()
 			failing := c.awaitError(challengeName)
 			_, output, _ := c.RunCLI(0, "status")
 			status := strings.Join(strings.Fields(output), " ")
@@ -247,7 +264,7 @@ func TestCheckDNS01Faults(t *testing.T) {
 			}
 			testenv.EventuallyWithin(t, 2*time.Minute, "the retry", func() bool { return c.awaitBothNames() != old })
 			wantOnlyForeignValue(t, primary)
-			c.wantOrders(3)
+			c.wantOrders(orders + 1)
 		})
 	}
 }
