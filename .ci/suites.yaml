@@ -62,7 +62,7 @@ changes:
     paths: [docs, '*.md']
     suites: [test-docs]
   - subject: Guides that real servers follow
-    paths: [docs/sites.md, docs/getting-started-tomcat.md]
+    paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md]
     suites: [check-interop]
   - subject: Dependencies
     paths: [go.mod, go.sum]
@@ -194,6 +194,7 @@ changes:
   - subject: The affinity cookie
     paths: ['proxy/route/affinity_*', proxy/cookie_conflict.go]
     suites: [check-console]
+  - {subject: The CORS recipe, paths: [docs/rules.md], suites: [check-console]}
   - subject: quorate migrate
     paths: [config/migrate, 'internal/app/cli/migrate*']
     suites: [test, check-interop]
