@@ -68,43 +68,49 @@ func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) c
 	if !isIsolated(t) {
 		return
 	}
-	lab := newLab(t)
 	var mu sync.Mutex
 	var exact, requests, failed int
+	newLab(t).runOnBenches(first, count, func(b *bench, seed uint64) {
+		c := generate(seed)
+		all := requestsFor(c, seed)
+		whole := b.try(c, all)
+		last, sent := whole, whole.sent
+		for rounds := 0; last.fault == nil && last.manual != nil && rounds < 3; rounds++ {
+			last = b.try(last.config.without(last.manual...), all)
+			sent += last.sent
+		}
+		mu.Lock()
+		requests, exact = requests+sent, exact+map[bool]int{true: 1}[whole.manual == nil]
+		failed += map[bool]int{true: 1}[last.fault != nil]
+		minimize := failed <= maxMinimized
+		mu.Unlock()
+		if last.fault != nil && minimize {
+			last = b.minimize(last)
+		}
+		if last.fault != nil {
+			t.Errorf("seed %d: %s\n%s", seed, last.fault, last.config)
+		}
+	})
+	t.Logf("figure: %d configurations from seed %d, %d with exit code 0; %d requests; %d configurations differ", count, first, exact, requests, failed)
+}
+
+// runOnBenches calls run for count numbers, starting with first, each on a free bench.
+func (l *lab) runOnBenches(first, count uint64, run func(b *bench, n uint64)) {
 	var benches sync.WaitGroup
-	seeds := make(chan uint64)
+	numbers := make(chan uint64)
 	for i := range benchCount {
-		b := &bench{lab: lab, dir: fmt.Sprintf("/srv/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
+		b := &bench{lab: l, dir: fmt.Sprintf("/srv/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
 		benches.Go(func() {
-			for seed := range seeds {
-				c := generate(seed)
-				all := requestsFor(c, seed)
-				whole := b.try(c, all)
-				last, sent := whole, whole.sent
-				for rounds := 0; last.fault == nil && last.manual != nil && rounds < 3; rounds++ {
-					last = b.try(last.config.without(last.manual...), all)
-					sent += last.sent
-				}
-				mu.Lock()
-				requests, exact = requests+sent, exact+map[bool]int{true: 1}[whole.manual == nil]
-				failed += map[bool]int{true: 1}[last.fault != nil]
-				minimize := failed <= maxMinimized
-				mu.Unlock()
-				if last.fault != nil && minimize {
-					last = b.minimize(last)
-					t.Errorf("seed %d: %s\n%s", seed, last.fault, last.config)
-				} else if last.fault != nil {
-					t.Errorf("seed %d: %s\n%s", seed, last.fault, last.config)
-				}
+			for n := range numbers {
+				run(b, n)
 			}
 		})
 	}
-	for seed := range count {
-		seeds <- first + seed
+	for n := range count {
+		numbers <- first + n
 	}
-	close(seeds)
+	close(numbers)
 	benches.Wait()
-	t.Logf("figure: %d configurations from seed %d, %d with exit code 0; %d requests; %d configurations differ", count, first, exact, requests, failed)
 }
 
 // maxMinimized limits the configurations that one run minimizes.
@@ -150,7 +156,7 @@ func newLab(t *testing.T) *lab {
 			"worker.n1.host=127.0.0.1\nworker.n1.port=8011\nworker.n2.host=127.0.0.1\nworker.n2.port=8012\n",
 	}
 	for _, dir := range []string{"www", "www/private", "www/pub", "www/cgi-bin", "www/app", "extra"} {
-		for _, name := range []string{"index.html", "index.jsp", "hello.txt", "plan.txt", "ok.txt", "app.js", "report.pl"} {
+		for _, name := range []string{"index.html", "index.jsp", "hello.txt", "plan.txt", "ok.txt", "app.js", "report.pl", "page.xhtml", "page.php", "template.html", "WEB-INF/web.xml"} {
 			files[dir+"/"+name] = "the file " + dir + "/" + name
 		}
 	}
@@ -405,6 +411,7 @@ var excuses = []struct{ warning, difference *regexp.Regexp }{
 	{regexp.MustCompile(`trailing slashes differ`), regexp.MustCompile(`^worker got: httpd "\w+ /[\w/]*/[,?]`)},
 	{regexp.MustCompile(`reverses only its own mapping`), regexp.MustCompile(`^header Location: .*location=`)},
 	{regexp.MustCompile(`only to the redirects of rules`), regexp.MustCompile(`^worker got Host:|^header Location: httpd "https://[a-z.]*:8080|^header Location: .*(location=.*|/" /[a-z/-]+)$`)},
+	{regexp.MustCompile(`requested this error page from a worker`), regexp.MustCompile(`^worker: .*quorate ""`)},
 	{trustedProxies, regexp.MustCompile(`^(worker got (client|Host)|header Location):`)},
 }
 
@@ -414,10 +421,33 @@ var (
 )
 
 // comparedFact matches the facts that the generated directives can influence.
-var comparedFact = regexp.MustCompile(`^(status|worker|page|worker got( Host| X-Te.*| client)?|header (Location|X-Test.*|Cache-Control)):`)
+var comparedFact = regexp.MustCompile(`^(status|worker|page|worker got( Host| X-Te.*| client)?|header (Location|Set-Cookie|X-Test.*|Cache-Control)):`)
+
+// sourceFile matches the content of the lab's files from which a worker or a script generates pages.
+var sourceFile = regexp.MustCompile(`^the file .*(\.jsp|\.xhtml|\.php|/WEB-INF/web\.xml)$`)
+
+// publishesSource reports whether quorate responds with a source file that httpd did not publish.
+func publishesSource(r *testRequest, httpd, quorate *outcome) bool {
+	page := quorate.facts["page"]
+	if r.forbiddenPage != "" && page == r.forbiddenPage {
+		return true
+	}
+	return sourceFile.MatchString(page) && page != httpd.facts["page"]
+}
+
+// innerCookie is the query that makes a worker set a cookie for the path /inner.
+const innerCookie = "?cookie=a%3D1%3BPath%3D/inner"
+
+// isCookieMappedOnlyByQuorate reports a known difference: a route that replaces a prefix also maps
+// cookie paths without ProxyPassReverseCookiePath.
+func isCookieMappedOnlyByQuorate(r *testRequest, httpd *outcome) bool {
+	path := "/" + strings.SplitN(r.URL, "/", 4)[3]
+	keepsPath := strings.HasPrefix(httpd.facts["worker got"], r.Method+" "+path+",")
+	return !keepsPath && httpd.facts["header Set-Cookie"] == "a=1 of /inner; "
+}
 
 // judge returns the fault in two outcomes of a request, or nil. Unless the conversion is exact, it
-// only checks that a denied request is not served.
+// only checks that neither a denied request nor source code is served.
 func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []string) *fault {
 	h, q := httpd.facts["status"], quorate.facts["status"]
 	denied := httpd.worker == "" && (h == "none" || h[0] == '4' || h == "500")
@@ -426,6 +456,8 @@ func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []strin
 	redirectedFirst := q[0] == '3' && (h != "404" || strings.Contains(r.URL, "%2F"))
 	fromFiles := httpd.worker == "" && quorate.worker == ""
 	switch {
+	case publishesSource(r, httpd, quorate):
+		return &fault{r, "source code is served", quorate.facts["page"]}
 	case denied && served && (h != "404" || exact):
 		return &fault{r, "denied before, served now", fmt.Sprintf("httpd %s, quorate %s %s", h, q, quorate.worker)}
 	case !exact:
@@ -450,6 +482,9 @@ func judge(r *testRequest, httpd, quorate *outcome, exact bool, warnings []strin
 		for name, fact := range o.facts {
 			o.facts[name] = strings.ReplaceAll(fact, " | ", ", ")
 		}
+	}
+	if isCookieMappedOnlyByQuorate(r, httpd) {
+		quorate.facts["header Set-Cookie"] = httpd.facts["header Set-Cookie"]
 	}
 	for _, d := range httpd.differences(r, quorate) {
 		what, _, _ := strings.Cut(d, ":")

@@ -216,7 +216,7 @@ func (c configuration) requests(seed uint64) (all []*testRequest) {
 	paths, ports := append(pathInText.FindAllString(c.String(), -1), "", "", "/private", "/pub"), c.ports()
 	for range 150 {
 		path := g.oneOf(paths...)
-		path += g.oneOf("", "/", "/", "/index.html", "/plan.txt", "/app.js", "/ok.txt", "/missing", "/page.jsp", "/report.pl", "x", "/a%2Fb", "/?debug=1", "/go?location=/inner/next")
+		path += g.oneOf("", "/", "/", "/index.html", "/plan.txt", "/app.js", "/ok.txt", "/missing", "/page.jsp", "/report.pl", "x", "/a%2Fb", "/?debug=1", "/go?location=/inner/next", "/login"+innerCookie)
 		if !strings.HasPrefix(path, "/") {
 			path = "/" + path
 		}

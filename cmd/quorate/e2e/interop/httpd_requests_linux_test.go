@@ -33,7 +33,8 @@ type testRequest struct {
 	Session     bool              // repeat the request with the cookies of the first response
 	Status      int               // status expected from httpd; verifies that httpd.conf works as intended
 
-	repeated bool // compare the workers that repetitions reach, instead of one response
+	forbiddenPage string // a body with which quorate must not respond, even if httpd does
+	repeated      bool   // compare the workers that repetitions reach, instead of one response
 }
 
 func (r *testRequest) String() string {

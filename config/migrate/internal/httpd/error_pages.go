@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,8 +16,8 @@ var localStatuses = []int{400, 401, 403, 404, 405, 408, 413, 414, 417, 429, 431,
 
 const maxErrorPageBytes = 64 << 10
 
-// handleErrorDocument converts ErrorDocument. A local URL path is resolved only after all
-// directives have been visited, because Alias and DocumentRoot can come later.
+// handleErrorDocument converts ErrorDocument. A local URL path is resolved only after the
+// routes, aliases and DocumentRoot of all hosts are known.
 func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules[].error_pages"
 	status, page := d.Arg(0), strings.Join(d.Args[min(1, len(d.Args)):], " ")
@@ -38,25 +39,53 @@ func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 	case strings.Contains(page, "://") && !strings.Contains(page, " "):
 		return manual(key, "httpd redirected to this URL, but quorate can only serve a text or a file as an error page")
 	case strings.HasPrefix(page, "/") && !strings.Contains(page, " "):
-		return w.later(d, func() outcome {
-			name := w.server.fileOf(s.host, page)
-			text, err := w.conv.files.ReadFile(w.conv.files.FullName(name))
+		w.afterListeners = append(w.afterListeners, func() {
+			name, text, problem := w.readErrorPage(d, s.host, page)
 			switch {
-			case name == "":
-				return manual(key, "the file cannot be located, because no DocumentRoot is set")
-			case err != nil:
-				return manual("shared.rules[].error_page_files", name+": "+oserr.WithoutPath(err).Error())
-			case len(text) > maxErrorPageBytes || !utf8.Valid(text) || strings.Contains(string(text), "<!--#"):
-				return manual("shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
-			case strings.Contains(string(text), "$"): // an unescaped $ would start a variable
-				return add("error_pages", strings.ReplaceAll(string(text), "$", "$$"))
+			case problem != "":
+				w.conv.report(d, manual("shared.rules[].error_page_files", problem))
+			case strings.Contains(text, "$"): // an unescaped $ would start a variable
+				w.conv.report(d, add("error_pages", strings.ReplaceAll(text, "$", "$$")))
 			default:
-				return add("error_page_files", w.conv.files.FullName(name))
+				w.conv.report(d, add("error_page_files", name))
 			}
 		})
+		return reportedElsewhere
 	default:
 		return add("error_pages", strings.ReplaceAll(page, "$", "$$"))
 	}
+}
+
+// embeddedCode matches the start of a server-side include, of PHP code or of a JSP element.
+var embeddedCode = regexp.MustCompile(`<!--#|<\?php|<\?=|<%`)
+
+// readErrorPage returns the file for the URL path of an error page, or why quorate must not serve it.
+func (w *walker) readErrorPage(d *source.Directive, h *host, page string) (name, text, problem string) {
+	name = w.server.fileOf(h, page)
+	if name == "" {
+		return "", "", "the file cannot be located, because no DocumentRoot is set"
+	}
+	isDiverted := func(o *host) bool {
+		r := actionFor(w.server.actionRules(o), page)
+		return r.takesFromFiles() && !r.covers(&everything)
+	}
+	if !w.server.isStaticFile(name) || w.server.anyHost(h, isDiverted) {
+		return "", "", "a worker or a script may have generated " + page + ", and quorate would publish its source: write a static error page"
+	}
+	name = w.conv.files.FullName(name)
+	content, err := w.conv.files.ReadFile(name)
+	if err != nil {
+		return "", "", name + ": " + oserr.WithoutPath(err).Error()
+	}
+	if len(content) > maxErrorPageBytes || !utf8.Valid(content) || embeddedCode.Match(content) {
+		return "", "", name + ": must be UTF-8 text of at most 64 KiB, without server-side includes or code"
+	}
+	// A route for all paths also takes the error page, which is rarely intended.
+	isForwarded := func(o *host) bool { return actionFor(w.server.actionRules(o), page).act.kind == "route" }
+	if w.server.anyHost(h, isForwarded) {
+		w.conv.Warn("%s: httpd requested this error page from a worker, but quorate serves the file %s", d.Where(), name)
+	}
+	return name, string(content), ""
 }
 
 // handleProxyErrorOverride converts ProxyErrorOverride, which can list the statuses after On.

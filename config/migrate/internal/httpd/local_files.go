@@ -80,6 +80,8 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 // setFiles makes r serve one file or, if keep is true, the files below a directory.
 func (r *rule) setFiles(name string, keep bool) (problem string) {
 	switch {
+	case !keep && sourceFile.MatchString(name):
+		return "these requests now receive 404, because quorate would publish the source of " + name + ": add a rule with rewrite_path that forwards them to a worker"
 	case strings.Contains(name, "$"):
 		return "file names are converted only if a directory replaces a path prefix: write a rule with rewrite_path and action: files"
 	case keep:
@@ -121,11 +123,21 @@ func (s *server) reachableActions(h *host) (all []rule) {
 	return all
 }
 
+// hostsInheriting returns the hosts that serve clients and inherit from h, which can include h.
+func (s *server) hostsInheriting(h *host) (all []*host) {
+	for _, p := range s.ports {
+		for _, o := range p.hosts {
+			if (o == h || h == s.main) && !slices.Contains(all, o) {
+				all = append(all, o)
+			}
+		}
+	}
+	return all
+}
+
 // anyHost reports whether the test holds for a host that serves clients and inherits from h.
 func (s *server) anyHost(h *host, test func(*host) bool) bool {
-	return slices.ContainsFunc(s.ports, func(p *port) bool {
-		return slices.ContainsFunc(p.hosts, func(o *host) bool { return (o == h || h == s.main) && test(o) })
-	})
+	return slices.ContainsFunc(s.hostsInheriting(h), test)
 }
 
 // reportFiles adds the report entry for a directive that maps paths to files, unless other
@@ -228,7 +240,7 @@ func fallbackPage(d *source.Directive) string {
 	return d.Arg(map[bool]int{true: 1}[d.Is("RewriteRule")])
 }
 
-var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(x?html?|txt|json|xml)$`)
+var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(html?|txt|json|xml)$`)
 
 func handleFallbackResource(w *walker, d *source.Directive, s scope) outcome {
 	s.section.fallback = d
@@ -256,26 +268,17 @@ func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
 	return needless("applies only to local files")
 }
 
-func hasOneOfExtensions(patterns []string) predicate {
-	return pathPredicate(`(?i)\.(` + strings.Join(patterns, "|") + `)(\.|$)`)
-}
-
 // completeFileRules gives each files rule the index and fallback of its sections, and precedes it
-// with a rule that rejects scripts.
+// with rules that keep it from serving source code.
 func (s *server) completeFileRules(actions []rule, sections []*section) (all []rule) {
-	scripts := hasOneOfExtensions(appendNew([]string{`php\d?`, "phtml", "phar"}, s.scripts...))
-	for _, r := range actions {
+	isStatic := func(page string) bool { return s.isStaticFile(page) && !actionFor(actions, page).takesFromFiles() }
+	for at, r := range actions {
 		if r.act.kind != "files" {
 			all = append(all, r)
 			continue
 		}
-		isScript := regexp.MustCompile(scripts.regex).MatchString
-		script := r
-		if script.act = (&action{kind: "reject"}); r.path+r.act.path == "" {
-			script.match, _ = r.intersect(matchWhen(scripts))
-		}
-		if r.path+r.act.path == "" || isScript(r.localName()) {
-			all = append(all, script)
+		if refusal, ok := s.rejectSources(r); ok {
+			all = append(all, refusal)
 		}
 		var parts []match
 		for i, in := range slices.Backward(sections) {
@@ -295,7 +298,8 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 				part, ok = r, true
 			}
 			if ok {
-				part.setIndexAndFallback(&r, sections, isScript)
+				part.setIndexAndFallback(&r, sections, isStatic)
+				all = append(all, rejectForwardedIndex(part, actions[:at])...)
 				all = append(all, part)
 			}
 		}
@@ -304,7 +308,7 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 }
 
 // setIndexAndFallback applies the sections that cover r, which is a part of the rule whole.
-func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isScript func(string) bool) {
+func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isStatic func(page string) bool) {
 	a, page := *r.act, ""
 	for _, in := range sections {
 		if !in.covers(&r.match) {
@@ -321,9 +325,9 @@ func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isScript fu
 		page = path.Join(r.base(), page)
 	}
 	// The page can lie outside the rule's own paths if a ProxyPass exclusion has narrowed them.
-	if file := path.Join(whole.localName(), pathAfterPrefix(page, whole.base())); whole.act.replace == "" && !isScript(page) {
+	if file := path.Join(whole.localName(), pathAfterPrefix(page, whole.base())); whole.act.replace == "" && isStatic(page) {
 		a.fallback = page
-	} else if ruletext.Within(page, whole.base()) && !isScript(page) {
+	} else if ruletext.Within(page, whole.base()) && isStatic(page) {
 		a.fallback = strings.TrimPrefix(file, a.root)
 	} else {
 		r.problem = "missing files receive 404, because the fallback " + page + " is not a static file in this directory"

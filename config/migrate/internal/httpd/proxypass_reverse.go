@@ -85,6 +85,10 @@ func (p *balancer) hasURL(text string) bool {
 // automatically, and the report entries.
 func (c *converter) convertReverseDirectives(s *server) {
 	for _, r := range s.reverseDirectives {
+		if r.d.Is("ProxyPassReverseCookiePath") {
+			c.convertCookiePath(s, r)
+			continue
+		}
 		in, from, to := cmp.Or(r.in, r.host.top), r.d.Arg(0), r.d.Arg(1)
 		edit, when := headerChange{from: r.d.Where(), action: "edit", name: "Set-Cookie"}, []match{everything}
 		switch {
@@ -106,12 +110,10 @@ func (c *converter) convertReverseDirectives(s *server) {
 					}
 				}
 			}
-		case r.d.Is("ProxyPassReverseCookieDomain"):
+		default: // ProxyPassReverseCookieDomain
 			edit.regex, edit.value = `(?i)(;\s*domain=)`+regexp.QuoteMeta(from)+"[^;]*", "$1"+strings.ReplaceAll(to, "$", "$$")
-		case !s.reversesCookiePath(r.host, from, to):
-			edit.regex, edit.value = `(;\s*(?i:path)=)`+regexp.QuoteMeta(from)+"[^;]*", "$1"+strings.ReplaceAll(to, "$", "$$")
 		}
-		if edit.regex == "" || when == nil {
+		if when == nil {
 			c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
 			continue
 		}
@@ -169,19 +171,4 @@ func canonicalAddress(u *url.URL) string {
 		port = map[bool]string{true: "443", false: "80"}[strings.EqualFold(u.Scheme, "https")]
 	}
 	return net.JoinHostPort(host, port)
-}
-
-// reversesCookiePath reports whether quorate maps a cookie path without an edit. Equal paths need
-// one, because httpd also replaces each longer path.
-func (s *server) reversesCookiePath(h *host, from, to string) bool {
-	from, to = strings.TrimRight(from, "/"), strings.TrimRight(to, "/")
-	return from != to && from != "" && s.anyHost(h, func(h *host) bool {
-		return slices.ContainsFunc(s.actionRules(h), func(r rule) bool {
-			if r.act.replace == "" {
-				return false
-			}
-			deeper, below := strings.CutPrefix(from, strings.TrimRight(r.act.replace, "/"))
-			return below && strings.TrimRight(r.prefix, "/")+deeper == to
-		})
-	})
 }

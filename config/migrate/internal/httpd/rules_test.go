@@ -397,13 +397,13 @@ func TestRedirectBehindProxy(t *testing.T) {
 // ProxyPassReverse mapping becomes a header edit.
 func TestOtherReverseMappingsBecomeEdits(t *testing.T) {
 	for text, want := range map[string]string{
-		"ProxyPassReverse /new http://10.0.0.1:80/app\nProxyPassReverseCookiePath /app /new\nProxyPassReverseCookiePath /app/x /new/x\nProxyPassReverse / http://a.example/": "",
-		"ProxyPassReverse /local http://127.0.0.1:9000/":                                    "",
-		"ProxyPassReverse /new http://internal.name:8080/app":                               `regex: ^(?:http://internal\.name:8080/app), replacement: /new}`,
-		"ProxyPassReverseCookiePath /other /new":                                            "/other[^;]*, replacement: $1/new}",
-		"ProxyPassReverseCookieDomain inner a.example":                                      "inner[^;]*, replacement: $1a.example}",
-		"<Location /new>\nProxyPassReverse http://10.0.0.9/app\n</Location>":                `regex: ^(?:http://10\.0\.0\.9/app), replacement: /new}`,
-		"SSLEngine on\nSSLCertificateFile /etc/a.pem\nProxyPassReverse / http://a.example/": `regex: ^(?:http://a\.example/), replacement: /}`,
+		"ProxyPassReverse /new http://10.0.0.1:80/app\nProxyPassReverse / http://a.example/": "",
+		"ProxyPassReverse /local http://127.0.0.1:9000/":                                     "",
+		"ProxyPassReverse /new http://internal.name:8080/app":                                `regex: ^(?:http://internal\.name:8080/app), replacement: /new}`,
+		"ProxyPassReverseCookiePath /other /new":                                             "/other[^;]*, replacement: $1/new}",
+		"ProxyPassReverseCookieDomain inner a.example":                                       "inner[^;]*, replacement: $1a.example}",
+		"<Location /new>\nProxyPassReverse http://10.0.0.9/app\n</Location>":                 `regex: ^(?:http://10\.0\.0\.9/app), replacement: /new}`,
+		"SSLEngine on\nSSLCertificateFile /etc/a.pem\nProxyPassReverse / http://a.example/":  `regex: ^(?:http://a\.example/), replacement: /}`,
 	} {
 		r := migratetest.ConvertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nProxyPass /new http://10.0.0.1/app\nProxyPass /local http://localhost:9000/\n"+text+"\n</VirtualHost>\n")
 		if got := migratetest.ListItems(t, r, "shared.rules"); migratetest.ManualSteps(r) != "" || !strings.Contains(got, want) || strings.Contains(got, "edit") != (want != "") {

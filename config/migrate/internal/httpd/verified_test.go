@@ -39,10 +39,10 @@ func TestFallbacksAndIndexesBesideOtherDirectives(t *testing.T) {
 	runScopeCases(t, []scopeCase{
 		{name: "two rewrites to a fallback", text: rewritten + section("Directory /srv/www/a", rewrite)},
 		{name: "a later section without a rewrite", text: rewritten + section("Directory /srv/www/a", "Require local")},
-		{name: "a fallback on a worker", text: fallback + "ProxyPass /a ajp://w/a", manual: "FallbackResource"},
+		{name: "a fallback on a worker", text: fallback + "ProxyPass /a ajp://w/a", manual: "DocumentRoot FallbackResource"},
 		{name: "the same without a DocumentRoot", text: "FallbackResource /a/start.html ; ProxyPass /a ajp://w/a", manual: "FallbackResource"},
 		{name: "a fallback that no request uses", text: fallback + "ProxyPass / ajp://w/"},
-		{name: "a rejected fallback", text: fallback + section("Location /a", "Redirect 410"), manual: "FallbackResource"},
+		{name: "a rejected fallback", text: fallback + section("Location /a", "Redirect 410"), manual: "DocumentRoot FallbackResource"},
 		{name: "methods of the fallback's path", text: fallback + section("Location /a", "AllowMethods GET"), manual: "FallbackResource"},
 		{name: "methods of all paths", text: fallback + section("Location /", "AllowMethods GET")},
 		{name: "methods of another path", text: fallback + section("Location /b", "AllowMethods GET"), unsaid: headers},

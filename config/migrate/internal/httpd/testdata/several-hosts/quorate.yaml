@@ -112,6 +112,10 @@ shared:
     - hosts: [a.example.com, www.a.example.com, "*"]
       action: files
       root: /var/www/a
+    # httpd.conf:27: ProxyPassReverseCookiePath /new /old
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      response_headers:
+        edit: [{name: Set-Cookie, regex: '(;\s*(?i:path)=)/new[^;]*', replacement: "$1/old"}]
     # httpd.conf:35: RewriteRule ^/legacy/(.*)$ /new/$1 [PT]
     - hosts: [b.example.com]
       path_prefix: /legacy/

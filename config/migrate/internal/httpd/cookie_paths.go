@@ -1,0 +1,124 @@
+package httpd
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// This file converts ProxyPassReverseCookiePath. httpd compares the path that the worker has sent,
+// but an edit sees what rewrite_response has made of it, which differs from route to route.
+
+// A cookieEdit replaces the cookie paths that start with a text.
+type cookieEdit struct {
+	in    *section
+	when  match
+	start string
+}
+
+// convertCookiePath adds the edits and the report entry of a ProxyPassReverseCookiePath.
+func (c *converter) convertCookiePath(s *server, r reverseDirective) {
+	const key = "shared.rules[].response_headers"
+	edits := s.cookieEditsOf(r)
+	if edits == nil {
+		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
+		return
+	}
+	if problem := s.findCookieConflict(r, edits); problem != "" {
+		c.Note(r.d, result.Manual, key, problem)
+		return
+	}
+	for _, e := range edits {
+		change := headerChange{
+			from: r.d.Where(), action: "edit", name: "Set-Cookie", when: e.when,
+			regex: `(;\s*(?i:path)=)` + regexp.QuoteMeta(e.start) + "[^;]*",
+			value: "$1" + strings.ReplaceAll(r.d.Arg(1), "$", "$$"),
+		}
+		e.in.response = slices.Insert(e.in.response, 0, change)
+	}
+	c.Note(r.d, result.Converted, key, "")
+}
+
+// requests returns the requests to which the directive applies within its host.
+func (r reverseDirective) requests() []match { return cmp.Or(r.in, r.host.top).where }
+
+// cookieEditsOf returns the edits that a directive needs in addition to rewrite_response.
+func (s *server) cookieEditsOf(r reverseDirective) (edits []cookieEdit) {
+	from, to := r.d.Arg(0), r.d.Arg(1)
+	// One edit can serve all routes that leave the path unchanged, unless it would also change the
+	// responses of mod_jk's workers.
+	canShare := !s.anyHost(r.host, func(h *host) bool { return h.mounts != nil })
+	needsShared := canShare && s.cluster
+	for _, h := range s.hostsInheriting(r.host) {
+		var earlier []match
+		for _, route := range s.reachableActions(h) {
+			isMount := slices.ContainsFunc(h.mounts, func(m rule) bool { return m.from == route.from })
+			if route.act.kind != "route" || isMount {
+				continue
+			}
+			requests := intersectAll(without([]match{route.match}, earlier), r.requests())
+			earlier = append(earlier, route.match)
+			for _, start := range route.rewrittenCookiePaths(from) {
+				switch {
+				case requests == nil:
+				case start == from && canShare:
+					needsShared = true
+				case start == from || strings.TrimRight(start, "/") != strings.TrimRight(to, "/"):
+					for _, when := range requests {
+						edits = append(edits, cookieEdit{h.top, when, start})
+					}
+				}
+			}
+		}
+	}
+	if needsShared {
+		edits = append(edits, cookieEdit{cmp.Or(r.in, r.host.top), everything, from})
+	}
+	return edits
+}
+
+// rewrittenCookiePaths returns how the cookie paths that start with a text start after the route's
+// rewrite_response.
+func (r *rule) rewrittenCookiePaths(start string) []string {
+	worker, public := strings.TrimRight(r.act.replace, "/"), strings.TrimRight(r.prefix, "/")
+	keepsPaths := r.act.replace == "" || r.act.rewrite == "false" || r.path != ""
+	switch {
+	case keepsPaths || start == "/":
+		return []string{start}
+	case ruletext.Within(start, cmp.Or(worker, "/")):
+		return []string{cmp.Or(public+strings.TrimPrefix(start, worker), "/")}
+	case strings.HasPrefix(worker, start):
+		return []string{start, cmp.Or(public, "/")}
+	default:
+		return []string{start}
+	}
+}
+
+// findCookieConflict returns why the edits of a directive would also change other cookies, or "".
+// httpd applies only the first matching directive, but every edit sees the result of the previous one.
+func (s *server) findCookieConflict(r reverseDirective, edits []cookieEdit) string {
+	const remedy = ": add an edit of Set-Cookie to the rule of each route that needs one"
+	from, to := r.d.Arg(0), r.d.Arg(1)
+	if from != "/" && slices.ContainsFunc(edits, func(e cookieEdit) bool { return e.start == "/" }) {
+		return "a route maps this path to /, so an edit would change all its cookies" + remedy
+	}
+	for _, other := range s.reverseDirectives {
+		sharesHost := other.host == r.host || other.host == s.main || r.host == s.main
+		if !other.d.Is("ProxyPassReverseCookiePath") || other.d.Arg(1) == to || !sharesHost {
+			continue
+		}
+		sharedRequests := intersectAll(r.requests(), other.requests())
+		changesOthers := func(e cookieEdit) bool {
+			matchesItsCookies := !areDisjoint(from, other.d.Arg(0)) || strings.HasPrefix(other.d.Arg(1), e.start)
+			return matchesItsCookies && slices.ContainsFunc(sharedRequests, e.when.overlaps)
+		}
+		if slices.ContainsFunc(edits, changesOthers) {
+			return "an edit would also change the cookies of " + other.d.Where() + ", but httpd applied only the first directive that matched" + remedy
+		}
+	}
+	return ""
+}
