@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in
@@ -151,6 +152,9 @@ func (s *Status) Advice(p Problem) string {
 		return p.Remedy
 	}
 	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: cmp.Or(p.Host, p.Alias), Application: p.Application, Qualifier: p.Qualifier}
+	if p.Code == problem.ReplicaUnreachable {
+		names.Replica = s.RemovalName(p.Replica)
+	}
 	if appid.IsSiteName(p.Alias) {
 		names.Alias = p.Alias
 		names.Application = cmp.Or(p.Application, p.Alias+p.Context) // release 0.5.0 reports only the alias
@@ -161,6 +165,17 @@ func (s *Status) Advice(p Problem) string {
 		}
 	}
 	return names.Fill(problem.For(p.Code, p.Cause).Markdown(s.Cluster.Leader != ""))
+}
+
+// RemovalName returns what selects the unreachable replica of that name in `quorate replicas remove`:
+// the start of its ID if another replica, such as its replacement, has the same name, and otherwise the name.
+func (s *Status) RemovalName(name string) string {
+	named := slices.DeleteFunc(slices.Clone(s.Replicas), func(r Replica) bool { return r.Name != name })
+	lost := slices.IndexFunc(named, func(r Replica) bool { return !r.Reachable })
+	if len(named) < 2 || lost < 0 {
+		return name
+	}
+	return textfmt.ShortID(named[lost].ID)
 }
 
 // unavailableFor returns the first application of a no_usable_worker problem, or nil.

@@ -72,3 +72,13 @@ func TestObstaclesAreDerivedUnlessReported(t *testing.T) {
 		wantEqual(t, name, c.worker.ObstaclesOf(&Context{Obstacles: c.reported}), c.want)
 	}
 }
+
+func TestAdviceRemovesAReplacedReplicaByItsID(t *testing.T) {
+	lost := Replica{Name: "lb3", ID: "4fecc4a2aaaa"}
+	for replacement, want := range map[string]string{"lb3": "4fecc4a2", "lb4": "lb3"} {
+		status := Status{Replicas: []Replica{{Name: replacement, ID: "8b0e4c1abbbb", Reachable: true}, lost}}
+		status.Cluster.Leader = "lb1"
+		advice := status.Advice(Problem{Code: problem.ReplicaUnreachable, Replica: "lb3"})
+		wantContains(t, advice, "`quorate replicas remove "+want+"`")
+	}
+}

@@ -38,10 +38,13 @@ type Removed struct {
 
 // Remove permanently removes a replica and bans its ID. The replica is specified by its name, its
 // ID or a prefix of the ID. If the replica is the leader, it transfers leadership first. The error
-// is a *Refusal if the remaining replicas would have no quorum.
+// is a *Refusal if the remaining replicas would have no quorum, or if the name may be ambiguous.
 func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 	target, err := r.findMember(who)
 	if err != nil {
+		return Removed{}, err
+	}
+	if err := r.checkNameIsCertain(who, target); err != nil {
 		return Removed{}, err
 	}
 	err = r.retryOnLeader(ctx, func(ctx context.Context, _ bool) error {
@@ -62,6 +65,26 @@ func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 	}
 	left.Tolerance = max(0, live-left.Voters/2-1)
 	return left, nil
+}
+
+// checkNameIsCertain refuses the name of a running replica if an unreachable member may have the
+// same name. A replica never learns the name of a member that failed before it joined, such as the
+// one that it replaces.
+func (r *Replica) checkNameIsCertain(who string, target Member) error {
+	isID := len(who) >= 8 && strings.HasPrefix(target.ID, who)
+	if isID || !target.Reachable {
+		return nil
+	}
+	for _, m := range r.Members() {
+		isNameless := m.Name == m.ID[:min(8, len(m.ID))]
+		if isNameless && !m.Reachable {
+			return &Refusal{
+				Why:  fmt.Sprintf("%s (%s) is running, and the unreachable replica %s may have the same name", who, target.ID[:8], m.Name),
+				Help: "Specify the replica by its ID",
+			}
+		}
+	}
+	return nil
 }
 
 // NewLeader describes the leader after a transfer.

@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -154,6 +155,53 @@ func TestRemoveAfterDeath(t *testing.T) {
 		_, err := leader.Remove(t.Context(), others[1].name)
 		if r, ok := errors.AsType[*Refusal](err); !ok || !strings.Contains(r.Why, others[0].name+" is unreachable") {
 			t.Errorf("%s has died and %s was to be removed: %v", others[0].name, others[1].name, err)
+		}
+	})
+}
+
+// A replica that joins after a failure does not know the failed member's name, which can be its own.
+func TestRemoveByNameSparesAReplacement(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, nil)
+		_, others := c.awaitLeader(c.startTrio())
+		lost := others[0]
+		c.kill(lost)
+		c.dir = t.TempDir()
+		fresh := c.start(lost.name)
+		eventually(t, "it has joined", func() bool { return len(fresh.Members()) == 4 })
+
+		_, err := fresh.Remove(t.Context(), lost.name)
+		if r, ok := errors.AsType[*Refusal](err); !ok || !strings.Contains(r.Why, lost.ID()[:8]+" may have the same name") {
+			t.Fatalf("remove by the shared name: %v", err)
+		}
+		if _, err := fresh.Remove(t.Context(), lost.ID()[:8]); err != nil {
+			t.Fatalf("remove by the ID: %v", err)
+		}
+		eventually(t, "it votes", func() bool { return fresh.Status().Voter && len(fresh.Members()) == 3 })
+		if _, err := fresh.Remove(t.Context(), others[1].name); err != nil {
+			t.Errorf("remove a running replica by its name: %v", err)
+		}
+	})
+}
+
+func TestRemoveByNameBesideAKnownFailure(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, nil)
+		leader, others := c.awaitLeader(c.startTrio())
+		spare := c.start("lb4")
+		c.awaitReady(spare)
+		c.kill(others[0])
+		eventually(t, "the failure is known", func() bool {
+			return slices.ContainsFunc(leader.Members(), func(m Member) bool { return !m.Reachable })
+		})
+		for _, name := range []string{spare.name, others[0].name} {
+			if _, err := leader.Remove(t.Context(), name); err != nil {
+				t.Errorf("remove %s: %v", name, err)
+			}
 		}
 	})
 }

@@ -22,7 +22,10 @@ type replicaTarget struct {
 func (a *actionDialog) setReplicaStage(s *admin.Status) {
 	m := &a.Member
 	m.Leader, a.Stage = s.Cluster.Leader, "ask"
-	i := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == a.Replica || r.Name == a.Replica })
+	isTarget := func(r admin.Replica) bool {
+		return r.ID == a.Replica || textfmt.ShortID(r.ID) == a.Replica || r.Name == a.Replica
+	}
+	i := slices.IndexFunc(s.Replicas, isTarget)
 	if i >= 0 {
 		m.Replica = &s.Replicas[i]
 		m.Answers = m.ID == s.Replica.ID

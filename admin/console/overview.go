@@ -151,3 +151,6 @@ func (q *request) replicaRows(s *admin.Status) (list []replicaRow) {
 	}
 	return list
 }
+
+// RemovalName is admin.Status.RemovalName, which the template cannot call on a copy of the status.
+func (p overviewPage) RemovalName(name string) string { return p.Status.RemovalName(name) }

@@ -25,6 +25,8 @@ func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
 	if _, body := get(t, url+"/"); strings.Index(body, "connection refused") > strings.Index(body, "5 in the log") {
 		t.Error("a warning stands before an error")
 	}
+	s.Replicas[1].Name, s.Replicas[2].ID = "lb3", "4fecc4a2aaaa" // a replacement has the same name
+	assertPageContains(t, url+"/", "<code>quorate replicas remove 4fecc4a2</code>", `data-replica="4fecc4a2"`)
 	s.Cluster.Leader = ""
 	if _, body := get(t, url+"/"); strings.Contains(body, `data-act="remove-replica"`) || strings.Contains(body, "replicas remove") {
 		t.Error("without a leader it offers what would be refused")

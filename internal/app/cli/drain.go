@@ -299,7 +299,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 		if left <= 0 {
 			hint := fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine())
 			if len(now.Partitioned) > 0 {
-				hint += ". If the replica is permanently lost, run `quorate replicas remove " + textfmt.Word(now.Partitioned[0]) + "`"
+				hint += ". If the replica is permanently lost, run `quorate replicas remove " + textfmt.Word(d.g.removalName(ctx, now.Partitioned[0])) + "`"
 			}
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w after %s: %s%s", d, errNotDrained, textfmt.Duration(timeout), d.describeProgress(*now, err), describeClients(*now, idle)), hint)
 		}

@@ -47,6 +47,7 @@ stops, and continues after the last change that it has received.`,
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
 			wanted.warnOfUnknownOps(g)
+			wanted.addSiteNames(func(id appid.ID) appid.ID { return g.resolveIfPossible(cmd.Context(), id) })
 			q := admin.EventsRequest{Since: m.String(), Seen: wanted.wantsObservations(cmd, g.output), Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
@@ -82,6 +83,16 @@ func (f *eventFilter) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these `APPLICATIONS`, such as /shop or shop.example/")
 	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
 	c.Flags().BoolVar(&f.observations, "observations", false, "include what the replicas observed (default: yes, except with -o json)")
+}
+
+// addSiteNames lets any host of a declared site select its applications. Events have the name that
+// identified the site at their time, so the given names stay in the filter.
+func (f *eventFilter) addSiteNames(resolve func(appid.ID) appid.ID) {
+	for _, selector := range slices.Clone(f.contexts) {
+		if id := appid.Parse(selector); id.Host != "" {
+			f.contexts = append(f.contexts, resolve(id).String())
+		}
+	}
 }
 
 // warnOfUnknownOps reports probable typos. They are no error, because a newer replica can have more operations.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/spf13/cobra"
@@ -63,6 +64,7 @@ one of them.`,
 					return usageError{fmt.Errorf("--since %s is later than --until %s", since, until)}
 				}
 			}
+			wanted.addSiteNames(func(id appid.ID) appid.ID { return resolveInArchive(a, cmp.Or(last, history.LastIndex(a)), id) })
 			l := historyLog{r: r, entries: a, wanted: &wanted, first: first, last: max(first, 1) - 1, from: begin.StartIn(a), latest: map[string]time.Time{}}
 			if wanted.wantsObservations(cmd, r.output) {
 				l.observations = r.opened.Observations
@@ -87,6 +89,17 @@ one of them.`,
 	r.addPagerFlag(c)
 	r.addOutputFlag(c)
 	return c
+}
+
+// resolveInArchive returns the result of appid.Resolve at an index. If the archive has no state for
+// that index, it returns id, because the log can still list the intact entries.
+func resolveInArchive(a *archive.Reader, index uint64, id appid.ID) appid.ID {
+	state, _, err := a.StateAt(index)
+	if err != nil {
+		return id
+	}
+	resolved, _ := appid.Resolve(state, id, "")
+	return resolved
 }
 
 // historyLog prints log entries and observations as events. It skips corrupt entries with a warning.

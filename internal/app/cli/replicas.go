@@ -113,7 +113,8 @@ func removeCommand(g *globals) *cobra.Command {
 		Short:      "Permanently remove a replica from the cluster",
 		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
 exists. The command fails if the cluster would lose quorum. On a terminal, it
-prompts for confirmation if the replica is running.
+prompts for confirmation if the replica is running. If two replicas may have the
+name, as after the replacement of a host, specify the ID.
 
 Warning: removal cannot be undone and can reduce the failure tolerance. The
 replica's ID is banned, so the host can rejoin only with an empty data
@@ -162,6 +163,16 @@ func (g *globals) confirmRemoval(ctx context.Context, nameOrID string) error {
 		}
 	}
 	return nil
+}
+
+// removalName is admin.Status.RemovalName for the current status. Without a status it returns the
+// name, which the removal refuses if it is ambiguous.
+func (g *globals) removalName(ctx context.Context, name string) string {
+	s, _, err := fetchStatus(ctx, g, 0)
+	if err != nil {
+		return name
+	}
+	return s.RemovalName(name)
 }
 
 // waitForRemoval polls for up to ten seconds until the queried replica no longer lists the removed

@@ -33,6 +33,16 @@ func (g *globals) resolveSite(ctx context.Context, id appid.ID, balancer string)
 	return appid.ID{Host: site.Host, Path: id.Path}, site.Balancer, err
 }
 
+// resolveIfPossible is like resolveSite, for commands that must also work without a quorum.
+func (g *globals) resolveIfPossible(ctx context.Context, id appid.ID) appid.ID {
+	resolved, _, err := g.resolveSite(ctx, id, "")
+	if err != nil {
+		g.printWarning("the other host names of " + id.String() + " are unknown: " + err.Error())
+		return id
+	}
+	return resolved
+}
+
 // resolveSelector is like resolveSite, but returns the whole response.
 func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer string) (admin.Selector, error) {
 	unchanged := admin.Selector{Host: id.Host, Balancer: balancer}

@@ -308,3 +308,21 @@ func TestURLOfASiteSelectsItsOuterContext(t *testing.T) {
 	runAgainst(s, "release --context p.example/api/v1").want(t, 0, "1 worker accepts new sessions")
 	runAgainst(s, "status").want(t, 0)
 }
+
+func TestHistoryAcceptsEveryHostOfASite(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := servertest.Start(t, "replica.data_dir="+dir)
+	const sites = "sites: [{hosts: [shop.example, www.shop.example], balancer: shop}, {hosts: [blog.example], balancer: blog}]"
+	runAgainst(s, applyCommandFor(t, sites)).want(t, 0)
+	s.AddWorker(t, servertest.Worker{Name: "shop-1", Contexts: []string{"/app"}, Balancer: "shop"})
+	s.AddWorker(t, servertest.Worker{Name: "blog-1", Contexts: []string{"/app"}, Balancer: "blog"})
+	for _, host := range []string{"shop.example", "www.shop.example"} {
+		filter := " --op ENABLE --context " + host + "/app"
+		for _, r := range []commandResult{runAgainst(s, "events"+filter), runOffline("replay log --dir " + dir + filter)} {
+			if r.want(t, 0, "shop-1"); strings.Contains(r.stdout, "blog-1") {
+				t.Errorf("%s selects another site:\n%s", host, r.stdout)
+			}
+		}
+	}
+}

@@ -69,7 +69,7 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 		func(x *report) { x.checkZones(r.Status, r.Members, r.State) },
 		func(x *report) { x.checkFloatingIPs(r.Status) },
 		func(x *report) { x.checkACME(r.Status) },
-		func(x *report) { x.checkReplicas(ctx, r.Members, r.Gossip, cluster.Leader != "") },
+		func(x *report) { x.checkReplicas(ctx, r.Members, r.Gossip, &r.Status) },
 		func(x *report) { x.checkJoin(cluster.ID != "", r.Gossip, r.Members) },
 		func(x *report) { x.checkWorkers(r.Workers.Workers, r.Config.Replica.Name) },
 		func(x *report) { x.checkWorkerLimit(len(r.Workers.Workers), r.State.Settings().MaxWorkers) },
@@ -128,9 +128,8 @@ func (x *report) checkCluster(status admin.Status) {
 }
 
 // checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. The
-// gossip argument g is nil on a standalone replica, and "led" reports whether the cluster has a
-// leader.
-func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, led bool) {
+// gossip argument g is nil on a standalone replica.
+func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, status *admin.Status) {
 	if g == nil {
 		return
 	}
@@ -145,7 +144,7 @@ func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g
 				x.ok("tcp "+m.Address, "%s responds", m.Name)
 			} else {
 				silent = m.Name
-				advice := problem.Names{Replica: m.Name}.Fill(problem.Of(problem.ReplicaUnreachable).Markdown(led))
+				advice := status.Advice(admin.Problem{Code: problem.ReplicaUnreachable, Replica: m.Name})
 				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, strings.ReplaceAll(advice, "`", ""))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {

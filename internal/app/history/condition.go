@@ -244,7 +244,8 @@ func (c *stateCounts) buildEnv() conditionEnv {
 		Worker:   c.worker,
 		Context:  c.context,
 		Unavailable: func(path string) bool {
-			return c.isObserved(func(e *admin.Event) bool { return e.Op == observation.Unavailable && IsAbout(e, appid.Parse(path)) })
+			id, _ := appid.Resolve(c.state, appid.Parse(path), "")
+			return c.isObserved(func(e *admin.Event) bool { return e.Op == observation.Unavailable && IsAbout(e, id) })
 		},
 		Problem: func(code string) bool {
 			return c.isObserved(func(e *admin.Event) bool { return observation.ProblemOf(e) == code })
