@@ -13,6 +13,18 @@ const helpTemplate = `{{.Short}}.
 
 {{end}}{{.UsageString}}`
 
+// cobraFlagSections is the part of cobra's usage template that formatFlagSections replaces.
+const cobraFlagSections = `{{if .HasAvailableLocalFlags}}
+
+Flags:
+{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}{{if .HasAvailableInheritedFlags}}
+
+Global Flags:
+{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}{{end}}`
+
+// cobra's template functions are global, so concurrent commands must not register them.
+func init() { cobra.AddTemplateFunc("flagSections", formatFlagSections) }
+
 // completionExamples show how to load each shell's completion script, for the current session and
 // permanently.
 var completionExamples = map[string]string{
@@ -25,7 +37,7 @@ var completionExamples = map[string]string{
 // setUpHelp sets the layout of the help pages, and describes cobra's built-in commands in the same style as the others.
 func setUpHelp(root *cobra.Command) {
 	root.SetHelpTemplate(helpTemplate)
-	root.SetUsageTemplate(strings.NewReplacer(".FlagUsages ", ".FlagUsagesWrapped 80 ",
+	root.SetUsageTemplate(strings.NewReplacer(cobraFlagSections, "{{flagSections .}}",
 		"{{if gt (len .Aliases) 0}}", "{{if false}}", // help shows only the documented spelling
 		"for more information about a command", "for details about a command").Replace(root.UsageTemplate()))
 	root.InitDefaultHelpCmd()

@@ -68,6 +68,7 @@ func (g flagGroup) acceptedBy(c *cobra.Command) bool {
 // flagTable formats the flags that are not yet in the listed set, and adds them to that set.
 func flagTable(flags *pflag.FlagSet, listed map[string]bool) string {
 	rest := pflag.NewFlagSet("", pflag.ContinueOnError)
+	rest.SortFlags = flags.SortFlags
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !listed[f.Name] {
 			listed[f.Name] = true
@@ -109,7 +110,14 @@ func writeCommandReference(page *strings.Builder, c *cobra.Command, groups []fla
 			links = append(links, fmt.Sprintf("[%s](#%s-flags)", name, strings.ReplaceAll(name, " ", "-")))
 		}
 	}
-	page.WriteString(flagTable(c.LocalFlags(), listed))
+	if helpGroupsOf(c) == nil {
+		page.WriteString(flagTable(c.LocalFlags(), listed))
+	}
+	for _, section := range flagSections(c) {
+		if table := flagTable(section.flags, listed); table != "" && helpGroupsOf(c) != nil {
+			fmt.Fprintf(page, "\n%s:\n%s", section.title, table)
+		}
+	}
 	if len(links) > 0 {
 		fmt.Fprintf(page, "\nGlobal flags: %s.\n", strings.Join(links, ", "))
 	}
