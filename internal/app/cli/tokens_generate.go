@@ -6,17 +6,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/spf13/cobra"
 )
 
 func tokensGenerateCommand(g *globals) *cobra.Command {
 	var rights tokenRights
+	var out string
 	c := &cobra.Command{
 		Use:   "generate NAME --role ROLE",
 		Short: "Generate a token for admin.tokens_file",
@@ -25,8 +28,11 @@ to admin.tokens_file and reload the replica. The "view" role is read-only,
 "drain" can also drain, hold and release workers, set weights, read requests,
 and pause or roll back a rollout, and "admin" has full access. The "deploy" role
 can read, and can drain, hold, release, roll and roll out in one balancer.
-The history attributes changes to NAME.`,
+The history attributes changes to NAME.
+
+With --out, the token goes to a new file, and only the line is printed.`,
 		Example: `  quorate tokens generate ops --role drain
+  quorate tokens generate ops --role admin --out ops.token >> tokens
   quorate tokens generate shop-ci --role deploy --balancer shop
   quorate tokens generate ci --role view -o json`,
 		Args: cobra.ExactArgs(1),
@@ -46,16 +52,37 @@ The history attributes changes to NAME.`,
 				fields["balancer"] = balancer
 			}
 			fields["line"] = line
+			text := fmt.Sprintf("Token (shown only once):\n%s\nLine for admin.tokens_file:\n%s", token, line)
+			if out != "" {
+				if err := writeNewToken(out, token); err != nil {
+					return err
+				}
+				delete(fields, "token")
+				text = line
+			}
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(fields)
 			}
-			fmt.Fprintf(g.stdout, "Token (shown only once):\n%s\nLine for admin.tokens_file:\n%s\n", token, line)
-			return nil
+			_, err := fmt.Fprintln(g.stdout, text)
+			return err
 		},
 	}
 	rights.addFlags(c)
+	c.Flags().StringVar(&out, "out", "", "write the token to a new `FILE` (mode 0600) instead of printing it")
 	g.addOutputFlag(c)
 	return c
+}
+
+// writeNewToken refuses an existing file, which can be the only copy of a token in use.
+func writeNewToken(file, token string) error {
+	f, err := fsutil.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if os.IsExist(err) {
+		return usageError{fmt.Errorf("--out: %s already exists; delete it, or name another file", file)}
+	} else if err != nil {
+		return withMkdirHint(err, file)
+	}
+	_, err = fmt.Fprintln(f, token)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // tokenRights holds the flags that say what a new token can do.

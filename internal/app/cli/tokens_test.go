@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
@@ -62,4 +65,21 @@ func TestTokenWorksFromAddingUntilRevocation(t *testing.T) {
 	runWith(ops, "tokens revoke ops").want(t, 1, "admin.tokens_file")
 	runWith(ops, "tokens revoke alice").want(t, 0, "Revoked alice")
 	runWith(alice, "upgrade finalize --dry-run").want(t, 1, "not listed")
+}
+
+func TestGeneratedTokenGoesToANewFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "ops.token")
+	command := "tokens generate ops --role admin --out " + file
+	line := runOffline(command).want(t, 0).stdout
+	runOffline(command).want(t, 2, "already exists")
+	token, err := readToken(file)
+	if want := fmt.Sprintf("ops admin %x\n", sha256.Sum256([]byte(token))); err != nil || line != want {
+		t.Errorf("printed %q, want %q (%v)", line, want, err)
+	}
+	if mode, err := fsutil.Permissions(file); err != nil || mode&0o077 != 0 {
+		t.Errorf("mode %o, %v", mode, err)
+	}
+	if output := runOffline(command+"2 -o json").want(t, 0, `"line":`).stdout; strings.Contains(output, `"token"`) {
+		t.Errorf("the output has the token: %s", output)
+	}
 }
