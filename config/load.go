@@ -75,6 +75,29 @@ func WrongBeside(name string, text []byte) []Error {
 	return slices.DeleteFunc(l.errs.List, func(e Error) bool { return e.Key == "" || isAtOrBelow(e.Key, "shared") })
 }
 
+// LoadAdmin reads only the admin section, which a client needs to find the replica. It neither validates the
+// section nor reads the files that it names, and it ignores mistakes in other sections.
+func LoadAdmin(s Source) (Admin, error) {
+	l := newLoader(s.File)
+	l.sent = true
+	l.omitsShared = true
+	root := reflect.ValueOf(l.cfg).Elem()
+	setDefaults(root)
+	if s.File != "" {
+		if err := l.decodeFile(root, s.File); err != nil {
+			return Admin{}, err
+		}
+	}
+	l.applyEnv(root, s.Env)
+	l.applyFlags(root, s.Set)
+	l.errs.List = slices.DeleteFunc(l.errs.List, func(e Error) bool { return e.Key != "" && !isAtOrBelow(e.Key, "admin") })
+	if len(l.errs.List) > 0 {
+		l.errs.sort()
+		return Admin{}, l.errs
+	}
+	return l.cfg.Admin, nil
+}
+
 func (l *loader) loadShared(text []byte) (*Config, error) {
 	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)

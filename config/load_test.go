@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -536,4 +537,25 @@ func FuzzLoad(f *testing.F) {
 			t.Fatalf("%+v came back as\n%+v by\n%s", valuesOnly(c), valuesOnly(again), b.String())
 		}
 	})
+}
+
+func TestLoadAdminIgnoresOtherSectionsAndFiles(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "quorate.yaml")
+	for text, want := range map[string]string{
+		"": "127.0.0.1:7302",
+		"admin: {address: ':9443', tokens_file: missing}\nlog: {level: 7}\nshared: {x: 1}": ":9443",
+		"admin: {console: perhaps}": "admin.console",
+		"admin: [":                  "invalid YAML",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		section, err := LoadAdmin(Source{File: file})
+		if section.Address != want && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%q: address %q and error %v, want %s", text, section.Address, err, want)
+		}
+	}
+	if section, err := LoadAdmin(Source{Set: []string{"admin.address=:1"}}); err != nil || section.Address != ":1" {
+		t.Errorf("with --set: address %q and error %v", section.Address, err)
+	}
 }

@@ -45,14 +45,19 @@ type apiClient struct {
 	warn         func(string)
 	token        string
 	http         *http.Client
+	tls          *tls.Config // from the flags
+
+	search    *hostSearch // nil unless the client has yet to find this host's replica
+	hostError error       // why this host's configuration could not be used
 }
 
 func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{warn: g.printWarning}
-	conf, secure, err := g.clientTLS()
+	conf, secure, err := g.adminTLS()
 	if err != nil {
 		return nil, err
 	}
+	c.tls = conf
 	if c.addresses, err = parseAdminAddresses(g.addr, secure); err != nil {
 		return nil, err
 	}
@@ -62,14 +67,31 @@ func (g *globals) newClient() (*apiClient, error) {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
 		}
 	}
-	c.http = &http.Client{
-		Timeout:   10 * time.Second,
-		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
-	}
+	c.http = &http.Client{Timeout: 10 * time.Second, Transport: newTransport(conf)}
 	if g.transport != nil {
 		c.http.Transport = g.transport
+	} else if !g.isAddrGiven && os.Getenv("QUORATE_ADDR") == "" {
+		g.prepareHostSearch(c, secure)
 	}
 	return c, nil
+}
+
+func newTransport(conf *tls.Config) *http.Transport {
+	return &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true}
+}
+
+// adminTLS is like clientTLS, but also reads QUORATE_CA_FILE, which applies only to the admin API.
+func (g *globals) adminTLS() (conf *tls.Config, secure bool, err error) {
+	conf, secure, err = g.clientTLS()
+	file := os.Getenv("QUORATE_CA_FILE")
+	if err != nil || file == "" || g.caFile != "" || g.noVerify {
+		return conf, secure, err
+	}
+	conf.RootCAs, err = certfile.Pool(file)
+	if err != nil {
+		return nil, false, usageError{fmt.Errorf("QUORATE_CA_FILE: %w", err)}
+	}
+	return conf, true, nil
 }
 
 // clientTLS returns the TLS configuration from the flags, and whether any of them is set.
@@ -196,16 +218,15 @@ func (c *apiClient) connectionError(err error) error {
 	case oserr.Is(err, syscall.ECONNREFUSED) && c.portless:
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), hintAdminPort)
 	case oserr.Is(err, syscall.ECONNREFUSED):
-		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED),
-			"Is quorate running here? "+hintOtherReplica)
+		return c.withHints(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), "Is quorate running here? "+hintOtherReplica)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
+		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file, --cert-file and QUORATE_CA_FILE, or set admin.tls on the replica")
 	case errors.As(err, &authority):
-		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, authority), "Use --ca-file FILE to trust the CA that issued the replica's certificate")
+		return c.withMissingFlags(fmt.Errorf("%s: %w", c.addr, authority))
 	case errors.As(err, &name):
-		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, name), "Use a host name that the certificate lists: --addr NAME:PORT")
+		return c.withMissingFlags(fmt.Errorf("%s: %w", c.addr, name))
 	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert from the replica
-		return textfmt.WithHint(fmt.Errorf("%s rejected the TLS handshake: %w", c.addr, op.Err), "The replica may require a client certificate: --cert-file FILE --key-file FILE")
+		return c.withMissingFlags(fmt.Errorf("%s rejected the TLS handshake: %w", c.addr, op.Err))
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return c.timeoutError(c.http.Timeout)
 	case errors.Is(err, io.EOF):

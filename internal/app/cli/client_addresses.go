@@ -76,6 +76,9 @@ const probeTimeout = 2 * time.Second
 // selectAddress keeps the current replica if it responds, and otherwise moves to the next one that does. It
 // probes before every request, so that a change is never sent twice.
 func (c *apiClient) selectAddress(ctx context.Context) error {
+	if c.search != nil {
+		return c.findOnHost(ctx)
+	}
 	if len(c.addresses) < 2 {
 		return nil
 	}
@@ -84,7 +87,7 @@ func (c *apiClient) selectAddress(ctx context.Context) error {
 	var failures []string
 	start := slices.Index(c.addresses, c.adminAddress)
 	for i := range c.addresses {
-		next := apiClient{adminAddress: c.addresses[(start+i)%len(c.addresses)], http: &probe}
+		next := apiClient{adminAddress: c.addresses[(start+i)%len(c.addresses)], http: &probe, tls: c.tls}
 		_, _, err := next.roundTrip(ctx, admin.CheckLive.Request(endpoint.None{}))
 		if err == nil {
 			c.adminAddress = next.adminAddress

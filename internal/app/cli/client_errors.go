@@ -53,7 +53,7 @@ func (c *apiClient) statusError(request endpoint.Request, status int, body []byt
 		return e
 	}
 	if status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://") {
-		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
+		return c.withMissingFlags(fmt.Errorf("%s requires TLS", c.addr))
 	}
 	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, request.Target, status, http.StatusText(status)), hintAdminPort)
 }
@@ -64,7 +64,7 @@ func (c *apiClient) hintFor(e *endpoint.Error) string {
 	switch e.Code {
 	case endpoint.Unauthorized:
 		if c.token == "" {
-			return "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE"
+			return hintToken
 		}
 		return "Provide a different token with --token-file FILE. An admin can create one with `quorate tokens add NAME --role ROLE`"
 	case endpoint.TokenUnverified:

@@ -76,12 +76,14 @@ func TestStatusWaitRetriesOnlyAnUnverifiedToken(t *testing.T) {
 }
 
 func TestErrorsOfOtherServersAreNotMisread(t *testing.T) {
+	closed := httptest.NewServer(nil)
+	closed.Close()
 	for _, c := range []struct {
 		base       string
 		status     int
 		body, want string
 	}{
-		{"http://lb1", 400, "use HTTPS", "lb1 requires TLS"},
+		{closed.URL, 400, "use HTTPS", "lb1 requires TLS"},
 		{"https://lb1", 400, "use HTTPS", "lb1/x: 400 Bad Request"},
 		{"http://lb1", 403, "use HTTPS", "lb1/x: 403 Forbidden"},
 		{"http://lb1", 403, `{"detail": "no", "code": 7}`, "lb1/x: 403 Forbidden"},

@@ -31,6 +31,8 @@ type globals struct {
 
 	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
 
+	isAddrGiven bool // addr is from --addr
+
 	noVerify bool       // --no-verify of `quorate health` and `quorate compare`
 	client   *apiClient // set before a command with addClientFlags runs
 
@@ -85,8 +87,10 @@ func (g *globals) printConfigWarnings(c *config.Config) {
 	}
 }
 
-func (g *globals) printWarning(what string) {
-	printWithTimeout(g.stderr, textfmt.Fold(g.stderr, "quorate: warning: "+what, "  ")+"\n")
+func (g *globals) printWarning(what string) { g.printNotice("warning: " + what) }
+
+func (g *globals) printNotice(what string) {
+	printWithTimeout(g.stderr, textfmt.Fold(g.stderr, "quorate: "+what, "  ")+"\n")
 }
 
 // warnUnconfirmed prints a warning about replicas that have not confirmed a change.
@@ -103,10 +107,24 @@ func (g *globals) addClientFlags(c *cobra.Command) {
 		return err
 	}
 	f := c.Flags()
-	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL; with a comma-separated list, the first that responds (QUORATE_ADDR)")
+	g.addr = cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr)
+	f.Var(addrFlag{g}, "addr", "admin address of a replica, `HOST:PORT` or URL; with a comma-separated list, the first that responds (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
 	g.addTLSFlags(f)
+	f.Lookup("ca-file").Usage = "CA certificate bundle, as a PEM `FILE` (QUORATE_CA_FILE)"
 	g.addOutputFlag(c)
+}
+
+// addrFlag implements --addr. It notes that it was given, because even the default address then
+// overrules the host's configuration.
+type addrFlag struct{ g *globals }
+
+func (f addrFlag) String() string { return f.g.addr }
+func (addrFlag) Type() string     { return "string" }
+func (f addrFlag) Set(s string) error {
+	f.g.addr = s
+	f.g.isAddrGiven = true
+	return nil
 }
 
 // addTLSFlags adds the flags that clientTLS reads.
