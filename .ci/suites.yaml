@@ -64,6 +64,9 @@ changes:
   - subject: Guides that real servers follow
     paths: [docs/sites.md, docs/getting-started-tomcat.md, docs/nginx.md]
     suites: [check-interop]
+  - subject: The page that leads to production
+    paths: [docs/production.md]
+    suites: [check-packaging]
   - subject: Dependencies
     paths: [go.mod, go.sum]
     suites: [lint, test, test-e2e, check-cluster, check-packaging, compile, cost, smoke]

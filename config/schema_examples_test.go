@@ -50,7 +50,7 @@ func manualExamples(t *testing.T) map[string]any {
 	examples := map[string]any{}
 	for _, page := range pages {
 		for i, block := range yamlBlockInMarkdown.FindAllSubmatch(readTestFile(t, page), -1) {
-			if strings.HasPrefix(string(block[1]), "scrape_configs:") {
+			if strings.Contains(string(block[1]), "scrape_configs:") { // Prometheus
 				continue
 			}
 			example := parseInstance(t, string(block[1]))

@@ -19,7 +19,6 @@ func TestTutorialCluster(t *testing.T) {
 		r.await("for n in 1 2 3; do curl", `(?s)(app-1.*){3}`)
 		r.run("kill -9", 3, `(?s)app-1.*Degraded`)
 		r.run("kill $(cat app-1.pid", 0, "")
-		r.omit("quorate status --wait", "it checks the services that root has started on three hosts")
 	})
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// debian is a Debian system in a directory. It has its own PID, network and mount namespaces, so
+// debian is a Debian system in a directory. It has its own PID, network, UTS and mount namespaces, so
 // all ports are free. All its processes die with the process that holds the namespaces, even if the
 // test binary times out.
 type debian struct {
@@ -43,7 +43,7 @@ func bootstrapDebian(t *testing.T) (archive string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	selection := []string{"--variant=minbase", "--include=systemd,logrotate", strings.TrimSpace(string(release))}
+	selection := []string{"--variant=minbase", "--include=systemd,logrotate,sudo", strings.TrimSpace(string(release))}
 	dir, err := buildcache.Dir("debian", fmt.Sprint(selection), func(dir string) error {
 		root := newRootDir(t)
 		args := append(selection, root)
@@ -92,7 +92,8 @@ func bootDebian(t *testing.T, archive string) *debian {
 		t.Fatalf("tar: %v\n%s", err, e2ekit.Tail(out, 10))
 	}
 	cmd := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc "$0/proc"; ip link set lo up; echo up; exec sleep infinity`, d.dir)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	const namespaces = syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: namespaces, Pdeathsig: syscall.SIGKILL}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
@@ -113,9 +114,18 @@ func bootDebian(t *testing.T, archive string) *debian {
 	return d
 }
 
+// powerOff cuts the system's link, so that its peers receive no resets, and kills all its processes.
+func (d *debian) powerOff() {
+	d.t.Helper()
+	e2ekit.RunCommand(d.t, "nsenter", "--target", strconv.Itoa(d.holder), "--net", "ip", "link", "set", "eth0", "down")
+	if err := syscall.Kill(d.holder, syscall.SIGKILL); err != nil {
+		d.t.Fatal(err)
+	}
+}
+
 // command returns a command that runs a shell script as root in the system.
 func (d *debian) command(script string) *exec.Cmd {
-	return exec.Command("nsenter", "--target", strconv.Itoa(d.holder), "--mount", "--net", "--pid",
+	return exec.Command("nsenter", "--target", strconv.Itoa(d.holder), "--mount", "--net", "--pid", "--uts",
 		"chroot", d.dir, "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "HOME=/root",
 		"sh", "-ec", script)
 }
@@ -194,14 +204,12 @@ type unit struct {
 	ended   chan error // receives the result when the service exits
 }
 
+// loadUnit reads a unit file and its drop-ins.
 func (d *debian) loadUnit(file string) *unit {
 	d.t.Helper()
-	text, err := os.ReadFile(d.dir + file)
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	text := d.run(fmt.Sprintf("cat %s; cat /etc/systemd/system/%s.d/*.conf 2>/dev/null || true", file, filepath.Base(file)))
 	u := &unit{d: d, file: file, lines: map[string][]string{}}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		if key, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(key, "#") {
 			u.lines[key] = append(u.lines[key], value)
 		}
@@ -217,7 +225,13 @@ func (u *unit) singleValue(key string) string {
 	return u.lines[key][0]
 }
 
-// start emulates systemd: it sets up the unit's directories, limits, user and environment, and runs
+// capabilities returns the values of a key in the syntax of setpriv.
+func (u *unit) capabilities(key string) string {
+	names := strings.Fields(strings.ToLower(strings.Join(u.lines[key], " ")))
+	return "-all," + strings.ReplaceAll(strings.Join(names, ","), "cap_", "+")
+}
+
+// start emulates systemd: it sets up the unit's directories, limits, user, capabilities and environment, and runs
 // ExecStart. It returns when the service reports that it is ready.
 func (u *unit) start() {
 	t := u.d.t
@@ -232,10 +246,12 @@ func (u *unit) start() {
 	}
 	// Fall back to the hard limit if raising the open-file limit is not permitted.
 	cmd := u.d.command(fmt.Sprintf(`umask %s; ulimit -n %s 2>/dev/null || ulimit -n "$(ulimit -H -n)"; echo $$ >/run/quorate.pid
-exec chroot --userspec=%s: / env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin LANG=C.UTF-8 \
+exec setpriv --reuid=%s --regid=%[3]s --init-groups --inh-caps=%[9]s --ambient-caps=%[9]s --bounding-set=%[10]s \
+	env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin LANG=C.UTF-8 \
 	USER=%[3]s LOGNAME=%[3]s HOME="$(getent passwd %[3]s | cut -d: -f6)" SHELL="$(getent passwd %[3]s | cut -d: -f7)" \
 	STATE_DIRECTORY=%s LOGS_DIRECTORY=%s NOTIFY_SOCKET=%s WATCHDOG_USEC=%s000000 %s`,
-		u.singleValue("UMask"), u.singleValue("LimitNOFILE"), user, state, logs, notify, u.singleValue("WatchdogSec"), u.singleValue("ExecStart")))
+		u.singleValue("UMask"), u.singleValue("LimitNOFILE"), user, state, logs, notify, u.singleValue("WatchdogSec"), u.singleValue("ExecStart"),
+		u.capabilities("AmbientCapabilities"), u.capabilities("CapabilityBoundingSet")))
 	var log bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &log, &log
 	if err := cmd.Start(); err != nil {
