@@ -80,7 +80,8 @@ func TestCheckCookiePathsMatchHTTPD(t *testing.T) {
 		{text: shop + "JkMount /inner/* app ; " + mapping + "/", isExact: true},
 		{text: "ProxyPass / http://127.0.0.1:8081/inner/ ; " + mapping + "/", isExact: true},
 		{text: "ProxyPass /shop/ http://127.0.0.1:8081/ ; " + mapping + "/shop", isExact: true},
-		{text: shop + mapping + "/other ; " + mapping + "/"},
+		{text: shop + mapping + "/other ; " + mapping + "/shop", isExact: true},
+		{text: shop + mapping + "/other ; ProxyPassReverseCookiePath /in /"},
 		{text: "ProxyPass / http://127.0.0.1:8081/ ; ProxyPassReverseCookiePath /other /shop ; " + mapping + "/other"},
 	}
 	for i := range cases {

@@ -23,6 +23,10 @@ type cookieEdit struct {
 // convertCookiePath adds the edits and the report entry of a ProxyPassReverseCookiePath.
 func (c *converter) convertCookiePath(s *server, r reverseDirective) {
 	const key = "shared.rules[].response_headers"
+	if s.isCookiePathHidden(r) {
+		c.Note(r.d, result.Needless, "", "an earlier ProxyPassReverseCookiePath takes precedence, in httpd too")
+		return
+	}
 	edits := s.cookieEditsOf(r)
 	if edits == nil {
 		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
@@ -41,6 +45,15 @@ func (c *converter) convertCookiePath(s *server, r reverseDirective) {
 		e.in.response = slices.Insert(e.in.response, 0, change)
 	}
 	c.Note(r.d, result.Converted, key, "")
+}
+
+// isCookiePathHidden reports whether an earlier directive of the same section matches all cookie paths of r.
+func (s *server) isCookiePathHidden(r reverseDirective) bool {
+	earlier := s.reverseDirectives[:slices.Index(s.reverseDirectives, r)]
+	return slices.ContainsFunc(earlier, func(o reverseDirective) bool {
+		sharesSection := o.host == r.host && o.in == r.in
+		return sharesSection && o.d.Is("ProxyPassReverseCookiePath") && strings.HasPrefix(r.d.Arg(0), o.d.Arg(0))
+	})
 }
 
 // requests returns the requests to which the directive applies within its host.
@@ -108,7 +121,7 @@ func (s *server) findCookieConflict(r reverseDirective, edits []cookieEdit) stri
 	}
 	for _, other := range s.reverseDirectives {
 		sharesHost := other.host == r.host || other.host == s.main || r.host == s.main
-		if !other.d.Is("ProxyPassReverseCookiePath") || other.d.Arg(1) == to || !sharesHost {
+		if !other.d.Is("ProxyPassReverseCookiePath") || other.d.Arg(1) == to || !sharesHost || s.isCookiePathHidden(other) {
 			continue
 		}
 		sharedRequests := intersectAll(r.requests(), other.requests())
