@@ -13,6 +13,7 @@ import (
 	"os"
 	account "os/user"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -53,7 +54,7 @@ type apiClient struct {
 
 func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{warn: g.printWarning}
-	conf, secure, err := g.adminTLS()
+	conf, secure, err := g.clientTLS()
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +63,11 @@ func (g *globals) newClient() (*apiClient, error) {
 		return nil, err
 	}
 	c.adminAddress = c.addresses[0]
+	if !g.isTrustGiven() {
+		if err := c.trustCAFileVariable(); err != nil {
+			return nil, err
+		}
+	}
 	if g.tokenFile != "" && !g.noVerify { // an unverified server must not receive the token
 		if c.token, err = readToken(g.tokenFile); err != nil {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
@@ -76,22 +82,26 @@ func (g *globals) newClient() (*apiClient, error) {
 	return c, nil
 }
 
+// isTrustGiven reports whether a flag says which certificates to accept.
+func (g *globals) isTrustGiven() bool { return g.caFile != "" || g.noVerify }
+
 func newTransport(conf *tls.Config) *http.Transport {
 	return &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true}
 }
 
-// adminTLS is like clientTLS, but also reads QUORATE_CA_FILE, which applies only to the admin API.
-func (g *globals) adminTLS() (conf *tls.Config, secure bool, err error) {
-	conf, secure, err = g.clientTLS()
+// trustCAFileVariable makes c trust the CAs of QUORATE_CA_FILE. Unlike --ca-file, the variable does not select
+// TLS, so a shell that exports it can still reach a demo.
+func (c *apiClient) trustCAFileVariable() error {
 	file := os.Getenv("QUORATE_CA_FILE")
-	if err != nil || file == "" || g.caFile != "" || g.noVerify {
-		return conf, secure, err
+	if file == "" {
+		return nil
 	}
-	conf.RootCAs, err = certfile.Pool(file)
-	if err != nil {
-		return nil, false, usageError{fmt.Errorf("QUORATE_CA_FILE: %w", err)}
+	pool, err := certfile.Pool(file)
+	if err != nil && slices.ContainsFunc(c.addresses, adminAddress.usesTLS) {
+		return usageError{fmt.Errorf("QUORATE_CA_FILE: %w", err)}
 	}
-	return conf, true, nil
+	c.tls.RootCAs = pool
+	return nil
 }
 
 // clientTLS returns the TLS configuration from the flags, and whether any of them is set.
@@ -220,7 +230,7 @@ func (c *apiClient) connectionError(err error) error {
 	case oserr.Is(err, syscall.ECONNREFUSED):
 		return c.withHints(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), "Is quorate running here? "+hintOtherReplica)
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file, --cert-file and QUORATE_CA_FILE, or set admin.tls on the replica")
+		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
 	case errors.As(err, &authority):
 		return c.withMissingFlags(fmt.Errorf("%s: %w", c.addr, authority))
 	case errors.As(err, &name):

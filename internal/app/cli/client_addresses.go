@@ -24,6 +24,8 @@ type adminAddress struct {
 	base     string // base URL
 }
 
+func (a adminAddress) usesTLS() bool { return strings.HasPrefix(a.base, "https://") }
+
 // parseAdminAddresses parses a comma-separated list of addresses. The secure argument selects the default scheme.
 func parseAdminAddresses(list string, secure bool) (all []adminAddress, err error) {
 	for addr := range strings.SplitSeq(list, ",") {

@@ -22,7 +22,7 @@ import (
 )
 
 // Without --addr and QUORATE_ADDR, a command is meant for the replica on this host. The host's
-// configuration tells where that replica listens and which certificate it has. It is used only where the
+// configuration has that replica's address and certificate. It is used only where the
 // default address would fail, so a demo beside a packaged replica still receives its commands:
 //
 //   - The address is admin.address if nothing listens on the default address.
@@ -72,6 +72,18 @@ func (g *globals) readHostReplica() (*hostReplica, error) {
 	}, nil
 }
 
+// isOnlyImplicitAddr reports whether a command without --addr can reach no other address than addr.
+func (g *globals) isOnlyImplicitAddr(addr string) bool {
+	if exported := os.Getenv("QUORATE_ADDR"); exported != "" {
+		return addr == exported
+	}
+	replica, err := g.readHostReplica()
+	if err == nil && replica.addr != defaultAddr {
+		return false
+	}
+	return addr == defaultAddr
+}
+
 // certificates returns the certificates of admin.tls. A keystore needs its password, which few users can read.
 func (h *hostReplica) certificates() ([][]byte, error) {
 	text, err := os.ReadFile(h.certificate.CertFile)
@@ -94,29 +106,28 @@ func (h *hostReplica) certificates() ([][]byte, error) {
 // errOtherCertificate means that a server is not the host's replica, or has not loaded a renewal yet.
 var errOtherCertificate = errors.New("the server has another certificate")
 
-// pin returns a copy of conf that accepts only the certificate of admin.tls. It reads the file for each
-// connection and remembers the certificate that it has last accepted, so that a long command survives a renewal.
-func (h *hostReplica) pin(conf *tls.Config) *tls.Config {
-	var accepted []byte
-	pinned := conf.Clone()
-	pinned.InsecureSkipVerify = true
-	pinned.VerifyConnection = func(state tls.ConnectionState) error {
-		presented := state.PeerCertificates[0].Raw
-		isPresented := func(der []byte) bool { return bytes.Equal(der, presented) }
-		if isPresented(accepted) {
-			return nil
-		}
-		own, err := h.certificates()
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(own, isPresented) {
-			return fmt.Errorf("%w than %s", errOtherCertificate, h.certificate.CertFile)
-		}
-		accepted = presented
+// A certificatePin accepts only the certificate of admin.tls. It reads the file for each connection and remembers
+// the certificate that it has last accepted, so that a long command survives a renewal.
+type certificatePin struct {
+	replica  *hostReplica
+	accepted []byte
+}
+
+func (p *certificatePin) verify(state tls.ConnectionState) error {
+	presented := state.PeerCertificates[0].Raw
+	isPresented := func(der []byte) bool { return bytes.Equal(der, presented) }
+	if isPresented(p.accepted) {
 		return nil
 	}
-	return pinned
+	own, err := p.replica.certificates()
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(own, isPresented) {
+		return fmt.Errorf("%w than %s", errOtherCertificate, p.replica.certificate.CertFile)
+	}
+	p.accepted = presented
+	return nil
 }
 
 // A hostSearch is the state of a client that has not connected to a replica on this host yet.
@@ -124,6 +135,7 @@ type hostSearch struct {
 	replica     *hostReplica
 	defaultAddr string
 	isSecure    bool // the flags select TLS
+	canPin      bool // the replica has a certificate, and no flag says which to accept
 	notify      func(string)
 }
 
@@ -134,10 +146,11 @@ func (g *globals) prepareHostSearch(c *apiClient, isSecure bool) {
 		c.hostError = err
 		return
 	}
-	if replica.addr == g.addr && replica.certificate.CertFile == "" {
+	canPin := replica.certificate.CertFile != "" && !g.isTrustGiven()
+	if replica.addr == g.addr && !canPin {
 		return
 	}
-	c.search = &hostSearch{replica: replica, defaultAddr: g.addr, isSecure: isSecure, notify: g.printNotice}
+	c.search = &hostSearch{replica: replica, defaultAddr: g.addr, isSecure: isSecure, canPin: canPin, notify: g.printNotice}
 }
 
 // findOnHost selects the address and the trust for the next request. While nothing listens, each request
@@ -157,9 +170,7 @@ func (c *apiClient) findOnHost(ctx context.Context) error {
 		if addr != search.defaultAddr {
 			search.notify(fmt.Sprintf("using %s, the admin.address of %s", addr, search.replica.source))
 		}
-		isTrustGiven := c.tls.RootCAs != nil || c.tls.InsecureSkipVerify
-		hasCertificate := search.replica.certificate.CertFile != ""
-		if hasCertificate && !isTrustGiven && c.tryPinning(ctx, search.replica, addr) {
+		if search.canPin && c.tryPinning(ctx, search.replica, addr) {
 			isSecure = true
 		}
 	}
@@ -183,7 +194,10 @@ func isRefused(ctx context.Context, addr string) bool {
 
 // tryPinning makes the client trust the host's certificate if the server at addr presents it.
 func (c *apiClient) tryPinning(ctx context.Context, replica *hostReplica, addr string) bool {
-	pinned := replica.pin(c.tls)
+	pin := &certificatePin{replica: replica}
+	pinned := c.tls.Clone()
+	pinned.InsecureSkipVerify = true
+	pinned.VerifyConnection = pin.verify
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: probeTimeout}, Config: pinned}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	for errors.Is(err, errOtherCertificate) && replica.isJustRenewed() {
@@ -192,11 +206,14 @@ func (c *apiClient) tryPinning(ctx context.Context, replica *hostReplica, addr s
 		}
 		conn, err = dialer.DialContext(ctx, "tcp", addr)
 	}
-	if err != nil {
+	if err == nil {
+		conn.Close()
+	}
+	if pin.accepted == nil { // the handshake can still fail for lack of a client certificate
 		c.hostError = err
 		return false
 	}
-	conn.Close()
+	c.tls = pinned
 	c.http.Transport = newTransport(pinned)
 	return true
 }

@@ -165,6 +165,22 @@ func TestHostConfigurationNeverOverrulesWhatWorksWithoutIt(t *testing.T) {
 	h.wantReached(refused)
 }
 
+func TestDemoSuggestsItsAddressBesideAService(t *testing.T) {
+	h := newTestHost(t)
+	h.configure("")
+	if !h.g.isOnlyImplicitAddr(defaultAddr) || h.g.isOnlyImplicitAddr(h.otherAddr) {
+		t.Error("without a service, only the default address needs no flag")
+	}
+	h.configure("admin: {address: %s}", h.otherAddr)
+	if h.g.isOnlyImplicitAddr(defaultAddr) {
+		t.Error("a suggested command would reach the service after the demo has stopped")
+	}
+	t.Setenv("QUORATE_ADDR", defaultAddr)
+	if !h.g.isOnlyImplicitAddr(defaultAddr) || h.g.isOnlyImplicitAddr(h.otherAddr) {
+		t.Error("only the exported address needs no flag")
+	}
+}
+
 func TestClientFindsAReplicaThatStartsLater(t *testing.T) {
 	h := newTestHost(t)
 	certificate := testcert.New("lb1.example")
@@ -191,14 +207,35 @@ func TestClientTrustsOnlyTheCertificateOfTheHost(t *testing.T) {
 	wantPart(t, h.reach(longCommand), `"service"`)
 
 	foreignCA := h.install("foreign", testcert.New("foreign"))
-	t.Setenv("QUORATE_CA_FILE", foreignCA)
+	t.Setenv("QUORATE_CA_FILE", foreignCA) // for other hosts
+	h.wantReached(`"service"`)
+	h.g.caFile = foreignCA
 	h.wantReached("Use --ca-file FILE")
-	t.Setenv("QUORATE_CA_FILE", "")
+	h.g.caFile = ""
 
 	service.Close()
 	h.serve("impostor", h.defaultAddr, presenting(sibling))
 	wantPart(t, h.reach(longCommand), "another certificate")
 	h.wantReached("This host's configuration was not used: the server has another certificate than " + file)
+}
+
+func TestOnlyTheClientCertificateIsMissingOnTheHost(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		h := newTestHost(t)
+		own := testcert.New("lb1.example")
+		h.configure("admin: {address: %s, tls: {cert_file: '%s'}}", h.defaultAddr, h.install("admin", own))
+		conf := presenting(own)
+		conf.MaxVersion = version
+		conf.ClientAuth = tls.RequireAnyClientCert
+		h.serve("service", h.defaultAddr, conf)
+		got := h.reach(h.newClient())
+		if !strings.Contains(got, "--cert-file") || strings.Contains(got, "--ca-file") || strings.Contains(got, "--addr") {
+			t.Errorf("%s: %s", tls.VersionName(version), got)
+		}
+		h.g.certFile = h.install("client", testcert.New("ops"))
+		h.g.keyFile = filepath.Join(h.dir, "client-key.pem")
+		h.wantReached(`"service"`)
+	}
 }
 
 func TestClientSurvivesARenewal(t *testing.T) {
@@ -252,12 +289,12 @@ func TestOneErrorNamesEverythingThatIsMissing(t *testing.T) {
 		hasCA                bool
 		want                 []string
 	}{
-		{what: "only the CA", serverName: "127.0.0.1", want: []string{trust}},
-		{what: "an optional certificate", serverName: "127.0.0.1", clientAuth: tls.RequestClientCert, want: []string{trust}},
-		{what: "the manual's section", serverName: "lb1.example", needsToken: true, want: []string{trust, name, token}},
-		{what: "a token is given", serverName: "lb1.example", needsToken: true, hasToken: true, want: []string{trust, name}},
-		{what: "a CA is given", serverName: "lb1.example", needsToken: true, hasCA: true, want: []string{name, token}},
-		{what: "mutual TLS", serverName: "127.0.0.1", clientAuth: tls.RequireAnyClientCert, want: []string{trust, certificate, token}},
+		{what: "only the CA", serverName: "127.0.0.1", want: []string{scheme, trust}},
+		{what: "an optional certificate", serverName: "127.0.0.1", clientAuth: tls.RequestClientCert, want: []string{scheme, trust}},
+		{what: "the manual's section", serverName: "lb1.example", needsToken: true, want: []string{scheme, trust, name, token}},
+		{what: "a token is given", serverName: "lb1.example", needsToken: true, hasToken: true, want: []string{scheme, trust, name}},
+		{what: "a CA is given", serverName: "lb1.example", needsToken: true, hasCA: true, want: []string{scheme, name, token}},
+		{what: "mutual TLS", serverName: "127.0.0.1", clientAuth: tls.RequireAnyClientCert, want: []string{scheme, trust, certificate, token}},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			h := newTestHost(t)
@@ -296,6 +333,10 @@ func TestCAFileVariableAppliesOnlyToTheAdminAPI(t *testing.T) {
 	h.serve("service", h.defaultAddr, presenting(ca.Issue("127.0.0.1")))
 	file := h.install("ca", ca)
 	t.Setenv("QUORATE_CA_FILE", file)
+	h.serve("demo", h.otherAddr, nil)
+	h.g.addr = h.otherAddr
+	h.wantReached(`"demo"`)
+	h.g.addr = "https://" + h.defaultAddr
 	h.wantReached(`"service"`)
 	if conf, secure, err := h.g.clientTLS(); err != nil || secure || conf.RootCAs != nil {
 		t.Errorf("the agent and compare get TLS %t, CAs %v, error %v", secure, conf.RootCAs, err)
@@ -307,6 +348,9 @@ func TestCAFileVariableAppliesOnlyToTheAdminAPI(t *testing.T) {
 	h.g.noVerify = true
 	h.wantReached(`"service"`)
 	h.g.noVerify = false
+	h.g.addr = h.otherAddr
+	h.wantReached(`"demo"`)
+	h.g.addr = h.defaultAddr
 	h.g.caFile = file
 	h.wantReached(`"service"`)
 }

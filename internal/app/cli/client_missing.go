@@ -25,7 +25,8 @@ func (c *apiClient) withMissingFlags(err error) error {
 	var hints []string
 	if found.untrusted {
 		hints = append(hints, "Use --ca-file FILE to trust the CA that issued the replica's certificate, or set QUORATE_CA_FILE")
-	} else if target, isPlain := strings.CutPrefix(c.base, "http://"); isPlain {
+	}
+	if target, isPlain := strings.CutPrefix(c.base, "http://"); isPlain {
 		hints = append(hints, "Use --addr https://"+target)
 	}
 	if found.isMisnamed {

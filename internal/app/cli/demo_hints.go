@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -48,7 +46,7 @@ func (d *demo) printIntro(took time.Duration, program string) {
 func (d *demo) exampleCommands(program string) [][]string {
 	first := d.cluster.Replicas[0]
 	addr := d.admin
-	if addr == cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {
+	if d.g.isOnlyImplicitAddr(addr) {
 		addr = ""
 	}
 	quorate := func(args ...string) string {

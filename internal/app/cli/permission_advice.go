@@ -43,7 +43,7 @@ func addPermissionAdvice(err error, reader, me string) {
 func permissionAdvice(file, reader, me string) string {
 	who := "User " + reader
 	if me != reader {
-		who = fmt.Sprintf("This command runs as %s. User %s", me, reader)
+		who = fmt.Sprintf("This command runs as %s, so try it with sudo. User %s", me, reader)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrPermission) {
 		owner := reader + ":"                                                     // a trailing colon makes chown also set the user's login group

@@ -17,7 +17,7 @@ func TestUnreadableFileGetsPermissionAdvice(t *testing.T) {
 	}
 	for me, want := range map[string]string{
 		"quorate": "User quorate must be able to read it: chown quorate: " + file,
-		"ops":     "This command runs as ops. User quorate must be able to read it: chown quorate: " + file,
+		"ops":     "This command runs as ops, so try it with sudo. User quorate must be able to read it: chown quorate: " + file,
 	} {
 		all := config.Errors{List: []config.Error{
 			{Key: "cluster.secret_file", Value: file, Rule: "permission denied"},
