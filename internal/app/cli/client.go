@@ -229,6 +229,8 @@ func (c *apiClient) connectionError(err error) error {
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), hintAdminPort)
 	case oserr.Is(err, syscall.ECONNREFUSED):
 		return c.withHints(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), "Is quorate running here? "+hintOtherReplica)
+	case errors.Is(err, http.ErrSchemeMismatch) && c.hostError != nil: // TLS can come from the host's configuration
+		return c.withHints(fmt.Errorf("%s does not use TLS", c.addr), "To connect without TLS, use --addr http://"+c.addr)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return textfmt.WithHint(fmt.Errorf("%s does not use TLS", c.addr), "Omit https://, --ca-file and --cert-file, or set admin.tls on the replica")
 	case errors.As(err, &authority):

@@ -164,7 +164,9 @@ func (c *apiClient) findOnHost(ctx context.Context) error {
 		addr = search.replica.addr
 		isListening = !isRefused(ctx, addr)
 	}
-	isSecure := search.isSecure
+	// Even if pinning fails, an address from a configuration with admin.tls must not receive the token in plain text.
+	requiresTLS := addr != search.defaultAddr && search.replica.certificate.CertFile != ""
+	isSecure := search.isSecure || requiresTLS
 	if isListening {
 		c.search = nil
 		if addr != search.defaultAddr {

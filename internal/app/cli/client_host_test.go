@@ -219,6 +219,26 @@ func TestClientTrustsOnlyTheCertificateOfTheHost(t *testing.T) {
 	h.wantReached("This host's configuration was not used: the server has another certificate than " + file)
 }
 
+func TestTokenStaysEncryptedOnTheAddressOfTheConfiguration(t *testing.T) {
+	h := newTestHost(t)
+	ca := testcert.New("ca")
+	own := ca.Issue("127.0.0.1")
+	h.configure("admin: {address: %s, tls: {cert_file: '%s'}}", h.otherAddr, h.install("admin", own))
+	plain := h.serveHandler(h.otherAddr, nil, func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("a server without TLS has received a request with %q", r.Header.Get("Authorization"))
+	})
+	client := h.newClient()
+	client.token = "secret"
+	wantPart(t, h.reach(client), "--addr http://"+h.otherAddr)
+	plain.Close()
+
+	h.configure("admin: {address: %s, tls: {cert_file: missing.pem}}", h.otherAddr)
+	h.serve("service", h.otherAddr, presenting(own))
+	h.wantReached("set QUORATE_CA_FILE")
+	t.Setenv("QUORATE_CA_FILE", h.install("ca", ca))
+	h.wantReached(`"service"`)
+}
+
 func TestOnlyTheClientCertificateIsMissingOnTheHost(t *testing.T) {
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		h := newTestHost(t)
