@@ -186,6 +186,31 @@ func TestRemoveByNameSparesAReplacement(t *testing.T) {
 	})
 }
 
+// The refusal of a name advises the ID, so the ID of a running replica must be accepted.
+func TestRemoveByIDBesideAnUnknownFailure(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, nil)
+		_, others := c.awaitLeader(c.startTrio())
+		spare := c.start("lb4")
+		c.awaitReady(spare)
+		c.kill(others[0])
+		fresh := c.start("lb5")
+		eventually(t, "it knows the spare", func() bool {
+			return slices.ContainsFunc(fresh.Members(), func(m Member) bool { return m.Name == spare.name && m.Reachable })
+		})
+
+		_, err := fresh.Remove(t.Context(), spare.name)
+		if r, ok := errors.AsType[*Refusal](err); !ok || !strings.Contains(r.Why, "may have the same name") {
+			t.Fatalf("remove by the name: %v", err)
+		}
+		if _, err := fresh.Remove(t.Context(), spare.ID()[:8]); err != nil {
+			t.Errorf("remove by the ID: %v", err)
+		}
+	})
+}
+
 func TestRemoveByNameBesideAKnownFailure(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()

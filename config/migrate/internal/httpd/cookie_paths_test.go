@@ -10,6 +10,7 @@ import (
 func TestCookiePathsAreMappedOnEveryRoute(t *testing.T) {
 	const (
 		shop    = "ProxyPass /shop http://w/app ; ProxyPassReverse /shop http://w/app ; "
+		mount   = "JkWorkerProperty worker.list=jk ; JkWorkerProperty worker.jk.host=w ; JkMount /app/* jk ; "
 		mapping = "ProxyPassReverseCookiePath "
 		both    = "ProxyPassReverseCookiePath ProxyPassReverseCookiePath"
 	)
@@ -21,6 +22,7 @@ func TestCookiePathsAreMappedOnEveryRoute(t *testing.T) {
 		{name: "a second route with its own prefix", text: shop + "ProxyPass /b http://w/app ; ProxyPassReverse /b http://w/app ; " + mapping + "/app /shop", edit: "/b[^;]*, replacement: $1/shop}"},
 		{name: "the same mapping in two sections", text: section("Location /a", "ProxyPass http://w/ ; "+mapping+"/ /a") + section("Location /b", "ProxyPass http://v/ ; "+mapping+"/ /b"), edit: "/[^;]*, replacement: $1/b}"},
 		{name: "a mapping that hides a later one", text: shop + mapping + "/ /b ; " + mapping + "/app /shop", edit: "/[^;]*, replacement: $1/b}"},
+		{name: "a mount, to which httpd applies no mapping", text: shop + mount + mapping + "/app /shop"},
 		{name: "overlapping mappings", text: shop + mapping + "/app/x /a ; " + mapping + "/app /b", manual: both},
 		{name: "a path that the route maps to the root", text: "ProxyPass / http://w/app/ ; " + mapping + "/app /b", manual: "ProxyPassReverseCookiePath"},
 	} {
