@@ -86,16 +86,16 @@ E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footpri
 	./internal/app/autotls ./internal/base/planted ./internal/testutil/apicompat $(TOOLS)
 TEST_E2E     = $(WITH_PROGRAM) $(TEST) -parallel 4 -tags e2e -count=1
 test-e2e: build ## Run the other end-to-end tests and those of the development tools, which also need only Go
-	$(TEST_E2E) $(or $(PACKAGES),$(E2E_PACKAGES))
+	$(TEST_E2E) -skip '^TestGuide' $(or $(PACKAGES),$(E2E_PACKAGES))
 	$(RECORD)
 
 # DOC_TESTS are the files of the package tests that read the manual.
 DOC_TESTS = $(shell grep -rlE --include='*_test.go' '"(\.\./)+(docs/|README)|"\.\.", "docs"' . | grep -v /repocheck/)
-test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials
+test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials and guides
 	$(TEST) -run '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(DOC_TESTS) | paste -s -d '|' -))$$' $(sort $(dir $(DOC_TESTS)))
 	$(TEST) ./internal/testutil/repocheck
 ifeq ($(shell uname),Linux)
-	$(TEST_E2E) -run '^TestTutorial' $(E2E)
+	$(TEST_E2E) -run '^Test(Tutorial|Guide)' $(E2E)
 	$(CHECK) -run '^TestCheckTradesArePublished$$' $(E2E)/scorecard
 endif
 	$(RECORD)

@@ -34,6 +34,8 @@ type reader struct {
 	home   string
 	page   string
 	blocks []string // the page's shell blocks that have not been taken yet
+
+	outputsSeen map[string]int // by commands; see outputAfter
 }
 
 // followTutorial calls follow with a reader of the page. The test fails unless follow takes or omits
@@ -46,7 +48,7 @@ func followTutorial(t *testing.T, name string, follow func(*reader)) {
 		return
 	}
 	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", name))
-	r := &reader{t: t, home: home, page: string(page)}
+	r := &reader{t: t, home: home, page: string(page), outputsSeen: map[string]int{}}
 	r.must(err)
 	r.must(netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
 	r.blocks = slices.DeleteFunc(r.codeBlocks("sh"), func(block string) bool { return strings.HasPrefix(block, "sudo ") })
