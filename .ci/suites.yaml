@@ -208,7 +208,7 @@ changes:
     paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
     suites: [check-floating-ips]
   - subject: The history
-    paths: [internal/app/eventlog, 'internal/app/history*', internal/app/incident, internal/app/observation, internal/app/clustertraffic]
+    paths: [internal/app/history/eventlog, 'internal/app/history*', internal/app/history/incident, internal/app/history/observation, internal/app/clustertraffic]
     suites: [test, test-e2e, check-cluster]
   - subject: Settings, commands or listeners' certificates
     paths:

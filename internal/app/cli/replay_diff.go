@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"

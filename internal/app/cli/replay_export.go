@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/internal/app/historyfile"
+	"github.com/quorate/quorate/internal/app/history/historyfile"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/spf13/cobra"
 )

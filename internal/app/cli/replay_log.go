@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/archive"

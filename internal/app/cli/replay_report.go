@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/incident"
+	"github.com/quorate/quorate/internal/app/history/incident"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"

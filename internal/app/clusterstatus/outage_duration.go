@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )

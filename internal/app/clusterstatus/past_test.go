@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"

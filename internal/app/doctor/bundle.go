@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/historyfile"
+	"github.com/quorate/quorate/internal/app/history/historyfile"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )

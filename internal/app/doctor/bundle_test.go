@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history/historyfile"
 	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/historyfile"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/history/eventlog"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 

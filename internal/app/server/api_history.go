@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/eventlog"
+	"github.com/quorate/quorate/internal/app/history/eventlog"
 )
 
 // handleHistory implements GET /api/v1/history.

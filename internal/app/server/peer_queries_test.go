@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/deadworkers"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/problem"

@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/deadworkers"
-	"github.com/quorate/quorate/internal/app/eventlog"
+	"github.com/quorate/quorate/internal/app/history/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 )
 
 // At returns a time of day, such as 21:04:12, on the day of the entries that a Writer adds.

@@ -3,7 +3,7 @@ package incident
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"

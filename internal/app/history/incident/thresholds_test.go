@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 )
 
 func TestOnlyManyErrorsAffectAnApplication(t *testing.T) {

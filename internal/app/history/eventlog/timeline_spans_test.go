@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 )
 
 func TestSpansEndWhereTheReplicaStopsObserving(t *testing.T) {

@@ -3,7 +3,7 @@ package incident
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 

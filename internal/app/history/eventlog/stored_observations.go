@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/observation"
+	"github.com/quorate/quorate/internal/app/history/observation"
 )
 
 // maxStoredObservations is the number of observations after which a query reads no further day.
