@@ -156,8 +156,8 @@ changes:
       - proxy/alerts*
       - proxy/outcome*
       - proxy/tally
-      - internal/app/clusterstatus
-      - internal/app/statusmetrics
+      - internal/app/status/clusterstatus
+      - internal/app/status/statusmetrics
       - internal/base/errorrate
       - internal/base/failure
       - internal/base/failuresource
@@ -185,7 +185,7 @@ changes:
     paths: [internal/app/roll, internal/app/rollout, 'internal/app/cli/*roll*', deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
-    paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/clusterstatus, internal/app/clustertraffic, internal/app/stateview, internal/app/statusmetrics]
+    paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/status/clusterstatus, internal/app/status/clustertraffic, internal/app/status/stateview, internal/app/status/statusmetrics]
     suites: [check-scale]
 
   - subject: The agent
@@ -208,7 +208,7 @@ changes:
     paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
     suites: [check-floating-ips]
   - subject: The history
-    paths: [internal/app/history/eventlog, 'internal/app/history*', internal/app/history/incident, internal/app/history/observation, internal/app/clustertraffic]
+    paths: [internal/app/history/eventlog, 'internal/app/history*', internal/app/history/incident, internal/app/history/observation, internal/app/status/clustertraffic]
     suites: [test, test-e2e, check-cluster]
   - subject: Settings, commands or listeners' certificates
     paths:
@@ -216,12 +216,12 @@ changes:
       - internal/ruletext
       - internal/app/cli
       - internal/app/compare
-      - internal/app/doctor
+      - internal/app/status/doctor
       - internal/app/filewatch
       - internal/app/listenertls
       - internal/app/localconfig
       - internal/app/sharedsettings
-      - internal/app/statusline
+      - internal/app/status/statusline
       - internal/app/tlstickets
       - internal/base/allowdir
       - internal/base/certfile
@@ -238,7 +238,7 @@ changes:
     paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo]
     suites: [test, check-packaging]
   - subject: Metrics
-    paths: ['**/metrics.go', internal/app/statusmetrics]
+    paths: ['**/metrics.go', internal/app/status/statusmetrics]
     suites: [check-packaging]
   - subject: The Helm chart
     paths: [deploy/helm, deploy/helmtest]

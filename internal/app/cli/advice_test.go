@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"

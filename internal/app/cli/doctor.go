@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/doctor"
+	"github.com/quorate/quorate/internal/app/status/doctor"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/proxy"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/app/status/statusline"
 )
 
 // pendingCondition returns what `status --wait` is waiting for, or "" if a rolling upgrade can

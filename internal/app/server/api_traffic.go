@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/clustertraffic"
+	"github.com/quorate/quorate/internal/app/status/clustertraffic"
 )
 
 // newTrafficHandler returns the function that implements GET /api/v1/traffic. Many pages can poll

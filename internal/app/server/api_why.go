@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 )
 
 // historicalRouting is the routing table at an earlier point in time.

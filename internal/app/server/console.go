@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
-	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/app/status/statusline"
 )
 
 // consolePages returns the handlers of the web console, or nil if it is disabled. Every open page

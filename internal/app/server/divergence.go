@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/doctor"
+	"github.com/quorate/quorate/internal/app/status/doctor"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/raftnode"
 )

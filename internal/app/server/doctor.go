@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/doctor"
+	"github.com/quorate/quorate/internal/app/status/doctor"
 )
 
 // runDoctor implements GET /api/v1/doctor.

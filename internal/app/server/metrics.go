@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/statusmetrics"
+	"github.com/quorate/quorate/internal/app/status/statusmetrics"
 )
 
 // registerMetrics registers the metrics of all components. docs/metrics.md lists them.

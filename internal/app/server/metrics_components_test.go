@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/statusmetrics"
+	"github.com/quorate/quorate/internal/app/status/statusmetrics"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/metrictest"
 	"github.com/quorate/quorate/internal/testutil/testcert"

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
-	"github.com/quorate/quorate/internal/app/stateview"
-	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/app/status/stateview"
+	"github.com/quorate/quorate/internal/app/status/statusline"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/clusterstatus"
-	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route"
 )

@@ -110,7 +110,7 @@ func TestImportViolation(t *testing.T) {
 		{"internal/app/cli", module + "internal/app/server", true},
 		{"internal/testutil/servertest", module + "internal/app/server", true},
 		{"internal/app/compare", module + "internal/app/server", false},
-		{"internal/app/clusterstatus", module + "internal/app/server", false},
+		{"internal/app/status/clusterstatus", module + "internal/app/server", false},
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
