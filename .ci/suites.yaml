@@ -175,14 +175,14 @@ changes:
       - internal/app/cli/hold*
       - internal/app/cli/restore*
       - internal/app/cli/*roll*
-      - internal/app/roll
-      - internal/app/rollout
+      - internal/app/deployment/roll
+      - internal/app/deployment/rollout
       - internal/app/siteimpact
       - internal/base/drainclient
       - internal/base/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
-    paths: [internal/app/roll, internal/app/rollout, 'internal/app/cli/*roll*', deploy/ansible]
+    paths: [internal/app/deployment/roll, internal/app/deployment/rollout, 'internal/app/cli/*roll*', deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
     paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/status/clusterstatus, internal/app/status/clustertraffic, internal/app/status/stateview, internal/app/status/statusmetrics]

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/roll"
+	"github.com/quorate/quorate/internal/app/deployment/roll"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"

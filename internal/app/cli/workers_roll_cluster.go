@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/roll"
+	"github.com/quorate/quorate/internal/app/deployment/roll"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"

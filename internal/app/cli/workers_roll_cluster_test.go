@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/roll"
+	"github.com/quorate/quorate/internal/app/deployment/roll"
 )
 
 // anyProgram returns the name of an installed program, for a roll that stops before it runs its script.

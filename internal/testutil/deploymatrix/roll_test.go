@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/roll"
+	"github.com/quorate/quorate/internal/app/deployment/roll"
 	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/rollout"
+	"github.com/quorate/quorate/internal/app/deployment/rollout"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
