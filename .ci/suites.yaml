@@ -202,7 +202,7 @@ changes:
     paths: [config/migrate, 'internal/app/cli/migrate*']
     suites: [test, check-interop]
   - subject: ACME
-    paths: [internal/app/autotls, internal/app/dns01]
+    paths: [internal/app/tls/autotls, internal/app/tls/dns01]
     suites: [test-e2e, check-acme, check-dns-01]
   - subject: Floating IP addresses
     paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
@@ -218,11 +218,11 @@ changes:
       - internal/app/compare
       - internal/app/status/doctor
       - internal/app/filewatch
-      - internal/app/listenertls
+      - internal/app/tls/listenertls
       - internal/app/localconfig
       - internal/app/sharedsettings
       - internal/app/status/statusline
-      - internal/app/tlstickets
+      - internal/app/tls/tlstickets
       - internal/base/allowdir
       - internal/base/certfile
       - internal/base/hostport
@@ -247,7 +247,7 @@ changes:
   # Kinds of code that many packages contain.
 
   - subject: Goroutines or shared data
-    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, internal/app/server, internal/app/autotls, internal/base/syncutil]
+    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, internal/app/server, internal/app/tls/autotls, internal/base/syncutil]
     suites: [test-race]
   - subject: A parser
     paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/base/grpcwire, raftnode/archive]

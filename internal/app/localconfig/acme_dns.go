@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/dns01"
+	"github.com/quorate/quorate/internal/app/tls/dns01"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/textfile"
 )

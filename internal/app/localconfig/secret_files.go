@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/workertoken"
 	"github.com/quorate/quorate/mcmp/advertise"

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/raftnode"
 )

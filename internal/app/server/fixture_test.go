@@ -20,7 +20,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/listenertls"
+	"github.com/quorate/quorate/internal/app/tls/listenertls"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/app/hostenv"
-	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/app/tls/listenertls"
 	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/accesslog"

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
-	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/tls/listenertls"
 	"github.com/quorate/quorate/proxy"
 )
 

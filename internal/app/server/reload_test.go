@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/internal/testutil/testenv"

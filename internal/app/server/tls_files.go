@@ -4,8 +4,8 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/tls/listenertls"
 	"github.com/quorate/quorate/raftnode"
 )
 

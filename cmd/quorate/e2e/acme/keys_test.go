@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/testutil/acmetest"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"

@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/app/status/stateview"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/app/listenertls"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
+	"github.com/quorate/quorate/internal/app/tls/listenertls"
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"

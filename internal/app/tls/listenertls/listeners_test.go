@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy"

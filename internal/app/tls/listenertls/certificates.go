@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/filewatch"
-	"github.com/quorate/quorate/internal/app/tlstickets"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
+	"github.com/quorate/quorate/internal/app/tls/tlstickets"
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/clientca"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/base/tlspolicy"
 	"github.com/quorate/quorate/proxy"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/dns01"
+	"github.com/quorate/quorate/internal/app/tls/dns01"
 )
 
 // Only the leader acts in a DNS-01 challenge. It stores the TXT record in the host's fsm.ACMERecord before it

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/dns01"
+	"github.com/quorate/quorate/internal/app/tls/dns01"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
