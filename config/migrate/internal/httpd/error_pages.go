@@ -70,7 +70,7 @@ func (w *walker) readErrorPage(d *source.Directive, h *host, page string) (name,
 		return r.takesFromFiles() && !r.covers(&everything)
 	}
 	if !w.server.isStaticFile(name) || w.server.anyHost(h, isDiverted) {
-		return "", "", "a worker or a script may have generated " + page + ", and quorate would publish its source: write a static error page"
+		return "", "", "a worker or a script may have generated " + page + ", and quorate would publish its source: write a static error page whose name ends in .html"
 	}
 	name = w.conv.files.FullName(name)
 	content, err := w.conv.files.ReadFile(name)
