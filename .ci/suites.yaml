@@ -175,14 +175,13 @@ changes:
       - internal/app/cli/hold*
       - internal/app/cli/restore*
       - internal/app/cli/*roll*
-      - internal/app/deployment/roll
-      - internal/app/deployment/rollout
+      - internal/app/deployment
       - internal/app/siteimpact
       - internal/base/drainclient
       - internal/base/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
-    paths: [internal/app/deployment/roll, internal/app/deployment/rollout, 'internal/app/cli/*roll*', deploy/ansible]
+    paths: [internal/app/deployment, 'internal/app/cli/*roll*', deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
     paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/status/clusterstatus, internal/app/status/clustertraffic, internal/app/status/stateview, internal/app/status/statusmetrics]
@@ -208,7 +207,7 @@ changes:
     paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
     suites: [check-floating-ips]
   - subject: The history
-    paths: [internal/app/history/eventlog, 'internal/app/history*', internal/app/history/incident, internal/app/history/observation, internal/app/status/clustertraffic]
+    paths: [internal/app/history, internal/app/status/clustertraffic]
     suites: [test, test-e2e, check-cluster]
   - subject: Settings, commands or listeners' certificates
     paths:
