@@ -72,10 +72,19 @@ type ACMERecord struct {
 }
 
 // ClearOrder discards the pending order.
-func (r *ACMERecord) ClearOrder() { r.OrderURL, r.OrderKey, r.KeyAuthorization = "", "", "" }
+func (r *ACMERecord) ClearOrder() {
+	r.OrderURL = ""
+	r.OrderKey = ""
+	r.KeyAuthorization = ""
+}
 
 // ClearFailures ends the backoff.
-func (r *ACMERecord) ClearFailures() { r.Failures, r.FailingSince, r.RetryAt, r.Error = 0, 0, 0, "" }
+func (r *ACMERecord) ClearFailures() {
+	r.Failures = 0
+	r.FailingSince = 0
+	r.RetryAt = 0
+	r.Error = ""
+}
 
 // ACMERecords returns the stored records, sorted by host. The caller must not modify them.
 func (s *State) ACMERecords() []*ACMERecord { return s.acme.list }
@@ -95,10 +104,13 @@ func (s *State) ACMERecord(host string) ACMERecord {
 func (s *State) adaptACMERecords(old ACMESettings) {
 	now := s.Settings().ACME
 	otherAccount := old.Directory != now.Directory || old.EABKeyID != now.EABKeyID
-	changed := otherAccount || old.Email != now.Email || old.Profile != now.Profile || !slices.Equal(old.Challenges, now.Challenges)
+	otherOrders := old.Profile != now.Profile || !slices.Equal(old.Challenges, now.Challenges)
+	changed := otherAccount || otherOrders || old.Email != now.Email
 	for _, stored := range s.ACMERecords() {
-		switch r := *stored; {
-		case r.Host == "" && otherAccount, r.Host != "" && !slices.Contains(now.Hosts, r.Host):
+		r := *stored
+		isAccount := r.Host == ""
+		switch {
+		case isAccount && otherAccount, !isAccount && !slices.Contains(now.Hosts, r.Host):
 			s.replaceACMERecord(r.Host, nil, nil)
 		case changed:
 			r.ClearOrder()

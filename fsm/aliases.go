@@ -108,5 +108,9 @@ func (n *Node) addAlias(at int, alias string, all *tree[aliasPosition], room *ca
 // because they share one slice.
 func (l *Linger) SameAliases(o *Linger) bool {
 	a, b := l.Aliases, o.Aliases
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
+	if len(a) != len(b) {
+		return false
+	}
+	isShared := len(a) > 0 && &a[0] == &b[0]
+	return isShared || slices.Equal(a, b)
 }

@@ -76,7 +76,10 @@ func (t applier) applyAppRelease() {
 	list := t.AppHolds()
 	alias := t.AppHoldAlias(Lower(t.c.Alias), t.c.Context)
 	left := slices.DeleteFunc(slices.Clone(list), func(h AppHold) bool {
-		return h.Path == t.c.Context && (alias == "" || h.Alias == alias || h.Alias == Lower(t.c.Alias))
+		if h.Path != t.c.Context {
+			return false
+		}
+		return alias == "" || h.Alias == alias || h.Alias == Lower(t.c.Alias)
 	})
 	if len(left) < len(list) {
 		t.saveAppHolds(left)

@@ -150,7 +150,10 @@ func checkApplications(list []Application) string {
 		return "too many applications: the limit is " + strconv.Itoa(MaxApplications)
 	}
 	for i := range list {
-		if h := &list[i].HealthCheck; h.IsEnabled() && (h.Interval == 0 || h.Timeout == 0 || h.Rise == 0 || h.Fall == 0) {
+		h := &list[i].HealthCheck
+		hasTimes := h.Interval != 0 && h.Timeout != 0
+		hasThresholds := h.Rise != 0 && h.Fall != 0
+		if h.IsEnabled() && (!hasTimes || !hasThresholds) {
 			return badApplication
 		}
 	}
@@ -246,11 +249,13 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 		if !ok {
 			return
 		}
-		list, more := s.Settings().Applications, true
+		list := s.Settings().Applications
+		more := true
 		needsBalancer := false
 		visit := func(positions []int, _ bool) {
 			for _, i := range positions {
-				if more && ((list[i].Balancer == "" && !needsBalancer) || list[i].Balancer == balancer) {
+				isForAnyBalancer := list[i].Balancer == "" && !needsBalancer
+				if more && (isForAnyBalancer || list[i].Balancer == balancer) {
 					more = yield(i)
 				}
 			}

@@ -115,7 +115,10 @@ func (t applier) rejectUnknownNode() {
 // workers.
 func (t applier) liveNode() *Node {
 	n := t.Node(t.c.Route)
-	if n == nil || n.Removed != 0 || (n.Config.Fixed && t.c.Origin == FromWorker) {
+	if n == nil || n.Removed != 0 {
+		return nil
+	}
+	if n.Config.Fixed && t.c.Origin == FromWorker {
 		return nil
 	}
 	return n

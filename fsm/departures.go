@@ -114,8 +114,14 @@ func (n *Node) counterpartOf(other *Node, v *VHost) *VHost {
 
 // sameDeployments reports whether w, which can be nil, has the aliases and paths of v.
 func sameDeployments(v, w *VHost) bool {
+	if v == w {
+		return true
+	}
+	if w == nil {
+		return false
+	}
 	samePath := func(a, b Context) bool { return a.Path == b.Path }
-	return v == w || (w != nil && slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, samePath))
+	return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, samePath)
 }
 
 // departuresBetween returns the contexts that old has and next lacks, with the time and cause of leaving.

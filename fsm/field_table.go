@@ -198,7 +198,13 @@ func (t fieldTable[R]) withPseudonyms(r *R, n Names) R {
 func (t fieldTable[R]) same(a, b *R) bool {
 	for i := range t {
 		l := &t[i]
-		if (l.group == nil && !l.same(a, b)) || (l.group != nil && !l.group.same(a, b)) {
+		var isSame bool
+		if l.group != nil {
+			isSame = l.group.same(a, b)
+		} else {
+			isSame = l.same(a, b)
+		}
+		if !isSame {
 			return false
 		}
 	}

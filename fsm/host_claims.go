@@ -81,7 +81,10 @@ func (t applier) claimHosts(n *Node, v *VHost) {
 
 // mayGuess reports whether the operator has left it open which workers serve a host name of n.
 func (s *State) mayGuess(n *Node, name string) bool {
-	return s.Schema() >= claimsSchema && s.Settings().UseAlias != "true" && !n.Config.Fixed && !s.listed.has(name)
+	if s.Schema() < claimsSchema || s.Settings().UseAlias == "true" {
+		return false
+	}
+	return !n.Config.Fixed && !s.listed.has(name)
 }
 
 // unclaimed returns those of the site names that are not remembered, although they could be.
@@ -115,7 +118,11 @@ func (s *State) peersWithout(newNames []string, n *Node, v *VHost) (peers []*Nod
 	own := newHostSet(mapSlice(v.Aliases, CanonicalHost))
 	for r := range s.nodes.all() {
 		other := r.value
-		if other.Route == n.Route || other.Config.Fixed || other.registered != nil || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
+		if other.Route == n.Route {
+			continue
+		}
+		hasDeclaredHosts := other.Config.Fixed || other.registered != nil
+		if hasDeclaredHosts || !slices.ContainsFunc(other.VHosts, v.sharesPathWith) {
 			continue
 		}
 		// Most workers have the aliases of v, or those of the previous peer.
@@ -165,10 +172,16 @@ func restrictsOtherHosts(rules []Rule, name string) bool {
 	for i := range rules {
 		r := &rules[i]
 		setsAccess := len(r.AllowClients) > 0 || r.ClientCertificate != "" || r.Auth.Type != ""
-		if (setsAccess || r.Action == "reject") && (len(r.Hosts) > 0 || isExempt) && !shareAlias(r.Hosts, []string{name}) {
+		canDeny := setsAccess || r.Action == "reject"
+		hasHosts := len(r.Hosts) > 0
+		dependsOnHost := hasHosts || isExempt
+		if canDeny && dependsOnHost && !shareAlias(r.Hosts, []string{name}) {
 			return true
 		}
-		isExempt = isExempt || (len(r.Hosts) > 0 && (setsAccess || r.Action == "route" || r.Action == "files"))
+		canAdmit := setsAccess || r.Action == "route" || r.Action == "files"
+		if hasHosts && canAdmit {
+			isExempt = true
+		}
 	}
 	return false
 }

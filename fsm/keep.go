@@ -35,15 +35,19 @@ func (t applier) checkKeep(n *Node) string {
 	if t.c.keep() <= 0 || n == nil || t.Schema() < 5 {
 		return ""
 	}
-	others := slices.DeleteFunc(t.nodesExcept(t.c.unavailable()), func(o *Node) bool { return o == n || !t.ShareBalancer(n, o) })
+	cannotReplace := func(o *Node) bool { return o == n || !t.ShareBalancer(n, o) }
+	others := slices.DeleteFunc(t.nodesExcept(t.c.unavailable()), cannotReplace)
 	for _, v := range n.VHosts {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
 		}
 		isSameSite := t.siteMatcher(n, v.Aliases)
 		for _, c := range v.Contexts {
+			if t.c.Context != "" && c.Path != t.c.Context {
+				continue
+			}
 			// Taking a context that already accepts no new sessions costs nothing.
-			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || (t.c.Context != "" && c.Path != t.c.Context) {
+			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) {
 				continue
 			}
 			name := t.describeApplication(n, v.Aliases, c.Path)
@@ -83,7 +87,11 @@ func (s *State) siteMatcher(n *Node, aliases []string) func(*Node, *VHost) bool 
 	}
 	hosts := s.hostsToKeep(n, s.claimedAliases(n, aliases))
 	return func(_ *Node, v *VHost) bool {
-		return s.Settings().UseAlias == "false" || slices.Contains(v.Aliases, "*") || slices.Contains(hosts, "*") || shareAlias(v.Aliases, hosts)
+		if s.Settings().UseAlias == "false" {
+			return true
+		}
+		hasWildcard := slices.Contains(v.Aliases, "*") || slices.Contains(hosts, "*")
+		return hasWildcard || shareAlias(v.Aliases, hosts)
 	}
 }
 
@@ -118,10 +126,15 @@ func (t applier) versionLeftEmpty(n *Node, aliases []string, p Path) Version {
 	if t.Schema() < sitesSchema {
 		r = t.Rollout(p)
 	}
-	if r == nil || !r.IsAnalyzed() || r.ContextOn(n) == nil || t.HasAvailableWorker(r, r.VersionOf(n), append([]JVMRoute{n.Route}, t.c.unavailable()...)) {
+	if r == nil || !r.IsAnalyzed() || r.ContextOn(n) == nil {
 		return NoVersion
 	}
-	return r.VersionOf(n)
+	version := r.VersionOf(n)
+	unavailable := append([]JVMRoute{n.Route}, t.c.unavailable()...)
+	if t.HasAvailableWorker(r, version, unavailable) {
+		return NoVersion
+	}
+	return version
 }
 
 // nodesExcept returns the registered nodes that are not in the list.
@@ -135,8 +148,12 @@ func (s *State) nodesExcept(list []JVMRoute) []*Node {
 
 // acceptsSessionsFor reports whether n accepts new sessions at p for a site; see siteMatcher.
 func (s *State) acceptsSessionsFor(n *Node, p Path, isSameSite func(*Node, *VHost) bool) bool {
-	return n.Load >= 0 && slices.ContainsFunc(n.VHosts, func(v VHost) bool {
+	if n.Load < 0 {
+		return false
+	}
+	return slices.ContainsFunc(n.VHosts, func(v VHost) bool {
 		at, ok := v.find(p)
-		return ok && n.Effective(&v.Contexts[at]) == EffEnabled && !s.Withholds(n, v.Aliases, p) && isSameSite(n, &v)
+		isEnabled := ok && n.Effective(&v.Contexts[at]) == EffEnabled
+		return isEnabled && !s.Withholds(n, v.Aliases, p) && isSameSite(n, &v)
 	})
 }

@@ -66,16 +66,23 @@ func (t applier) keepFormerHosts(n *Node) {
 	if n.former == nil || len(n.VHosts) != 1 || len(t.siteNamesOf(n)) > 0 {
 		return
 	}
-	former, v := *n.former, &n.VHosts[0]
+	former := *n.former
+	v := &n.VHosts[0]
 	room := t.remainingCapacity(n)
 	former.names = slices.DeleteFunc(slices.Clone(former.names), func(name string) bool {
-		return !t.HasHost(name) || !t.mayGuess(n, name) || v.aliasIndex(name) >= 0 || room.reserveAlias(name) != 0
+		needsKeeping := t.HasHost(name) && t.mayGuess(n, name) && v.aliasIndex(name) < 0
+		if !needsKeeping {
+			return true
+		}
+		exceededLimit := room.reserveAlias(name)
+		return exceededLimit != 0
 	})
 	if len(former.names) == 0 || former.balancer != n.Config.Balancer || !v.hasPaths(former.paths) {
 		return
 	}
 	former.isKept = true
-	n.former, v.Aliases = &former, append(v.Aliases, former.names...)
+	n.former = &former
+	v.Aliases = append(v.Aliases, former.names...)
 	t.imposeHolds(n)
 	detail := strings.Join(former.names, ",") + " is kept, although the worker no longer registers it"
 	t.addEvent(Event{Op: OpRememberHosts.String(), Route: n.Route, Alias: former.names[0], Detail: detail})
@@ -94,7 +101,11 @@ func (t applier) giveUpHosts(n *Node) {
 	}
 	names := n.former.names
 	isOnlySite := t.hosts.size == len(names) && len(t.listed) == 0 && slices.Equal(t.Hosts(), names)
-	if isOnlySite && t.mayGuess(n, names[0]) && newHostSet(t.siteNamesOf(n)).hasAll(names) && t.whyInUse(names) == "" {
+	if !isOnlySite || !t.mayGuess(n, names[0]) {
+		return
+	}
+	keepsAll := newHostSet(t.siteNamesOf(n)).hasAll(names)
+	if keepsAll && t.whyInUse(names) == "" {
 		t.forgetHosts(names, "because no worker registers it any more")
 	}
 }

@@ -73,7 +73,9 @@ func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
 		if s.separates(d.balancer, s.balancerOf(route)) {
 			return false
 		}
-		return d.includes(h) && (d.since == h.Hold.Since || (d.since > h.Hold.Since && !d.isRollback))
+		isSimultaneous := d.since == h.Hold.Since
+		isLaterFinish := d.since > h.Hold.Since && !d.isRollback
+		return d.includes(h) && (isSimultaneous || isLaterFinish)
 	})
 	if at < 0 || n == nil {
 		return at >= 0

@@ -26,15 +26,21 @@ func (r *restorePlanner) placeholder(route JVMRoute) Command {
 // that leaves a trace in the registration of a running worker.
 func (r *restorePlanner) holdAbsentContext(hold Command) (rejection string) {
 	before := r.state.Node(hold.Route)
-	aliases, contexts := []string{cmp.Or(hold.Alias, Away)}, []Path{hold.Context}
+	aliases := []string{cmp.Or(hold.Alias, Away)}
+	contexts := []Path{hold.Context}
 	if v := before.vhostFor(aliases); v != nil {
 		aliases = []string{v.Aliases[0]}
 	}
-	rejection = r.add(Command{Op: OpStop, Route: hold.Route, Aliases: aliases, Contexts: contexts}, hold,
-		Command{Op: OpRemove, Route: hold.Route, Aliases: aliases, Contexts: contexts})
+	deploy := Command{Op: OpStop, Route: hold.Route, Aliases: aliases, Contexts: contexts}
+	undeploy := Command{Op: OpRemove, Route: hold.Route, Aliases: aliases, Contexts: contexts}
+	rejection = r.add(deploy, hold, undeploy)
+
 	after := r.state.Node(hold.Route)
-	sameLimits := slices.Equal(before.Missing, after.Missing) && slices.EqualFunc(before.VHosts, after.VHosts, func(v, w VHost) bool { return v.Partial == w.Partial })
-	if rejection != "" || !sameWorker(before, after) || (r.isRunning(hold.Route) && (before.Resync != after.Resync || !sameLimits)) {
+	samePartial := func(v, w VHost) bool { return v.Partial == w.Partial }
+	sameLimits := slices.Equal(before.Missing, after.Missing) && slices.EqualFunc(before.VHosts, after.VHosts, samePartial)
+	leavesTrace := before.Resync != after.Resync || !sameLimits
+	hasFailed := rejection != "" || !sameWorker(before, after)
+	if hasFailed || (r.isRunning(hold.Route) && leavesTrace) {
 		return "the worker does not have this context now: upgrade all replicas, or restore again after the deployment"
 	}
 	return ""

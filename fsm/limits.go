@@ -1,6 +1,9 @@
 package fsm
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Maximum lengths of a worker's fields, in bytes. They far exceed realistic values, but still bound
 // memory use and entry size.
@@ -42,16 +45,18 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	op := c.Op.definition()
 	isTooNew := op.isTooNewFor(s.Schema()) && !op.validatedBeforeSince
+	names := []string{c.Replica, c.Source, c.By, c.ClusterID, c.ReplicaID}
+	isTooLong := func(name string) bool { return len(name) > maxName }
 	switch {
 	case op == &unknownOp || isTooNew:
 		return "Unknown operation"
 	case commandSize(c) > s.lengthLimits().command:
 		return "The command is too large"
-	case len(c.Replica) > maxName || len(c.Source) > maxName || len(c.By) > maxName || len(c.ClusterID) > maxName || len(c.ReplicaID) > maxName:
+	case slices.ContainsFunc(names, isTooLong):
 		return "A name is too big"
 	case len(c.Reason) > maxReason:
 		return "Reason field too big"
-	case hasControlChars(c.Replica) || hasControlChars(c.Source) || hasControlChars(c.By) || hasControlChars(c.Reason) || hasControlChars(c.ClusterID) || hasControlChars(c.ReplicaID):
+	case slices.ContainsFunc(names, hasControlChars) || hasControlChars(c.Reason):
 		return "A name has bad value"
 	}
 	return op.validate(s, c)

@@ -38,7 +38,11 @@ func (s *State) lostDomainsOn(n *Node, alias string, p Path) (list []*lostDomain
 	}
 	for _, d := range s.lostDomainsAt(p, n.Config.Domain) {
 		v := d.vhostOn(n)
-		if v != nil && (alias == "" || shareAlias(v.Aliases, []string{alias})) && s.lostDomainOf(n, v.Aliases, p) != nil {
+		if v == nil {
+			continue
+		}
+		hasAlias := alias == "" || shareAlias(v.Aliases, []string{alias})
+		if hasAlias && s.lostDomainOf(n, v.Aliases, p) != nil {
 			list = append(list, d)
 		}
 	}

@@ -75,9 +75,12 @@ func (s *State) validateApp(c *Command) string {
 // changesContextStatus reports whether c lists a context that has another status on n, or is new. A
 // false result is inconclusive.
 func (s *State) changesContextStatus(c *Command, n *Node) bool {
+	if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 {
+		return false
+	}
 	// A context that was omitted because of a limit is never stored, so the check below would
 	// mistake every message about it for a change.
-	if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 {
+	if len(n.Missing) > 0 {
 		return false
 	}
 	v := n.AsRegistered().vhostFor(c.Aliases[:1])
@@ -232,10 +235,13 @@ func (t applier) eventAlias(p Path) string {
 // undeploy deletes the command's contexts from the node. A virtual host that loses its last context
 // is also deleted.
 func (t applier) undeploy(stored *Node) {
-	old, aliases := stored.AsRegistered(), stored.registeredAliases(t.c.Aliases)
+	old := stored.AsRegistered()
+	aliases := stored.registeredAliases(t.c.Aliases)
 	n := old.clone()
 	n.former = t.formerSiteOf(old)
-	gone := append(t.removeLingering(n, aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
+	gone := t.removeLingering(n, aliases, t.c.Contexts)
+	omitted := n.removeMissing(nil, t.c.Contexts, anyMissing)
+	gone = append(gone, omitted...)
 	at := n.findVHost(aliases)
 	if at >= 0 {
 		v := &n.VHosts[at]
@@ -367,10 +373,16 @@ func sameApps(a, b *Node) bool {
 	if b == nil {
 		return false
 	}
-	return a.Resync == b.Resync && a.former == b.former && len(a.Linger) == len(b.Linger) && slices.Equal(a.Missing, b.Missing) &&
-		slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool {
-			return v.ID == w.ID && v.Partial == w.Partial && slices.Equal(v.Aliases, w.Aliases) && slices.Equal(v.Contexts, w.Contexts)
-		})
+	if a.Resync != b.Resync || a.former != b.former || len(a.Linger) != len(b.Linger) {
+		return false
+	}
+	sameVHost := func(v, w VHost) bool {
+		if v.ID != w.ID || v.Partial != w.Partial {
+			return false
+		}
+		return slices.Equal(v.Aliases, w.Aliases) && slices.Equal(v.Contexts, w.Contexts)
+	}
+	return slices.Equal(a.Missing, b.Missing) && slices.EqualFunc(a.VHosts, b.VHosts, sameVHost)
 }
 
 // failures lists the aliases and contexts that exceeded a limit.

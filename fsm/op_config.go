@@ -68,7 +68,8 @@ func (t applier) configureNode() {
 		t.reject("Another for the same worker already exist")
 		return
 	}
-	if live := t.byAddress.size; !known && !taken && exceedsLimit(live+1, t.Settings().MaxWorkers) {
+	addsWorker := !known && !taken
+	if addsWorker && exceedsLimit(t.byAddress.size+1, t.Settings().MaxWorkers) {
 		mess := "Can't update or insert node"
 		if t.Schema() >= 2 {
 			mess += ": shared.limits.workers is reached"
@@ -91,7 +92,9 @@ func (t applier) configureNode() {
 		n = t.registerNode(old, cfg)
 	case moved:
 		n = old.clone()
-		n.Config, n.Load, n.New = cfg, -1, true
+		n.Config = cfg
+		n.Load = -1
+		n.New = true
 		t.stampRegistration(n)
 	case old.Config != cfg:
 		n = old.clone()
@@ -100,7 +103,9 @@ func (t applier) configureNode() {
 	default:
 		n = old.clone()
 	}
-	if known && !moved && t.Schema() >= 2 && cfg.Named() && !cfg.Fixed {
+	keepsAddress := known && !moved
+	keepsHostName := keepsAddress && cfg.Named()
+	if keepsHostName && !cfg.Fixed && t.Schema() >= 2 {
 		// The host name may now resolve to a different address, so every replica must resolve it
 		// again. Replicas do that when Since changes, so Since must increase even if the leader
 		// time has not advanced.
@@ -184,7 +189,9 @@ func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	}
 	if old := t.Intent(n.Route); old != nil && old.Left != 0 {
 		i := *old
-		i.Left, i.Placement, i.balancer = 0, Placement{}, ""
+		i.Left = 0
+		i.Placement = Placement{}
+		i.balancer = ""
 		t.putIntent(&i)
 	}
 	t.imposeHolds(n)
@@ -193,7 +200,9 @@ func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 
 // stampRegistration records when, from where and through which replica a worker registered.
 func (t applier) stampRegistration(n *Node) {
-	n.Source, n.Replica, n.Since = t.c.Source, t.c.Replica, t.Time()
+	n.Source = t.c.Source
+	n.Replica = t.c.Replica
+	n.Since = t.Time()
 }
 
 // Named reports whether the worker is registered by host name rather than by IP address.
@@ -214,7 +223,8 @@ func (t applier) evictNode(r JVMRoute) {
 func (t applier) updateBalancer(cfg NodeConfig) bool {
 	b := cfg.requestedBalancer()
 	if old := t.Balancer(b.Name); old != nil {
-		if t.Schema() >= majoritySchema || cfg.Fixed || (cfg.KeepsBalancer && t.c.Origin == FromWorker) {
+		keepsSettings := cfg.Fixed || (cfg.KeepsBalancer && t.c.Origin == FromWorker)
+		if t.Schema() >= majoritySchema || keepsSettings {
 			return false
 		}
 		b.Number = old.Number

@@ -79,8 +79,12 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	next := *n
 	next.Removed = t.timestamp()
 	next.Resync = linger && (n.Resync || n.AsRegistered().contextCount() > 0)
-	next.VHosts, next.Linger, next.Missing = nil, nil, nil
-	next.sessionHosts, next.former, next.registered = nil, nil, nil
+	next.VHosts = nil
+	next.Linger = nil
+	next.Missing = nil
+	next.sessionHosts = nil
+	next.former = nil
+	next.registered = nil
 	if linger {
 		next.Linger = n.contextsToLinger(next.Removed+lingerMillis, t.Time())
 		if limit := t.Settings().MaxContexts; exceedsLimit(len(next.Linger), limit) {
@@ -92,7 +96,8 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	if !n.Config.Fixed {
 		m := &domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed, Placement: t.placementToRemember(n)}
 		if t.Schema() >= 5 {
-			m.Balancer, m.BalancerNumber = n.Config.Balancer, t.Balancer(n.Config.Balancer).Number
+			m.Balancer = n.Config.Balancer
+			m.BalancerNumber = t.Balancer(n.Config.Balancer).Number
 		}
 		if t.c.Op != OpDrop { // an operator removes a worker to start afresh
 			m.former = t.formerSiteOf(n)

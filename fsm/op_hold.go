@@ -115,8 +115,11 @@ func (t applier) applyHold() {
 	// An operator's command must not take over a rollout's drain, because the next rollout ends it.
 	// Schema version 5 recognizes only a command that waits for that drain.
 	isOnlyWaiting := t.Schema() == 5 && slot.Mode == want.Mode && want.Reason == ""
-	if slot.IsByRollout() && !t.isRestoring() && (t.Schema() >= versionsSchema || isOnlyWaiting) {
-		want.By, want.Reason, want.owner = slot.By, slot.Reason, slot.owner
+	protectsRollout := t.Schema() >= versionsSchema || isOnlyWaiting
+	if protectsRollout && slot.IsByRollout() && !t.isRestoring() {
+		want.By = slot.By
+		want.Reason = slot.Reason
+		want.owner = slot.owner
 	}
 	want.hidden = t.hiddenLossAfter(*slot)
 	want = t.mergeZoneHold(*slot, want)
@@ -143,7 +146,11 @@ func (t applier) ownerOfHold() holdOwner {
 // derivedHold returns the hold that the domain of n imposes on the one context that the command selects, if any.
 func (t applier) derivedHold(n *Node) Hold {
 	lost := t.lostDomainsOn(n, t.c.Alias, t.c.Context)
-	if lost == nil || t.isRestoring() || (t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1) {
+	if lost == nil || t.isRestoring() {
+		return Hold{}
+	}
+	selectsSeveral := t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1
+	if selectsSeveral {
 		return Hold{}
 	}
 	return lost[0].hold(lost[0].since)
@@ -171,18 +178,24 @@ func (t applier) applyRelease() {
 	case t.c.Alias == "":
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool { return h.Path == t.c.Context })
 	default:
-		if _, all := i.find("", t.c.Context); all && n != nil && n.countVHostsWith(t.c.Context) > 1 {
+		_, isHeldEverywhere := i.find("", t.c.Context)
+		if isHeldEverywhere && n != nil && n.countVHostsWith(t.c.Context) > 1 {
 			t.reject(string(t.c.Context) + ` of "` + string(t.c.Route) + `" is held on every host: release it without an alias`)
 			return
 		}
-		names, all := []string{t.c.Alias}, n == nil
+		names := []string{t.c.Alias}
+		endsHoldWithoutAlias := n == nil
 		if n != nil {
 			if v := n.vhostOfContext(t.c.Alias, t.c.Context); v != nil {
-				names, all = v.Aliases, true
+				names = v.Aliases
+				endsHoldWithoutAlias = true
 			}
 		}
 		i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-			return h.Path == t.c.Context && ((all && h.Alias == "") || shareAlias(names, []string{h.Alias}))
+			if h.Path != t.c.Context {
+				return false
+			}
+			return (endsHoldWithoutAlias && h.Alias == "") || shareAlias(names, []string{h.Alias})
 		})
 	}
 	if i.Hold == before.Hold && len(i.Contexts) == len(before.Contexts) && lost == nil {
@@ -287,7 +300,10 @@ func (s *State) imposeHolds(n *Node) {
 // strictestHold returns the strictest hold on path p for a virtual host with the given aliases.
 func (i *Intent) strictestHold(aliases []string, p Path) (strictest Hold) {
 	for _, h := range i.Contexts {
-		if h.Path == p && h.Hold.Mode > strictest.Mode && (h.Alias == "" || shareAlias(aliases, []string{h.Alias})) {
+		if h.Path != p || h.Hold.Mode <= strictest.Mode {
+			continue
+		}
+		if h.Alias == "" || shareAlias(aliases, []string{h.Alias}) {
 			strictest = h.Hold
 		}
 	}

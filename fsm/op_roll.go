@@ -202,7 +202,8 @@ func (c *Command) StartsRoll() (replaces int64, isStart bool) {
 
 func (*State) validateRoll(c *Command) string {
 	change := rollChangePayload.get(c)
-	if change == nil || change.action < rollStart || change.action > rollEnd || change.roll.Run == 0 {
+	hasAction := change != nil && change.action >= rollStart && change.action <= rollEnd
+	if !hasAction || change.roll.Run == 0 {
 		return "The rolling deployment is incomplete"
 	}
 	return rollFields.check(&change.roll)
@@ -245,7 +246,10 @@ func (t applier) startRoll(r Roll, replaces int64) {
 	for _, other := range t.rolls {
 		sharesWorker := slices.ContainsFunc(r.Workers, func(w RollWorker) bool {
 			x := other.Worker(w.Route)
-			return x != nil && (x.Alias == w.Alias || x.Alias == "" || w.Alias == "")
+			if x == nil {
+				return false
+			}
+			return x.Alias == w.Alias || x.Alias == "" || w.Alias == ""
 		})
 		if other.Path != r.Path || (!t.hasSameSelector(other, &r) && !sharesWorker) {
 			continue
@@ -282,7 +286,10 @@ func judgementNote(isSkipped bool) string {
 // skipsJudgement reports whether c turns off the judgement of a deployment.
 func (c *Command) skipsJudgement() bool {
 	change := rollChangePayload.get(c)
-	return (change != nil && change.roll.SkipsJudgement) || (c.Rollout != nil && c.Rollout.SkipsJudgement)
+	if change != nil && change.roll.SkipsJudgement {
+		return true
+	}
+	return c.Rollout != nil && c.Rollout.SkipsJudgement
 }
 
 // hasRollBalancer reports whether c names the balancer of a rolling deployment.

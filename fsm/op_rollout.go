@@ -62,7 +62,7 @@ func (c *Command) failedWorkers() []JVMRoute { return c.Gone }
 func (*State) validateRollout(c *Command) string {
 	r, action := c.Rollout, c.rolloutAction()
 	hasAction := action >= RolloutStart && action <= rolloutRestore
-	hasStep := r != nil && len(r.Plan.Steps) > 0 && r.Step >= 0 && r.Step <= len(r.Plan.Steps)
+	hasStep := r != nil && len(r.Plan.Steps) > 0 && r.hasValidStep()
 	switch {
 	case !hasAction || !hasStep:
 		return "The rollout is incomplete"
@@ -74,7 +74,8 @@ func (*State) validateRollout(c *Command) string {
 
 // applyRollout applies OpRollout.
 func (t applier) applyRollout() {
-	action, old := t.c.rolloutAction(), t.RolloutByID(t.c.Rollout.Path, t.c.Rollout.ID)
+	action := t.c.rolloutAction()
+	old := t.RolloutByID(t.c.Rollout.Path, t.c.Rollout.ID)
 	var why string
 	switch {
 	case action == RolloutStart || action == rolloutRestore:
@@ -120,7 +121,12 @@ func (t applier) startRollout(action RolloutAction) string {
 	case !t.isAvailable(&r, OldVersion) && !t.isRepair(&r):
 		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
-	r.ID, r.State, r.Step, r.Since, r.By, r.Reason = t.timestamp(), RolloutRunning, 0, t.Time(), t.c.By, t.c.Reason
+	r.ID = t.timestamp()
+	r.State = RolloutRunning
+	r.Step = 0
+	r.Since = t.Time()
+	r.By = t.c.By
+	r.Reason = t.c.Reason
 	if !t.isAvailable(&r, OldVersion) && t.isAvailable(&r, NewVersion) {
 		r.Step = 1 // 0% would withhold the only workers that serve
 	}
@@ -175,8 +181,10 @@ func (t applier) makeRoomFor(r *Rollout, previous []*Rollout) {
 }
 
 func (t applier) promote(r Rollout) string {
+	awaitsOperator := r.State == RolloutPaused && t.c.Origin != FromOperator
+	hasChangedStep := r.Step != t.c.Rollout.Step
 	switch {
-	case !r.IsAnalyzed() || (r.State == RolloutPaused && t.c.Origin != FromOperator) || r.Step != t.c.Rollout.Step:
+	case !r.IsAnalyzed() || awaitsOperator || hasChangedStep:
 		return "the rollout is now " + r.String()
 	case !t.isAvailable(&r, NewVersion):
 		return "no worker of " + r.Target() + " is available"
@@ -191,7 +199,8 @@ func (t applier) promote(r Rollout) string {
 		r.Baseline = r.Figures.Old
 	}
 	from := r.Percent()
-	r.Step, r.Since = r.Step+1, t.Time()
+	r.Step++
+	r.Since = t.Time()
 	t.recordVersions(&r)
 	t.saveRollout(&r, strconv.Itoa(from)+"% -> "+strconv.Itoa(r.Percent())+"%; "+r.Figures.String())
 	return ""
@@ -220,11 +229,16 @@ func (t applier) rollBack(r Rollout) string {
 		return ""
 	case r.State == RolloutComplete && t.c.Origin != FromOperator:
 		return "the rollout is complete"
-	case t.Schema() >= overruleSchema && t.c.Origin == FromOperator && !t.isAvailable(&r, NewVersion): // it withdraws nothing that serves
+	case t.Schema() >= overruleSchema && t.c.Origin == FromOperator && !t.isAvailable(&r, NewVersion):
+		// The new version is down, so a rollback withdraws nothing that serves, and needs no old version.
 	case r.Step > 0 && !t.isAvailable(&r, OldVersion):
 		return "no worker of the old version is available; start or release one first"
 	}
-	r.State, r.Since, r.By, r.Reason, r.Figures = RolloutRolledBack, t.Time(), t.c.By, t.c.Reason, t.c.Rollout.Figures
+	r.State = RolloutRolledBack
+	r.Since = t.Time()
+	r.By = t.c.By
+	r.Reason = t.c.Reason
+	r.Figures = t.c.Rollout.Figures
 	t.withdrawLosers(&r, false)
 	t.saveRollout(&r, RolledBack+" at "+strconv.Itoa(r.stepPercent())+"%; "+r.Figures.String())
 	return ""
@@ -266,8 +280,11 @@ func (s *State) HasAvailableWorker(r *Rollout, v Version, failed []JVMRoute) boo
 // CanUse reports whether the state lets n accept new sessions for the application of r, apart from r itself.
 func (r *Rollout) CanUse(n *Node) bool {
 	c := r.ContextOn(n)
+	if c == nil || n.Load < 0 {
+		return false
+	}
 	// An application that is held on all workers is expected back on both versions.
-	return c != nil && n.Load >= 0 && (n.Effective(c) == EffEnabled || c.Hold.All)
+	return n.Effective(c) == EffEnabled || c.Hold.All
 }
 
 // recordVersions adds the workers that have the application to r.OldWorkers and r.NewWorkers.

@@ -49,13 +49,19 @@ func (t applier) applyStatus() {
 		}
 		return
 	}
-	if !n.Config.Fixed && (t.clearMissingThatFit(&next) || n.Resync) {
+	mustResend := false
+	if !n.Config.Fixed {
+		hasRoomNow := t.clearMissingThatFit(&next)
+		mustResend = hasRoomNow || n.Resync
+	}
+	if mustResend {
 		// Either the worker registered again without sending its applications, because a stale INFO
 		// reply still listed them, or some applications exceeded a limit and now fit. An error
 		// reply makes the worker send INFO again and then resend what is missing.
 		next.Resync = false
 		t.recordConfirmationRequest(&next)
-		detail, mess := "told to deploy again", `Node with "`+string(n.Route)+`" JVMRoute has no context`
+		detail := "told to deploy again"
+		mess := `Node with "` + string(n.Route) + `" JVMRoute has no context`
 		if t.Schema() >= 2 {
 			if t.c.Load != n.Load { // store the load factor despite the error reply: the next STATUS may be a full interval away
 				detail = next.setLoad(t.c.Load) + ", " + detail

@@ -46,15 +46,17 @@ func (s *State) validateToken(c *Command) string {
 func (t applier) applyToken() {
 	token := *t.c.Token
 	_, exists := t.findToken(token.Name)
-	if token.Role != "" && !exists && len(t.tokens) == maxTokens {
+	isRevocation := token.Role == ""
+	if !isRevocation && !exists && len(t.tokens) == maxTokens {
 		t.dropExpiredTokens(t.Time())
 	}
-	detail := token.Name + " revoked"
+	var detail string
 	switch {
-	case token.Role == "" && !exists:
+	case isRevocation && !exists:
 		t.reject("there is no token " + token.Name)
 		return
-	case token.Role == "":
+	case isRevocation:
+		detail = token.Name + " revoked"
 	case exists:
 		t.reject("the token " + token.Name + " already exists: revoke it, or choose another name")
 		return
@@ -62,7 +64,9 @@ func (t applier) applyToken() {
 		t.reject("there are " + strconv.Itoa(maxTokens) + " tokens, which is the limit: revoke one first")
 		return
 	default:
-		token.Since, token.By, detail = t.timestamp(), t.c.By, token.Name+" added with the "+token.Role+" role"
+		token.Since = t.timestamp()
+		token.By = t.c.By
+		detail = token.Name + " added with the " + token.Role + " role"
 	}
 	if token.Balancer != "" {
 		detail += " for the balancer " + token.Balancer

@@ -70,8 +70,10 @@ func (t applier) applyWeight() {
 	if t.c.WeightPercent() != DefaultWeight {
 		want = Weight{Percent: t.c.WeightPercent(), By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
 	}
-	n, i := t.liveNode(), t.cloneIntent()
-	if n == nil && !t.isRestoring() && (want != Weight{} || t.Intent(t.c.Route) == nil) {
+	n := t.liveNode()
+	i := t.cloneIntent()
+	removesOverride := want == Weight{} && t.Intent(t.c.Route) != nil
+	if n == nil && !t.isRestoring() && !removesOverride {
 		t.rejectUnknownNode()
 		return
 	}

@@ -75,7 +75,11 @@ func (o *Outage) concerns(n *Node) bool {
 // substitutes reports whether the virtual host v of n has the outage's application.
 func (s *State) substitutes(o *Outage, n *Node, v *VHost) bool {
 	status := v.contextStatus(o.Path)
-	return status != 0 && status <= o.Status && (o.concerns(n) || s.hasMovedFrom(n, o.Balancer)) && s.overlaps(o, v.Aliases)
+	if status == 0 || status > o.Status {
+		return false
+	}
+	isInScope := o.concerns(n) || s.hasMovedFrom(n, o.Balancer)
+	return isInScope && s.overlaps(o, v.Aliases)
 }
 
 // isSubstitute reports whether n has the outage's application.
@@ -90,9 +94,11 @@ func (s *State) isSubstitute(o *Outage, n *Node) bool {
 
 // hasSubstitute reports whether any node has the outage's application. s must not be frozen.
 func (s *State) hasSubstitute(o *Outage) bool {
-	path, hosts := maskOf(string(o.Path)), s.hostMask(o.Aliases)
+	path := maskOf(string(o.Path))
+	hosts := s.hostMask(o.Aliases)
 	for _, m := range s.nodeMasks(hosts) {
-		if m.hosts.intersects(hosts) && m.paths.intersects(path) && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
+		mayMatch := m.hosts.intersects(hosts) && m.paths.intersects(path)
+		if mayMatch && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
 			return true
 		}
 	}
@@ -209,7 +215,10 @@ func (s *State) editOutages(edit func(*Outage)) []*Outage {
 }
 
 func (n Names) renameOutage(o *Outage) {
-	o.Path, o.Balancer, o.Aliases, o.Worker = n.renamePath(o.Path), n("b", o.Balancer), n.renameHosts(o.Aliases), n.renameRoute(o.Worker)
+	o.Path = n.renamePath(o.Path)
+	o.Balancer = n("b", o.Balancer)
+	o.Aliases = n.renameHosts(o.Aliases)
+	o.Worker = n.renameRoute(o.Worker)
 }
 
 func (o *Outage) write(w *writer) {

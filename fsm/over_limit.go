@@ -193,7 +193,9 @@ func (t applier) updateMissing(n *Node, aliases []string, over []Missing) {
 		return
 	}
 	for i := range over {
-		over[i].Alias, over[i].Context = displayName(over[i].Alias), Path(displayName(string(over[i].Context)))
+		m := &over[i]
+		m.Alias = displayName(m.Alias)
+		m.Context = Path(displayName(string(m.Context)))
 	}
 	n.removeMissing(aliases, t.c.Contexts, func(m Missing) bool { return !slices.ContainsFunc(over, m.sameName) })
 	for _, m := range over {
@@ -214,8 +216,12 @@ func (m Missing) sameName(o Missing) bool {
 // and that satisfies the gone predicate. It returns the deleted context paths.
 func (n *Node) removeMissing(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
 	n.Missing = slices.DeleteFunc(n.Missing, func(m Missing) bool {
-		named := (m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return displayName(a) == m.Alias })) ||
-			(m.Context != "" && slices.ContainsFunc(contexts, func(p Path) bool { return displayName(string(p)) == string(m.Context) }))
+		isItsAlias := func(a string) bool { return displayName(a) == m.Alias }
+		isItsContext := func(p Path) bool { return displayName(string(p)) == string(m.Context) }
+		named := m.Alias != "" && slices.ContainsFunc(aliases, isItsAlias)
+		if !named && m.Context != "" {
+			named = slices.ContainsFunc(contexts, isItsContext)
+		}
 		if !named || !gone(m) {
 			return false
 		}
@@ -256,12 +262,19 @@ func (t applier) clearMissingThatFit(n *Node) bool {
 	}
 	r := t.remainingCapacity(n)
 	fits := func(m Missing) bool {
-		return (m.Limit == OverContexts && r.contexts > 0) || (m.Limit == OverAliases && r.aliases > 0)
+		switch m.Limit {
+		case OverContexts:
+			return r.contexts > 0
+		case OverAliases:
+			return r.aliases > 0
+		}
+		return false
 	}
 	if !slices.ContainsFunc(n.Missing, fits) {
 		return false
 	}
-	if n.Missing = slices.DeleteFunc(slices.Clone(n.Missing), fits); len(n.Missing) == 0 {
+	n.Missing = slices.DeleteFunc(slices.Clone(n.Missing), fits)
+	if len(n.Missing) == 0 {
 		n.Missing = nil
 	}
 	return true

@@ -30,10 +30,13 @@ func (n *Node) hasUnconfirmedStop() bool {
 // once nothing is left to confirm, because a further registration would repeat the stop. The node n is a changed
 // copy of old.
 func (t applier) updateConfirmationRequest(n, old *Node) {
-	switch {
-	case t.stopsOneVersion() && n.hasUnconfirmedStop():
+	if t.stopsOneVersion() && n.hasUnconfirmedStop() {
 		n.Resync = true
-	case n.Resync && len(n.Linger) == 0 && old.hasUnconfirmedStop() && !n.hasUnconfirmedStop():
+		return
+	}
+	// If contexts linger, the worker must still register again to resend them.
+	canWithdraw := n.Resync && len(n.Linger) == 0
+	if canWithdraw && old.hasUnconfirmedStop() && !n.hasUnconfirmedStop() {
 		n.Resync = false
 	}
 }

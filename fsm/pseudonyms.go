@@ -76,7 +76,9 @@ func mapSlice[T any](list []T, f func(T) T) []T {
 }
 
 func (c NodeConfig) withPseudonyms(n Names) NodeConfig {
-	c.Balancer, c.Domain, c.Host = n("b", c.Balancer), n("d", c.Domain), n.renameHost(c.Host)
+	c.Balancer = n("b", c.Balancer)
+	c.Domain = n("d", c.Domain)
+	c.Host = n.renameHost(c.Host)
 	c.Zone = n.renameZone(c.Zone)
 	return c
 }
@@ -88,19 +90,25 @@ func (e Entry) Renamed(n Names) Entry {
 }
 
 func (c Command) withPseudonyms(n Names) Command {
-	c.Replica, c.Source, c.Route = n("lb", c.Replica), n.renameSource(c.Source), n.renameRoute(c.Route)
+	c.Replica = n("lb", c.Replica)
+	c.Source = n.renameSource(c.Source)
+	c.Route = n.renameRoute(c.Route)
 	if c.Config != nil {
 		config := c.Config.withPseudonyms(n)
 		c.Config = &config
 	}
-	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
+	c.Aliases = n.renameHosts(c.Aliases)
+	c.Contexts = mapSlice(c.Contexts, n.renamePath)
+	c.Gone = mapSlice(c.Gone, n.renameRoute)
 	op := c.Op.definition()
 	renamed := n.renameHold(Hold{By: c.By, Reason: c.Reason})
 	c.By = renamed.By
 	if !op.hasFixedReason {
 		c.Reason = renamed.Reason
 	}
-	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
+	c.Alias = n.renameHost(c.Alias)
+	c.Context = n.renamePath(c.Context)
+	c.Page = n("page", c.Page)
 	if op.rename != nil {
 		op.rename(n, &c)
 	}
@@ -129,12 +137,14 @@ func (s *State) Renamed(n Names) *State {
 	}
 	for r := range s.intents.all() {
 		i := *r.value
-		i.Route, i.Hold = n.renameRoute(i.Route), n.renameHold(i.Hold)
+		i.Route = n.renameRoute(i.Route)
+		i.Hold = n.renameHold(i.Hold)
 		i.Placement = i.Placement.withPseudonyms(n)
 		if i.balancer != "" {
 			i.balancer = n("b", i.balancer)
 		}
-		i.Weight.By, i.Weight.Reason = n("user", i.Weight.By), n("reason", i.Weight.Reason)
+		i.Weight.By = n("user", i.Weight.By)
+		i.Weight.Reason = n("reason", i.Weight.Reason)
 		i.Contexts = mapSlice(i.Contexts, func(h ContextHold) ContextHold {
 			return ContextHold{n.renameHost(h.Alias), n.renamePath(h.Path), n.renameHold(h.Hold)}
 		})
@@ -148,7 +158,8 @@ func (s *State) Renamed(n Names) *State {
 	c.putApps(apps)
 	c.putOutages(s.editOutages(n.renameOutage)...)
 	c.putFloatingHolders(mapSlice(s.floatingHolders(), func(f FloatingIP) FloatingIP {
-		f.Address, f.Holder = n.renameHost(f.Address), n("lb", f.Holder)
+		f.Address = n.renameHost(f.Address)
+		f.Holder = n("lb", f.Holder)
 		return f
 	}))
 	for _, r := range s.acme.list {
@@ -168,8 +179,15 @@ func (s *State) Renamed(n Names) *State {
 	}
 	for r := range s.tombstones.all() {
 		m := r.value
-		c.putTombstone(&domainTombstone{n.renameRoute(m.Route), n("d", m.Domain), m.Since, n("b", m.Balancer), m.BalancerNumber,
-			m.Placement.withPseudonyms(n), m.former.withPseudonyms(n)})
+		c.putTombstone(&domainTombstone{
+			Route:          n.renameRoute(m.Route),
+			Domain:         n("d", m.Domain),
+			Since:          m.Since,
+			Balancer:       n("b", m.Balancer),
+			BalancerNumber: m.BalancerNumber,
+			Placement:      m.Placement.withPseudonyms(n),
+			former:         m.former.withPseudonyms(n),
+		})
 	}
 	for r := range s.departures.byWorker.all() {
 		list := r.value.withPseudonyms(n)
@@ -189,9 +207,13 @@ func (s *State) Renamed(n Names) *State {
 
 func (n *Node) withPseudonyms(names Names) *Node {
 	c := n.clone()
-	c.Route, c.Config, c.Hold = names.renameRoute(n.Route), n.Config.withPseudonyms(names), names.renameHold(n.Hold)
-	c.Source, c.Replica = names.renameSource(n.Source), names("lb", n.Replica)
-	c.sessionHosts, c.former = names.renameHosts(n.sessionHosts), n.former.withPseudonyms(names)
+	c.Route = names.renameRoute(n.Route)
+	c.Config = n.Config.withPseudonyms(names)
+	c.Hold = names.renameHold(n.Hold)
+	c.Source = names.renameSource(n.Source)
+	c.Replica = names("lb", n.Replica)
+	c.sessionHosts = names.renameHosts(n.sessionHosts)
+	c.former = n.former.withPseudonyms(names)
 	if n.registered != nil {
 		c.registered = &registration{n.AsRegistered().withPseudonyms(names).VHosts, n.registered.hasSeveral}
 	}
@@ -199,15 +221,21 @@ func (n *Node) withPseudonyms(names Names) *Node {
 		v := &c.VHosts[i]
 		v.Aliases = names.renameHosts(v.Aliases)
 		for j := range v.Contexts {
-			v.Contexts[j].Path, v.Contexts[j].Hold = names.renamePath(v.Contexts[j].Path), names.renameHold(v.Contexts[j].Hold)
+			app := &v.Contexts[j]
+			app.Path = names.renamePath(app.Path)
+			app.Hold = names.renameHold(app.Hold)
 		}
 		slices.SortFunc(v.Contexts, func(a, b Context) int { return cmp.Compare(a.Path, b.Path) })
 	}
 	for i := range c.Linger {
-		c.Linger[i].Aliases, c.Linger[i].Path = names.renameHosts(c.Linger[i].Aliases), names.renamePath(c.Linger[i].Path)
+		l := &c.Linger[i]
+		l.Aliases = names.renameHosts(l.Aliases)
+		l.Path = names.renamePath(l.Path)
 	}
 	for i := range c.Missing {
-		c.Missing[i].Alias, c.Missing[i].Context = names.renameHost(c.Missing[i].Alias), names.renamePath(c.Missing[i].Context)
+		m := &c.Missing[i]
+		m.Alias = names.renameHost(m.Alias)
+		m.Context = names.renamePath(m.Context)
 	}
 	return c
 }

@@ -279,8 +279,13 @@ func (r *restorePlanner) register(n *Node) (rejection string) {
 // such settings, and is returned unchanged.
 func (c NodeConfig) withSessions(b *Balancer) NodeConfig {
 	if !c.Fixed {
-		c.Sticky, c.StickyForce, c.StickyDrop = b.Sticky, b.StickyForce, b.StickyDrop
-		c.Cookie, c.PathParam, c.WaitWorker, c.MaxAttempts = b.Cookie, b.PathParam, b.WaitWorker, b.MaxAttempts
+		c.Sticky = b.Sticky
+		c.StickyForce = b.StickyForce
+		c.StickyDrop = b.StickyDrop
+		c.Cookie = b.Cookie
+		c.PathParam = b.PathParam
+		c.WaitWorker = b.WaitWorker
+		c.MaxAttempts = b.MaxAttempts
 	}
 	return c
 }
@@ -297,12 +302,17 @@ func sameWorker(a, b *Node) bool {
 		return a == b
 	}
 	var none Balancer
-	return a.Config.withSessions(&none) == b.Config.withSessions(&none) && (!a.Config.Fixed || a.Load == b.Load) &&
-		slices.EqualFunc(a.AsRegistered().VHosts, b.AsRegistered().VHosts, func(v, w VHost) bool {
-			return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, func(x, y Context) bool {
-				return x.Path == y.Path && x.Status == y.Status
-			})
-		})
+	if a.Config.withSessions(&none) != b.Config.withSessions(&none) {
+		return false
+	}
+	if a.Config.Fixed && a.Load != b.Load {
+		return false
+	}
+	sameContext := func(x, y Context) bool { return x.Path == y.Path && x.Status == y.Status }
+	sameVHost := func(v, w VHost) bool {
+		return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, sameContext)
+	}
+	return slices.EqualFunc(a.AsRegistered().VHosts, b.AsRegistered().VHosts, sameVHost)
 }
 
 // restoreOutages makes the outages match the backup, except for applications that a worker has.

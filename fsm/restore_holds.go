@@ -27,10 +27,12 @@ func intentCommands(i *Intent) (cmds []Command) {
 // restorableCommands is like intentCommands for an Intent of source, but with the marks that a restore can set.
 func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command {
 	return mapSlice(intentCommands(i), func(c Command) Command {
+		isRolloutHold := c.Context != "" && c.isByRollout()
+		mayBeForZone := c.Op != OpWeight && !isRolloutHold
 		switch {
 		case r.state.Schema() < commandMarksSchema:
 			c.marks = commandMarks{}
-		case source.Schema() < zoneHoldsSchema && c.Op != OpWeight && (c.Context == "" || !c.isByRollout()):
+		case source.Schema() < zoneHoldsSchema && mayBeForZone:
 			// The origin is unknown, as in convertWorkerHolds, unless the worker now has this hold as its own.
 			isSame := func(own Command) bool { return own.Context == c.Context && own.Alias == c.Alias && sameHold(&c, &own) }
 			c.marks.isForZone = !slices.ContainsFunc(intentCommands(r.original.Intent(c.Route)), isSame)
@@ -51,7 +53,9 @@ func (s *State) appHoldCommands() (cmds []Command) {
 
 // toCommand returns a copy of c with Op, By and Reason set so that the command recreates h.
 func (h Hold) toCommand(c Command) Command {
-	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
+	c.By = h.By
+	c.Reason = h.Reason
+	c.Op = OpDrain
 	if h.Mode == HoldAll {
 		c.Op = OpHold
 	}

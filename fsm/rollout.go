@@ -325,7 +325,14 @@ var (
 func (r *Rollout) write(w *writer) { rolloutFields.write(w, r) }
 
 func (r *Rollout) read(in *reader) {
-	if rolloutFields.read(in, r); in.err == nil && (r.State > RolloutRolledBack || r.Step < 0 || r.Step > len(r.Plan.Steps)) {
+	rolloutFields.read(in, r)
+	isInRange := r.State <= RolloutRolledBack && r.hasValidStep()
+	if in.err == nil && !isInRange {
 		in.err = errNotCanonical
 	}
+}
+
+// hasValidStep reports whether r is at one of the steps of its plan, or before the first.
+func (r *Rollout) hasValidStep() bool {
+	return r.Step >= 0 && r.Step <= len(r.Plan.Steps)
 }

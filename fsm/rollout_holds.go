@@ -90,7 +90,10 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 		if t.Schema() < derivedSchema {
 			want.owner = ownerUnrecorded
 		} else if h.Mode != HoldNone { // an operator's drain must not end with the next rollout
-			want.By, want.Reason, want.owner, want.hidden = h.By, h.Reason, h.owner, h.hidden
+			want.By = h.By
+			want.Reason = h.Reason
+			want.owner = h.owner
+			want.hidden = h.hidden
 		}
 		*h = want
 		t.saveIntent(i, n)
@@ -141,8 +144,11 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	domain, _ := t.domainOf(route)
 	n := t.registeredNode(route)
 	deployed := r.ContextOn(n)
+	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion {
+		return
+	}
 	// A worker without the application can still turn out to serve another site.
-	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || (t.Schema() >= sitesSchema && deployed == nil) {
+	if t.Schema() >= sitesSchema && deployed == nil {
 		return
 	}
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
@@ -151,8 +157,11 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 		if h.Path != r.Path {
 			return false
 		}
+		if sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) {
+			return true
+		}
 		// An earlier rollout can have named the application by another of its aliases.
-		return sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || (t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed)
+		return t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed
 	})
 	if ended != nil {
 		t.saveIntent(i, n)

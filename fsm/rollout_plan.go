@@ -34,7 +34,9 @@ func (p *RolloutPlan) OnFailure() string {
 
 // CheckRolloutSteps returns the reason why a list of steps is invalid, or "".
 func CheckRolloutSteps(steps []int) string {
-	if len(steps) == 0 || steps[0] < 1 || steps[len(steps)-1] != 100 || !slices.IsSorted(steps) || len(slices.Compact(slices.Clone(steps))) < len(steps) {
+	hasValidEnds := len(steps) > 0 && steps[0] >= 1 && steps[len(steps)-1] == 100
+	hasRepetition := len(slices.Compact(slices.Clone(steps))) < len(steps)
+	if !hasValidEnds || !slices.IsSorted(steps) || hasRepetition {
 		return "must be ascending percentages that end with 100, such as 5, 25, 100"
 	}
 	return ""
@@ -43,7 +45,9 @@ func CheckRolloutSteps(steps []int) string {
 // CheckPreviewCookie returns the reason why a preview cookie is invalid, or "".
 func CheckPreviewCookie(cookie string) string {
 	name, value, _ := strings.Cut(cookie, "=")
-	if name == "" || value == "" || len(cookie) > maxName || strings.ContainsFunc(cookie, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`",;\`, r) }) {
+	isComplete := name != "" && value != ""
+	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`",;\`, r) }
+	if !isComplete || len(cookie) > maxName || strings.ContainsFunc(cookie, isForbidden) {
 		return "must be NAME=VALUE in at most 255 ASCII characters, without spaces, quotes, commas or semicolons"
 	}
 	return ""

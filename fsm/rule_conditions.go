@@ -44,7 +44,12 @@ var optionalTextCodec = fieldCodec[*string]{
 		}
 		return new(r.str())
 	},
-	same:  func(a, b *string) bool { return a == b || (a != nil && b != nil && *a == *b) },
+	same: func(a, b *string) bool {
+		if a == nil || b == nil {
+			return a == b
+		}
+		return *a == *b
+	},
 	clone: clonePtr[string],
 	size: func(text *string) int {
 		if text == nil {

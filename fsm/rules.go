@@ -247,8 +247,11 @@ func checkRules(rules []Rule, version uint16) string {
 		if why := unsupportedRuleField(rules, i, version); why != "" {
 			return why
 		}
+		if r.Action == "" && policyFields.same(r, silent) {
+			return badAction
+		}
 		// Without a root, files is an unknown action, as it is in the schema versions before 4.
-		if (r.Action == "" && policyFields.same(r, silent)) || (r.Action == "files" && r.Root == "") {
+		if r.Action == "files" && r.Root == "" {
 			return badAction
 		}
 		if mess := ruleFields.check(r); mess != "" {

@@ -15,7 +15,10 @@ func (r *Roll) scope() scope { return scope{path: r.Path, alias: r.Alias, balanc
 
 // mayHaveName reports whether the scope has the path, and the alias unless either has none.
 func (a scope) mayHaveName(p Path, alias string) bool {
-	return a.path == p && (a.alias == "" || alias == "" || sameAlias(a.alias, alias))
+	if a.path != p {
+		return false
+	}
+	return a.alias == "" || alias == "" || sameAlias(a.alias, alias)
 }
 
 // covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
@@ -58,8 +61,8 @@ func (s *State) isSameApplication(a, b scope) bool {
 	if a.path != b.path || s.separates(a.balancer, b.balancer) {
 		return false
 	}
-	isSame := s.Schema() < sitesSchema || a.coversAllHosts() || b.coversAllHosts() || sameAlias(a.alias, b.alias)
-	return isSame || s.haveCommonContext(a, b)
+	ignoresHosts := s.Schema() < sitesSchema || a.coversAllHosts() || b.coversAllHosts()
+	return ignoresHosts || sameAlias(a.alias, b.alias) || s.haveCommonContext(a, b)
 }
 
 // haveCommonContext reports whether a context is in both scopes, which have the same path.
@@ -78,13 +81,18 @@ func (s *State) haveCommonContext(a, b scope) bool {
 
 // isOfAnotherSite reports whether n has the path of a scope, but is not in it.
 func (s *State) isOfAnotherSite(n *Node, a scope) bool {
-	return s.Schema() >= sitesSchema && n != nil && n.Context("", a.path) != nil && a.contextOn(n) == nil
+	if s.Schema() < sitesSchema || n == nil {
+		return false
+	}
+	hasPath := n.Context("", a.path) != nil
+	return hasPath && a.contextOn(n) == nil
 }
 
 // canHoldInAdvance reports whether n lacks an application that it could deploy, and whose alias distinguishes it
 // from the other sites of n. The node can be nil.
 func (s *State) canHoldInAdvance(n *Node, a scope) bool {
-	if s.Schema() < balancersSchema || n == nil || a.alias == "" || a.unnamed {
+	namesSite := a.alias != "" && !a.unnamed
+	if s.Schema() < balancersSchema || n == nil || !namesSite {
 		return false
 	}
 	return n.Config.Balancer == a.balancer && a.contextOn(n) == nil

@@ -202,7 +202,9 @@ func isShortName(v string) bool           { return len(v) <= maxName }
 // names, because a pseudonymized log has others in their place.
 func isNameSet(list []string, limit int) bool {
 	for i, name := range list {
-		if i >= limit || name == "" || !isShortName(name) || !isInfoSafe(name) || slices.Contains(list[:i], name) {
+		isValid := name != "" && isShortName(name) && isInfoSafe(name)
+		isRepeated := slices.Contains(list[:i], name)
+		if i >= limit || !isValid || isRepeated {
 			return false
 		}
 	}

@@ -86,7 +86,8 @@ func (c *siteChange) moveRollouts() (orphan string) {
 		}
 		isRival := func(other *Rollout) bool {
 			a, b := heirs[0], other.scope()
-			return a.balancer == b.balancer && (a.alias == b.alias || a.coversAllHosts() || b.coversAllHosts())
+			shareHost := a.alias == b.alias || a.coversAllHosts() || b.coversAllHosts()
+			return a.balancer == b.balancer && shareHost
 		}
 		if len(heirs) != 1 || (!s.isUnchanged() && slices.ContainsFunc(c.next.RolloutsAt(r.Path), isRival)) {
 			return "the " + c.before.describeRollout(r) + "; first complete it or roll it back, and run `quorate rollout finish`"

@@ -24,8 +24,11 @@ func (c *siteChange) checkApplications() (orphan string) {
 		}
 		for _, path := range paths {
 			for _, r := range c.succession(balancer, Path(path)).renamings() {
-				was, is := c.before.Application(Path(path), r.from, balancer), c.after.Application(Path(path), r.to, balancer)
-				if len(was.Hosts) > 0 && len(is.Hosts) == 0 && is.Balancer == "" && c.keepsItem(was) {
+				was := c.before.Application(Path(path), r.from, balancer)
+				is := c.after.Application(Path(path), r.to, balancer)
+				hadOwnItem := len(was.Hosts) > 0
+				hasOwnItem := len(is.Hosts) > 0 || is.Balancer != ""
+				if hadOwnItem && !hasOwnItem && c.keepsItem(was) {
 					return "the item of shared.applications for " + was.Hosts[0] + path + ", which would no longer apply to the balancer " + balancer +
 						"; in the same change, remove it or " + c.itemRemedy(Path(path), r.to, balancer)
 				}

@@ -72,7 +72,10 @@ func siteNames(aliases []string, route JVMRoute, address string, listed hostSet)
 	isDefaultVHost := slices.ContainsFunc(names, isDefaultAlias)
 	address = CanonicalHost(address)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return namesNoSite(name) || (isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name))
+		if namesNoSite(name) {
+			return true
+		}
+		return isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name)
 	})
 }
 
@@ -85,8 +88,12 @@ func isDefaultAlias(name string) bool { return name == "localhost" || name == "d
 // The name and the address must be in lower case.
 func IsMachineName(name string, route JVMRoute, address string) bool {
 	worker := Lower(string(route))
+	if name == address || name == worker {
+		return true
+	}
 	label, _, qualified := strings.Cut(name, ".")
-	return name == address || name == worker || (strings.ContainsAny(label, "0123456789") && (!qualified || label == worker))
+	isNumbered := strings.ContainsAny(label, "0123456789")
+	return isNumbered && (!qualified || label == worker)
 }
 
 // DistinctAliases returns the aliases by which to compare a worker's virtual host with others. For a site,
@@ -105,7 +112,15 @@ func distinctAliases(aliases []string, route JVMRoute, listed hostSet) []string 
 	isSite := func(alias string) bool {
 		name := CanonicalHost(alias)
 		label, _, qualified := strings.Cut(name, ".")
-		return listed.has(name) || (qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost")
+		if listed.has(name) {
+			return true
+		}
+		if !qualified {
+			return false
+		}
+		isNumbered := strings.ContainsAny(label, "0123456789")
+		namesMachine := isNumbered || label == Lower(string(route)) || label == "localhost"
+		return !namesMachine
 	}
 	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
 	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {

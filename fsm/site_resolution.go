@@ -122,12 +122,14 @@ func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHo
 // else a new ID. Replicas keep health, sessions and requests in flight by that ID.
 func (n *Node) continueVHosts(previous *Node) {
 	isTaken := make([]bool, len(previous.VHosts))
+	continuesOnlyVHost := len(previous.VHosts) == 1 && (len(n.VHosts) == 1 || previous.registered == nil)
 	predecessorOf := func(v *VHost) int {
-		if len(previous.VHosts) == 1 && (len(n.VHosts) == 1 || previous.registered == nil) && !isTaken[0] {
+		if continuesOnlyVHost && !isTaken[0] {
 			return 0
 		}
 		for at := range previous.VHosts {
-			if old := &previous.VHosts[at]; !isTaken[at] && shareAlias(old.Aliases, v.Aliases) && old.sharesPathWith(*v) {
+			old := &previous.VHosts[at]
+			if !isTaken[at] && shareAlias(old.Aliases, v.Aliases) && old.sharesPathWith(*v) {
 				return at
 			}
 		}

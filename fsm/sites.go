@@ -30,13 +30,18 @@ var sitesCodec = listCodec(siteFields)
 
 func areSiteHosts(hosts []string) bool {
 	isInvalid := func(host string) bool {
-		return host == "" || host == "*" || len(host) > MaxAlias || !isInfoSafe(host) || host != CanonicalHost(host)
+		namesOneHost := host != "" && host != "*"
+		isWellFormed := len(host) <= MaxAlias && isInfoSafe(host) && host == CanonicalHost(host)
+		return !namesOneHost || !isWellFormed
 	}
 	return len(hosts) > 0 && !slices.ContainsFunc(hosts, isInvalid)
 }
 
 func isSitePath(path string) bool {
-	return path == "/" || (strings.HasPrefix(path, "/") && !strings.HasSuffix(path, "/") && len(path) <= MaxContext)
+	if path == "/" {
+		return true
+	}
+	return strings.HasPrefix(path, "/") && !strings.HasSuffix(path, "/") && len(path) <= MaxContext
 }
 
 func isSiteBalancer(name string) bool {

@@ -21,10 +21,16 @@ func (s *State) startRamps(n *Node) {
 	if len(s.Settings().Applications) == 0 {
 		return
 	}
-	old, copied := s.Node(n.Route), false
+	old := s.Node(n.Route)
+	isSameRegistration := old != nil && old.Number == n.Number
+	copied := false
 	for i := range n.VHosts {
 		for k, c := range n.VHosts[i].Contexts {
-			if !n.serves(&c) || (old != nil && old.Number == n.Number && old.servesAt(n.VHosts[i].ID, c.Path)) {
+			if !n.serves(&c) {
+				continue
+			}
+			wasServing := isSameRegistration && old.servesAt(n.VHosts[i].ID, c.Path)
+			if wasServing {
 				continue
 			}
 			length := s.Application(c.Path, n.VHosts[i].Aliases, n.Config.Balancer).SlowStart
@@ -32,7 +38,8 @@ func (s *State) startRamps(n *Node) {
 				continue
 			}
 			if !copied {
-				n.VHosts, copied = n.clone().VHosts, true
+				n.VHosts = n.clone().VHosts
+				copied = true
 			}
 			n.VHosts[i].Contexts[k].Ramp = Ramp{s.Time(), s.Time() + length}
 		}

@@ -71,7 +71,8 @@ func (s *State) dropNode(n *Node) {
 // indexNode updates the indexes when the node with route r changes. The last two arguments are the
 // old record, which is nil for a new node, and the new record, which is nil for a deleted node.
 func (s *State) indexNode(r JVMRoute, was, is *Node) {
-	if was == nil || is == nil || was.Number != is.Number {
+	isAddedOrDeleted := was == nil || is == nil
+	if isAddedOrDeleted || was.Number != is.Number {
 		if was != nil {
 			s.byNumber.del(numberKey(was.Number))
 		}
@@ -79,10 +80,10 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 			s.byNumber.put(numberKey(is.Number), r)
 		}
 	}
-	if was == nil || is == nil || was.Source != is.Source || was.Config.Host != is.Config.Host {
+	if isAddedOrDeleted || was.Source != is.Source || was.Config.Host != is.Config.Host {
 		s.indexOrigins(r, was, is)
 	}
-	if was != nil && is != nil && was.Config == is.Config && was.Removed == is.Removed {
+	if !isAddedOrDeleted && was.Config == is.Config && was.Removed == is.Removed {
 		// Only the load factor or the contexts changed, so only the index of lingering contexts can
 		// be affected.
 		s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
@@ -96,7 +97,7 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 			s.byAddress.put(b, r)
 		}
 	}
-	if was == nil || is == nil || was.Config.Balancer != is.Config.Balancer {
+	if isAddedOrDeleted || was.Config.Balancer != is.Config.Balancer {
 		s.countMember(was, -1)
 		s.countMember(is, +1)
 	}
@@ -246,7 +247,9 @@ func (s *State) dropOutages(list []*Outage) {
 
 // putDepartures replaces the departures of a worker. An empty list deletes the record.
 func (s *State) putDepartures(r JVMRoute, list departureList) {
-	all, key, old := &s.departures, string(r), departureList(s.DeparturesOf(r))
+	all := &s.departures
+	key := string(r)
+	old := departureList(s.DeparturesOf(r))
 	oldSize, oldLatest := old.size(), old.latest()
 	size, latest := list.size(), list.latest()
 	all.bytes += size - oldSize

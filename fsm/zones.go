@@ -67,7 +67,8 @@ func hasZone(list []Zone, name string) bool {
 func (t applier) checkNamedZone(old *Node, name string) string {
 	zones := t.Settings().Zones
 	isUnchanged := old != nil && old.Config.Zone == name
-	if name == "" || len(zones) == 0 || hasZone(zones, name) || isUnchanged || t.c.Origin == FromOperator {
+	isUnknown := name != "" && len(zones) > 0 && !hasZone(zones, name)
+	if !isUnknown || isUnchanged || t.c.Origin == FromOperator {
 		return ""
 	}
 	return `Zone "` + name + `" is not in shared.zones`
@@ -116,7 +117,9 @@ func (p *Placement) write(w *writer) {
 
 func (p *Placement) read(r *reader) {
 	r.array(3)
-	p.Zone, p.Host, p.Source = r.str(), r.str(), r.str()
+	p.Zone = r.str()
+	p.Host = r.str()
+	p.Source = r.str()
 }
 
 func (p Placement) withPseudonyms(n Names) Placement {
