@@ -25,6 +25,26 @@
 // docs/protocol.md describes each message and each error. Requests are parsed by package
 // proxy/http1.
 //
+// # The path of a message
+//
+// Each connection has one goroutine, which takes a message through these steps:
+//
+//  1. serveRequest (conn.go) reads the request (request.go) and finds its token's grant (tokens.go).
+//  2. dispatch (handler.go) waits for the rate limit (ratelimit.go), and parses the body (message.go,
+//     parse_config.go). INFO (info.go), DUMP and VERSION (dump.go), and PING (status.go) then get
+//     their replies.
+//  3. handleGrantedUpdate (authorization.go) rejects a change that the grant does not cover.
+//  4. handleUpdate (handler.go) identifies the sender (sender.go, belief.go). It drops a message for
+//     which the worker no longer waits (late_messages.go), and postpones a removal that precedes
+//     CONFIG (early_removals.go).
+//  5. handleVersionedApp (parallel_versions.go) and handleVersionedStatus (confirmations.go) keep the
+//     stop of one of Tomcat's parallel versions from stopping the others. CONFIG skips this step.
+//  6. handleConfig or handleApp (change.go), or handleStatus (status.go), commits the command. Without
+//     a quorum, the first two apply it to a local record (local_records.go). STATUS also decides
+//     whether the worker must register again (decide.go, registrations.go).
+//  7. handleMessage (handler.go) turns an error into a reply (error.go) and records the refusal
+//     (refused_workers.go). writeReply (conn.go) sends the reply.
+//
 // # Map of registration
 //
 // The table shows what each message does in each state, and the function that decides it. Several
