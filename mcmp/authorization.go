@@ -134,7 +134,9 @@ func canonicalWorkerHost(host string) string {
 // grantError returns a MEM error, so that the worker retries. Only operators see the holder, which can be nil.
 func grantError(field, value string, holder *fsm.Node, reason string) *Error {
 	e := memError("%s", reason)
-	e.Field, e.Value, e.exceedsGrant = field, toPrintable(value), true
+	e.Field = field
+	e.Value = toPrintable(value)
+	e.exceedsGrant = true
 	if holder != nil {
 		e.Holder = describeHolder(holder) + " in balancer " + toPrintable(holder.Config.Balancer)
 	}

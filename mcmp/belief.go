@@ -96,8 +96,11 @@ func (b belief) agreesWith(n *fsm.Node) bool {
 		c := n.AsRegistered().Context(x.aliases[0], x.path)
 		return c == nil || c.Status != x.status
 	}
-	return b.node.Config == n.Config && len(b.contexts) == len(stored) && !slices.ContainsFunc(b.contexts, differs) &&
-		maps.Equal(aliasesOf(b.contexts), aliasesOf(stored))
+	if b.node.Config != n.Config {
+		return false
+	}
+	sameContexts := len(b.contexts) == len(stored) && !slices.ContainsFunc(b.contexts, differs)
+	return sameContexts && maps.Equal(aliasesOf(b.contexts), aliasesOf(stored))
 }
 
 func aliasesOf(contexts []believedContext) map[string]bool {

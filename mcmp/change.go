@@ -79,7 +79,8 @@ func (s *Server) handleApp(ctx context.Context, x *sender, c fsm.Command) (reply
 	}
 	err := s.commitAsHolder(ctx, x, c)
 	local := localstate.Live(s.cfg.Local(), c.Route)
-	if isRejection(err) && x.isWorker && !x.isRegistering() && local != nil && localstate.IsProvisional(s.cfg.State(), local) {
+	isRunningWorker := x.isWorker && !x.isRegistering() && local != nil
+	if isRejection(err) && isRunningWorker && localstate.IsProvisional(s.cfg.State(), local) {
 		err = ErrNoLeader // the log has yet to learn of the worker, which its STATUS will bring about
 	}
 	if err != nil && !isRejection(err) {
@@ -121,7 +122,8 @@ func (s *Server) recordCommit(ctx context.Context, x *sender, c fsm.Command) {
 	s.doubtUnidentified(x, st)
 	// This replica can learn only with the commit that the route has changed hands.
 	holder := localstate.Live(st, c.Route)
-	if holder != nil && !x.mayBe(holder) && !holder.Config.Fixed && !planted.TrustedRoute.On() {
+	hasOtherHolder := holder != nil && !x.mayBe(holder)
+	if hasOtherHolder && !holder.Config.Fixed && !planted.TrustedRoute.On() {
 		_ = s.commitOwn(ctx, fsm.RequestRegistration(holder)) // the doubt remains if this fails
 	}
 }
@@ -154,7 +156,10 @@ func (s *Server) applyWithoutQuorum(ctx context.Context, x *sender, c fsm.Comman
 	if err == nil && c.Op != fsm.OpConfig {
 		s.doubtUnidentified(x, s.cfg.Local())
 	}
-	if err != nil || !errors.Is(cause, ErrNoLeader) || (!x.isWorker && !repeatsStart(s.cfg.State(), c)) {
+	if err != nil || !errors.Is(cause, ErrNoLeader) {
+		return reply{}, cause
+	}
+	if !x.isWorker && !repeatsStart(s.cfg.State(), c) {
 		return reply{}, cause
 	}
 	s.recordSuccess(x, c, s.cfg.Local(), false)

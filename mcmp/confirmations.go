@@ -85,7 +85,8 @@ func (s *Server) handleVersionedStatus(ctx context.Context, x *sender, m Message
 	if x.from == nil {
 		return s.handleStatus(ctx, x, m)
 	}
-	v, n := x.versions(), localstate.Live(s.cfg.Local(), x.route)
+	v := x.versions()
+	n := localstate.Live(s.cfg.Local(), x.route)
 	var err error
 	switch {
 	case v.inventory != nil:
@@ -99,7 +100,8 @@ func (s *Server) handleVersionedStatus(ctx context.Context, x *sender, m Message
 	rep, err := s.handleStatus(ctx, x, m)
 	n = localstate.Live(s.cfg.Local(), x.route)
 	pending := pendingRequestOf(n)
-	if isRejection(err) && localstate.SameInstance(x.node, n) && (pending != 0 || v.hasRemovedVersion) {
+	needsConfirmation := pending != 0 || v.hasRemovedVersion
+	if needsConfirmation && isRejection(err) && localstate.SameInstance(x.node, n) {
 		s.expectConfirmation(x, n)
 	}
 	x.setVersions(func(v *versionDialog) { *v = versionDialog{pendingRequest: pending} })
@@ -153,7 +155,8 @@ func (s *Server) finishInventory(ctx context.Context, x *sender, finished *inven
 			if c.Unconfirmed == 0 || len(v.Aliases) == 0 {
 				continue
 			}
-			current, runs := n.AsRegistered().Context(v.Aliases[0], c.Path), finished.running[contextName{v.Aliases[0], c.Path}]
+			current := n.AsRegistered().Context(v.Aliases[0], c.Path)
+			runs := finished.running[contextName{v.Aliases[0], c.Path}]
 			switch {
 			case current == nil:
 			case !runs && current.Unconfirmed != 0:

@@ -129,8 +129,15 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if err != nil {
 		return c.rejectAndClose(ctx, "", err)
 	}
-	if c.server.cfg.Cluster != nil && loopdetect.IsOwn(req.check, c.server.cfg.Cluster()) { // proxy loop: a worker was registered with this MCMP listener's address
-		rep := reply{status: loopdetect.Status, replica: c.server.cfg.Name, body: []byte(loopdetect.Text("mcmp", c.server.cfg.Name)), close: true}
+	// A request loops if a worker has been registered with the address of this MCMP listener.
+	isLoop := c.server.cfg.Cluster != nil && loopdetect.IsOwn(req.check, c.server.cfg.Cluster())
+	if isLoop {
+		rep := reply{
+			status:  loopdetect.Status,
+			replica: c.server.cfg.Name,
+			body:    []byte(loopdetect.Text("mcmp", c.server.cfg.Name)),
+			close:   true,
+		}
 		c.writeReply(rep, req.method == "HEAD")
 		return false
 	}
@@ -148,20 +155,28 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if err := c.r.readBody(req, c.server.cfg.MaxMessage); err != nil {
 		return c.rejectAndClose(ctx, req.method, err)
 	}
-	req.first, req.grant = c.first, granted
+	req.first = c.first
+	req.grant = granted
 	req.proxy.accepted, _ = netip.ParseAddrPort(c.LocalAddr().String())
 	if req.worker {
 		req.workerConn = c
 	}
 	rep := c.buildReply(ctx, req)
+	if req.close || ctx.Err() != nil {
+		rep.close = true
+	}
 	// The Java client interprets Content-Length as a number of characters rather than bytes. After
 	// a non-ASCII body, close the connection so that it does not wait for more.
-	rep.close = rep.close || req.close || ctx.Err() != nil || rep.nonASCII || !isASCII(rep.body)
+	if !rep.close {
+		rep.close = rep.nonASCII || !isASCII(rep.body)
+	}
 	rep.keepAlive = req.keepAlive
-	if err := c.writeReply(rep, req.method == "HEAD"); err != nil || rep.close {
+	err = c.writeReply(rep, req.method == "HEAD")
+	if err != nil || rep.close {
 		return false
 	}
-	c.first, c.silentSince = false, time.Now()
+	c.first = false
+	c.silentSince = time.Now()
 	return true
 }
 

@@ -36,7 +36,8 @@ func (s *Server) finishPostponed(ctx context.Context, from *conn) {
 	}
 	c := from.postponed[0]
 	isDuplicate := func(r Refused) bool {
-		return r.ofConfig && !r.exceedsGrant && r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
+		isSameSender := r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
+		return isSameSender && r.ofConfig && !r.exceedsGrant
 	}
 	if slices.ContainsFunc(s.Refused(), isDuplicate) {
 		return

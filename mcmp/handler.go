@@ -95,17 +95,20 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 		return s.handleConfig(ctx, x, m.Command)
 	}
 	rep, err := s.handleVersionedApp(ctx, x, m.Command)
-	if err == nil && m.Command.Op == fsm.OpStop && !m.Command.Whole {
+	if err != nil {
+		return rep, err
+	}
+	if m.Command.Op == fsm.OpStop && !m.Command.Whole {
 		rep.body = s.stopAppReply(ctx, m.Command).body
 	}
-	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
+	if m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
 		var idle time.Duration
 		if !rep.stale { // without a quorum, other replicas can still start sessions
 			idle = s.cfg.Idle(ctx, m.Command.Route)
 		}
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), idle.Milliseconds())
 	}
-	return rep, err
+	return rep, nil
 }
 
 // copyBalancerSettings stands in for KeepsBalancer until the cluster has schema version 5. Unlike the
@@ -115,9 +118,15 @@ func copyBalancerSettings(st *fsm.State, c *fsm.NodeConfig) {
 		return
 	}
 	c.KeepsBalancer = false
-	if b := st.Balancer(fsm.Lower(cmp.Or(c.Balancer, st.Settings().DefaultBalancer))); b != nil {
-		c.Sticky, c.StickyForce, c.StickyDrop = b.Sticky, b.StickyForce, b.StickyDrop
-		c.Cookie, c.PathParam, c.WaitWorker, c.MaxAttempts = b.Cookie, b.PathParam, b.WaitWorker, b.MaxAttempts
+	name := fsm.Lower(cmp.Or(c.Balancer, st.Settings().DefaultBalancer))
+	if b := st.Balancer(name); b != nil {
+		c.Sticky = b.Sticky
+		c.StickyForce = b.StickyForce
+		c.StickyDrop = b.StickyDrop
+		c.Cookie = b.Cookie
+		c.PathParam = b.PathParam
+		c.WaitWorker = b.WaitWorker
+		c.MaxAttempts = b.MaxAttempts
 	}
 }
 
@@ -204,7 +213,10 @@ func (s *Server) stopAppReply(ctx context.Context, c fsm.Command) reply {
 func replyValue(s string) string {
 	var b []byte
 	for i := range len(s) {
-		if c := s[i]; c < 0x20 || c >= 0x7f || c == '&' || c == '=' || c == '%' || c == '+' {
+		c := s[i]
+		isUnprintable := c < 0x20 || c >= 0x7f
+		isFormSyntax := strings.IndexByte("&=%+", c) >= 0
+		if isUnprintable || isFormSyntax {
 			b = fmt.Appendf(b, "%%%02X", c)
 		} else {
 			b = append(b, c)

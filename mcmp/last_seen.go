@@ -76,10 +76,13 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.routes[r]
-	s.last, s.isConfig, s.hasHungUp = now, !status, false
+	s.last = now
+	s.isConfig = !status
+	s.hasHungUp = false
 	s.process = process{}
-	s.hasLoad = s.hasLoad && status
-	if status {
+	if !status {
+		s.hasLoad = false
+	} else {
 		const copies = 500 * time.Millisecond
 		if d := now.Sub(s.status); !s.status.IsZero() && d > copies {
 			d = min(d, time.Minute)
@@ -155,8 +158,14 @@ func (h *lastSeenTracker) hasMoved(n *fsm.Node, now time.Time) bool {
 	defer h.mu.Unlock()
 	here := addressOf(&n.Config)
 	claimant, claimed := h.claimants[here]
-	own, other := h.claims[n.Route], h.claims[claimant]
-	return claimed && own.address != here && other.address == here && now.Sub(own.at) <= claimTTL && now.Sub(other.at) <= claimTTL
+	if !claimed {
+		return false
+	}
+	own := h.claims[n.Route]
+	other := h.claims[claimant]
+	hasLeft := own.address != here && now.Sub(own.at) <= claimTTL
+	isReplaced := other.address == here && now.Sub(other.at) <= claimTTL
+	return hasLeft && isReplaced
 }
 
 // addressOf returns a node's host:port, normalized for comparison.

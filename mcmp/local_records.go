@@ -165,7 +165,10 @@ func (s *Server) reviewLocalRecord(ctx context.Context, st *fsm.State, r fsm.JVM
 func (s *Server) isOutranked(st *fsm.State, r fsm.JVMRoute) bool {
 	stored := localstate.Live(st, r)
 	local := s.cfg.Local().Node(r)
-	return stored != nil && local != nil && !localstate.SameInstance(stored, local) && !s.cfg.Gone(r)
+	if stored == nil || local == nil {
+		return false
+	}
+	return !localstate.SameInstance(stored, local) && !s.cfg.Gone(r)
 }
 
 // confirmBeliefs compares what this replica has acknowledged without a quorum with the stored worker n, which

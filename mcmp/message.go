@@ -355,7 +355,8 @@ func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {
 // parseLoad parses a load factor from -1 to 100. Any text after the leading digits is ignored.
 func parseLoad(s string) (int, error) {
 	n, ok := leadingInt(s)
-	if !ok || n < -1 || n > 100 || strings.Contains(s, ",") {
+	isInRange := n >= -1 && n <= 100
+	if !ok || !isInRange || strings.Contains(s, ",") {
 		return 0, badValue("Load")
 	}
 	return n, nil
@@ -376,14 +377,16 @@ func parsePing(body []byte) (Ping, error) {
 	}
 	var q Ping
 	for _, p := range ps {
-		if known := p.key == "jvmroute" || p.key == "scheme" || p.key == "host" || p.key == "port"; known && p.value == "" {
+		isKnown := p.key == "jvmroute" || p.key == "scheme" || p.key == "host" || p.key == "port"
+		if isKnown && p.value == "" {
 			continue
 		}
 		switch p.key {
 		case "jvmroute":
 			q.Route, err = parseRoute(p.value)
 		case "scheme":
-			q.Scheme, err = fsm.Lower(p.value), checkScalar("Scheme", p.value, maxType)
+			q.Scheme = fsm.Lower(p.value)
+			err = checkScalar("Scheme", p.value, maxType)
 		case "host":
 			q.Host, err = parseHost(p.value)
 		case "port":

@@ -132,13 +132,15 @@ func (s *Server) handleInventoryItem(ctx context.Context, x *sender, c fsm.Comma
 	if named == nil && c.Op == fsm.OpStop { // only the local record may lack it, after a removal without a quorum
 		name, named = contextNamedBy(c, localstate.Live(s.cfg.State(), c.Route))
 	}
+	stopsRunning := c.Op == fsm.OpStop && mayRun(named)
+	enablesStopped := c.Op == fsm.OpEnable && named != nil && !mayRun(named)
 	switch {
-	case c.Op == fsm.OpStop && mayRun(named) && inventory.running[name]:
+	case stopsRunning && inventory.running[name]:
 		return reply{stale: x.from.infoStale}, nil
-	case c.Op == fsm.OpStop && mayRun(named) && s.cfg.State().Schema() >= oneVersionSchema:
+	case stopsRunning && s.cfg.State().Schema() >= oneVersionSchema:
 		c.SetForOneVersion()
 		inventory.hasStoppedVersion = true
-	case c.Op == fsm.OpEnable && named != nil && !mayRun(named) && inventory.confirmation.wasEnabled[name]:
+	case enablesStopped && inventory.confirmation.wasEnabled[name]:
 		x.believeEnabled(name, inventory.confirmation.checked)
 		return reply{stale: x.from.infoStale}, nil
 	}

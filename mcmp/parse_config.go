@@ -57,7 +57,8 @@ func setConfigField(n *fsm.NodeConfig, p pair) (err error) {
 	case "domain":
 		n.Domain = sanitizeGroupName(p.value, fsm.MaxDomain)
 	case "zone":
-		n.Zone, err = p.value, checkScalar("Zone", p.value, fsm.MaxZoneName)
+		n.Zone = p.value
+		err = checkScalar("Zone", p.value, fsm.MaxZoneName)
 	case "host":
 		n.Host, err = parseHost(p.value)
 	case "port":
@@ -73,25 +74,34 @@ func setConfigField(n *fsm.NodeConfig, p pair) (err error) {
 	case "flushwait":
 		n.FlushWait, err = parseTime("Flushwait", p.value, 1, n.FlushWait)
 	case "smax":
-		n.Smax, err = max(-1, atoi(p.value)), noComma("Smax", p.value)
+		n.Smax = max(-1, atoi(p.value))
+		err = noComma("Smax", p.value)
 	case "flushpackets":
-		n.FlushPackets, err = parseFlush(p.value), noComma("Flushpackets", p.value)
+		n.FlushPackets = parseFlush(p.value)
+		err = noComma("Flushpackets", p.value)
 	case "stickysession":
-		n.Sticky, err = parseBool(p.value, n.Sticky), noComma("StickySession", p.value)
+		n.Sticky = parseBool(p.value, n.Sticky)
+		err = noComma("StickySession", p.value)
 	case "stickysessionforce":
-		n.StickyForce, err = parseBool(p.value, n.StickyForce), noComma("StickySessionForce", p.value)
+		n.StickyForce = parseBool(p.value, n.StickyForce)
+		err = noComma("StickySessionForce", p.value)
 	case "stickysessionremove":
-		n.StickyDrop, err = parseBool(p.value, n.StickyDrop), noComma("StickySessionRemove", p.value)
+		n.StickyDrop = parseBool(p.value, n.StickyDrop)
+		err = noComma("StickySessionRemove", p.value)
 	case "stickysessioncookie":
-		n.Cookie, err = p.value, cookieName("StickySessionCookie", p.value)
+		n.Cookie = p.value
+		err = cookieName("StickySessionCookie", p.value)
 	case "stickysessionpath":
-		n.PathParam, err = p.value, cookieName("StickySessionPath", p.value)
+		n.PathParam = p.value
+		err = cookieName("StickySessionPath", p.value)
 	case "keepbalancer":
 		n.KeepsBalancer = parseBool(p.value, false)
 	case "waitworker":
-		n.WaitWorker, err = max(0, atoi(p.value)), noComma("WaitWorker", p.value)
+		n.WaitWorker = max(0, atoi(p.value))
+		err = noComma("WaitWorker", p.value)
 	case "maxattempts":
-		n.MaxAttempts, err = atoi(p.value), noComma("Maxattempts", p.value)
+		n.MaxAttempts = atoi(p.value)
+		err = noComma("Maxattempts", p.value)
 	}
 	return err
 }
@@ -114,7 +124,10 @@ func parseHost(s string) (string, error) {
 	}
 	for i := range len(s) {
 		c := s[i]
-		if letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z'); !letter && (c < '0' || c > '9') && strings.IndexByte("-._~", c) < 0 {
+		isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+		isDigit := '0' <= c && c <= '9'
+		isPunctuation := strings.IndexByte("-._~", c) >= 0
+		if !isLetter && !isDigit && !isPunctuation {
 			return "", badValue("Host")
 		}
 	}

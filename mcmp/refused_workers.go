@@ -90,11 +90,14 @@ func (s *Server) Refused() []Refused {
 // message itself was at fault. A MEM error for a message other than CONFIG is listed only if it names
 // a conflict, because it is otherwise the normal prompt for an unknown worker to register.
 func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method string, body []byte, err error) {
-	e, worker := toProtocolError(err), routeIn(body)
+	e := toProtocolError(err)
+	worker := routeIn(body)
 	s.logRefusal(ctx, source, worker, method, e.Type, err)
-	_, command := ops[method]
+	_, isCommand := ops[method]
 	ofConfig := method == methodConfig || e.Holder != ""
-	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || (e.Type == typeMem && !ofConfig) {
+	blamesMessage := e.Type != typeGeneral && errors.As(err, new(*Error))
+	isPromptToRegister := e.Type == typeMem && !ofConfig
+	if !isCommand || !blamesMessage || isPromptToRegister {
 		return
 	}
 	why := cmp.Or(e.reason, e.Mess)
@@ -106,8 +109,12 @@ func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method st
 		why += " (" + what + ")"
 	}
 	s.refusals.add(Refused{
-		Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(),
-		ofConfig: ofConfig, exceedsGrant: e.exceedsGrant,
+		Worker:       toPrintable(worker),
+		Source:       source.String(),
+		Why:          sanitizeWorkerName(why, worker),
+		At:           time.Now(),
+		ofConfig:     ofConfig,
+		exceedsGrant: e.exceedsGrant,
 	})
 }
 

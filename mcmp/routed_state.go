@@ -9,7 +9,10 @@ import (
 
 // deriveLocal sets c.Local for a caller that supplies only c.Routed, or neither.
 func (c *Config) deriveLocal() {
-	state, routed, override, agreed := c.State, c.Routed, c.Override, c.Agreed
+	state := c.State
+	routed := c.Routed
+	override := c.Override
+	agreed := c.Agreed
 	if routed == nil {
 		c.Local = state
 		return

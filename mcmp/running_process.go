@@ -19,7 +19,8 @@ type process struct {
 // processOf returns the process of the worker n, if that owns the sender's connection. An agent or a
 // TCP proxy can outlive the worker.
 func (x *sender) processOf(n *fsm.Node) process {
-	if n == nil || x.from == nil || x.isAgent || !hasHost(n, x.source) {
+	ownsConnection := x.from != nil && !x.isAgent
+	if n == nil || !ownsConnection || !hasHost(n, x.source) {
 		return process{}
 	}
 	return process{socket: x.from.socket, address: addressOf(&n.Config)}

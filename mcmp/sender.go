@@ -93,7 +93,10 @@ func (b belief) outlastsConnection(source string, holder *fsm.Node) bool {
 // mayBe reports whether nothing distinguishes the sender from the holder. An assumed belief can
 // have the previous address of a worker that has just sent CONFIG to another replica.
 func (x *sender) mayBe(holder *fsm.Node) bool {
-	return x.node == nil || localstate.SameInstance(x.node, holder) || (x.isAssumed && isAtSource(holder, x.source))
+	if x.node == nil || localstate.SameInstance(x.node, holder) {
+		return true
+	}
+	return x.isAssumed && isAtSource(holder, x.source)
 }
 
 // isRegistering reports whether the sender is between the INFO and the STATUS of a registration.
@@ -101,7 +104,10 @@ func (x *sender) isRegistering() bool { return x.from != nil && x.from.info != n
 
 // isIdentifiedAs reports whether the sender is certainly the holder, which can be nil.
 func (x *sender) isIdentifiedAs(holder *fsm.Node) bool {
-	return x.sentConfig && !x.isLate && (holder == nil || localstate.SameInstance(x.node, holder))
+	if !x.sentConfig || x.isLate {
+		return false
+	}
+	return holder == nil || localstate.SameInstance(x.node, holder)
 }
 
 // checkSender returns an error if a STATUS or *-APP message must not change the registration in st.
@@ -207,7 +213,9 @@ func isAtSource(n *fsm.Node, source string) bool { return n.Source == source || 
 // duplicateRouteError returns the error for a message of a worker whose route the holder has.
 func duplicateRouteError(holder *fsm.Node) *Error {
 	e := memError(`Node with "%s" JVMRoute already exists`, holder.Route)
-	e.Field, e.Value, e.Holder = "JVMRoute", toPrintable(string(holder.Route)), describeHolder(holder)
+	e.Field = "JVMRoute"
+	e.Value = toPrintable(string(holder.Route))
+	e.Holder = describeHolder(holder)
 	return e
 }
 

@@ -154,8 +154,11 @@ type Server struct {
 
 // New validates c and returns a Server. Call Run to start it.
 func New(c Config) (*Server, error) {
-	if c.Propose == nil || c.State == nil || c.Read == nil || c.Check == nil || c.CheckAddress == nil ||
-		c.InFlight == nil || c.Counters == nil || c.Gone == nil || c.Override == nil || c.Agreed == nil {
+	hasLog := c.Propose != nil && c.State != nil && c.Read != nil
+	hasChecks := c.Check != nil && c.CheckAddress != nil && c.Gone != nil
+	hasTraffic := c.InFlight != nil && c.Counters != nil
+	hasLocalRecords := c.Override != nil && c.Agreed != nil
+	if !hasLog || !hasChecks || !hasTraffic || !hasLocalRecords {
 		return nil, errors.New("mcmp: all function fields of Config are required")
 	}
 	for _, l := range c.Listeners {
@@ -202,7 +205,8 @@ func checkAccessControl(l Listener, tokens []string) error {
 	a, err := netip.ParseAddrPort(l.Addr().String())
 	loopback := err == nil && a.Addr().Unmap().IsLoopback()
 	certificate := l.TLS != nil && l.TLS.ClientAuth == tls.RequireAndVerifyClientCert
-	if loopback || certificate || len(l.Allowed) > 0 || len(tokens) > 0 {
+	restrictsSenders := certificate || len(l.Allowed) > 0 || len(tokens) > 0
+	if loopback || restrictsSenders {
 		return nil
 	}
 	return fmt.Errorf("mcmp: %s is not a loopback address, so it needs allowed networks, required client certificates or tokens", l.Addr())

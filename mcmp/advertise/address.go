@@ -21,7 +21,8 @@ func (s *Sender) chooseAddress(name string) (netip.Addr, error) {
 			source = c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap().WithZone("")
 			c.Close()
 		}
-		if name = interfaceWithAddress(source); name == "" {
+		name = interfaceWithAddress(source)
+		if name == "" {
 			return source, errors.New("no interface has a route to the multicast group: set mcmp.advertise.interfaces or mcmp.advertise.address")
 		}
 	}
@@ -32,7 +33,13 @@ func (s *Sender) chooseAddress(name string) (netip.Addr, error) {
 	// The route's source address is preferred. Workers cannot use a link-local address, because its
 	// zone is not advertised.
 	for _, ip := range slices.Insert(addressesOf(in), 0, source) {
-		if (ip.IsGlobalUnicast() || ip.IsLoopback()) && ip.Is4() == s.cfg.Group.Addr().Is4() && (s.cfg.Floating == nil || !s.cfg.Floating(ip)) {
+		isUsable := ip.IsGlobalUnicast() || ip.IsLoopback()
+		hasGroupFamily := ip.Is4() == s.cfg.Group.Addr().Is4()
+		if !isUsable || !hasGroupFamily {
+			continue
+		}
+		isFloating := s.cfg.Floating != nil && s.cfg.Floating(ip)
+		if !isFloating {
 			return ip, nil
 		}
 	}
@@ -64,7 +71,13 @@ func interfaceWithAddress(ip netip.Addr) string {
 // Describes reports whether an advertised HOST:PORT denotes the listener with the given address on
 // this host. A wildcard listener has the addresses of all interfaces.
 func Describes(advertised, listener string) bool {
+	if advertised == listener {
+		return true
+	}
 	host, port, _ := net.SplitHostPort(listener)
 	at, err := netip.ParseAddrPort(advertised)
-	return advertised == listener || (hostport.IsWildcard(host) && err == nil && fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != "")
+	if err != nil || !hostport.IsWildcard(host) {
+		return false
+	}
+	return fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != ""
 }

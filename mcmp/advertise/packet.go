@@ -89,7 +89,8 @@ func Parse(b []byte) (p Packet, digest string, err error) {
 	if len(words) < 3 {
 		return p, "", errLine
 	}
-	if p.Status, err = strconv.Atoi(words[1]); err != nil || p.Status < 100 || p.Status > 999 {
+	p.Status, err = strconv.Atoi(words[1])
+	if err != nil || p.Status < 100 || p.Status > 999 {
 		return p, "", errLine
 	}
 	sequence := ""
@@ -123,13 +124,15 @@ func Parse(b []byte) (p Packet, digest string, err error) {
 			p.Host = value
 		}
 	}
-	if p.Server != "" && (p.Date == "" || sequence == "" || digest == "") {
+	if p.Server == "" {
+		return p, digest, nil
+	}
+	if p.Date == "" || sequence == "" || digest == "" {
 		return p, "", errUnsigned
 	}
-	if p.Server != "" {
-		if p.Sequence, err = strconv.ParseUint(sequence, 10, 64); err != nil {
-			return p, "", fmt.Errorf("sequence %q: not a number", sequence)
-		}
+	p.Sequence, err = strconv.ParseUint(sequence, 10, 64)
+	if err != nil {
+		return p, "", fmt.Errorf("sequence %q: not a number", sequence)
 	}
 	return p, digest, nil
 }

@@ -134,7 +134,9 @@ func (p *proxy) connect(ctx context.Context) error {
 		}
 		conn = secured
 	}
-	p.conn, p.replies, p.local = conn, newReplyReader(conn), raw.LocalAddr()
+	p.conn = conn
+	p.replies = newReplyReader(conn)
+	p.local = raw.LocalAddr()
 	return nil
 }
 

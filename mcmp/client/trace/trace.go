@@ -171,21 +171,26 @@ func (t *Trace) parseEvent(line string) (int, error) {
 		return 0, fmt.Errorf("want PEER/N and what happened, got %q", line)
 	}
 	peer, conn, _ := strings.Cut(words[0], "/")
-	if e.Conn, err = strconv.Atoi(conn); err != nil || peer == "" || e.Conn < 1 {
+	e.Conn, err = strconv.Atoi(conn)
+	if err != nil || peer == "" || e.Conn < 1 {
 		return 0, fmt.Errorf("want PEER/N, got %q", words[0])
 	}
 	e.Peer, e.Kind = peer, Kind(words[1])
 	size := 0
 	words = words[2:]
+	namesSide := len(words) == 1 && (words[0] == "worker" || words[0] == "balancer")
+	hasUntil := len(words) == 3 && words[1] == "until"
+	hasSize := len(words) == 1 || hasUntil
 	switch {
-	case e.Kind == Open && len(words) == 0, e.Kind == Refused && len(words) == 0:
-	case (e.Kind == Close || e.Kind == Reset) && len(words) == 1 && (words[0] == "worker" || words[0] == "balancer"):
+	case (e.Kind == Open || e.Kind == Refused) && len(words) == 0:
+	case (e.Kind == Close || e.Kind == Reset) && namesSide:
 		e.Who = words[0]
-	case (e.Kind == Sent || e.Kind == Got) && (len(words) == 1 || (len(words) == 3 && words[1] == "until")):
-		if size, err = strconv.Atoi(words[0]); err != nil || size < 1 {
+	case (e.Kind == Sent || e.Kind == Got) && hasSize:
+		size, err = strconv.Atoi(words[0])
+		if err != nil || size < 1 {
 			return 0, fmt.Errorf("want a number of bytes, got %q", words[0])
 		}
-		if len(words) == 3 {
+		if hasUntil {
 			if e.Until, err = parseOffset(words[2]); err != nil {
 				return 0, err
 			}
