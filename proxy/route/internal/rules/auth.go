@@ -30,15 +30,20 @@ func newAuth(r *Rule) *Auth {
 	case "", "none":
 		return nil
 	case "basic":
-		a.Realm, a.UserHeader = cmp.Or(a.Realm, "Restricted"), cmp.Or(a.UserHeader, "X-Forwarded-User")
+		a.Realm = cmp.Or(a.Realm, "Restricted")
+		a.UserHeader = cmp.Or(a.UserHeader, "X-Forwarded-User")
 	}
-	a.Timeout, a.IdentityHeaders = cmp.Or(a.Timeout, 5000), nil
+	a.Timeout = cmp.Or(a.Timeout, 5000)
+	a.IdentityHeaders = nil
 	for _, name := range append(slices.Clip(r.Auth.IdentityHeaders), a.UserHeader) {
-		if ruletext.CheckIdentityHeader(name) != nil || slices.ContainsFunc(a.IdentityHeaders, func(s string) bool { return strings.EqualFold(s, name) }) {
+		isDuplicate := slices.ContainsFunc(a.IdentityHeaders, func(s string) bool { return strings.EqualFold(s, name) })
+		if isDuplicate || ruletext.CheckIdentityHeader(name) != nil {
 			continue
 		}
 		a.IdentityHeaders = append(a.IdentityHeaders, name)
-		if lower := strings.ToLower(name); a.UserHeader == "" && (strings.HasSuffix(lower, "user") || strings.HasSuffix(lower, "username")) {
+		lower := strings.ToLower(name)
+		namesUser := strings.HasSuffix(lower, "user") || strings.HasSuffix(lower, "username")
+		if a.UserHeader == "" && namesUser {
 			a.UserHeader = name
 		}
 	}

@@ -46,7 +46,8 @@ func compilePatterns(r *fsm.Rule) (p rulePatterns, err error) {
 		p.capturing = ruletext.Patterns{{Pattern: p.pathRegex, Source: ruletext.FromPath}}
 	}
 	for _, when := range r.When {
-		c, capturing := condition{Condition: when}, ruletext.SourcedPattern{Source: ruletext.SourceOfField(when.Field)}
+		c := condition{Condition: when}
+		capturing := ruletext.SourcedPattern{Source: ruletext.SourceOfField(when.Field)}
 		if c.Regex != "" {
 			if c.pattern, err = ruletext.CompilePattern(c.Regex); err != nil {
 				return p, err
@@ -55,7 +56,8 @@ func compilePatterns(r *fsm.Rule) (p rulePatterns, err error) {
 		if !c.Not && !c.testsRegistry() {
 			capturing.Pattern = c.pattern
 		}
-		p.conditions, p.capturing = append(p.conditions, c), append(p.capturing, capturing)
+		p.conditions = append(p.conditions, c)
+		p.capturing = append(p.capturing, capturing)
 	}
 	return p, p.compileTemplates(r)
 }
@@ -96,10 +98,16 @@ func (c *condition) test(f *Request, path string) (some, all bool) {
 		holds := c.testRegistry(f.registry, f.Host, path)
 		return holds, holds
 	}
-	present, all := false, true
+	present := false
+	all = true
 	c.eachValue(f, path, func(value string) {
 		holds := c.Accepts(value) != c.Not
-		present, some, all = true, some || holds, all && holds
+		present = true
+		if holds {
+			some = true
+		} else {
+			all = false
+		}
 	})
 	if !present {
 		return c.Not, c.Not

@@ -22,8 +22,10 @@ func inheritCounts(rules, old []Rule) {
 		r := &rules[i]
 		r.requests = new(atomic.Uint64)
 		for _, at := range [...]int{i, i + len(old) - len(rules)} {
-			if at >= 0 && at < len(old) && !taken[at] && reflect.DeepEqual(&old[at].Rule, &r.Rule) {
-				r.requests, taken[at] = old[at].requests, true
+			isAvailable := at >= 0 && at < len(old) && !taken[at]
+			if isAvailable && reflect.DeepEqual(&old[at].Rule, &r.Rule) {
+				r.requests = old[at].requests
+				taken[at] = true
 				break
 			}
 		}

@@ -48,7 +48,10 @@ func (m *Matched) AllSlashReadings(p *urlpath.Path, accept func(path string) boo
 		var reading urlpath.Path
 		var why reason.Reason
 		*m.readings, why = reading.Parse(target, urlpath.Options{EncodedSlash: policy}, *m.readings)
-		if why != reason.None || !accept(reading.Match) || (reading.Collapsed != "" && !accept(reading.Collapsed)) {
+		if why != reason.None || !accept(reading.Match) {
+			return false
+		}
+		if reading.Collapsed != "" && !accept(reading.Collapsed) {
 			return false
 		}
 	}

@@ -47,7 +47,8 @@ func (tr *trace) addRules(m *Matched) {
 func (m *Matched) appliedKeys(r *Rule) (list []string) {
 	answers := m.respondsLocally()
 	for k, by := range m.ruleForKey {
-		if by == r && (ruleKey(k) == keyAction || ruleKey(k) == keyTrace || !answers) {
+		takesEffect := !answers || ruleKey(k) == keyAction || ruleKey(k) == keyTrace
+		if by == r && takesEffect {
 			list = append(list, ruleKeys[k].describe(r))
 		}
 	}

@@ -15,14 +15,20 @@ const maxUnmetSteps = 10
 
 // addUnmetConditions records the rules that would match the request but for one of their conditions.
 func (tr *trace) addUnmetConditions(s *Set) {
-	f, found := &tr.request, 0
+	f := &tr.request
 	f.registry = s.Registry
+	found := 0
 	for i := 0; i < len(s.List) && found < maxUnmetSteps; i++ {
 		unconditional := s.List[i]
 		conditions := unconditional.conditions
 		unconditional.conditions = nil
-		r, path := &unconditional, f.Path.Match
-		if len(conditions) == 0 || (r.ListsHosts() && !r.ListsHost(f.Host)) || !r.matchesPort(f.Port) || !r.matches(f, path) {
+		if len(conditions) == 0 {
+			continue
+		}
+		r := &unconditional
+		path := f.Path.Match
+		matchesHost := !r.ListsHosts() || r.ListsHost(f.Host)
+		if !matchesHost || !r.matchesPort(f.Port) || !r.matches(f, path) {
 			continue
 		}
 		for k := range conditions {
@@ -95,14 +101,18 @@ func (c *condition) describe() string {
 	if c.testsRegistry() {
 		return c.describeRegistered(!c.Not)
 	}
-	positive, negative, operand := " is present", " is absent", ""
+	positive, negative := " is present", " is absent"
+	operand := ""
 	switch shown := c.Redacted(); {
 	case shown != c.Condition:
-		positive, negative, operand = " has ", " does not have ", "the configured value"
+		positive, negative = " has ", " does not have "
+		operand = "the configured value"
 	case c.Regex != "":
-		positive, negative, operand = " matches ", " does not match ", c.Regex
+		positive, negative = " matches ", " does not match "
+		operand = c.Regex
 	case c.Equals != "":
-		positive, negative, operand = " is ", " is not ", strconv.Quote(c.Equals)
+		positive, negative = " is ", " is not "
+		operand = strconv.Quote(c.Equals)
 	}
 	if c.Not {
 		return c.describeSubject() + negative + operand

@@ -54,7 +54,9 @@ func (m *Matched) Compresses() bool {
 // PublicPath returns the path with which a client would request the file at a decoded path below
 // the root. It reverses replace_prefix, because rules match the path before that replacement.
 func (m *Matched) PublicPath(path string) urlpath.Path {
-	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.ReplacePrefix != "" && r.Path == "" && strings.HasPrefix(path, r.replacement+"/") {
+	r := m.ruleForKey[keyReplacePrefix]
+	replacesPrefix := r != nil && r.ReplacePrefix != "" && r.Path == ""
+	if replacesPrefix && strings.HasPrefix(path, r.replacement+"/") {
 		path = r.prefix + path[len(r.replacement):]
 	}
 	return urlpath.FromDecoded(path)

@@ -14,8 +14,10 @@ import (
 // instead of its own body.
 func (m *Matched) ReplacesWorkerError(status int) bool {
 	r := m.ruleForKey[keyReplaceWorkerErrors]
-	return r != nil && status >= 400 && status <= 599 &&
-		(r.ReplaceWorkerErrors[0] == "all" || slices.Contains(r.ReplaceWorkerErrors, strconv.Itoa(status)))
+	if r == nil || status < 400 || status > 599 {
+		return false
+	}
+	return r.ReplaceWorkerErrors[0] == "all" || slices.Contains(r.ReplaceWorkerErrors, strconv.Itoa(status))
 }
 
 // UpgradeProtocols returns the protocols to which the matching rule lets the request upgrade. The

@@ -37,7 +37,10 @@ type ruleHost struct {
 
 func (h *ruleHost) add(r *Rule) {
 	h.paths.add(r)
-	h.allPorts, h.ports = h.allPorts || len(r.Ports) == 0, append(h.ports, r.Ports...)
+	if len(r.Ports) == 0 {
+		h.allPorts = true
+	}
+	h.ports = append(h.ports, r.Ports...)
 }
 
 // hasPort reports whether one of the host's rules applies to a listener port.
@@ -152,7 +155,8 @@ func (n *rulePaths) add(r *Rule) {
 		i := strings.IndexByte(n.initials, key[0])
 		if i < 0 {
 			i = len(n.children)
-			n.initials, n.children = n.initials+key[:1], append(n.children, &rulePaths{label: key})
+			n.initials += key[:1]
+			n.children = append(n.children, &rulePaths{label: key})
 		}
 		n = n.children[i]
 		common := 1
@@ -174,7 +178,10 @@ func (n *rulePaths) add(r *Rule) {
 func (n *rulePaths) appendMatching(list []*Rule, f *Request, path string, skipOthers bool) []*Rule {
 	for rest := path; ; {
 		for _, r := range n.rules {
-			if !(r.OtherHosts && skipOthers) && r.matchesPort(f.Port) && r.matches(f, path) {
+			if r.OtherHosts && skipOthers {
+				continue
+			}
+			if r.matchesPort(f.Port) && r.matches(f, path) {
 				list = append(list, r)
 			}
 		}

@@ -46,7 +46,8 @@ func (s *Set) Match(f *Request, m *Matched) {
 			m.ruleForKey[bits.TrailingZeros64(uint64(left))] = r
 		}
 		has |= r.keys
-		m.Request, m.Response = m.Request.With(r.request), m.Response.With(r.response)
+		m.Request = m.Request.With(r.request)
+		m.Response = m.Response.With(r.response)
 	}
 	if m.ambiguous || m.respondsLocally() {
 		return
@@ -90,10 +91,22 @@ func (m *Matched) Reset() {
 		clear(m.guards)
 		clear(m.Request)
 		clear(m.Response)
-		request, response, effective, other, guards, path := m.Request[:0], m.Response[:0], m.effective[:0], m.other[:0], m.guards[:0], m.path[:0]
+
+		// Keep the buffers, so that the next request does not allocate.
+		request := m.Request[:0]
+		response := m.Response[:0]
+		effective := m.effective[:0]
+		other := m.other[:0]
+		guards := m.guards[:0]
+		path := m.path[:0]
 		readings := m.readings
 		*m = Matched{} // a literal with values would be built elsewhere and copied
-		m.Request, m.Response, m.effective, m.other, m.guards, m.path = request, response, effective, other, guards, path
+		m.Request = request
+		m.Response = response
+		m.effective = effective
+		m.other = other
+		m.guards = guards
+		m.path = path
 		m.readings = readings
 	}
 }

@@ -42,17 +42,22 @@ func (p *rulePatterns) compileTemplates(r *fsm.Rule) (err error) {
 // rewrite applies rewrite_path and rewrite_query to f.Path. The result is parsed like a client's
 // target, and the access keys of the rules that match it apply to the request as well.
 func (m *Matched) rewrite(f *Request) {
-	pathRule, queryRule := m.ruleForKey[keyReplacePrefix], m.ruleForKey[keyRewriteQuery]
+	pathRule := m.ruleForKey[keyReplacePrefix]
+	queryRule := m.ruleForKey[keyRewriteQuery]
 	b := m.path
 	if pathRule != nil && pathRule.RewritePath != "" {
 		e := expansion{Rule: pathRule, request: f}
-		b = append(e.appendPath(b, pathRule.rewritePath), f.Path.TrailingParams()...)
+		b = e.appendPath(b, pathRule.rewritePath)
+		b = append(b, f.Path.TrailingParams()...)
 	} else {
-		b, pathRule = append(b, f.Path.Sent()...), nil
+		b = append(b, f.Path.Sent()...)
+		pathRule = nil
 	}
 	if queryRule != nil {
 		e := expansion{Rule: queryRule, request: f}
-		b = e.appendQuery(append(b, '?'), len(b), queryRule.rewriteQuery)
+		pathEnd := len(b)
+		b = append(b, '?')
+		b = e.appendQuery(b, pathEnd, queryRule.rewriteQuery)
 	} else {
 		b = append(b, f.Path.Query()...)
 	}
@@ -114,10 +119,12 @@ type expansion struct {
 // a condition is repeated, the input is the first value that matches.
 func (e *expansion) capture(p ruletext.Part) (input string, start, end int) {
 	if e.groups == nil || e.pattern != p.Pattern {
-		e.pattern, e.groups = p.Pattern, nil
+		e.pattern = p.Pattern
+		e.groups = nil
 		try := func(value string) {
 			if e.groups == nil {
-				e.input, e.groups = value, e.capturing[p.Pattern].Pattern.FindStringSubmatchIndex(value)
+				e.input = value
+				e.groups = e.capturing[p.Pattern].Pattern.FindStringSubmatchIndex(value)
 			}
 		}
 		if p.Pattern == 0 {
@@ -210,10 +217,12 @@ func (e *expansion) appendQuery(b []byte, start int, t ruletext.Template) []byte
 	query, fragment, hasFragment := strings.Cut(bytesconv.UnsafeString(b[start:]), "#")
 	b = b[:start] // the appends below only move bytes towards the start
 	if query = strings.Trim(strings.TrimPrefix(query, "?"), "&"); query != "" {
-		b = append(append(b, '?'), query...)
+		b = append(b, '?')
+		b = append(b, query...)
 	}
 	if hasFragment {
-		b = append(append(b, '#'), fragment...)
+		b = append(b, '#')
+		b = append(b, fragment...)
 	}
 	return b
 }

@@ -53,12 +53,14 @@ func newRule(number int, r fsm.Rule) Rule {
 	if err != nil {
 		return newRule(number, failClosed(&r))
 	}
+	hasPathMatcher := r.Path != "" || r.PathRegex != ""
+	hasListMatcher := len(r.Ports)+len(r.Methods)+len(r.Clients)+len(r.When) > 0
 	c := Rule{
 		Rule:             r,
 		rulePatterns:     patterns,
 		pathPrefix:       r.PathPrefix,
 		Number:           number,
-		hasExtraMatchers: r.Path != "" || r.PathRegex != "" || r.Scheme != "" || len(r.Ports)+len(r.Methods)+len(r.Clients)+len(r.When) > 0,
+		hasExtraMatchers: hasPathMatcher || hasListMatcher || r.Scheme != "",
 		ClientNetworks:   ParseNetworks(r.Clients),
 		allowed:          ParseNetworks(r.AllowClients),
 		BalancerName:     fsm.Lower(r.Balancer),
@@ -68,7 +70,8 @@ func newRule(number int, r fsm.Rule) Rule {
 		response:         rewrite.ForAnswers(&r.ResponseHeaders),
 		attributes:       compileAJPAttributes(r.AJPAttributes),
 	}
-	c.public, c.escaped = urlpath.EncodePath(c.prefix), (&url.URL{Path: c.replacement}).EscapedPath()
+	c.public = urlpath.EncodePath(c.prefix)
+	c.escaped = (&url.URL{Path: c.replacement}).EscapedPath()
 	for _, h := range r.Hosts {
 		if h == "*" {
 			c.OtherHosts = true
@@ -83,8 +86,10 @@ func newRule(number int, r fsm.Rule) Rule {
 			c.keys |= 1 << k
 		}
 	}
-	c.routesToRegistered = r.Balancer == "" && slices.ContainsFunc(c.conditions, func(c condition) bool { return c.testsRegistry() && !c.Not })
-	c.auth, c.rateLimit = newAuth(&c), newRateLimit(&c)
+	requiresRegistered := func(c condition) bool { return c.testsRegistry() && !c.Not }
+	c.routesToRegistered = r.Balancer == "" && slices.ContainsFunc(c.conditions, requiresRegistered)
+	c.auth = newAuth(&c)
+	c.rateLimit = newRateLimit(&c)
 	c.hasNamedKeys = len(c.request)+len(c.response)+len(c.attributes)+len(r.ErrorPages) > 0
 	return c
 }

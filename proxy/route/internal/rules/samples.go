@@ -14,7 +14,10 @@ import (
 
 // Forwards reports whether the requests that r matches can reach a worker.
 func (r *Rule) Forwards() bool {
-	return r.Action == "" || r.Action == "route" || (r.Action == "files" && r.files().ToWorkers)
+	if r.Action == "files" {
+		return r.files().ToWorkers
+	}
+	return r.Action == "" || r.Action == "route"
 }
 
 // ReplacesPath reports whether r has replace_prefix or rewrite_path.
@@ -39,8 +42,9 @@ func (r *Rule) BlockingKey() (key string, stranger netip.Addr) {
 	if len(r.ClientNetworks) > 0 {
 		addresses = []netip.Addr{r.ClientNetworks[0].Addr()}
 	}
+	coversWholeHost := len(r.ClientNetworks) == 0 && r.Path == "" && strings.Trim(r.commonPrefix(), "/") == ""
 	switch {
-	case r.Action == "reject" && (len(r.ClientNetworks) > 0 || r.Path != "" || strings.Trim(r.commonPrefix(), "/") != ""):
+	case r.Action == "reject" && !coversWholeHost:
 		return "action", addresses[0]
 	case r.keys&(1<<keyAllowClients) != 0:
 		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !containsAddr(r.allowed, a) }); i >= 0 {
