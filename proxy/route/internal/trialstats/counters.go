@@ -130,7 +130,8 @@ func (c *tallyCounters) load() errorrate.Tally {
 func (c *versionCounters) load() (v errorrate.Version) {
 	v.Drawn = c.drawn.load()
 	for i := range errorrate.Buckets {
-		v.ByAddress[i], v.BySession[i] = c.byAddress[i].load(), c.bySession[i].load()
+		v.ByAddress[i] = c.byAddress[i].load()
+		v.BySession[i] = c.bySession[i].load()
 	}
 	return v
 }
