@@ -103,7 +103,9 @@ func (p *Path) Parse(target string, o Options, scratch []byte) ([]byte, reason.R
 		scratch = appendEscaped(scratch, target)
 		return p.Parse(bytesconv.UnsafeString(scratch[at:]), o, scratch)
 	}
-	p.Target, p.sent, p.params = target, int32(end), all&semicolon != 0
+	p.Target = target
+	p.sent = int32(end)
+	p.params = all&semicolon != 0
 	if all&(percent|semicolon) == 0 && pairs&dotOrSlash == 0 {
 		p.Match = target[:end]
 		return scratch, reason.None
@@ -144,7 +146,12 @@ func buildByteClasses() (t [256]uint8) {
 	for _, c := range "\"<>[]^`{|}" {
 		t[c] = notInPath
 	}
-	t['/'], t['.'], t['%'], t[';'], t['\\'], t['#'] = slash|dotOrSlash, dotOrSlash, percent, semicolon, backslash, badByte
+	t['/'] = slash | dotOrSlash
+	t['.'] = dotOrSlash
+	t['%'] = percent
+	t[';'] = semicolon
+	t['\\'] = backslash
+	t['#'] = badByte
 	return t
 }
 
@@ -294,12 +301,14 @@ func (p *Path) rebuildPath(b []byte, start int, o Options) ([]byte, reason.Reaso
 	b = slices.Grow(b, len(p.Target)+len(p.Sent()))
 	at := len(b)
 	for _, s := range kept {
-		b = append(append(b, '/'), s.name...)
+		b = append(b, '/')
+		b = append(b, s.name...)
 	}
 	p.Match = bytesconv.UnsafeString(b[at:])
 	at = len(b)
 	for _, s := range kept {
-		b = append(append(b, '/'), s.raw...)
+		b = append(b, '/')
+		b = append(b, s.raw...)
 	}
 	p.sent = int32(len(b) - at)
 	b = append(b, query...)
@@ -318,8 +327,11 @@ func cutRaw(path string, decoded bool) (first, rest string) {
 			return path[:i], path[i+1:]
 		case path[i] == ';':
 			param = true
-		case path[i] == '%' && decoded && !param && path[i+1] == '2' && unhex(path[i+2]) == 15:
-			return path[:i], path[i+3:]
+		case path[i] == '%' && decoded && !param:
+			isEncodedSlash := path[i+1] == '2' && unhex(path[i+2]) == 0xf
+			if isEncodedSlash {
+				return path[:i], path[i+3:]
+			}
 		}
 	}
 	return path, ""
