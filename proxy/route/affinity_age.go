@@ -134,9 +134,12 @@ func (d *Decision) appendLastUse(to []byte, f *Request, isCacheable bool) []byte
 	if found {
 		to = d.appendNarrowerDeletions(to, f, timeName, "/", domain)
 	}
-	to = append(append(to, timeName...), '=')
-	to = append(strconv.AppendInt(to, now.UnixMilli(), 10), "; Path=/"...)
-	return append(d.Policy.appendCookieAttributes(to, domain, f.HTTPS), '\n')
+	to = append(to, timeName...)
+	to = append(to, '=')
+	to = strconv.AppendInt(to, now.UnixMilli(), 10)
+	to = append(to, "; Path=/"...)
+	to = d.Policy.appendCookieAttributes(to, domain, f.HTTPS)
+	return append(to, '\n')
 }
 
 // appendLastUseDeletion appends Set-Cookie values and line feeds that delete the time of last use of a
@@ -159,8 +162,12 @@ func (d *Decision) appendReplacedLastUses(to []byte, f *Request) []byte {
 	var memory [maxAffinityEntries]string
 	for _, entry := range f.affinityEntries(d.Policy.OwnCookie, &memory) {
 		_, route, _ := strings.Cut(entry, ".")
+		if route == d.Node.Route {
+			continue
+		}
 		w, ok := d.table.nodes.get(route)
-		if route != d.Node.Route && (!ok || w.balancer == nil || d.competesWith(w, f)) {
+		isRemoved := !ok || w.balancer == nil
+		if isRemoved || d.competesWith(w, f) {
 			to = d.appendLastUseDeletion(to, f, route)
 		}
 	}

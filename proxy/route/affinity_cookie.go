@@ -48,7 +48,8 @@ func (b *builder) updateAffinityCookie(old, next *worker) {
 			continue
 		}
 		was := w.balancer.Policy()
-		if name := b.affinityCookie(w.balancer, cmp.Or(was.OwnCookie, w.cookie)); name != was.OwnCookie {
+		name := b.affinityCookie(w.balancer, cmp.Or(was.OwnCookie, w.cookie))
+		if name != was.OwnCookie {
 			p := *was
 			p.setStaticCookie(name)
 			w.balancer.policy.Store(&p)
@@ -74,7 +75,8 @@ func cookieKey(of *Balancer, name string) string {
 // other than the expected argument.
 func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	total, _ := b.cookies.get(cookieKey(of, ""))
-	switch matching, _ := b.cookies.get(cookieKey(of, expected)); total {
+	matching, _ := b.cookies.get(cookieKey(of, expected))
+	switch total {
 	case 0:
 		return ""
 	case matching:
@@ -82,8 +84,12 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	}
 	var first int64
 	b.nodes.each(func(_ string, w *worker) {
-		if w.balancer == of && w.cookie != "" && (name == "" || w.node.Number < first) {
-			name, first = w.cookie, w.node.Number
+		if w.balancer != of || w.cookie == "" {
+			return
+		}
+		if name == "" || w.node.Number < first {
+			name = w.cookie
+			first = w.node.Number
 		}
 	})
 	return name
@@ -95,21 +101,27 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
 	n := 0
 	for _, line := range f.Cookies {
-		for _, start, end := findCookie(line, name, 0); end > start; _, start, end = findCookie(line, name, end) {
-			for value := bytesconv.TrimQuotes(line[start:end]); value != ""; n++ {
+		_, start, end := findCookie(line, name, 0)
+		for end > start {
+			value := bytesconv.TrimQuotes(line[start:end])
+			for value != "" {
 				if n == len(memory) {
 					return memory[:]
 				}
 				i := strings.Index(value[1:], entrySeparator) + 1
-				if i == 0 {
-					memory[n], value = value, ""
-					continue
+				if i == 0 { // the last entry of this cookie
+					memory[n] = value
+					n++
+					break
 				}
 				if strings.HasPrefix(value[i:], domainMarker) {
 					return f.entriesByDomain(name, memory)
 				}
-				memory[n], value = value[:i], value[i+1:]
+				memory[n] = value[:i]
+				n++
+				value = value[i+1:]
 			}
+			_, start, end = findCookie(line, name, end)
 		}
 	}
 	return memory[:n]
@@ -176,7 +188,9 @@ func (d *Decision) appendAffinityCookies(to []byte, f *Request, isCacheable bool
 
 // addDeletions deletes the affinity cookies that would compete with the new one, which is to[start:].
 func (d *Decision) addDeletions(to []byte, start int, f *Request) []byte {
-	name, path, domain := d.Policy.OwnCookie, d.cookiePath(), d.cookieDomain(f)
+	name := d.Policy.OwnCookie
+	path := d.cookiePath()
+	domain := d.cookieDomain(f)
 	if domain != "" {
 		// Move the new cookie behind these deletions.
 		end := len(to)
@@ -194,7 +208,8 @@ func (d *Decision) addDeletions(to []byte, start int, f *Request) []byte {
 // appendCookie implements AppendCookie, and also reports whether the cookie replaces one of the request's.
 // If widens is true, it also replaces a cookie that selects d.Node.
 func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, replaces bool) {
-	name, route := d.Policy.OwnCookie, d.Node.Route
+	name := d.Policy.OwnCookie
+	route := d.Node.Route
 	if name == "" || !d.Policy.Sticky {
 		return to, false
 	}
@@ -203,13 +218,16 @@ func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, r
 	if d.Context.setsCookie(name) || d.table.hasForeignEntry(entries) {
 		return to, false // see cookie_conflict.go
 	}
-	kept, after, outdated := entries[:0], more[:0], widens
+	kept := entries[:0] // the entries that precede that of d.Node in the new cookie
+	after := more[:0]   // the entries that follow it
+	outdated := widens
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
 		if other == route && !outdated {
 			return to, false
 		}
-		switch w, ok := d.table.nodes.get(other); {
+		w, ok := d.table.nodes.get(other)
+		switch {
 		case !ok || w.balancer == nil:
 			// The entry's worker was removed, so drop the entry. If a later entry selects d.Node, that
 			// requires a new cookie only if the worker would take the session back when it returns.
@@ -219,7 +237,8 @@ func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, r
 		case len(w.entries) == 0 || d.table.recentlyHadPath(other, d.Context):
 			// The worker is restarting or redeploying, and must not take the session back afterwards.
 			// Its entry may still serve another application.
-			after, outdated = append(after, entry), true
+			after = append(after, entry)
+			outdated = true
 		default:
 			kept = append(kept, entry)
 		}
@@ -230,23 +249,37 @@ func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, r
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
 		return to, false // the route contains characters that would break the cookie's syntax
 	}
-	to = append(append(to, name...), '=')
-	kept = kept[max(0, len(kept)+1-maxAffinityEntries):]
+
+	// If the entries do not all fit beside that of d.Node, drop those that follow it, and then the oldest.
+	excess := max(0, len(kept)+1-maxAffinityEntries)
+	kept = kept[excess:]
+	room := maxAffinityEntries - 1 - len(kept)
+	after = after[:min(len(after), room)]
+
+	to = append(to, name...)
+	to = append(to, '=')
 	for _, entry := range kept {
 		_, other, _ := strings.Cut(entry, ".")
-		to = append(append(append(to, '.'), other...), '|')
+		to = append(to, '.')
+		to = append(to, other...)
+		to = append(to, '|')
 	}
-	to = append(append(to, '.'), route...)
-	for _, entry := range after[:min(len(after), maxAffinityEntries-1-len(kept))] {
+	to = append(to, '.')
+	to = append(to, route...)
+	for _, entry := range after {
 		_, other, _ := strings.Cut(entry, ".")
-		to = append(append(to, entrySeparator...), other...)
+		to = append(to, entrySeparator...)
+		to = append(to, other...)
 	}
 	domain := d.cookieDomain(f)
 	if domain != "" {
-		to = append(append(to, domainMarker...), domain...)
+		to = append(to, domainMarker...)
+		to = append(to, domain...)
 	}
-	to = append(append(to, "; Path="...), d.cookiePath()...)
-	return d.Policy.appendCookieAttributes(to, domain, f.HTTPS), len(entries) > 0
+	to = append(to, "; Path="...)
+	to = append(to, d.cookiePath()...)
+	to = d.Policy.appendCookieAttributes(to, domain, f.HTTPS)
+	return to, len(entries) > 0
 }
 
 // competesWith reports whether worker w could serve the request in place of d.Node, regardless of
@@ -304,19 +337,22 @@ func (d *Decision) contextCookiePath() string {
 // appendCookieAttributes appends the attributes of the affinity cookie that follow its path.
 func (p *Policy) appendCookieAttributes(to []byte, domain string, https bool) []byte {
 	if domain != "" {
-		to = append(append(to, "; Domain="...), domain...)
+		to = append(to, "; Domain="...)
+		to = append(to, domain...)
 	}
 	secure := https
 	overrideIfSet(&secure, p.secure)
-	if secure = secure || rewrite.RequiresSecure(p.OwnCookie); secure {
+	secure = secure || rewrite.RequiresSecure(p.OwnCookie)
+	if secure {
 		to = append(to, "; Secure"...)
 	}
 	to = append(to, "; HttpOnly"...)
 	// The default lets the POST of an identity provider reach its session. The cookie only selects a
 	// worker, and needs no protection from other sites.
 	sameSite := cmp.Or(p.sameSite, "None")
-	if secure || sameSite != "None" { // browsers reject SameSite=None without Secure
-		to = append(append(to, "; SameSite="...), sameSite...)
+	if !secure && sameSite == "None" {
+		return to // browsers reject SameSite=None without Secure
 	}
-	return to
+	to = append(to, "; SameSite="...)
+	return append(to, sameSite...)
 }

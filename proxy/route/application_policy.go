@@ -112,6 +112,11 @@ func (p *Policy) setsFailover() bool { return p.application != nil && p.applicat
 // self-registered workers and applies only to their sessions. The sessions of a static worker are
 // pinned only by a shared setting.
 func (e *selection) mayFailOver() bool {
-	p := e.policy
-	return !p.Force || (!p.forced && e.node != nil && e.node.Record().Config.Fixed)
+	if !e.policy.Force {
+		return true
+	}
+	if e.policy.forced { // by a shared setting
+		return false
+	}
+	return e.node != nil && e.node.Record().Config.Fixed
 }

@@ -127,7 +127,9 @@ func (d *Decision) byRules(f *Request, m *rules.Matched) bool {
 		v, d.Location = v.Rule.Redirect(f.forRules())
 	}
 	if v.Rule != nil {
-		d.rule, d.Why, d.Status = v.Rule, Reason(v.Why), v.Status
+		d.rule = v.Rule
+		d.Why = Reason(v.Why)
+		d.Status = v.Status
 	} else if f.hidesContext {
 		d.respondLocally(BackslashAmbiguous, http.StatusBadRequest)
 	}

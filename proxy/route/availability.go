@@ -205,13 +205,21 @@ func (s *survey) check(o origin, host, path string) (sampleResult, *rules.Rule) 
 	if !ok {
 		return sampleResult{}, nil
 	}
-	key := sample{f.host, f.Path.Match, f.matched.RequiredBalancer(), s.table.siteOf(&f), f.matched.RequiresRegistered()}
+	key := sample{
+		host:           f.host,
+		path:           f.Path.Match,
+		balancer:       f.matched.RequiredBalancer(),
+		site:           s.table.siteOf(&f),
+		onlyRegistered: f.matched.RequiresRegistered(),
+	}
 	result, known := s.outcomes[key]
 	if !known {
 		result = s.route(&f)
 		s.outcomes[key] = result
 	}
-	if u := result.failure; u != nil && u.Misrouted && (!o.needsContext || action != o.rule) {
+	isMisrouted := result.failure != nil && result.failure.Misrouted
+	ruleNeedsContext := o.needsContext && action == o.rule
+	if isMisrouted && !ruleNeedsContext {
 		return sampleResult{}, nil // a rule can confine a host or some clients to the applications of one balancer
 	}
 	return result, action

@@ -113,10 +113,12 @@ func (s *survey) representatives(names []string) (list []string) {
 
 // checkSite routes samples for a path under the names of a site, and reports those that fail.
 func (s *survey) checkSite(o origin, x site, path string) {
-	names, served := x.public, false
+	names := x.public
+	served := false
 	if names == nil {
 		others, _ := s.check(o, anyHost, path)
-		names, served = x.machine, others.served
+		names = x.machine
+		served = others.served
 	}
 	var results [maxSampleHosts]sampleResult
 	var actions [maxSampleHosts]*rules.Rule
@@ -125,12 +127,21 @@ func (s *survey) checkSite(o origin, x site, path string) {
 		served = served || results[i].served
 	}
 	for i, name := range names {
-		if u := results[i].failure; u != nil {
-			isOfSite := s.table.sites.find(name, path) != nil
-			isServedOtherwise := served && !isOfSite
-			isSpareName := isServedOtherwise && (x.public == nil || (!u.Misrouted && s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)))
-			s.report(u, name, actions[i], isSpareName)
+		u := results[i].failure
+		if u == nil {
+			continue
 		}
+		isOfSite := s.table.sites.find(name, path) != nil
+		isSpareName := false
+		switch {
+		case !served || isOfSite:
+			// No other name makes up for the failure.
+		case x.public == nil:
+			isSpareName = true // the name of a machine
+		case !u.Misrouted:
+			isSpareName = s.classOf(name).vhosts == 1 && !s.table.state.DeclaresHost(name)
+		}
+		s.report(u, name, actions[i], isSpareName)
 	}
 }
 

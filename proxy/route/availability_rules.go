@@ -35,7 +35,8 @@ func (s *survey) checkRules() {
 	for i := range s.table.rules.List {
 		r := &s.table.rules.List[i]
 		s.budget = max(s.budget, 0) + samplesPerRule
-		if !r.Forwards() || (r.Action == "" && !r.ReplacesPath() && !r.ListsHosts()) {
+		affectsRouting := r.Action != "" || r.ReplacesPath() || r.ListsHosts()
+		if !r.Forwards() || !affectsRouting {
 			continue
 		}
 		var hosts []string // nil if the rule matches the aliases of the workers
@@ -58,10 +59,12 @@ func (s *survey) checkRules() {
 // checkDoubtfulPaths routes samples for the doubtful paths that r covers, and for r's own path, which
 // can be inside an application.
 func (s *survey) checkDoubtfulPaths(r *rules.Rule, hosts []string) {
-	paths, prefix, o := s.doubtful[r.BalancerName], r.WorkerPrefix(), origin{rule: r}
 	if len(s.doubtful[""]) == 0 {
 		return
 	}
+	paths := s.doubtful[r.BalancerName]
+	prefix := r.WorkerPrefix()
+	o := origin{rule: r}
 	s.checkRulePath(o, hosts, prefix)
 	at, _ := slices.BinarySearch(paths, prefix)
 	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix) && s.budget > 0; at++ {
@@ -172,7 +175,13 @@ func reaches(r *rules.Rule, path string) bool {
 // access keys admit some clients. ok is false if the request is not forwarded.
 func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, action *rules.Rule, ok bool) {
 	// PartialBody keeps the request out of the experiments of outlier detection.
-	f = Request{Method: http.MethodGet, Client: netip.AddrFrom4([4]byte{192, 0, 2, 1}), HTTPS: true, PartialBody: true, host: host}
+	f = Request{
+		Method:      http.MethodGet,
+		Client:      netip.AddrFrom4([4]byte{192, 0, 2, 1}),
+		HTTPS:       true,
+		PartialBody: true,
+		host:        host,
+	}
 	// A path inside the application avoids the rules for its start page.
 	path = strings.TrimSuffix(path, "/") + "/-"
 	public := path
@@ -180,7 +189,8 @@ func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, acti
 		adaptSample(&f, r)
 		public = r.SamplePath(path)
 	}
-	if f.Path, ok = parseSamplePath(public); !ok {
+	f.Path, ok = parseSamplePath(public)
+	if !ok {
 		return f, nil, false
 	}
 	t.Match(&f, new(Matched))
@@ -188,8 +198,11 @@ func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, acti
 	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
 	// of earlier rules that other clients do not.
 	canApply := r != nil && r.Action != "" && r.AcceptsRegistry(t.rules.Registry, host, f.originalPath())
-	if canApply && (action == nil || action.Number > r.Number || action.TestsRequest()) {
-		action = r
+	if canApply {
+		isShadowed := action != nil && action.Number <= r.Number && !action.TestsRequest()
+		if !isShadowed {
+			action = r
+		}
 	}
 	if r != nil && r.ReplacesPath() {
 		f.Path, ok = parseSamplePath(path)

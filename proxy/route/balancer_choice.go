@@ -110,7 +110,10 @@ func (e *selection) matchBalancer(f *Request) balancerMatch {
 func (e *selection) anyEligible() bool {
 	for i := range e.hostGroups {
 		p := &e.hostGroups[i]
-		if e.filter.admits(p) && (len(p.enabled) > 0 || (p.disabledCount > 0 && e.session.id != "")) {
+		if !e.filter.admits(p) {
+			continue
+		}
+		if len(p.enabled) > 0 || (p.disabledCount > 0 && e.session.id != "") {
 			return true
 		}
 	}

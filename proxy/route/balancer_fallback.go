@@ -12,7 +12,9 @@ import (
 func (t *Table) FallbackBalancers() map[appid.ID]string {
 	forOtherHosts := map[string]bool{}
 	for i := range t.rules.List {
-		if r := &t.rules.List[i]; r.BalancerName != "" && len(r.Hosts) > 0 && r.BalancerName != fsm.Lower(t.settings.DefaultBalancer) {
+		r := &t.rules.List[i]
+		assignsHosts := r.BalancerName != "" && len(r.Hosts) > 0
+		if assignsHosts && r.BalancerName != fsm.Lower(t.settings.DefaultBalancer) {
 			forOtherHosts[r.BalancerName] = true
 		}
 	}
@@ -22,10 +24,12 @@ func (t *Table) FallbackBalancers() map[appid.ID]string {
 	found := map[appid.ID]string{}
 	check := func(host, path string) {
 		f, action, ok := t.sampleRequest(nil, cmp.Or(host, anyHost), path)
-		if !ok || t.siteOf(&f) != nil || (action != nil && action.BalancerName != "") {
+		ruleNamesBalancer := action != nil && action.BalancerName != ""
+		if !ok || t.siteOf(&f) != nil || ruleNamesBalancer {
 			return
 		}
-		if d := Decide(t, &f); d.Balancer != nil && d.Path == path && forOtherHosts[d.Balancer.Name] {
+		d := Decide(t, &f)
+		if d.Balancer != nil && d.Path == path && forOtherHosts[d.Balancer.Name] {
 			found[appid.ID{Host: host, Path: fsm.Path(path)}] = d.Balancer.Name
 		}
 	}

@@ -24,7 +24,10 @@ func (e *selection) method() balancingMethod {
 // request that has no session. It returns the candidate that a scan would select in passEnabled, or
 // nil if a scan is needed.
 func (e *selection) selectFast() *candidate {
-	if e.session.id == "" && len(e.tried) == 0 && e.rollout == nil && e.method() == methodRoundRobin {
+	if e.session.id != "" || len(e.tried) > 0 {
+		return nil
+	}
+	if e.rollout == nil && e.method() == methodRoundRobin {
 		return e.nextInRound()
 	}
 	return nil
@@ -83,12 +86,15 @@ func (e *selection) refine(selected *candidate) *candidate {
 	if e.method() != methodRoundRobin {
 		return selected
 	}
-	app, pass, now := selected.context.Application(), e.passOf(selected), int64(0)
+	app := selected.context.Application()
+	pass := e.passOf(selected)
 	if pass == passCount {
 		return selected // the worker became unavailable during the selection
 	}
+	var now int64
 	if app.SlowStart > 0 {
-		if now = e.table.roundRobin.rampTime(); now != 0 {
+		now = e.table.roundRobin.rampTime()
+		if now != 0 {
 			selected = e.drawByWeight(selected, pass, now)
 		}
 	}
@@ -136,6 +142,12 @@ func (p *hostGroup) candidateAt(i int) *candidate {
 // isPeer reports whether c is eligible in the pass and the preferred zone. Of a worker that has the
 // context on several virtual hosts, only one candidate counts.
 func (e *selection) isPeer(c *candidate, pass int) bool {
-	isEligible := e.passOf(c) == pass && !e.isExcluded(c) && !e.isSkippedOutlier(c) && !e.zone.excludes(c.node)
-	return isEligible && (len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1 || e.candidateOf(c.node) == c)
+	if e.passOf(c) != pass || e.isExcluded(c) {
+		return false
+	}
+	if e.isSkippedOutlier(c) || e.zone.excludes(c.node) {
+		return false
+	}
+	isOnlyCandidate := len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1
+	return isOnlyCandidate || e.candidateOf(c.node) == c
 }

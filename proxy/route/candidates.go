@@ -68,7 +68,9 @@ func (c *candidate) describe(now int64) Candidate {
 	}
 	x.Why = n.withRequestsLeft(x.Status, x.Reason)
 	if h := c.context.Health(); h != nil && c.status == enabled && acceptsSessions(x.Status) {
-		x.Status, x.Why, x.Reason = h.State, h.Reason, h.Reason
+		x.Status = h.State
+		x.Why = h.Reason
+		x.Reason = h.Reason
 	}
 	if c.status == enabled || !acceptsSessions(x.Status) {
 		return x
@@ -105,9 +107,11 @@ func acceptsSessions(status string) bool {
 func (x *Candidate) applyHold(h *fsm.Hold, p fsm.Path, now int64) {
 	switch h.Mode {
 	case fsm.HoldAll:
-		x.Status, x.Why = StatusHeld, describeHold(h, now)+": no requests for "+string(p)
+		x.Status = StatusHeld
+		x.Why = describeHold(h, now) + ": no requests for " + string(p)
 	case fsm.HoldDrain:
-		x.Status, x.Why = StatusDraining, describeHold(h, now)+": no new sessions for "+string(p)
+		x.Status = StatusDraining
+		x.Why = describeHold(h, now) + ": no new sessions for " + string(p)
 	}
 	x.Reason = x.Why
 }

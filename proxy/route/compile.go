@@ -16,10 +16,18 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, ordered: new(nodeList), byAlias: new(aliasIndex), roundRobin: new(roundRobinState), ended: new(endedTimes)}
+	t := &Table{
+		options:    o,
+		ordered:    new(nodeList),
+		byAlias:    new(aliasIndex),
+		roundRobin: new(roundRobinState),
+		ended:      new(endedTimes),
+	}
 	t.zones.locality = zones.NewLocality()
 	b := builder{Table: t, cow: new(cowToken)}
-	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
+	b.state = s
+	b.stored = s
+	b.maintenance = t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
 	b.trials.update(s)
 	b.updateHosts(nil)
@@ -40,7 +48,9 @@ func Compile(s *fsm.State, o Options) *Table {
 // and balancers of both the old and the new state.
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
 	b := t.newBuilder()
-	b.state, b.stored, b.maintenance = s, s, t.maintenance.updatedFor(s)
+	b.state = s
+	b.stored = s
+	b.maintenance = t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
 	b.trials.update(s)
 	b.updateHosts(t.state)
@@ -169,11 +179,13 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		next.node = old.node
 	}
 	if n.Removed == 0 {
-		next.balancer, next.cookie = b.balancerByName(n.Config.Balancer), affinityCookieOf(n)
+		next.balancer = b.balancerByName(n.Config.Balancer)
+		next.cookie = affinityCookieOf(n)
 		next.names = unique.Make(sessionNamesOf(n))
 	}
 	hasSameSettings := old.balancer == next.balancer && old.cookie == next.cookie && old.names == next.names
-	if had && old.node == next.node && hasSameSettings && old.matchesNode(n, b.ownerOf(n)) {
+	isSameNode := had && old.node == next.node
+	if isSameNode && hasSameSettings && old.matchesNode(n, b.ownerOf(n)) {
 		next = old // the contexts are unchanged, so reuse the compiled worker
 	} else {
 		if next.balancer != nil {
@@ -198,7 +210,8 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		node.removed = n.Removed != 0
 		node.supported = b.options.Carries == nil || b.options.Carries(n.Config.Type)
 		node.enabled = next.enabled
-		node.load, node.maxWeight = n.Load, b.maxWeight
+		node.load = n.Load
+		node.maxWeight = b.maxWeight
 	})
 	b.updateAffinityCookie(old, next)
 }
@@ -343,7 +356,9 @@ func (b *builder) replaceEntries(old, next *worker) {
 		default:
 			x, y := &was[0], &is[0]
 			y.context = x.context
-			if x.status != y.status || x.hasCookie != y.hasCookie || x.names != y.names || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
+			hasChanged := x.status != y.status || x.hasCookie != y.hasCookie || x.names != y.names
+			hasMoved := old.balancer != next.balancer || !x.aliases.equal(y.aliases)
+			if hasChanged || hasMoved {
 				b.removeEntry(old.balancer, x)
 				b.insertEntry(next.balancer, y)
 			}

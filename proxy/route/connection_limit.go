@@ -25,7 +25,10 @@ func (k capacity) isReached(c *candidate) bool {
 
 // lacksCapacity also counts an ejected worker, which has free slots precisely because it fails.
 func (e *selection) lacksCapacity(c *candidate) bool {
-	return e.capacity.isReached(c) || (e.table.hasApplications && c.context.Health().BlocksNewSessions() && !c.failsCheck())
+	if e.capacity.isReached(c) {
+		return true
+	}
+	return e.table.hasApplications && c.context.Health().BlocksNewSessions() && !c.failsCheck()
 }
 
 // skipFull replaces the selected worker if it is full and an equally eligible worker is not. If there is

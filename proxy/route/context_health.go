@@ -200,7 +200,10 @@ func (e *selection) failsCheck(c *candidate) bool {
 // isExcludedByCheck reports whether c receives no new sessions because it fails the health check of
 // its application, or has not passed it yet.
 func (e *selection) isExcludedByCheck(c *candidate) bool {
-	return e.table.hasApplications && (e.failsCheck(c) || (c.context.AwaitsCheck() && e.hasBetterChecked(c)))
+	if !e.table.hasApplications {
+		return false
+	}
+	return e.failsCheck(c) || (c.context.AwaitsCheck() && e.hasBetterChecked(c))
 }
 
 // hasBetterChecked reports whether the health check says more in favor of another worker than of c, which
@@ -229,12 +232,15 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, f *Reque
 	if h == nil {
 		return selected
 	}
-	inExperiment := h.Experiment != nil && d.newSession && !d.Exempt && tr == nil
+	canTakePart := d.newSession && !d.Exempt && tr == nil
+	inExperiment := canTakePart && h.Experiment != nil
 	if !inExperiment && h.State != HealthEjected {
 		return selected
 	}
 	// The selected worker uses up its turn either way, so that the next worker does not lose its own.
-	d.outlierTurn, e.cursorUpdate, e.skipOutliers = e.cursorUpdate, cursorUpdate{}, true
+	d.outlierTurn = e.cursorUpdate
+	e.cursorUpdate = cursorUpdate{}
+	e.skipOutliers = true
 	last := min(e.passOf(selected), passCount-1)
 	if last == passEnabled && h.State == HealthEjected {
 		last = passStandby // a slow or standby worker is better than one that fails
@@ -246,7 +252,8 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, f *Reque
 	}
 	if inExperiment {
 		var toWorker bool
-		if d.group, toWorker = h.Experiment.Assign(rand.Uint32()); toWorker {
+		d.group, toWorker = h.Experiment.Assign(rand.Uint32())
+		if toWorker {
 			e.cursorUpdate = cursorUpdate{}
 			return selected
 		}

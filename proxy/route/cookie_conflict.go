@@ -43,11 +43,15 @@ func (d *Decision) YieldCookie(own []byte, f *Request, setCookie string) (rest [
 			rest = append(rest, line...)
 		}
 	}
-	// An application can delete all cookies at a logout, or repeat those of the request.
-	if name == "" || name != d.Policy.OwnCookie || value == "" || value[0] == '.' || d.Context.setsCookie(name) || isDeletion(setCookie) {
+	if name == "" || name != d.Policy.OwnCookie {
 		return rest, false
 	}
-	if d.table.mayBeEcho(f, name, value) {
+	isForeignValue := value != "" && value[0] != '.' // quorate's entries start with a dot
+	if !isForeignValue || d.Context.setsCookie(name) {
+		return rest, false
+	}
+	// An application can delete all cookies at a logout, or repeat those of the request.
+	if isDeletion(setCookie) || d.table.mayBeEcho(f, name, value) {
 		return rest, false
 	}
 	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
@@ -75,7 +79,13 @@ func (t *Table) mayBeEcho(f *Request, name, value string) bool {
 func isDeletion(setCookie string) bool {
 	_, attributes, _ := strings.Cut(setCookie, ";")
 	c, err := http.ParseSetCookie("name=;" + attributes) // the parser rejects some values that browsers accept
-	return err == nil && (c.MaxAge < 0 || (c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now())))
+	if err != nil {
+		return false
+	}
+	if c.MaxAge != 0 {
+		return c.MaxAge < 0 // Max-Age takes precedence over Expires
+	}
+	return !c.Expires.IsZero() && c.Expires.Before(time.Now())
 }
 
 // setsCookie reports whether YieldCookie has seen the application set the named affinity cookie.

@@ -284,7 +284,8 @@ func (d *Decision) findBalancer(e *selection, f *Request, g *pathGroup, drain *f
 			tr.addUnavailable(g, e)
 		}
 	default:
-		d.Balancer, d.Policy, d.Wanted = e.balancer, e.policy, e.wantedRoute()
+		d.Balancer, d.Policy = e.balancer, e.policy
+		d.Wanted = e.wantedRoute()
 		if e.own == nil && e.node != nil {
 			e.domain = e.node.domain()
 		}
@@ -320,12 +321,21 @@ func (d *Decision) respondWithoutWorker(e *selection) {
 
 // forwardTo completes the decision for the selected worker.
 func (d *Decision) forwardTo(c *candidate, e *selection, f *Request) {
-	d.Node, d.Context, d.Sticky, d.cursorUpdate = c.node, c.context, c.node == e.node, e.cursorUpdate
-	d.table, d.disabled, d.byRoute = e.table, c.status != enabled, d.Sticky && !e.session.fromAffinity
+	d.Node = c.node
+	d.Context = c.context
+	d.table = e.table
+	d.cursorUpdate = e.cursorUpdate
+	d.disabled = c.status != enabled
+	d.Sticky = c.node == e.node
+	d.byRoute = d.Sticky && !e.session.fromAffinity
 	d.isOnlyRoute = e.session.isOnlyRoute
 	d.hasSession = !e.startsSession() || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
-	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
+	d.Strip = false
+	if e.policy.Remove && e.known && d.Changed {
+		staysInDomain := e.domain != "" && d.Node.domain() == e.domain
+		d.Strip = !staysInDomain
+	}
 	if e.basePolicy != nil && !d.Sticky && !d.Strip { // StripSession needs the names in the request
 		d.Policy = e.policyOf(d.Node)
 	}
@@ -384,7 +394,10 @@ func (e *selection) preferredCandidate(n *Node) *candidate {
 		return nil
 	}
 	c := e.candidateOf(n)
-	if c == nil || c.status != enabled || e.isExcluded(c) || e.failsCheck(c) {
+	if c == nil || c.status != enabled {
+		return nil
+	}
+	if e.isExcluded(c) || e.failsCheck(c) {
 		return nil
 	}
 	return c

@@ -40,9 +40,11 @@ func (tr *trace) addAffinityCookie(d *Decision, f *Request) {
 
 // describeFailover states whether the session can fail over, and which setting decides that.
 func (e *selection) describeFailover() string {
-	allows, forbids := "StickySessionForce is off", "StickySessionForce is on"
+	allows := "StickySessionForce is off"
+	forbids := "StickySessionForce is on"
 	if e.policy.setsFailover() {
-		allows, forbids = "the application's failover is true", "the application's failover is false"
+		allows = "the application's failover is true"
+		forbids = "the application's failover is false"
 	}
 	switch {
 	case e.mayFailOver():

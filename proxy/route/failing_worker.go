@@ -9,8 +9,10 @@ import (
 // keepsSessions reports whether the sessions of c stay on it. The worker must be in service. Package
 // failure has the rule, which applies to each of the two checks that the worker fails.
 func (e *selection) keepsSessions(c *candidate) bool {
-	return (!c.node.Suspect() || e.isInGrace(c, (*candidate).workerFailure)) &&
-		(!e.failsCheck(c) || e.isInGrace(c, (*candidate).contextFailure))
+	if c.node.Suspect() && !e.isInGrace(c, (*candidate).workerFailure) {
+		return false
+	}
+	return !e.failsCheck(c) || e.isInGrace(c, (*candidate).contextFailure)
 }
 
 func (c *candidate) workerFailure() failure.Record  { return c.node.Failure.Latest() }

@@ -56,7 +56,10 @@ func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expecte
 		return nil
 	}
 	a := t.expected.itemListing(host)
-	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) || (a.required == 0 && !t.hasRival(a, g, balancer)) {
+	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) {
+		return nil
+	}
+	if a.required == 0 && !t.hasRival(a, g, balancer) {
 		return nil
 	}
 	return a
@@ -86,7 +89,8 @@ func (t *Table) hasRival(a *expectedApp, g *pathGroup, balancer string) bool {
 	}
 	return slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool {
 		site := p.anyContext().ID().Host
-		return filter.admits(&p) && site != "" && !t.isUnclaimed(site) && !slices.ContainsFunc(p.aliases.names, isOwn)
+		isReachableSite := filter.admits(&p) && site != "" && !t.isUnclaimed(site)
+		return isReachableSite && !slices.ContainsFunc(p.aliases.names, isOwn)
 	})
 }
 

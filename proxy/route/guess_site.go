@@ -16,13 +16,20 @@ func (t *Table) guessGroup(s *contextFilter, host, path, balancer string) *pathG
 	var g *pathGroup
 	if t.exclusiveCount == 0 {
 		g = t.longestMatch(path, s)
-		ignoresAliases := t.useAlias == aliasNever || (t.useAlias == aliasAuto && t.sets.size <= 1 && t.remembered.vacant == 0)
-		if ignoresAliases || (g != nil && g.index == nil && g.allHaveAlias(host)) {
+		if t.useAlias == aliasNever {
+			return g
+		}
+		if t.useAlias == aliasAuto && t.sets.size <= 1 && t.remembered.vacant == 0 {
+			return g // there are no virtual hosts to tell apart
+		}
+		if g != nil && g.index == nil && g.allHaveAlias(host) {
 			return g // filtering by alias would not change the result
 		}
 	}
 	name, known := t.aliasForHost(host)
-	s.alias, s.checkExclusive, s.byHost = name, t.exclusiveCount > 0, t.useAlias == aliasAlways || (t.useAlias == aliasAuto && known)
+	s.alias = name
+	s.checkExclusive = t.exclusiveCount > 0
+	s.byHost = t.useAlias == aliasAlways || (t.useAlias == aliasAuto && known)
 	if s.checkExclusive || s.byHost {
 		g = t.longestMatch(path, s)
 	}

@@ -144,10 +144,12 @@ type lookupMemory [2 * maxScannedGroups]*pathGroup
 // contain every host group that the filter s admits, and possibly others. The subgroups have no
 // index themselves.
 func (t *Table) subgroupsFor(g *pathGroup, s *contextFilter, memory *lookupMemory) []*pathGroup {
-	x, n := g.index, 0
+	x := g.index
+	n := 0
 	if s.site != nil {
 		if sub, ok := x.exclusive.get(s.site.vhost.key); ok {
-			memory[0], n = sub, 1
+			memory[0] = sub
+			n = 1
 		}
 		return memory[:n]
 	}
@@ -171,12 +173,22 @@ func (t *Table) subgroupsFor(g *pathGroup, s *contextFilter, memory *lookupMemor
 		})
 		return true
 	}
+	isNarrowed := false // whether the index leaves few enough subgroups to scan
 	switch {
-	case s.byHost && addNamed(s.alias) && addNamed("*"):
-	case !s.byHost && s.checkExclusive && x.open.size <= maxScannedGroups && addNamed(s.alias):
-		x.open.each(add)
-	default:
-		memory[0], n = g.flattened(), 1
+	case s.byHost:
+		isNarrowed = addNamed(s.alias)
+		if isNarrowed {
+			isNarrowed = addNamed("*")
+		}
+	case s.checkExclusive && x.open.size <= maxScannedGroups:
+		isNarrowed = addNamed(s.alias)
+		if isNarrowed {
+			x.open.each(add)
+		}
+	}
+	if !isNarrowed {
+		memory[0] = g.flattened()
+		n = 1
 	}
 	return memory[:n]
 }

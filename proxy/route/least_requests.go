@@ -13,15 +13,23 @@ const maxCompared = 16
 // would attract traffic precisely because it has few requests. The same goes for a worker that
 // may be failing fast.
 func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate {
-	best, requests, capacity := drawn, drawn.node.activeRequests(), drawn.node.capacity()
+	best := drawn
+	requests := drawn.node.activeRequests()
+	capacity := drawn.node.capacity()
 	if requests == 0 {
 		return drawn
 	}
-	limit, compared := drawn.shareLimit(now), 0
+	limit := drawn.shareLimit(now)
+	compared := 0
 	for c := range e.peers(pass, mix(uint64(e.cursorUpdate.next), drawn.node.routeHash)) {
-		r, k := c.node.activeRequests(), c.node.capacity()
-		if (r+1)*capacity < (requests+1)*k && c.shareLimit(now) >= limit && !c.mayFailFast() {
-			best, requests, capacity = c, r, k
+		peerRequests := c.node.activeRequests()
+		peerCapacity := c.node.capacity()
+		// Compare the requests per capacity, including this request, without dividing.
+		isLessBusy := (peerRequests+1)*capacity < (requests+1)*peerCapacity
+		if isLessBusy && c.shareLimit(now) >= limit && !c.mayFailFast() {
+			best = c
+			requests = peerRequests
+			capacity = peerCapacity
 		}
 		compared++
 		if compared == maxCompared {

@@ -92,18 +92,26 @@ func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGro
 	if s.site != nil {
 		return s.site.isHeldBy(h, host, isDeployed)
 	}
-	return len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || (isDeployed && t.admitsOnlyHeld(s, g, h))
+	if len(h.hosts) == 0 || hostname.Matches(h.hosts, host) {
+		return true
+	}
+	return isDeployed && t.admitsOnlyHeld(s, g, h)
 }
 
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a
 // path_prefix, "*" has no special meaning in a context.
 func isWithinContext(path, context string) bool {
-	return context == "/" || (strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/'))
+	if context == "/" {
+		return true
+	}
+	return strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
 }
 
 // respondOnHold sets d to the maintenance response for h.
 func (d *Decision) respondOnHold(h *fsm.AppHold, tr *trace) {
-	d.Path, d.OnHold, d.RetryAfter = string(h.Path), h, maintenanceRetry
+	d.Path = string(h.Path)
+	d.OnHold = h
+	d.RetryAfter = maintenanceRetry
 	d.respondLocally(OnHold, http.StatusServiceUnavailable)
 	if tr != nil {
 		tr.addAppHold(h)
@@ -114,13 +122,15 @@ func (d *Decision) respondOnHold(h *fsm.AppHold, tr *trace) {
 const maintenanceRetry = 60
 
 func (tr *trace) addAppHold(h *fsm.AppHold) {
-	where, status, reason := "", StatusDraining, ""
+	where := ""
 	if h.Alias != "" {
 		where = " on " + h.Alias
 	}
+	status := StatusDraining
 	if h.Hold.Mode == fsm.HoldAll {
 		status = StatusHeld
 	}
+	reason := ""
 	if h.Hold.Reason != "" {
 		reason = fmt.Sprintf(" (%q)", h.Hold.Reason)
 	}

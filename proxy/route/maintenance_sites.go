@@ -32,5 +32,8 @@ func (h *heldApp) belongsTo(s *declaredSite) bool { return s != nil && s.vhost.k
 
 // isOfAnotherSite reports whether h belongs to neither the site of a request nor the site that it goes to.
 func (h *heldApp) isOfAnotherSite(own, destination *declaredSite) bool {
-	return h.siteKey != "" && destination != nil && !h.belongsTo(own) && !h.belongsTo(destination)
+	if h.siteKey == "" || destination == nil {
+		return false
+	}
+	return !h.belongsTo(own) && !h.belongsTo(destination)
 }

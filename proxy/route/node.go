@@ -85,10 +85,13 @@ func (n *Node) Trust() (changed bool) { return n.setSuspect(false, "", false) }
 
 func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
 	n.update(func() {
-		if changed = n.suspect != on; changed && !on {
+		changed = n.suspect != on
+		if changed && !on {
 			n.startRamps()
 		}
-		n.suspect, n.suspectReason, n.barred = on, why, barred
+		n.suspect = on
+		n.suspectReason = why
+		n.barred = barred
 	})
 	return changed
 }

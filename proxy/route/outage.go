@@ -41,15 +41,18 @@ func (e *expectedApps) updateOutages(s *fsm.State) {
 	if isSameSlice(now, e.source) {
 		return
 	}
-	old, compiled := e.source, e.outages
-	e.source, e.outages = now, make([][]*expectedApp, len(now))
+	old := e.source
+	compiled := e.outages
+	e.source = now
+	e.outages = make([][]*expectedApp, len(now))
 	var replaced []*fsm.Outage
 	var reusable []*expectedApp
 	next := 0
 	for i, chunk := range old {
 		at := slices.IndexFunc(now[next:], func(c []*fsm.Outage) bool { return isSameSlice(c, chunk) })
 		if at < 0 {
-			replaced, reusable = append(replaced, chunk...), append(reusable, compiled[i]...)
+			replaced = append(replaced, chunk...)
+			reusable = append(reusable, compiled[i]...)
 			continue
 		}
 		e.outages[next+at] = compiled[i]
@@ -137,7 +140,8 @@ func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required)+le
 // missingApp returns the expected application with the longest path to which the request belongs, if
 // no worker has that application. g is the group that matched the request, or nil, and s is its filter.
 func (t *Table) missingApp(f *Request, g *pathGroup, s *contextFilter) *expectedApp {
-	path, balancer := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)], s.balancer
+	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
+	balancer := s.balancer
 	if s.site != nil {
 		return t.missingOfSite(s.site, path, g)
 	}
@@ -177,11 +181,17 @@ func (t *Table) missingAppAt(list []*expectedApp, path, host string, g *pathGrou
 	}
 	end, _ := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return cmp.Or(strings.Compare(a.path, path), -1) })
 	bits := hostBit(host)
-	if _, known := t.aliasForHost(host); list[first].outage != nil && (g == nil || len(path) > len(g.path)) && t.ignoresHost(known) {
+	_, known := t.aliasForHost(host)
+	isLongerMatch := g == nil || len(path) > len(g.path)
+	if list[first].outage != nil && isLongerMatch && t.ignoresHost(known) {
 		bits = math.MaxUint64
 	}
 	for _, a := range list[first:end] {
-		if a.hostBits&bits != 0 && a.isIn(balancer) && t.sites.of(a.balancer) == nil && t.takesPrecedence(a, host, g) {
+		if a.hostBits&bits == 0 || !a.isIn(balancer) {
+			continue
+		}
+		isOfDeclaredSite := t.sites.of(a.balancer) != nil
+		if !isOfDeclaredSite && t.takesPrecedence(a, host, g) {
 			return a
 		}
 	}

@@ -191,8 +191,11 @@ func (g *pathGroup) sort() {
 
 func (p *hostGroup) makeMutable(e *cowToken) {
 	if p.owner != e {
-		p.ranks, p.enabled, p.notEnabled, p.owner = cloneWithSpare(p.ranks), cloneWithSpare(p.enabled), cloneWithSpare(p.notEnabled), e
+		p.ranks = cloneWithSpare(p.ranks)
+		p.enabled = cloneWithSpare(p.enabled)
+		p.notEnabled = cloneWithSpare(p.notEnabled)
 		p.names = slices.Clone(p.names)
+		p.owner = e
 	}
 }
 
@@ -222,8 +225,12 @@ func (p *hostGroup) candidateLists() [2][]candidate { return [2][]candidate{p.en
 func (p *hostGroup) enabledIndexOf(n *Node) int {
 	// Fast path: if consecutively registered nodes all have the context, the index follows from the
 	// node number.
-	if i := n.Number - p.base; i >= 0 && i < int64(len(p.enabled)) && p.enabled[i].node == n && (i == 0 || p.enabled[i-1].node != n) {
-		return int(i)
+	i := n.Number - p.base
+	if i >= 0 && i < int64(len(p.enabled)) && p.enabled[i].node == n {
+		isFirst := i == 0 || p.enabled[i-1].node != n
+		if isFirst {
+			return int(i)
+		}
 	}
 	at, _ := searchKey(p.enabled, n.Number<<keyShift)
 	if at < len(p.enabled) && p.enabled[at].node == n {
@@ -236,8 +243,11 @@ func (p *hostGroup) enabledIndexOf(n *Node) int {
 // has not yet visited in its current round.
 func (p *hostGroup) indexAtCursor(h cursor) int {
 	first := h.firstKey()
-	if i := first>>keyShift - p.base; i > 0 && i < int64(len(p.enabled)) && p.enabled[i-1].key < first && p.enabled[i].key >= first {
-		return int(i) // the same fast path as in enabledIndexOf
+	i := first>>keyShift - p.base // the same fast path as in enabledIndexOf
+	if i > 0 && i < int64(len(p.enabled)) {
+		if p.enabled[i-1].key < first && p.enabled[i].key >= first {
+			return int(i)
+		}
 	}
 	at, _ := searchKey(p.enabled, first)
 	return at

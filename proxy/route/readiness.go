@@ -37,10 +37,17 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	obstacles := t.ObstaclesOn(t.state, record)
 	for _, v := range record.VHosts {
 		for _, c := range v.Contexts {
-			x, name := w.entryOf(v.ID, c.Path), id.Host+string(c.Path)
-			if x == nil || (path != "" && !id.Selects(v.Aliases, c.Path)) || (path == "" && blocks(c.Hold)) {
+			x := w.entryOf(v.ID, c.Path)
+			if x == nil {
 				continue
 			}
+			if path != "" && !id.Selects(v.Aliases, c.Path) {
+				continue
+			}
+			if path == "" && blocks(c.Hold) {
+				continue // the whole worker does not wait for a context that is drained or held
+			}
+			name := id.Host + string(c.Path)
 			o := obstacles(&v, &c).AssumingReachable() // the proxy probes the worker again
 			switch h := x.context.Health(); {
 			case blocks(c.Hold):

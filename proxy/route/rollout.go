@@ -48,9 +48,12 @@ func compileRollout(x *fsm.Rollout, schema uint16) *rollout {
 // rolloutAt returns the trial of the rollout in which the request takes part, or nil.
 func (e *selection) rolloutAt(path string) *trial {
 	for _, t := range e.table.trials.byPath[path] {
+		if t.rollout == nil {
+			continue
+		}
 		for i := range e.hostGroups {
 			p := &e.hostGroups[i]
-			if t.rollout != nil && p.balancer == e.balancer && e.filter.admits(p) && t.rollout.coversSet(p.balancer, p.aliases) {
+			if p.balancer == e.balancer && e.filter.admits(p) && t.rollout.coversSet(p.balancer, p.aliases) {
 				return t
 			}
 		}
@@ -75,12 +78,16 @@ func (d *Decision) joinRollout(e *selection, f *Request) {
 
 // chooseVersion restricts e to one version of the request's rollout.
 func (d *Decision) chooseVersion(e *selection, f *Request, tr *trace) {
-	a, r := &d.assignment, d.assignment.trial.rollout
+	a := &d.assignment
+	r := a.trial.rollout
 	wanted, why := a.want(e, f, tr != nil)
-	e.rollout, e.version = r.Rollout, wanted
-	e.skipsZeroWeight = wanted == fsm.NewVersion && e.table.weighted && !e.known && !r.isTester(f) && e.hasAvailableWorker(fsm.OldVersion)
-	if _, pass := e.scanCandidates(passCount); pass > passStandby && (wanted == fsm.NewVersion || r.Percent() > 0) {
-		e.version = fsm.OldVersion + fsm.NewVersion - wanted
+	e.rollout = r.Rollout
+	e.version = wanted
+	mayUseOldVersion := wanted == fsm.NewVersion && e.table.weighted && !e.known
+	e.skipsZeroWeight = mayUseOldVersion && !r.isTester(f) && e.hasAvailableWorker(fsm.OldVersion)
+	_, pass := e.scanCandidates(passCount)
+	if pass > passStandby && (wanted == fsm.NewVersion || r.Percent() > 0) {
+		e.version = fsm.OldVersion + fsm.NewVersion - wanted // the other version
 		if _, other := e.scanCandidates(pass); other == passCount {
 			e.version = wanted
 		}
@@ -110,11 +117,17 @@ func (e *selection) suitsRollout(n *Node) bool {
 	return !isSkippedCanary && e.rollout.VersionOf(n.Record()) == e.version
 }
 
+// mayDivert reports whether the old version can take a request that was assigned to the new one. Known
+// sessions and testers keep their version, and so does every request of a rollout that is not analyzed.
+func (a *assignment) mayDivert(e *selection, f *Request) bool {
+	return e.rollout.IsAnalyzed() && !e.known && !a.trial.rollout.isTester(f)
+}
+
 // divertFromFullVersion replaces a selected worker of the new version that has no free slot with one of the
 // old version that has. A version that is too slow for its limits then delays the rollout, and not its users.
 func (d *Decision) divertFromFullVersion(e *selection, selected *candidate, f *Request) *candidate {
 	a := &d.assignment
-	if !e.skipsFull || !e.capacity.isReached(selected) || !e.rollout.IsAnalyzed() || e.known || a.trial.rollout.isTester(f) {
+	if !e.skipsFull || !e.capacity.isReached(selected) || !a.mayDivert(e, f) {
 		return selected
 	}
 	e.version = fsm.OldVersion
@@ -200,8 +213,12 @@ func (t *trial) recordDraw(v fsm.Version) {
 // on one version, so that a page and its scripts match.
 func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
 	r := a.trial.rollout
-	to = append(append(append(to, r.cookie...), '='), r.values[r.VersionOf(n.Record())]...)
-	if to = append(to, "; Max-Age=300; Path=/; HttpOnly"...); https {
+	version := r.VersionOf(n.Record())
+	to = append(to, r.cookie...)
+	to = append(to, '=')
+	to = append(to, r.values[version]...)
+	to = append(to, "; Max-Age=300; Path=/; HttpOnly"...)
+	if https {
 		to = append(to, "; Secure"...)
 	}
 	return append(to, '\n')

@@ -197,22 +197,30 @@ func (e *selection) nextInRound() (best *candidate) {
 	if len(e.hostGroups) == 1 {
 		return e.nextInHostGroup(&e.hostGroups[0], h)
 	}
-	first, late := h.firstKey(), uint64(1)
+	first := h.firstKey()
+	late := uint64(1) // 0 if the turn of best is in the cursor's round, and 1 if it is in the next
 	for i := range e.hostGroups {
 		p := &e.hostGroups[i]
 		if !e.filter.admits(p) {
 			continue
 		}
 		for j, r := range p.ranks {
-			c, passed := &p.enabled[j], uint64(0)
+			c := &p.enabled[j]
+			passed := uint64(0)
 			if c.key < first {
 				passed = 1
 			}
-			if passed > late || (passed == late && best != nil && c.key > best.key) {
-				continue
+			if passed > late {
+				continue // best has its turn in an earlier round
 			}
-			if step, past := r.position(h.round() + passed); past < step && r.class() == classUp && !e.zone.excludes(c.node) {
-				best, late = c, passed
+			if passed == late && best != nil && c.key > best.key {
+				continue // best comes earlier in the same round
+			}
+			step, past := r.position(h.round() + passed)
+			hasTurn := past < step
+			if hasTurn && r.class() == classUp && !e.zone.excludes(c.node) {
+				best = c
+				late = passed
 			}
 		}
 	}

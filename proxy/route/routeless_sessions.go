@@ -38,7 +38,8 @@ func (t *Table) RoutelessSessions() map[fsm.Path]string {
 		path     fsm.Path
 		balancer *Balancer
 	}
-	workers, cookies := map[application]map[*Node]bool{}, map[application]string{}
+	workers := map[application]map[*Node]bool{}
+	cookies := map[application]string{}
 	t.nodes.each(func(_ string, w *worker) {
 		for i := range w.entries {
 			c := w.entries[i].context
@@ -47,7 +48,13 @@ func (t *Table) RoutelessSessions() map[fsm.Path]string {
 				workers[a] = map[*Node]bool{}
 			}
 			workers[a][w.node] = true
-			if name := c.routeless.Load(); name != nil && w.cookie == "" && c.Application().SessionCookie == "" && c.Application().RouteCookie == "" {
+			name := c.routeless.Load()
+			if name == nil {
+				continue
+			}
+			app := c.Application()
+			hasAffinityCookie := w.cookie != "" || app.SessionCookie != "" || app.RouteCookie != ""
+			if !hasAffinityCookie {
 				cookies[a] = *name
 			}
 		}

@@ -81,11 +81,16 @@ func (t *Table) findBypass(r *rules.Rule, stranger netip.Addr, path string, othe
 		}
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, ".") || name == "*" || (name != "" && r.ListsHost(name)) {
+		isWildcard := strings.HasPrefix(name, ".") || name == "*"
+		if isWildcard || (name != "" && r.ListsHost(name)) {
 			continue
 		}
-		if there := t.probeRoute(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&
-			slices.ContainsFunc(here.group.hostGroups, func(p hostGroup) bool { return concerns(&p) && there.filter.admits(&p) }) {
+		there := t.probeRoute(r, stranger, name, path)
+		if there.refusedBy != nil || there.group != here.group {
+			continue
+		}
+		isExposed := func(p hostGroup) bool { return concerns(&p) && there.filter.admits(&p) }
+		if slices.ContainsFunc(here.group.hostGroups, isExposed) {
 			return name, true
 		}
 	}
@@ -103,7 +108,9 @@ func (t *Table) findBypassInOtherSite(r *rules.Rule, stranger netip.Addr, path s
 	for _, other := range sites[:min(len(sites), maxBypassHosts)] {
 		name := ruletext.SampleHost(other.Hosts[0])
 		there := t.probeRoute(r, stranger, name, path)
-		if !r.ListsHost(name) && there.refusedBy == nil && there.filter.site == other && there.group != nil && there.group.path == here.group.path {
+		isOpen := !r.ListsHost(name) && there.refusedBy == nil
+		reachesApplication := there.filter.site == other && there.group != nil && there.group.path == here.group.path
+		if isOpen && reachesApplication {
 			return name, true
 		}
 	}

@@ -127,7 +127,9 @@ func (t *Table) SeenSessionsOf(r fsm.JVMRoute, id appid.ID, running time.Duratio
 		}
 		untracked := time.Duration(c.ended.Load())
 		if tracker := c.sessions.Load(); tracker != nil {
-			untracked, seen = tracker.untracked, seen.Union(tracker.Since(running-timeout)).Limit(maxSampleSize)
+			untracked = tracker.untracked
+			recent := tracker.Since(running - timeout)
+			seen = seen.Union(recent).Limit(maxSampleSize)
 		}
 		complete = complete && running-untracked >= timeout
 	})

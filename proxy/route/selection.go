@@ -120,7 +120,10 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 			for j := range list {
 				c := &list[j]
 				at := e.passOf(c)
-				if at > pass || at >= end || e.isExcluded(c) || e.isSkippedOutlier(c) {
+				if at > pass || at >= end {
+					continue
+				}
+				if e.isExcluded(c) || e.isSkippedOutlier(c) {
 					continue
 				}
 				isRemote := e.zone.excludes(c.node)
@@ -133,9 +136,16 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 				} else {
 					score = order.score(c)
 				}
-				if at < pass || isRemote != isBestRemote || score < bestScore || (score == bestScore && order.winsTie(c, best)) {
-					best, pass, bestScore, isBestRemote = c, at, score, isRemote
+				// An earlier pass wins, and then the preferred zone. Among equals, the lower score does.
+				if at == pass && isRemote == isBestRemote {
+					if score > bestScore || (score == bestScore && !order.winsTie(c, best)) {
+						continue
+					}
 				}
+				best = c
+				pass = at
+				bestScore = score
+				isBestRemote = isRemote
 			}
 		}
 	}
@@ -152,7 +162,13 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || (e.skipsFull && e.lacksCapacity(c)) || (e.skipsCold && e.table.isCold(c))
+	if slices.Contains(e.tried, c.node) {
+		return true
+	}
+	if e.skipsFull && e.lacksCapacity(c) {
+		return true
+	}
+	return e.skipsCold && e.table.isCold(c)
 }
 
 // isSkippedOutlier is separate from isExcluded so that the compiler can inline it.
@@ -163,7 +179,10 @@ func (e *selection) isSkippedOutlier(c *candidate) bool {
 // passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *selection) passOf(c *candidate) int {
 	class := c.node.class()
-	if class >= classOut || c.status > disabled || (e.rollout != nil && !e.suitsRollout(c.node)) {
+	if class >= classOut || c.status > disabled {
+		return passCount
+	}
+	if e.rollout != nil && !e.suitsRollout(c.node) {
 		return passCount
 	}
 	if e.isExcludedByCheck(c) {
@@ -171,7 +190,8 @@ func (e *selection) passOf(c *candidate) int {
 	}
 	var pass int
 	inDomain := e.domain != "" && c.node.domain() == e.domain
-	switch ready := class&classStandby == 0; {
+	ready := class&classStandby == 0
+	switch {
 	case inDomain && ready:
 		pass = passDomain
 	case c.status == enabled && ready:

@@ -33,9 +33,12 @@ type session struct {
 func (s *session) next(f *Request, p *Policy) bool {
 	if p.OwnCookie != "" && s.affinitySeen < maxAffinityEntries {
 		var memory [maxAffinityEntries]string
-		if entries := f.affinityEntries(p.OwnCookie, &memory); s.affinitySeen < len(entries) {
+		entries := f.affinityEntries(p.OwnCookie, &memory)
+		if s.affinitySeen < len(entries) {
 			s.setID(entries[s.affinitySeen], true)
-			s.fromAffinity, s.isOnlyRoute, s.affinitySeen = true, true, s.affinitySeen+1
+			s.fromAffinity = true
+			s.isOnlyRoute = true
+			s.affinitySeen++
 			return true
 		}
 		s.affinitySeen = maxAffinityEntries
@@ -51,7 +54,8 @@ func (s *session) next(f *Request, p *Policy) bool {
 				continue
 			}
 		}
-		s.line, s.from = s.line+1, 0
+		s.line++
+		s.from = 0
 	}
 	if !f.Path.inner().HasParams() {
 		return false
@@ -77,7 +81,12 @@ func (s *session) setID(id string, cookie bool) bool {
 	if id == "" {
 		return false
 	}
-	s.id, s.base, s.route, s.cookie, s.fromAffinity, s.isOnlyRoute = id, id, "", cookie, false, false
+	s.id = id
+	s.base = id
+	s.route = ""
+	s.cookie = cookie
+	s.fromAffinity = false
+	s.isOnlyRoute = false
 	s.seen++
 	if dot := strings.IndexByte(id, '.'); dot >= 0 {
 		s.base, s.route = id[:dot], id[dot+1:]

@@ -50,7 +50,9 @@ func (e *selection) readSession(f *Request) {
 // usePolicy switches to p, and reads the request's first session ID with its names.
 func (e *selection) usePolicy(f *Request, p *Policy) {
 	if p != e.policy {
-		e.policy, e.session, e.sessionRoute = p, session{}, sessionRoute{}
+		e.policy = p
+		e.session = session{}
+		e.sessionRoute = sessionRoute{}
 		e.readSession(f)
 	}
 }
@@ -104,7 +106,8 @@ func (e *selection) tryLaterSessions(f *Request) {
 		x.sessionRoute = sessionRoute{}
 		x.lookUpSession()
 		x.classifySession(f)
-		if x.known && x.kind > e.kind && x.kind != sessionForeign && !x.isExpiredSession(f) {
+		isBetter := x.known && x.kind > e.kind && x.kind != sessionForeign
+		if isBetter && !x.isExpiredSession(f) {
 			*e = x
 		}
 	}
@@ -199,13 +202,24 @@ func (e *selection) hasNonEnabledContext(n *Node) bool {
 // removed node. If no worker has the whole route as its name, the route is treated as a ranked
 // list, such as "w1.w2".
 func (e *selection) lookUpSession() {
-	if s := &e.session; s.cookie && s.base != "" && (s.route == "" || e.policy.Cookie != standardCookie) && e.isRouteList(s.id) {
-		s.base, s.route, s.isOnlyRoute = "", s.id, true
+	s := &e.session
+	if s.cookie && s.base != "" {
+		// In the standard cookie, a value with a dot is always a session ID and its route.
+		mayBeRouteList := s.route == "" || e.policy.Cookie != standardCookie
+		if mayBeRouteList && e.isRouteList(s.id) {
+			s.base = ""
+			s.route = s.id
+			s.isOnlyRoute = true
+		}
 	}
-	if e.session.route == "" || e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
+	if s.route == "" {
 		return
 	}
-	e.ranked = e.session.route
+	isKnown := e.lookUpRoute(s.route)
+	if isKnown || e.policy.Delimiter == "" || s.fromAffinity {
+		return
+	}
+	e.ranked = s.route
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
 		if !e.known {
 			e.lookUpRoute(r)
@@ -223,7 +237,11 @@ func (e *selection) isRouteList(value string) bool {
 		return remembered || e.balancerMember(r) != nil
 	}
 	first, rest := e.nextRanked(value)
-	return isKnown(value) || (rest != "" && e.policy.Delimiter != "" && isKnown(first))
+	if isKnown(value) {
+		return true
+	}
+	isRanked := rest != "" && e.policy.Delimiter != ""
+	return isRanked && isKnown(first)
 }
 
 // nextRanked splits the first route off a ranked list.
@@ -244,11 +262,16 @@ func (e *selection) balancerMember(r string) *Node {
 func (e *selection) lookUpRoute(r string) bool {
 	w, ok := e.table.nodes.get(r)
 	if ok && w.balancer == e.balancer {
-		e.node, e.known, e.isMember, e.route = w.node, true, true, r
+		e.node = w.node
+		e.known = true
+		e.isMember = true
+		e.route = r
 		return true
 	}
 	if d, ok := e.table.tombstoneDomain(r); ok {
-		e.known, e.domain, e.route = true, d, r
+		e.known = true
+		e.domain = d
+		e.route = r
 		return true
 	}
 	return false
@@ -270,11 +293,19 @@ func (e *selection) findOwn() {
 		}
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
-		if n := e.balancerMember(r); n != nil {
-			if c := e.candidateOf(n); c != nil && n.class() < classOut && !e.isExcluded(c) && e.keepsSessions(c) {
-				e.node, e.route, e.own = n, r, c
-				return
-			}
+		n := e.balancerMember(r)
+		if n == nil {
+			continue
+		}
+		c := e.candidateOf(n)
+		if c == nil || n.class() >= classOut || e.isExcluded(c) {
+			continue
+		}
+		if e.keepsSessions(c) {
+			e.node = n
+			e.route = r
+			e.own = c
+			return
 		}
 	}
 }

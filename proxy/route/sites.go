@@ -257,7 +257,10 @@ func (s *declaredSite) expectedAt(list []*expectedApp, path string) *expectedApp
 	for ; at < len(list) && list[at].path == path; at++ {
 		a := list[at]
 		namesSite := slices.ContainsFunc(a.hosts, s.vhost.has) || (len(a.hosts) == 0 && a.balancer != "")
-		if namesSite && a.isIn(s.Balancer) && (a.outage != nil || isWithinContext(path, s.Path)) {
+		if !namesSite || !a.isIn(s.Balancer) {
+			continue
+		}
+		if a.outage != nil || isWithinContext(path, s.Path) {
 			return a
 		}
 	}

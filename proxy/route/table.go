@@ -237,7 +237,10 @@ func (s *contextFilter) admits(p *hostGroup) bool {
 		return false
 	}
 	needsAlias := s.byHost || (s.checkExclusive && p.aliases.exclusive)
-	return (!needsAlias || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
+	if needsAlias && !p.aliases.has(s.alias) {
+		return false
+	}
+	return s.balancer == "" || p.balancer.Name == s.balancer
 }
 
 func (s *contextFilter) admitsAll() bool {

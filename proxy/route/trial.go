@@ -73,13 +73,17 @@ func (all *trials) add(path fsm.Path, t *trial, earlier map[string][]*trial) {
 		}
 		t.others = was.others
 		if was.step == t.step {
-			t.counters, t.owed = was.counters, was.owed
+			t.counters = was.counters
+			t.owed = was.owed
 		} else {
-			t.counters, t.owed = was.counters.NextStep(), new(atomic.Int64)
+			t.counters = was.counters.NextStep()
+			t.owed = new(atomic.Int64)
 		}
 	}
 	if t.counters == nil {
-		t.counters, t.owed, t.others = trialstats.New(), new(atomic.Int64), newOtherTrials()
+		t.counters = trialstats.New()
+		t.owed = new(atomic.Int64)
+		t.others = newOtherTrials()
 	}
 	if t.roll != nil && !t.roll.OnlyContext {
 		all.ofWholeWorkers = append(all.ofWholeWorkers, t)
@@ -111,7 +115,9 @@ func (a *assignment) join(t *trial, e *selection, f *Request) {
 	if e.session.isOnlyRoute {
 		e.clientHash = f.clientHash()
 	}
-	a.trial, a.Address, a.Session = t, t.bucketOfAddress(f.Client), t.bucket(e.rendezvousKey())
+	a.trial = t
+	a.Address = t.bucketOfAddress(f.Client)
+	a.Session = t.bucket(e.rendezvousKey())
 }
 
 func (t *trial) bucket(hash uint64) uint8 {
@@ -166,7 +172,9 @@ func (e *selection) hasAlias(alias string) bool {
 // begin records that the request goes to the worker that d has selected. An exempt request counts only
 // towards its version's share of the new sessions.
 func (a *assignment) begin(d *Decision) {
-	t, n, c := a.trial, d.Node, d.Context
+	t := a.trial
+	n := d.Node
+	c := d.Context
 	if a.diverted {
 		a.Version = fsm.NewVersion
 	} else {
@@ -179,7 +187,8 @@ func (a *assignment) begin(d *Decision) {
 		t.recordDraw(a.Version)
 	}
 	if a.diverted {
-		a.Version, a.Drawn = fsm.OldVersion, false
+		a.Version = fsm.OldVersion
+		a.Drawn = false
 	}
 	a.selectCounters(n, c)
 	if a.trial == nil || d.Exempt {
@@ -247,7 +256,7 @@ func (d *Decision) skipCold(e *selection, selected *candidate, f *Request, tr *t
 	before := *e
 	e.skipsCold = true
 	other, _ := e.scanCandidates(min(e.passOf(selected), passEnabled) + 1) // a session stays in its domain
-	if other == nil && e.version == fsm.NewVersion && e.rollout.IsAnalyzed() && !e.known && !d.assignment.trial.rollout.isTester(f) {
+	if other == nil && e.version == fsm.NewVersion && d.assignment.mayDivert(e, f) {
 		e.version = fsm.OldVersion
 		other, _ = e.scanCandidates(passEnabled + 1)
 	}
@@ -271,7 +280,10 @@ func (t *Table) RolloutOutcomes() (list []errorrate.Step) {
 				continue
 			}
 			step := x.counters.Collect()
-			step.Context, step.Rollout, step.IsRoll, step.Number = path, x.id, x.roll != nil, x.step
+			step.Context = path
+			step.Rollout = x.id
+			step.IsRoll = x.roll != nil
+			step.Number = x.step
 			step.Others = x.others.collect()
 			list = append(list, step)
 		}
