@@ -138,7 +138,9 @@ func readDirectiveTree(b *result.Builder, t *source.Tree, given map[format][]sou
 		if server, vars, err = directives.Read(b, t, main, vars, modules); err != nil {
 			return nil, err
 		}
-		if (len(server.Body) == 0 && len(b.Items) == 0) || (len(server.Body) > 0 && !httpd.HasDirectives(server.Body)) {
+		isEmpty := len(server.Body) == 0 && len(b.Items) == 0
+		isOtherFormat := len(server.Body) > 0 && !httpd.HasDirectives(server.Body)
+		if isEmpty || isOtherFormat {
 			return nil, &Error{File: main[0].Name, Err: errors.New("contains no httpd directives. " + source.SupportedInputs)}
 		}
 	}

@@ -23,7 +23,8 @@ func (r *reader) evaluateCondition(d *source.Directive) (holds, known bool) {
 		holds = r.isLoaded(what)
 	case "ifdefine":
 		holds = r.flags[what]
-		if !holds && !not && !r.skippedDefines[what] && !r.vars.DefinesKnown {
+		mayBeDefined := !holds && !r.vars.DefinesKnown
+		if mayBeDefined && !not && !r.skippedDefines[what] {
 			r.b.Note(d, result.Manual, "", fmt.Sprintf("skipped, because httpd applies this section only if it is started with -D %s: pass each -D option that httpd is started with", textfmt.Word(what)))
 			return false, true
 		}
@@ -33,7 +34,8 @@ func (r *reader) evaluateCondition(d *source.Directive) (holds, known bool) {
 		}
 		not = false // evaluateIfVersion has already applied the negation
 	case "iffile":
-		if holds = len(r.files.Matches(what)) > 0; !holds && !r.files.CanSearch(what) {
+		holds = len(r.files.Matches(what)) > 0
+		if !holds && !r.files.CanSearch(what) {
 			return r.assumeTrue(d)
 		}
 	case "ifdirective", "ifsection":
@@ -41,7 +43,8 @@ func (r *reader) evaluateCondition(d *source.Directive) (holds, known bool) {
 	default:
 		return false, false
 	}
-	if holds = holds != not; holds {
+	holds = holds != not
+	if holds {
 		note = "the condition is true, so the enclosed directives apply"
 	} else {
 		note = "the condition is false"

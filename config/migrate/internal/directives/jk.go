@@ -55,7 +55,8 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		}
 	}
 	for _, h := range hosts {
-		if h != main && (h.copies == "on" || (h.copies == "" && main.copies == "all")) {
+		copiesMounts := h.copies == "on" || (h.copies == "" && main.copies == "all")
+		if h != main && copiesMounts {
 			h.mounts = slices.Concat(main.mounts, h.mounts)
 		}
 		j.addProxyPasses(h, forwardsUnparsedURI(slices.Concat(main.all, h.all)))
@@ -103,7 +104,8 @@ func (h *jkHost) extractDirectives(section *source.Directive) {
 		if !strings.HasPrefix(strings.ToLower(d.Name), "jk") || d.Is("JkEnvVar") {
 			return false
 		}
-		if (d.Is("JkMount") || d.Is("JkUnMount")) && len(d.Args) == 1 && section.Is("Location") {
+		isMount := d.Is("JkMount") || d.Is("JkUnMount")
+		if isMount && len(d.Args) == 1 && section.Is("Location") {
 			d = &source.Directive{File: d.File, Line: d.Line, Name: d.Name, Args: []string{section.Arg(0), d.Arg(0)}, Unknown: d.Unknown, From: d}
 		}
 		h.all = append(h.all, d)
@@ -122,7 +124,8 @@ func (h *jkHost) addMount(d *source.Directive, pattern, worker string) {
 	pattern, not := strings.CutPrefix(pattern, "!")
 	m.unmount = m.unmount || not
 	first, second, both := strings.Cut(pattern, "|")
-	if m.pattern = first; both {
+	m.pattern = first
+	if both {
 		m.pattern = first + second
 		h.mounts = append(h.mounts, mount{d: d, pattern: first, worker: m.worker, unmount: m.unmount})
 	}

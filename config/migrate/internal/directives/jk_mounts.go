@@ -85,7 +85,9 @@ func (m mount) literalEnds() (start, end string) {
 // competesWith reports whether two mounts of equal precedence send a path to different workers. Only a JkMount
 // with the same spelling is known to replace an earlier one.
 func (m mount) competesWith(o mount) bool {
-	if m.unmount || o.unmount || m.worker == o.worker || m.d.Arg(0) == o.d.Arg(0) {
+	bothForward := !m.unmount && !o.unmount
+	sameSpelling := m.d.Arg(0) == o.d.Arg(0)
+	if !bothForward || m.worker == o.worker || sameSpelling {
 		return false
 	}
 	return comparePrecedence(m.pattern, o.pattern) == 0 && m.mayOverlap(o)
@@ -214,7 +216,9 @@ func (j *jkConverter) mergeNeighbors(all []proxyPass) (merged []proxyPass) {
 }
 
 func (p proxyPass) mergesWith(q proxyPass) bool {
-	return p.path == q.path && p.worker == q.worker && p.unmount == q.unmount && p.partial == q.partial && p.within == q.within
+	sameRequests := p.path == q.path && p.partial == q.partial && p.within == q.within
+	sameEffect := p.worker == q.worker && p.unmount == q.unmount
+	return sameRequests && sameEffect
 }
 
 // covers reports whether p is known to match every path that q matches.

@@ -118,7 +118,8 @@ func (w *jkWorkers) definitionOf(worker string, names ...string) *source.Directi
 
 // memberDirective returns the BalancerMember directive that is equivalent to a worker.
 func (w *jkWorkers) memberDirective(worker string) *source.Directive {
-	host, port := cmp.Or(w.valueOf(worker, "host"), "localhost"), w.valueOf(worker, "port")
+	host := cmp.Or(w.valueOf(worker, "host"), "localhost")
+	port := w.valueOf(worker, "port")
 	if h, p, err := net.SplitHostPort(host); err == nil {
 		host, port = h, cmp.Or(port, p)
 	}
@@ -151,7 +152,8 @@ func (w *jkWorkers) stickyParams(balancer string) []string {
 	if s := w.valueOf(balancer, "sticky_session"); s != "" && !parseJKBool(s) {
 		return nil
 	}
-	cookie, path := cmp.Or(w.valueOf(balancer, "session_cookie"), "JSESSIONID"), cmp.Or(w.valueOf(balancer, "session_path"), ";jsessionid")
+	cookie := cmp.Or(w.valueOf(balancer, "session_cookie"), "JSESSIONID")
+	path := cmp.Or(w.valueOf(balancer, "session_path"), ";jsessionid")
 	args := []string{"stickysession=" + cookie + "|" + strings.TrimPrefix(path, ";")}
 	if parseJKBool(w.valueOf(balancer, "sticky_session_force")) {
 		args = append(args, "nofailover=On")

@@ -80,7 +80,8 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 	skipped := 0      // nesting depth within a section whose condition is false
 	var define *macro // the macro whose definition is being read
 	for _, l := range all {
-		if r.lineCount++; r.lineCount > source.MaxLines {
+		r.lineCount++
+		if r.lineCount > source.MaxLines {
 			return &source.Error{File: name, Line: l.Number, Err: errors.New("the configuration has too many lines")}
 		}
 		fail := func(format string, args ...any) error {
@@ -88,7 +89,8 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 		}
 		inner, section := strings.CutPrefix(l.Text, "<")
 		end, closes := strings.CutPrefix(inner, "/")
-		if closes = closes && section; closes {
+		closes = closes && section
+		if closes {
 			end = strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(end), ">"))
 		}
 		switch {
@@ -133,7 +135,8 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 			}
 			continue
 		}
-		if d.Section = true; len(open) > source.MaxDepth {
+		d.Section = true
+		if len(open) > source.MaxDepth {
 			return fail("sections are nested too deeply")
 		}
 		if d.Is("Macro") {
@@ -166,7 +169,8 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 // parseLine substitutes variables and splits a line into a directive name and arguments.
 func (r *reader) parseLine(file string, l source.Line, text string) (*source.Directive, error) {
 	text, unknown := r.vars.Substitute(text)
-	if r.size += len(text); r.size > source.MaxText {
+	r.size += len(text)
+	if r.size > source.MaxText {
 		return nil, errors.New("the configuration is too large after variable substitution")
 	}
 	args, _ := source.Words(text) // httpd accepts an unclosed quote

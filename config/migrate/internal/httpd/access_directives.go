@@ -62,7 +62,9 @@ func handleRequire(w *walker, d *source.Directive, s scope) outcome {
 	case problem != "":
 		return manual(key, problem)
 	}
-	return accessOutcome(key, s, not || !clients.from.IsAll() || clients.methods != nil || clients.tls || clients.cert)
+	needsTLS := clients.tls || clients.cert
+	allowsEverybody := clients.from.IsAll() && clients.methods == nil && !needsTLS
+	return accessOutcome(key, s, not || !allowsEverybody)
 }
 
 // accessOutcome returns the report entry for a Require, Allow or Deny that quorate can evaluate.
@@ -93,7 +95,8 @@ func (w *walker) requireUserOutcome(s scope) outcome {
 
 // handleAuthSetting converts AuthType, AuthName, AuthUserFile and AuthBasicProvider.
 func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
-	auth, value := &s.accessConfig().auth, strings.ToLower(strings.Join(d.Args, " "))
+	auth := &s.accessConfig().auth
+	value := strings.ToLower(strings.Join(d.Args, " "))
 	switch {
 	case d.Is("AuthName"):
 		auth.realm = d.Arg(0)
@@ -106,7 +109,8 @@ func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
 		}
 		return converted("shared.rules[].auth", "copy this file to every replica")
 	default:
-		if auth.kind = value; !source.OneOf(value, "none basic digest form") {
+		auth.kind = value
+		if !source.OneOf(value, "none basic digest form") {
 			return manual("", result.RestrictionLost+"paths without a Require are unprotected, and clients can send the headers that the module removed or set: use forward authentication")
 		}
 	}
@@ -223,9 +227,13 @@ func (s scope) addCompatDirective(d *source.Directive, r compatDirective) {
 	a := s.accessConfig()
 	r.name, r.limit = strings.ToLower(d.Name), s.limit
 	// Merge consecutive Allow or Deny directives: real configurations have thousands of them.
-	if n := len(a.compat); n > 0 && r.value == "" && a.compat[n-1].name == r.name && a.compat[n-1].limit == r.limit {
+	n := len(a.compat)
+	repeatsLast := n > 0 && a.compat[n-1].name == r.name && a.compat[n-1].limit == r.limit
+	if repeatsLast && r.value == "" {
 		last := &a.compat[n-1].clients
-		last.from, last.when, last.unknown = last.from.Union(r.clients.from), append(last.when, r.clients.when...), last.unknown || r.clients.unknown
+		last.from = last.from.Union(r.clients.from)
+		last.when = append(last.when, r.clients.when...)
+		last.unknown = last.unknown || r.clients.unknown
 		return
 	}
 	a.compat = append(a.compat, r)

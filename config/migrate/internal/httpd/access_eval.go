@@ -36,7 +36,10 @@ const anyUser = ":"
 // matches reports whether m matches the request. m must either contain the request's area or be
 // disjoint from it.
 func (v *accessRequest) matches(m match) bool {
-	if (m.methods != nil && !slices.Contains(m.methods, v.method)) || (m.clients != nil && !m.clients.Contains(v.from)) {
+	if m.methods != nil && !slices.Contains(m.methods, v.method) {
+		return false
+	}
+	if m.clients != nil && !m.clients.Contains(v.from) {
 		return false
 	}
 	m.methods, m.clients = nil, nil
@@ -63,12 +66,18 @@ var (
 // returns the assumed argument.
 func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
 	matchesMethod := w.methods == nil || slices.Contains(w.methods, v.method)
-	matchesTLS := (v.tls || !w.tls) && (v.cert || !w.cert)
+	lacksTLS := w.tls && !v.tls
+	lacksCertificate := w.cert && !v.cert
+	matchesTLS := !lacksTLS && !lacksCertificate
 	known := w.from.Contains(v.from) && matchesMethod && matchesTLS
 	if w.users != nil && v.user != "" {
 		return w.users[0] == anyUser || slices.Contains(w.users, v.user)
 	}
-	return known || slices.ContainsFunc(w.when, v.matches) || ((w.unknown || w.users != nil) && assumed)
+	if known || slices.ContainsFunc(w.when, v.matches) {
+		return true
+	}
+	isUndetermined := w.unknown || w.users != nil
+	return isUndetermined && assumed
 }
 
 // methodLimit is a <Limit> or <LimitExcept> section. A nil methodLimit applies to all methods.
@@ -152,7 +161,8 @@ type compatDirective struct {
 // evaluateCompat evaluates mod_access_compat directives for the request v. It reports whether they
 // allow the request, and whether Satisfy Any is in effect.
 func evaluateCompat(rules []compatDirective, v *accessRequest) (in, either bool) {
-	order, allow, deny := "deny,allow", false, false
+	order := "deny,allow"
+	var allow, deny bool
 	for _, r := range rules {
 		if !r.limit.appliesTo(v.method) {
 			continue
@@ -194,7 +204,9 @@ func (a authConfig) over(b authConfig) authConfig {
 
 // isBasic reports whether httpd checks passwords as quorate's Basic authentication does.
 func (a authConfig) isBasic() bool {
-	return a.kind == "basic" && a.realm != "" && (path.IsAbs(a.file) || filepath.IsAbs(a.file)) && cmp.Or(a.provider, "file") == "file"
+	hasAbsolutePath := path.IsAbs(a.file) || filepath.IsAbs(a.file)
+	usesPasswordFile := hasAbsolutePath && cmp.Or(a.provider, "file") == "file"
+	return a.kind == "basic" && a.realm != "" && usesPasswordFile
 }
 
 // filters returns the client filters of the section's directives and their <Limit> sections.
@@ -278,7 +290,8 @@ func mergeAccess(sections []*section, v *accessRequest) mergedAccess {
 			c.compat = append(c.compat, a.compat)
 		}
 		c.authType = cmp.Or(a.auth.kind, c.authType)
-		c.tls, c.hasUnknownCondition = c.tls || a.tls, c.hasUnknownCondition || a.hasUnknownCondition
+		c.tls = c.tls || a.tls
+		c.hasUnknownCondition = c.hasUnknownCondition || a.hasUnknownCondition
 	}
 	return c
 }
@@ -296,6 +309,9 @@ func (c *mergedAccess) allows(v *accessRequest) bool {
 	})
 	return !slices.ContainsFunc(c.compat, func(rules []compatDirective) bool {
 		in, either := evaluateCompat(rules, v)
-		return !((in && fulfilled) || (either && (in || fulfilled)))
+		if either {
+			return !in && !fulfilled
+		}
+		return !in || !fulfilled
 	})
 }

@@ -13,7 +13,10 @@ import (
 func applicableRules(all []rule, key string, where match) (found []rule) {
 	for _, r := range all {
 		both, ok := r.intersect(where)
-		if r.key != key || !ok || where.excludesPrefix(r.path+r.prefix) || r.excludesPrefix(where.path+where.prefix) {
+		if r.key != key || !ok {
+			continue
+		}
+		if where.excludesPrefix(r.path+r.prefix) || r.excludesPrefix(where.path+where.prefix) {
 			continue
 		}
 		if !slices.ContainsFunc(found, func(earlier rule) bool { return earlier.covers(&both) }) {
@@ -79,14 +82,18 @@ func guardsOf(redirect rule, access []rule) (guards []rule) {
 // those of its original path allow.
 func reportDeniedRewrites(all []rule) {
 	for i, r := range all {
-		if !r.act.forwards() || r.act.path == "" || r.problem != "" || r.checksNewPath {
+		rewritesPath := r.act.forwards() && r.act.path != ""
+		if !rewritesPath || r.problem != "" || r.checksNewPath {
 			continue
 		}
 		target := r.act.rewrittenPaths()
-		target.scheme, target.methods, target.clients = r.scheme, r.methods, r.clients
+		target.scheme = r.scheme
+		target.methods = r.methods
+		target.clients = r.clients
 		relevant := withoutHarmlessRejects(all, i)
 		for _, key := range []string{"allow_clients", keyAuth, "client_certificate", keyAction} {
-			before, after := applicableRules(all, key, r.match), applicableRules(relevant, key, target)
+			before := applicableRules(all, key, r.match)
+			after := applicableRules(relevant, key, target)
 			at := slices.IndexFunc(after, func(o rule) bool { return restricts(o) && !hidesScripts(o, all) && !isEnforced(o, before, r.match) })
 			if at >= 0 {
 				all[i].problem = result.RestrictionClosed + "unlike in httpd, the new path must also pass another rule (" + after[at].from +

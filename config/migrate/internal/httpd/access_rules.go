@@ -112,11 +112,13 @@ func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix
 // evaluateUsers extends evaluateMethod to clients with a password. A rule has one list of users, so
 // the result lists the users that are allowed from the most networks.
 func (k *clientClasses) evaluateUsers(sections []*section, named []netip.Prefix, v accessRequest) allowedClients {
-	anonymous, auth := k.evaluateMethod(sections, named, v), authOf(sections, &v)
+	anonymous := k.evaluateMethod(sections, named, v)
+	auth := authOf(sections, &v)
 	best, results := anonymous, map[allowedClients][]string{}
 	for _, v.user = range k.users {
 		g := k.evaluateMethod(sections, named, v)
-		if results[g] = append(results[g], v.user); strings.Count(g.verdicts, "+") > strings.Count(best.verdicts, "+") {
+		results[g] = append(results[g], v.user)
+		if strings.Count(g.verdicts, "+") > strings.Count(best.verdicts, "+") {
 			best = g
 		}
 	}
@@ -129,7 +131,10 @@ func (k *clientClasses) evaluateUsers(sections []*section, named []netip.Prefix,
 		anonymous.uneven = true
 		return anonymous
 	}
-	best.auth, best.anonymous, best.uneven, best.cert = auth, anonymous.verdicts, len(results) > 1, best.cert || anonymous.cert
+	best.auth = auth
+	best.anonymous = anonymous.verdicts
+	best.uneven = len(results) > 1
+	best.cert = best.cert || anonymous.cert
 	if users[0] != anyUser {
 		best.users = strings.Join(users, "\n")
 	}
@@ -157,7 +162,8 @@ func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 			level[i] = level[at]
 		}
 		if (level[i]%2 == 0) != (g.verdicts[i] == '+') {
-			if level[i]++; level[i] == len(all) {
+			level[i]++
+			if level[i] == len(all) {
 				all = append(all, nil)
 			}
 			all[level[i]] = append(all[level[i]], c)
@@ -215,7 +221,10 @@ func accessLayers(sections []*section) (all []layer) {
 		fixes := bit(require, a.require != nil && !merges) | sets&compat
 		matches := s.accessMatches()
 		for i, m := range matches {
-			certain := i >= len(matches)-len(s.where) && m.methods == nil && m.clients == nil && s.overrides == nil && !s.loose
+			isOwnMatch := i >= len(matches)-len(s.where)
+			isUnconditional := m.methods == nil && m.clients == nil
+			isExact := s.overrides == nil && !s.loose
+			certain := isOwnMatch && isUnconditional && isExact
 			m.methods, m.clients = nil, nil
 			all = append(all, layer{m, s.from, sets, bit(fixes, certain)})
 		}
@@ -251,7 +260,8 @@ func accessRules(sections []*section) (all []rule) {
 		k.evaluateArea(sections, &a)
 		around := slices.IndexFunc(kept, func(o area) bool { return o.overlaps(a.match) })
 		repeatsDefault := around < 0 && a.isUnrestricted()
-		repeatsOuterArea := around >= 0 && kept[around].covers(&a.match) && slices.Equal(a.plain, kept[around].plain) && slices.Equal(a.secure, kept[around].secure)
+		hasOuterArea := around >= 0 && kept[around].covers(&a.match)
+		repeatsOuterArea := hasOuterArea && slices.Equal(a.plain, kept[around].plain) && slices.Equal(a.secure, kept[around].secure)
 		if repeatsDefault || repeatsOuterArea {
 			continue
 		}

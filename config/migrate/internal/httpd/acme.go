@@ -18,7 +18,8 @@ func handleMDomain(w *walker, d *source.Directive, _ scope) outcome {
 		names := slices.DeleteFunc(strings.Fields(strings.ToLower(strings.Join(d.Args, " "))), func(n string) bool { return n == "auto" || n == "manual" })
 		for _, h := range w.server.hosts {
 			if slices.ContainsFunc(h.names, func(n string) bool { return slices.Contains(names, n) }) {
-				if h.tls.managed = len(h.tls.certs) == 0; !slices.Contains(d.Args, "manual") {
+				h.tls.managed = len(h.tls.certs) == 0
+				if !slices.Contains(d.Args, "manual") {
 					names = appendNew(names, h.names...)
 				}
 			}
@@ -27,7 +28,8 @@ func handleMDomain(w *walker, d *source.Directive, _ scope) outcome {
 		if len(plain) < len(names) {
 			w.conv.Note(d, result.Manual, "shared.acme.hosts", "wildcard names were omitted: add them when you have configured acme.dns")
 		}
-		if w.server.managedNames = appendNew(w.server.managedNames, plain...); len(plain) == 0 {
+		w.server.managedNames = appendNew(w.server.managedNames, plain...)
+		if len(plain) == 0 {
 			return manual("shared.acme.hosts", "no name remains")
 		}
 		file := w.conv.SecretPath("acme-key")

@@ -147,7 +147,8 @@ func (c *converter) resolveBalancers(s *server) {
 			}
 			view := h.views[key]
 			view.paths = append(view.paths, cmp.Or(t.path, "/"))
-			if len(view.members) == 0 && defined[t.balancer.key] && !s.cluster && h != s.main {
+			isDefinedElsewhere := len(view.members) == 0 && defined[t.balancer.key]
+			if isDefinedElsewhere && !s.cluster && h != s.main {
 				s.misdirected = appendNew(s.misdirected, r.from)
 			}
 		}
@@ -177,7 +178,8 @@ func mergeIdentical(views []*balancer) {
 
 func (p *balancer) mergeInto(other *balancer) {
 	p.duplicateOf = other
-	other.paths, other.sticky = append(other.paths, p.paths...), cmp.Or(other.sticky, p.sticky)
+	other.paths = append(other.paths, p.paths...)
+	other.sticky = cmp.Or(other.sticky, p.sticky)
 }
 
 // fingerprint returns a string that is equal for balancers with the same members.
@@ -193,7 +195,11 @@ func (p *balancer) fingerprint() string {
 // sharesSessionsWith reports whether two balancers use the same session cookie. If they have the
 // same name, one of them can have none, because separate workers could not keep their routes.
 func (p *balancer) sharesSessionsWith(q *balancer) bool {
-	return p.sticky.value == q.sticky.value || (p.name == q.name && (p.sticky.value == "" || q.sticky.value == ""))
+	if p.sticky.value == q.sticky.value {
+		return true
+	}
+	oneHasNone := p.sticky.value == "" || q.sticky.value == ""
+	return p.name == q.name && oneHasNone
 }
 
 // written returns the balancer that represents p in the new configuration.

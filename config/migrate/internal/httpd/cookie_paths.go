@@ -61,29 +61,20 @@ func (r reverseDirective) requests() []match { return cmp.Or(r.in, r.host.top).w
 
 // cookieEditsOf returns the edits that a directive needs in addition to rewrite_response.
 func (s *server) cookieEditsOf(r reverseDirective) (edits []cookieEdit) {
-	from, to := r.d.Arg(0), r.d.Arg(1)
+	from := r.d.Arg(0)
 	// One edit can serve all routes that leave the path unchanged, unless it would also change the
 	// responses of mod_jk's workers.
 	canShare := !s.anyHost(r.host, func(h *host) bool { return h.mounts != nil })
 	needsShared := canShare && s.cluster
 	for _, h := range s.hostsInheriting(r.host) {
-		var earlier []match
-		for _, route := range s.reachableActions(h) {
-			isMount := slices.ContainsFunc(h.mounts, func(m rule) bool { return m.from == route.from })
-			if route.act.kind != "route" || isMount {
-				continue
-			}
-			requests := intersectAll(without([]match{route.match}, earlier), r.requests())
-			earlier = append(earlier, route.match)
-			for _, start := range route.rewrittenCookiePaths(from) {
-				switch {
-				case requests == nil:
-				case start == from && canShare:
+		for _, route := range s.proxyRoutesWithin(h, r.requests()) {
+			for _, start := range route.unmappedCookiePaths(r) {
+				if start == from && canShare {
 					needsShared = true
-				case start == from || strings.TrimRight(start, "/") != strings.TrimRight(to, "/"):
-					for _, when := range requests {
-						edits = append(edits, cookieEdit{h.top, when, start})
-					}
+					continue
+				}
+				for _, when := range route.handled {
+					edits = append(edits, cookieEdit{h.top, when, start})
 				}
 			}
 		}
@@ -94,10 +85,45 @@ func (s *server) cookieEditsOf(r reverseDirective) (edits []cookieEdit) {
 	return edits
 }
 
+// A proxyRoute is a route of mod_proxy, with the requests that no earlier one takes from it.
+type proxyRoute struct {
+	rule
+	handled []match
+}
+
+// proxyRoutesWithin returns the routes of a host that handle some of the requests. It omits those of
+// mod_jk, whose responses mod_proxy's directives do not change.
+func (s *server) proxyRoutesWithin(h *host, requests []match) (routes []proxyRoute) {
+	var earlier []match
+	for _, route := range s.reachableActions(h) {
+		isMount := slices.ContainsFunc(h.mounts, func(m rule) bool { return m.from == route.from })
+		if route.act.kind != "route" || isMount {
+			continue
+		}
+		remaining := without([]match{route.match}, earlier)
+		earlier = append(earlier, route.match)
+		if handled := intersectAll(remaining, requests); handled != nil {
+			routes = append(routes, proxyRoute{route, handled})
+		}
+	}
+	return routes
+}
+
+// unmappedCookiePaths returns how the directive's cookie paths start after the route's
+// rewrite_response, except for those that rewrite_response has already mapped to the directive's target.
+func (r *rule) unmappedCookiePaths(directive reverseDirective) []string {
+	from, to := directive.d.Arg(0), directive.d.Arg(1)
+	isMapped := func(start string) bool {
+		return start != from && strings.TrimRight(start, "/") == strings.TrimRight(to, "/")
+	}
+	return slices.DeleteFunc(r.rewrittenCookiePaths(from), isMapped)
+}
+
 // rewrittenCookiePaths returns how the cookie paths that start with a text start after the route's
 // rewrite_response.
 func (r *rule) rewrittenCookiePaths(start string) []string {
-	worker, public := strings.TrimRight(r.act.replace, "/"), strings.TrimRight(r.prefix, "/")
+	worker := strings.TrimRight(r.act.replace, "/")
+	public := strings.TrimRight(r.prefix, "/")
 	keepsPaths := r.act.replace == "" || r.act.rewrite == "false" || r.path != ""
 	switch {
 	case keepsPaths || start == "/":
@@ -121,7 +147,8 @@ func (s *server) findCookieConflict(r reverseDirective, edits []cookieEdit) stri
 	}
 	for _, other := range s.reverseDirectives {
 		sharesHost := other.host == r.host || other.host == s.main || r.host == s.main
-		if !other.d.Is("ProxyPassReverseCookiePath") || other.d.Arg(1) == to || !sharesHost || s.isCookiePathHidden(other) {
+		hasOtherTarget := other.d.Is("ProxyPassReverseCookiePath") && other.d.Arg(1) != to
+		if !hasOtherTarget || !sharesHost || s.isCookiePathHidden(other) {
 			continue
 		}
 		sharedRequests := intersectAll(r.requests(), other.requests())

@@ -27,7 +27,8 @@ type fileSection struct {
 // narrowTo returns the section d, which is nested in f. If the pattern of d is unsupported, the
 // result matches more files and can only restrict access.
 func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSection, problem string) {
-	text, isRegex := d.Arg(len(d.Args)-1), d.Arg(0) == "~" || strings.HasSuffix(strings.ToLower(d.Name), "match")
+	text := d.Arg(len(d.Args) - 1)
+	isRegex := d.Arg(0) == "~" || strings.HasSuffix(strings.ToLower(d.Name), "match")
 	isFiles := strings.HasPrefix(strings.ToLower(d.Name), "files")
 	if isRegex && checkRegex(text) != "" {
 		problem = "restrictions in this section now apply to more files: " + checkRegex(text)
@@ -39,13 +40,16 @@ func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSe
 	depth := strings.Count(strings.TrimSuffix(path.Clean(files.FullName(text)), "/"), "/")
 	switch dir := path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/"))); {
 	case isFiles && isRegex:
-		f.names, f.group = append(slices.Clip(f.names), regex.InLastSegment(text)), groupFiles
+		f.names = append(slices.Clip(f.names), regex.InLastSegment(text))
+		f.group = groupFiles
 	case isFiles:
-		f.names, f.group = append(slices.Clip(f.names), "/"+regex.FromGlob(text, "[^/]")+"$"), groupFiles
+		f.names = append(slices.Clip(f.names), "/"+regex.FromGlob(text, "[^/]")+"$")
+		f.group = groupFiles
 	case isRegex:
 		f.paths, f.order = []string{text}, 1000
 	case strings.ContainsAny(dir, "*?["):
-		f.paths, f.order = []string{"^" + regex.FromGlob(dir, "[^/]") + "(/|$)"}, 1+depth
+		f.paths = []string{"^" + regex.FromGlob(dir, "[^/]") + "(/|$)"}
+		f.order = 1 + depth
 	default:
 		f.dir, f.order = dir, 1+depth // a <Files> section outside any directory has order 0
 	}
@@ -126,7 +130,10 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 			return
 		}
 		s.host.fileSections = append(s.host.fileSections, f)
-		s.context, s.directory, s.section, s.inLocation = "D", &f, f.section, true
+		s.context = "D"
+		s.directory = &f
+		s.section = f.section
+		s.inLocation = true
 		if unconvertedKind(d.Body...) == result.Needless {
 			problem = ""
 		}
@@ -157,7 +164,7 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		w.conv.Warn("%s: quorate lists no directories and negotiates no content", d.Where())
 	case (s.directory.names != nil || s.directory.paths != nil) && source.OneOf(d.Name, "FallbackResource DirectoryIndex RewriteRule"):
 		why = "not converted inside a section with a pattern: move it into a <Directory> and convert again"
-	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || (d.Arg(1) == "-" && readFlags(d.Arg(2)).status == "")):
+	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || leavesRequestUnchanged(d)):
 		if d.Arg(1) != "-" {
 			s.section.fallback = d
 		}
@@ -166,7 +173,7 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		}
 		w.conditions = nil
 		return
-	case d.Is("RewriteRule"), s.section.loose && !d.Section && !isAccessDirective(d) && !isFileDirective(d):
+	case d.Is("RewriteRule"), s.section.loose && needsExactSection(d):
 		why = "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again"
 	}
 	if why == "" {
@@ -177,14 +184,26 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 	w.reportUnverified(d, why)
 }
 
+// leavesRequestUnchanged reports whether a RewriteRule neither replaces the path nor sets a status.
+func leavesRequestUnchanged(d *source.Directive) bool {
+	return d.Arg(1) == "-" && readFlags(d.Arg(2)).status == ""
+}
+
+// needsExactSection reports whether a directive cannot be converted in a section that matches more
+// files than it did in httpd.
+func needsExactSection(d *source.Directive) bool {
+	return !d.Section && !isAccessDirective(d) && !isFileDirective(d)
+}
+
 // reportUnusedDirectory adds the report entries for a section whose files are not served.
 // anywhere means that it also matches the paths below httpd's built-in DocumentRoot.
 func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bool) {
 	w.conv.Note(d, result.Needless, "", "no request reaches these files")
+	sharesHost := func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }
 	w.reportUnconverted(d, func(in *source.Directive) outcome {
 		// Ignore "deny all", which every distribution sets for the file system root.
-		if !in.Section && limitsAccess(in) && !deniesEverybody(in) &&
-			slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
+		isSelective := !in.Section && limitsAccess(in) && !deniesEverybody(in)
+		if isSelective && slices.ContainsFunc(w.server.handlerProxies, sharesHost) {
 			w.recordScope(in, scope{context: "L", host: s.host, section: &section{where: w.server.handled}})
 			return manual("", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
 		}
@@ -200,7 +219,10 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bo
 
 // deniesEverybody reports whether a directive is "Require all denied" or "Deny from all".
 func deniesEverybody(d *source.Directive) bool {
-	return (d.Is("Require") && strings.EqualFold(d.Arg(1), "denied")) || (d.Is("Deny") && strings.EqualFold(d.Arg(1), "all"))
+	if d.Is("Require") {
+		return strings.EqualFold(d.Arg(1), "denied")
+	}
+	return d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
 }
 
 // forwardingHandler reports whether a handler sends requests to workers. PHP does not count as a worker.

@@ -102,11 +102,12 @@ func (s *server) matchVariables(h *host, names ...string) (all []match, ok bool)
 			return nil, false
 		}
 		for _, by := range s.setters[name] {
-			if by.host != h && by.host != s.main && h != s.main {
+			appliesToHost := by.host == h || by.host == s.main
+			if !appliesToHost && h != s.main {
 				continue
 			}
 			some, ok := s.conditionOf(by.d, by.host)
-			if !ok || !by.plain || (by.host != h && by.host != s.main) {
+			if !ok || !by.plain || !appliesToHost {
 				return nil, false
 			}
 			list = appendAlternatives(list, some)
@@ -126,16 +127,18 @@ var moduleVariable = regexp.MustCompile(`(?i)^(GEOIP|MM_|REDIRECT_|REMOTE_|OIDC_
 
 // isNeverSet reports whether no directive and no known module sets a variable. It is false for a negated name.
 func (s *server) isNeverSet(name string) bool {
-	return s.setters[strings.ToLower(name)] == nil && !strings.HasPrefix(name, "!") && !reservedVariable.MatchString(name) && !moduleVariable.MatchString(name)
+	if s.setters[strings.ToLower(name)] != nil || strings.HasPrefix(name, "!") {
+		return false
+	}
+	return !reservedVariable.MatchString(name) && !moduleVariable.MatchString(name)
 }
 
 // appendAlternatives appends matches to a list, and joins successive patterns for the same header.
 func appendAlternatives(list, more []match) []match {
 	for _, m := range more {
-		if n := len(list) - 1; n >= 0 && len(m.when) == 1 && len(list[n].when) == 1 && m.prefix+list[n].prefix == "//" {
-			a, b := list[n].when[0], m.when[0]
-			if a.regex += ")|(?:" + b.regex; a.kind == "header" && a.name == b.name && !a.not && !b.not && len(a.regex) < 1000 && list[n].covers(&match{prefix: "/", when: list[n].when}) {
-				list[n] = matchWhen(predicate{kind: a.kind, name: a.name, regex: "(?:" + a.regex + ")"})
+		if last := len(list) - 1; last >= 0 {
+			if joined, ok := joinHeaderPatterns(list[last], m); ok {
+				list[last] = joined
 				continue
 			}
 		}
@@ -144,13 +147,33 @@ func appendAlternatives(list, more []match) []match {
 	return list
 }
 
+// joinHeaderPatterns returns one match for the requests of m and n, if both test a pattern for the same
+// header on all paths.
+func joinHeaderPatterns(m, n match) (joined match, ok bool) {
+	if len(m.when) != 1 || len(n.when) != 1 || n.prefix+m.prefix != "//" {
+		return match{}, false
+	}
+	a, b := m.when[0], n.when[0]
+	sameHeader := a.kind == "header" && a.name == b.name
+	if !sameHeader || a.not || b.not {
+		return match{}, false
+	}
+	alternatives := a.regex + ")|(?:" + b.regex
+	testsOnlyHeader := m.covers(&match{prefix: "/", when: m.when})
+	if len(alternatives) >= 1000 || !testsOnlyHeader {
+		return match{}, false
+	}
+	return matchWhen(predicate{kind: a.kind, name: a.name, regex: "(?:" + alternatives + ")"}), true
+}
+
 // handleSetEnv converts SetEnv, SetEnvIf and similar directives.
 func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 	when, known := w.server.conditionOf(d, s.host)
 	if d.Is("SetEnv") {
 		when, known = []match{everything}, true
 	}
-	kind, note := result.Needless, "quorate has no request environment variables: see the directives that read this variable"
+	kind := result.Needless
+	note := "quorate has no request environment variables: see the directives that read this variable"
 	for _, a := range assignmentsOf(d) {
 		name, value, assigned := strings.Cut(a, "=")
 		if d.Is("SetEnv") {
@@ -158,15 +181,18 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 		}
 		attribute, isAttribute := strings.CutPrefix(name, "AJP_")
 		isAttribute = isAttribute || slices.Contains(w.server.jkVariables, name)
+		isComputed := !known || strings.Contains(value, "$")
+		// SetEnv, and any directive in a section, runs after mod_jk has claimed the request.
+		precedesJK := s.section == s.host.top && !d.Is("SetEnv")
 		switch requests := intersectAll(s.section.where, when); {
-		case isAttribute && (!known || strings.Contains(value, "$") || w.conv.IsSecret(name, value)):
+		case isAttribute && (isComputed || w.conv.IsSecret(name, value)):
 			return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive the request attribute "+attribute+", because its value is computed or secret")
 		case isAttribute:
 			for _, m := range when {
 				s.section.others = append(s.section.others, attributeRule(d, m, attribute, map[bool]string{true: value, false: "1"}[assigned]))
 			}
 			kind, note = result.Converted, "sent to AJP workers as a request attribute"
-		case known && name == "no-jk" && s.section == s.host.top && !d.Is("SetEnv"): // the others come after mod_jk has claimed the request
+		case known && name == "no-jk" && precedesJK:
 			for _, m := range requests {
 				s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "decline"}})
 			}
@@ -193,7 +219,10 @@ func handleJkEnvVar(w *walker, d *source.Directive, s scope) outcome {
 	name := d.Arg(0)
 	value := cmp.Or(map[string]string{"REMOTE_ADDR": "$client_ip", "UNIQUE_ID": "$request_id"}[name], strings.ReplaceAll(d.Arg(1), "$", "$$"))
 	setters := w.server.setters[strings.ToLower(name)]
-	if (value == "" && setters == nil) || reservedVariable.MatchString(name) || w.conv.IsSecret(name, value) || slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") }) {
+	hasNoSource := value == "" && setters == nil
+	isSetByRewrite := slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") })
+	isComputed := hasNoSource || reservedVariable.MatchString(name) || isSetByRewrite
+	if isComputed || w.conv.IsSecret(name, value) {
 		return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive this request attribute, because its value is computed or secret")
 	}
 	if value != "" {

@@ -94,7 +94,8 @@ func handleProxyErrorOverride(w *walker, d *source.Directive, s scope) outcome {
 	if len(d.Args) > 1 {
 		r.values = listValues(d.Args[1:], keyReplaceErrors)
 	}
-	if s.section.others = append(s.section.others, r); !r.isNeutral() {
+	s.section.others = append(s.section.others, r)
+	if !r.isNeutral() {
 		w.conv.Warn("an error page that replaces a worker's response keeps the worker's other headers")
 	}
 	return converted("shared.rules[]."+keyReplaceErrors, "")

@@ -85,7 +85,9 @@ func (w *walker) convertAll(body []*source.Directive, s scope) error {
 		if !d.Is("VirtualHost") && (d.From == nil || !s.inLocation) {
 			w.recordScope(d, s)
 		}
-		if v, known := verified()[strings.ToLower(d.Name)]; !strings.Contains(v.contexts, s.context) && d.From == nil && (known || d.Section) {
+		v, known := verified()[strings.ToLower(d.Name)]
+		needsVerification := d.From == nil && (known || d.Section)
+		if needsVerification && !strings.Contains(v.contexts, s.context) {
 			w.reportUnverified(d, "the conversion is not verified "+contextNames[s.context]+": move the directive, or write a rule")
 			continue
 		}
@@ -134,7 +136,8 @@ func (w *walker) setGlobal(d *source.Directive, s scope, path, value string) (no
 			w.conv.conflicts[d] = fmt.Sprintf("%s. Choose %s: %s or %s: %s", note, path, value, path, earlier.value)
 		}
 	}
-	w.server.globals[path], w.server.globalValues[path] = d, globalValue{s.host, value}
+	w.server.globals[path] = d
+	w.server.globalValues[path] = globalValue{s.host, value}
 	w.conv.Set(d, path, value)
 	return note
 }

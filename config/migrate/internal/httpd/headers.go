@@ -88,15 +88,22 @@ func (r *rule) combineHeaderChanges(lines []headerChange) {
 				edits = append(edits, ruleValue{keys: []string{key, "edit"}, item: true, fields: edit})
 			}
 		default:
-			dropped, edits, values = true, nil, map[string][]string{"set": {l.value}}[l.action]
+			dropped = true
+			edits = nil
+			values = nil
+			if l.action == "set" {
+				values = []string{l.value}
+			}
 		}
 	}
 	name := lines[0].name
-	switch r.values = edits; {
+	r.values = edits
+	switch {
 	case dropped && values == nil:
 		r.values = listValues([]string{name}, key, "remove")
 	case dropped:
-		r.values, values = []ruleValue{{keys: []string{key, "set", name}, value: values[0], quoted: true}}, values[1:]
+		r.values = []ruleValue{{keys: []string{key, "set", name}, value: values[0], quoted: true}}
+		values = values[1:]
 	}
 	if len(values) > 0 {
 		r.values = append(r.values, ruleValue{keys: []string{key, "add", name}, value: strings.Join(values, ", "), quoted: true})
@@ -146,14 +153,26 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 		return manual(key, why)
 	}
 	actions := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove", "edit": "edit", "edit*": "edit"}
-	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*", merges: how == "merge", always: strings.EqualFold(d.Arg(0), "always")}, []match{everything}
+	c := headerChange{
+		from:   d.Where(),
+		action: actions[how],
+		name:   name,
+		all:    how == "edit*",
+		merges: how == "merge",
+		always: strings.EqualFold(d.Arg(0), "always"),
+	}
+	when := []match{everything}
 	switch {
 	case how == "setifempty" && d.Is("RequestHeader"):
-		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
+		c.action = "set"
+		when = []match{matchWhen(predicate{kind: "header", name: name, not: true})}
 	case c.action == "" || (c.action == "edit" && len(options) == 0):
 		return unconverted("rules do not support " + how + " for these headers")
 	case c.action == "edit":
-		if c.regex, value, options = value, options[0], options[1:]; checkRegex(c.regex) != "" {
+		c.regex = value
+		value = options[0]
+		options = options[1:]
+		if checkRegex(c.regex) != "" {
 			return unconverted(checkRegex(c.regex))
 		}
 	}
@@ -165,7 +184,9 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			some, ok = w.server.matchExpression(s.host, expression)
 			c.late = true
 		}
-		if when = intersectAll(when, some); !ok || (len(when) > 1 && (c.action == "add" || c.action == "edit")) {
+		when = intersectAll(when, some)
+		mustApplyOnce := c.action == "add" || c.action == "edit"
+		if !ok || (len(when) > 1 && mustApplyOnce) {
 			return unconverted(o + ": " + cannotMatch + "this condition")
 		}
 	}
@@ -208,7 +229,8 @@ var escapedGroup = regexp.MustCompile(`\$\$([0-9])`)
 // headerValues translates the variables in a header value. A value that contains %{HTTPS} yields
 // one result for https and one for http. ok is false if a variable is not supported.
 func headerValues(text string, isEdit bool) (values []headerChange, ok bool) {
-	if text = strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$"); isEdit {
+	text = strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$")
+	if isEdit {
 		text = escapedGroup.ReplaceAllString(text, "$$$1")
 	}
 	known := map[string]string{"remote_addr": "$client_ip", "request_scheme": "$scheme", "http_host": "$host", "server_name": "$host",
@@ -292,7 +314,10 @@ func (s *server) keepCookieDomain(cookie, domain string) bool {
 
 // mayUseAJP reports whether a directive of h can apply to the requests for a static AJP worker.
 func (s *server) mayUseAJP(h *host) bool {
-	return h.mentionsAJP || s.main.mentionsAJP || (h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.mentionsAJP }))
+	if h.mentionsAJP || s.main.mentionsAJP {
+		return true
+	}
+	return h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.mentionsAJP })
 }
 
 // isBuiltInHeader reports whether quorate already makes this header change automatically. If so,
@@ -341,7 +366,8 @@ func handleProxyVia(w *walker, d *source.Directive, s scope) outcome {
 		s.section.request = append(s.section.request, headerChange{from: d.Where(), action: "remove", name: "Via", when: everything})
 	case !isOff(d.Arg(0)):
 		via := headerChange{from: d.Where(), action: "add", name: "Via", value: "1.1 $host", when: everything}
-		s.section.request, s.section.response = append(s.section.request, via), append(s.section.response, via)
+		s.section.request = append(s.section.request, via)
+		s.section.response = append(s.section.response, via)
 	}
 	return converted("shared.rules", "")
 }

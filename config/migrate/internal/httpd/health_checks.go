@@ -74,10 +74,12 @@ func handleHealthCheckTemplate(w *walker, d *source.Directive, _ scope) outcome 
 func (w *walker) applyHealthCheck(d *source.Directive, m *member, params []string) {
 	h, problems := parseHealthCheck(params)
 	key, note := keyHealthCheck, ""
+	requestsPath := h.probe == "get" || h.probe == "head" || (h.probe == "options" && h.path != "")
 	switch {
 	case h.probe == "" || h.probe == "none":
-		key, note = "upstream.health", "httpd performed no health check without hcmethod, and quorate uses its own"
-	case h.probe == "get" || h.probe == "head" || (h.probe == "options" && h.path != ""):
+		key = "upstream.health"
+		note = "httpd performed no health check without hcmethod, and quorate uses its own"
+	case requestsPath:
 		path := strings.TrimRight(m.path, "/") + "/" + strings.TrimLeft(h.path, "/")
 		if h.path == "" {
 			path = m.path

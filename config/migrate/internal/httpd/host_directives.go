@@ -46,9 +46,11 @@ func (s *server) canonicalName(h *host) string {
 
 // qualifyRedirects completes the targets of redirects with the scheme and name of ServerName, where httpd uses them.
 func (s *server) qualifyRedirects(h *host, all []rule) []rule {
-	name, scheme, port := s.canonicalName(h), "$scheme", ""
+	name := s.canonicalName(h)
+	scheme, port := "$scheme", ""
 	if rest, ok := strings.CutPrefix(h.serverName, "https://"); ok || name != "" {
-		if port = portOf(strings.TrimPrefix(rest, "http://")); ok {
+		port = portOf(strings.TrimPrefix(rest, "http://"))
+		if ok {
 			scheme = "https"
 		}
 	}
@@ -60,7 +62,8 @@ func (s *server) qualifyRedirects(h *host, all []rule) []rule {
 		if rest, ok := strings.CutPrefix(a.to, "$scheme:"); ok { // from %{REQUEST_SCHEME}
 			a.to = scheme + ":" + rest
 		}
-		if a.to = strings.ReplaceAll(a.to, serverNameVariable, cmp.Or(name, "$host")); a.to != r.act.to {
+		a.to = strings.ReplaceAll(a.to, serverNameVariable, cmp.Or(name, "$host"))
+		if a.to != r.act.to {
 			all[i].act = &a
 			all[i].enableTemplate(a.to)
 		}
@@ -99,9 +102,11 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 		}
 		t, ok := parseDuration(first)
 		rate, rated := strings.CutPrefix(options, "minrate=")
+		isKnownStage := stage == "header" || stage == "body" || stage == "handshake"
 		switch {
-		case !ok || (stage != "header" && stage != "body" && stage != "handshake"):
-			kind, note = result.Manual, arg+": expected handshake, header or body, with a duration"
+		case !ok || !isKnownStage:
+			kind = result.Manual
+			note = arg + ": expected handshake, header or body, with a duration"
 		case stage == "header":
 			w.setGlobal(d, s, "traffic.timeouts.header", result.Seconds(t))
 		case stage == "body" && rated:
@@ -116,7 +121,8 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 // mod_remoteip
 
 func handleRemoteIPHeader(w *walker, d *source.Directive, s scope) outcome {
-	if s.host.readsForwardedFor = strings.EqualFold(d.Arg(0), "X-Forwarded-For"); s.host.readsForwardedFor {
+	s.host.readsForwardedFor = strings.EqualFold(d.Arg(0), "X-Forwarded-For")
+	if s.host.readsForwardedFor {
 		return w.later(d, func() outcome {
 			if len(w.server.trusted) == 0 {
 				return manual("traffic.trusted_proxies", "list the networks of the front-end load balancer; until then, access rules see its address instead of the client's")
@@ -149,7 +155,8 @@ func handleRemoteIPProxy(w *walker, d *source.Directive, s scope) outcome {
 		}
 	}
 	w.server.trustedAt = d
-	s.host.remoteIP, w.server.remoteIP = addWords(s.host.remoteIP, d.Args), addWords(w.server.remoteIP, d.Args)
+	s.host.remoteIP = addWords(s.host.remoteIP, d.Args)
+	w.server.remoteIP = addWords(w.server.remoteIP, d.Args)
 	w.server.trustsExternal = w.server.trustsExternal || source.OneOf(d.Name, "RemoteIPTrustedProxy RemoteIPTrustedProxyList")
 	if len(bad) > 0 {
 		return manual("traffic.trusted_proxies", strings.Join(bad, " ")+": hostnames are not resolved: use IP addresses or networks")
@@ -237,7 +244,8 @@ func (c *converter) writeEncodedSlash(s *server) {
 	for _, p := range s.ports {
 		for _, h := range p.hosts {
 			if d := h.encodedSlashes; d != nil {
-				with, policies = append(with, h), appendNew(policies, slashPolicies[strings.ToLower(d.Arg(0))])
+				with = append(with, h)
+				policies = appendNew(policies, slashPolicies[strings.ToLower(d.Arg(0))])
 			} else if h.forwardsRequests(s) || slices.ContainsFunc(s.reachableActions(h), func(r rule) bool { return r.act.kind == "files" }) {
 				policies = appendNew(policies, "reject")
 			}

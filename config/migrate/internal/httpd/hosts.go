@@ -140,7 +140,9 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 		case d.Section && !d.Is("VirtualHost"):
 			s.scanHost(h, d.Body, true)
 		case d.Is("EnableMCMPReceive"), d.Is("EnableMCPMReceive"):
-			h.mcmp, h.mcmpDirective, s.cluster = true, d, true
+			h.mcmp = true
+			h.mcmpDirective = d
+			s.cluster = true
 		case d.Is("ProxyPass"), d.Is("ProxyPassMatch"):
 			h.hasProxyPass = true
 		case d.Is("RewriteEngine") && !nested:
@@ -332,7 +334,8 @@ func (s *server) specificAddresses(address string) (all []string) {
 		for _, a := range h.addrs {
 			vh, _ := splitVirtualHostAddress(a)
 			one := net.JoinHostPort(vh, port)
-			if isWildcardAddress(lh) && vh != "" && addressMatchScore(one, a) > 0 && !slices.Contains(all, one) {
+			narrowsListener := isWildcardAddress(lh) && vh != "" && addressMatchScore(one, a) > 0
+			if narrowsListener && !slices.Contains(all, one) {
 				all = append(all, one)
 			}
 		}
@@ -377,12 +380,15 @@ func (s *server) assignMainServer(all []*listener) {
 func (c *converter) writeListeners(s *server) {
 	all := c.parseListens(s)
 	apart := slices.ContainsFunc(all, func(x *listener) bool { return len(x.mcmpHosts) == 0 })
-	moved, users, reported := "", 0, map[*host]bool{}
+	moved := ""
+	users := 0
+	reported := map[*host]bool{}
 	for _, x := range all {
 		if len(x.mcmpHosts) > 0 {
 			h := x.mcmpHosts[0]
 			for _, h := range x.mcmpHosts {
-				s.mcmpHosts, reported[h] = append(s.mcmpHosts, mcmpHost{h, x.address}), true
+				s.mcmpHosts = append(s.mcmpHosts, mcmpHost{h, x.address})
+				reported[h] = true
 			}
 			if len(x.trafficHosts) == 0 && apart {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
@@ -478,7 +484,9 @@ func addressMatchScore(listener, text string) int {
 		lh = "127.0.0.1"
 	}
 	address, port := splitVirtualHostAddress(text)
-	if (address != "" && !strings.EqualFold(address, lh)) || (port != "*" && port != lp) {
+	matchesAddress := address == "" || strings.EqualFold(address, lh)
+	matchesPort := port == "*" || port == lp
+	if !matchesAddress || !matchesPort {
 		return 0
 	}
 	scores := map[bool]int{true: 1}
@@ -487,7 +495,11 @@ func addressMatchScore(listener, text string) int {
 
 // isHostName reports whether n is valid in the hosts list of a rule: a hostname or a pattern.
 func isHostName(n string) bool {
-	return len(n) <= 253 && hostName.MatchString(ruletext.SampleHost(n)) && (isIP(n) || strings.Trim(n, "*?.0123456789") != "")
+	if len(n) > 253 || !hostName.MatchString(ruletext.SampleHost(n)) {
+		return false
+	}
+	isNumeric := strings.Trim(n, "*?.0123456789") == ""
+	return isIP(n) || !isNumeric
 }
 
 var hostName = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.|$))+$`)

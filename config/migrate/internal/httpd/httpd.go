@@ -56,7 +56,8 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 			h.tls.on = e
 		}
 		// A virtual host inherits the name, but not the scheme.
-		if h.serverName = cmp.Or(h.serverName, strings.TrimPrefix(s.main.serverName, "https://")); isHostName(bareName(h.serverName)) {
+		h.serverName = cmp.Or(h.serverName, strings.TrimPrefix(s.main.serverName, "https://"))
+		if isHostName(bareName(h.serverName)) {
 			h.names = appendNew([]string{bareName(h.serverName)}, h.names...)
 		}
 	}

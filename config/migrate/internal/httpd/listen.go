@@ -34,7 +34,8 @@ func (h *host) defaultPort() string {
 
 // isMCMPOnly reports whether h is a virtual host that receives MCMP and no client traffic.
 func (h *host) isMCMPOnly() bool {
-	return h.mcmp && h.d != nil && !h.hasProxyPass && !slices.ContainsFunc(h.boundPorts(), isClientPort)
+	isMCMPVirtualHost := h.mcmp && h.d != nil
+	return isMCMPVirtualHost && !h.hasProxyPass && !slices.ContainsFunc(h.boundPorts(), isClientPort)
 }
 
 // isMCMPOnlyPort reports whether a port is dedicated to MCMP.

@@ -50,7 +50,10 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	if s.host.isMCMPOnly() || (stock && !mayRunScripts) {
 		return needless("part of httpd's default configuration")
 	}
-	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
+	p := pattern{match: match{prefix: d.Arg(0)}}
+	file := d.Arg(1)
+	keep := true
+	problem := ""
 	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
 		p, problem = readPattern(d.Arg(0))
 		file, keep = p.mapPrefix(p.toTemplate(file, nil), p.match)
@@ -71,7 +74,8 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	if r.path != "" && !hasExtension.MatchString(r.path) && d.Is("Alias") { // paths below the file do not reach the DocumentRoot
 		s.host.aliases = append(s.host.aliases, rule{from: r.from, match: match{prefix: strings.TrimSuffix(r.path, "/") + "/"}, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
 	}
-	if s.host.aliases = append(s.host.aliases, r); stock { // the scripts can lie below the DocumentRoot
+	s.host.aliases = append(s.host.aliases, r)
+	if stock { // the scripts can lie below the DocumentRoot
 		return needless("part of httpd's default configuration; these requests receive 404")
 	}
 	return w.reportFiles(d, s, problem)
@@ -85,7 +89,8 @@ func (r *rule) setFiles(name string, keep bool) (problem string) {
 	case strings.Contains(name, "$"):
 		return "file names are converted only if a directory replaces a path prefix: write a rule with rewrite_path and action: files"
 	case keep:
-		r.match, r.act = r.inWholeSegments(), &action{kind: "files", root: path.Clean(name), replace: "/"}
+		r.match = r.inWholeSegments()
+		r.act = &action{kind: "files", root: path.Clean(name), replace: "/"}
 	case r.path != "":
 		r.act = &action{kind: "files", root: path.Dir(name), replace: "/" + name[strings.LastIndex(name, "/")+1:]}
 	default:
@@ -193,11 +198,22 @@ func directoriesOf(m match, index string) []match {
 		return []match{m}
 	}
 	for i, p := range m.when {
-		if is := func(path string) bool { found, _ := regexp.MatchString(p.regex, path); return found }; p.isPath() && !p.not && is(m.base()+"x/"+index) && !is(m.base()+"x/") {
+		if !p.isPath() || p.not {
+			continue
+		}
+		matchesOnlyIndexOf := func(dir string) bool {
+			matchesIndex, _ := regexp.MatchString(p.regex, dir+index)
+			matchesDirectory, _ := regexp.MatchString(p.regex, dir)
+			return matchesIndex && !matchesDirectory
+		}
+		if matchesOnlyIndexOf(m.base() + "x/") {
 			m.when = slices.Replace(slices.Clone(m.when), i, i+1, pathPredicate("/$"))
 			return []match{m}
-		} else if p.isPath() && !p.not && is(m.base()+index) && !is(m.base()) {
-			m.path, m.prefix, m.when = m.base(), "", slices.Delete(slices.Clone(m.when), i, i+1)
+		}
+		if matchesOnlyIndexOf(m.base()) {
+			m.path = m.base()
+			m.prefix = ""
+			m.when = slices.Delete(slices.Clone(m.when), i, i+1)
 			return []match{m}
 		}
 	}
@@ -217,7 +233,8 @@ func (s *server) withDirectoryIndexes(h *host, sections []*section) (all []*sect
 	byIndex := map[string][]match{}
 	for _, in := range slices.Backward(sections) {
 		if index := in.index(); index != "" {
-			byIndex[index], served = append(byIndex[index], intersectAll(in.where, served)...), without(served, in.where)
+			byIndex[index] = append(byIndex[index], intersectAll(in.where, served)...)
+			served = without(served, in.where)
 		}
 	}
 	byIndex["index.html"] = append(byIndex["index.html"], served...)
@@ -228,7 +245,8 @@ func (s *server) withDirectoryIndexes(h *host, sections []*section) (all []*sect
 				dirs.where = append(dirs.where, intersectAll(directoriesOf(m, index), byIndex[index])...)
 			}
 		}
-		if all = append(all, in); dirs.where != nil {
+		all = append(all, in)
+		if dirs.where != nil {
 			all = append(all, &dirs)
 		}
 	}
@@ -250,14 +268,22 @@ func handleFallbackResource(w *walker, d *source.Directive, s scope) outcome {
 // isFileFallback reports whether a RewriteRule replaces all missing files with one file.
 func isFileFallback(d *source.Directive, conditions []condition) bool {
 	f := readFlags(d.Arg(2))
-	return slices.ContainsFunc(conditions, func(c condition) bool { return c.pattern == "-f" }) && f.status == "" && !f.proxy && anyPath.MatchString(d.Arg(0)) && !strings.ContainsAny(d.Arg(1), "$%:?") && d.Arg(1) != "-" &&
-		!slices.ContainsFunc(conditions, func(c condition) bool { return c.variable != requestedFile || !c.not || c.or })
+	isInternal := f.status == "" && !f.proxy
+	hasFixedTarget := d.Arg(1) != "-" && !strings.ContainsAny(d.Arg(1), "$%:?")
+	if !isInternal || !hasFixedTarget || !anyPath.MatchString(d.Arg(0)) {
+		return false
+	}
+	testsFile := func(c condition) bool { return c.pattern == "-f" }
+	testsSomethingElse := func(c condition) bool { return c.variable != requestedFile || !c.not || c.or }
+	return slices.ContainsFunc(conditions, testsFile) && !slices.ContainsFunc(conditions, testsSomethingElse)
 }
 
 // handleAddHandler records the extensions of scripts in AddHandler and AddType, whose source code must not be served.
 func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
+	isScriptType := d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-")
+	isScriptHandler := d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler")
 	for _, extension := range d.Args[min(1, len(d.Args)):] {
-		if (d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-")) || (d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler")) {
+		if isScriptType || isScriptHandler {
 			w.server.scripts = appendNew(w.server.scripts, regexp.QuoteMeta(strings.TrimPrefix(extension, ".")))
 			w.conv.Warn("%s: no host serves paths with the extensions of this handler from files or a JkMount", d.Where())
 		}
@@ -286,7 +312,9 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 				continue
 			}
 			for _, o := range slices.Backward(sections[:i]) { // an earlier section can supply the other setting
-				if (in.indexes == nil && o.indexes != nil) || (in.fallback == nil && o.fallback != nil) {
+				suppliesIndexes := in.indexes == nil && o.indexes != nil
+				suppliesFallback := in.fallback == nil && o.fallback != nil
+				if suppliesIndexes || suppliesFallback {
 					parts = append(parts, intersectAll(in.where, o.where)...)
 				}
 			}
@@ -314,11 +342,13 @@ func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isStatic fu
 		if !in.covers(&r.match) {
 			continue
 		}
-		if a.index = cmp.Or(in.index(), a.index); in.fallback != nil {
+		a.index = cmp.Or(in.index(), a.index)
+		if in.fallback != nil {
 			page = fallbackPage(in.fallback)
 		}
 	}
-	if r.act = &a; page == "" || strings.EqualFold(page, "disabled") || r.path+a.path != "" {
+	r.act = &a
+	if page == "" || strings.EqualFold(page, "disabled") || r.path+a.path != "" {
 		return
 	}
 	if !strings.HasPrefix(page, "/") {
@@ -347,7 +377,8 @@ func (c *converter) writeAllowedDirectories(rules []rule) {
 			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")
 		}
 	}
-	if all = slices.DeleteFunc(all, func(dir string) bool { return !path.IsAbs(dir) && !filepath.IsAbs(dir) }); len(all) > 0 {
+	all = slices.DeleteFunc(all, func(dir string) bool { return !path.IsAbs(dir) && !filepath.IsAbs(dir) })
+	if len(all) > 0 {
 		c.Doc.List("traffic.allowed_directories", all, "the directories that the rules refer to")
 	}
 }

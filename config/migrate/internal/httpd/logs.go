@@ -32,7 +32,8 @@ func handleErrorLog(w *walker, d *source.Directive, s scope) outcome {
 	to := standardStreams[d.Arg(0)]
 	note := ""
 	if to == "" {
-		to, note = "stderr", "logs go to standard error (the systemd journal); for a file, set this to /var/log/quorate/quorate.log"
+		to = "stderr"
+		note = "logs go to standard error (the systemd journal); for a file, set this to /var/log/quorate/quorate.log"
 	}
 	w.setGlobal(d, s, "log.output", to)
 	return converted("log.output", note)

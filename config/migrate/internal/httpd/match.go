@@ -81,12 +81,31 @@ func (m *match) decides(p predicate) (holds, known bool) {
 
 // covers reports whether m is known to match every request that n matches.
 func (m *match) covers(n *match) bool {
-	if (m.path != "" && m.path != n.path) || (m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) &&
-		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(p.start+"*", m.prefix) })) {
+	if !m.coversPaths(n) || !isSubset(n.methods, m.methods) {
 		return false
 	}
-	return isSubset(n.methods, m.methods) && (m.scheme == "" || m.scheme == n.scheme) && m.coversClients(n) &&
-		!slices.ContainsFunc(m.when, func(p predicate) bool { holds, known := n.decides(p); return !holds || !known })
+	coversScheme := m.scheme == "" || m.scheme == n.scheme
+	if !coversScheme || !m.coversClients(n) {
+		return false
+	}
+	mayFail := func(p predicate) bool {
+		holds, known := n.decides(p)
+		return !holds || !known
+	}
+	return !slices.ContainsFunc(m.when, mayFail)
+}
+
+// coversPaths reports whether the path or prefix of m is known to match every path that n matches.
+func (m *match) coversPaths(n *match) bool {
+	if m.path != "" {
+		return m.path == n.path
+	}
+	if ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
+		return true
+	}
+	return slices.ContainsFunc(n.when, func(p predicate) bool {
+		return p.isPath() && !p.not && ruletext.Within(p.start+"*", m.prefix)
+	})
 }
 
 func (m *match) coversClients(n *match) bool {
@@ -102,8 +121,12 @@ func (m match) overlaps(n match) bool {
 // excludesPrefix reports whether a pattern of m matches no path with the prefix. It is slower but more exact than overlaps.
 func (m match) excludesPrefix(prefix string) bool {
 	return slices.ContainsFunc(m.when, func(p predicate) bool {
+		if !p.isPath() || p.not {
+			return false
+		}
 		_, alternates := regex.Groups(p.regex)
-		return p.isPath() && !p.not && !alternates && strings.HasPrefix(p.regex, "^") && regex.Remainders(p.regex, strings.TrimSuffix(prefix, "*")) == nil
+		isAnchored := !alternates && strings.HasPrefix(p.regex, "^")
+		return isAnchored && regex.Remainders(p.regex, strings.TrimSuffix(prefix, "*")) == nil
 	})
 }
 
@@ -117,7 +140,10 @@ func isSubset(some, all []string) bool {
 func (m match) intersect(n match) (match, bool) {
 	switch {
 	case m.path != "":
-		if (n.path != "" && n.path != m.path) || (n.path == "" && !ruletext.Within(m.path, n.prefix)) {
+		if n.path != "" && n.path != m.path {
+			return m, false
+		}
+		if n.path == "" && !ruletext.Within(m.path, n.prefix) {
 			return m, false
 		}
 	case n.path != "":
@@ -186,7 +212,8 @@ func negate(list ...match) (rest []match, ok bool) {
 			p.captures = false
 			either = append(either, matchWhen(p.negated()))
 		}
-		if rest = intersectAll(rest, either); m.clients != nil || len(rest) > maxConditionMatches {
+		rest = intersectAll(rest, either)
+		if m.clients != nil || len(rest) > maxConditionMatches {
 			return nil, false
 		}
 	}
@@ -202,9 +229,14 @@ func without(list, excluded []match) []match {
 		rest, ok := negate(anyClient)
 		var kept []match
 		for _, m := range list {
-			if !m.overlaps(x) || !x.coversClients(&m) || (!ok && !x.covers(&m)) {
+			isAffected := m.overlaps(x) && x.coversClients(&m)
+			switch {
+			case !isAffected:
 				kept = append(kept, m)
-			} else if !x.covers(&m) {
+			case x.covers(&m): // nothing remains
+			case !ok:
+				kept = append(kept, m)
+			default:
 				kept = append(kept, intersectAll([]match{m}, rest)...)
 			}
 		}
@@ -219,7 +251,8 @@ func without(list, excluded []match) []match {
 func (m match) asPredicate() predicate {
 	begin, partial := strings.CutSuffix(m.path+m.prefix, "*")
 	p := pathPredicate("^" + regexp.QuoteMeta(begin))
-	if p.prefix = m.prefix; m.path != "" {
+	p.prefix = m.prefix
+	if m.path != "" {
 		p.regex += "$"
 	} else if !partial && !strings.HasSuffix(begin, "/") {
 		p.regex += "(/|$)"

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -36,7 +37,9 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 	// Outside an MCMP-only host, convert only a <Directory /> that allows some clients.
 	// Distributions deny all clients there by default, which cannot have applied to MCMP if workers
 	// were able to register.
-	if !s.host.isMCMPOnly() && !(root && selective && (s.host.mcmp || s.host == w.server.main)) {
+	mayApplyToMCMP := s.host.mcmp || s.host == w.server.main
+	restrictsRegistration := root && selective && mayApplyToMCMP
+	if !s.host.isMCMPOnly() && !restrictsRegistration {
 		return false, nil
 	}
 	rest := *d
@@ -44,8 +47,12 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 		rest.Body = others
 	}
 	w.convertDirectory(&rest, s)
-	s.section, s.limit, s.require, s.inLocation, s.inMCMPDirectory = newSection(d, match{prefix: "/"}), nil, nil, true, true
-	s.context, s.section.loose = "D", !root
+	s.section = newSection(d, match{prefix: "/"})
+	s.section.loose = !root
+	s.context = "D"
+	s.limit, s.require = nil, nil
+	s.inLocation = true
+	s.inMCMPDirectory = true
 	s.host.directories = append(s.host.directories, s.section)
 	return true, w.convertAll(access, s)
 }
@@ -78,7 +85,8 @@ func mcmpNetworks(sections []*section, h *host, certified bool) ipset.Set {
 // registrationNetworks returns the networks that can register on a host, and the FILE:LINE of the
 // deciding section ("" if there is none).
 func (s *server) registrationNetworks(h *host) (from ipset.Set, at string) {
-	certified := h.tls.on != nil && (h.tls.clientAuth == "require" || (h.tls.clientAuth == "" && s.main.tls.clientAuth == "require"))
+	clientAuth := cmp.Or(h.tls.clientAuth, s.main.tls.clientAuth)
+	certified := h.tls.on != nil && clientAuth == "require"
 	sections := s.registrationSections(h)
 	from = mcmpNetworks(sections, h, certified)
 	for _, in := range sections {
@@ -99,10 +107,12 @@ func (c *converter) writeRegistrationAccess(s *server) {
 	at, each := "", make([]ipset.Set, len(registrars))
 	for i, r := range registrars {
 		from, decided := s.registrationNetworks(r.host)
-		if each[i] = from; len(registrars) > 1 && isLoopback(r.address) {
+		each[i] = from
+		if len(registrars) > 1 && isLoopback(r.address) {
 			from = from.Intersect(ipset.Loopback)
 		}
-		if union = union.Union(from); decided != "" {
+		union = union.Union(from)
+		if decided != "" {
 			at = decided
 		}
 	}
@@ -157,9 +167,17 @@ func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricte
 				}
 			}
 			c.reportLostRestrictions(d.Body, unrestricted)
-		case !limitsAccess(d) || d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL") || (d.Is("Require") && strings.HasPrefix(d.Arg(0), "ssl")):
+		case !limitsAccess(d) || restrictsByTLS(d):
 		case unrestricted && isAccessDirective(d):
 			c.Note(d, result.Manual, keyRegistration, unrestrictedPort)
 		}
 	}
+}
+
+// restrictsByTLS reports whether a directive concerns TLS or client certificates instead of networks.
+func restrictsByTLS(d *source.Directive) bool {
+	if d.Is("Require") {
+		return strings.HasPrefix(d.Arg(0), "ssl")
+	}
+	return d.Is("SSLVerifyClient") || d.Is("SSLRequireSSL")
 }

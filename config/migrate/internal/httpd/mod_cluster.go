@@ -136,7 +136,9 @@ func handleAdvertiseFrequency(w *walker, d *source.Directive, s scope) outcome {
 	whole, ms, _ := strings.Cut(strings.Replace(d.Arg(0), ",", ".", 1), ".")
 	a, err := strconv.Atoi(whole)
 	b, berr := strconv.Atoi(cmp.Or(ms, "0"))
-	if err != nil || berr != nil || a < 0 || b < 0 || a+b == 0 {
+	areNumbers := err == nil && berr == nil
+	isPositive := a >= 0 && b >= 0 && a+b != 0
+	if !areNumbers || !isPositive {
 		return invalid("a number of seconds, optionally followed by a dot and milliseconds")
 	}
 	w.enableAdvertising(d)

@@ -251,7 +251,9 @@ func (w *settingWriter) markManual(v setting, why string) {
 	switch {
 	case ok && w.conv.Items[i].Kind != result.Manual:
 		item := &w.conv.Items[i]
-		item.Kind, item.Path, item.Note = result.Manual, w.key, why
+		item.Kind = result.Manual
+		item.Path = w.key
+		item.Note = why
 	case !ok || w.conv.Items[i].Path != w.key:
 		w.conv.Note(v.d, result.Manual, w.key, why)
 		w.entries[v.d.Where()] = len(w.conv.Items) - 1

@@ -52,7 +52,7 @@ func readPattern(text string) (p pattern, problem string) {
 	switch m := prefixPattern.FindStringSubmatch(withRootSlash(rest)); {
 	case anyPath.MatchString(rest):
 		p.match = matchWhen(excluded...)
-	case m == nil || strings.Contains(m[1], "*") || strings.Contains(m[1], "//") || (m[3] != "" && strings.HasSuffix(m[1], "/")):
+	case m == nil || !isLiteralPath(m[1], m[3]):
 		p.match = match{prefix: directoryOf(literalPrefix(rest)), when: all}
 	case m[2] != "":
 		p.match = match{path: unescape.Replace(m[1]), when: excluded}
@@ -62,6 +62,15 @@ func readPattern(text string) (p pattern, problem string) {
 		p.match = match{prefix: unescape.Replace(m[1]) + "*", when: excluded}
 	}
 	return p, ""
+}
+
+// isLiteralPath reports whether a rule's path or prefix can express a path that prefixPattern has found,
+// and the segment boundary that follows it, if any.
+func isLiteralPath(path, boundary string) bool {
+	if strings.Contains(path, "*") || strings.Contains(path, "//") {
+		return false
+	}
+	return boundary == "" || !strings.HasSuffix(path, "/")
 }
 
 // matches returns the pattern's match as a list. The list is empty if the pattern is anchored at
@@ -175,7 +184,9 @@ func (p *pattern) restoreWholePath(target string) string {
 	}
 	plain := strings.NewReplacer(`\`, "", ")?", ")")
 	start, same := strings.CutSuffix(plain.Replace(replaceGroups(target, groups)), plain.Replace(body))
-	spansPath := (anchored || strings.HasPrefix(body, "(.*")) && (ended || strings.HasSuffix(body, ".*)"))
+	reachesStart := anchored || strings.HasPrefix(body, "(.*")
+	reachesEnd := ended || strings.HasSuffix(body, ".*)")
+	spansPath := reachesStart && reachesEnd
 	if same && strings.HasPrefix(target, start) && spansPath {
 		return start + wholePath
 	}
@@ -188,14 +199,17 @@ func (p *pattern) restoreWholePath(target string) string {
 func (p *pattern) mapPrefix(target string, m match) (to string, keep bool) {
 	const marker = "\x01" // stands for the rest of the path
 	template := target
-	if p.re != nil && m.path == "" && p.when != nil && !p.when[0].not {
-		if template = p.restoreWholePath(target); replaceGroups(template, nil) != template {
+	hasPositiveTest := len(p.when) > 0 && !p.when[0].not
+	if p.re != nil && m.path == "" && hasPositiveTest {
+		template = p.restoreWholePath(target)
+		if replaceGroups(template, nil) != template {
 			return target, false
 		}
 	}
 	expand := func(path string) string {
 		var groups []string
-		if path = strings.ReplaceAll(path, "$", "\x02"); p.re != nil {
+		path = strings.ReplaceAll(path, "$", "\x02")
+		if p.re != nil {
 			groups = p.re.FindStringSubmatch(path)
 		}
 		return strings.ReplaceAll(strings.ReplaceAll(replaceGroups(template, groups), wholePath, path), "\x02", "$$")
@@ -242,11 +256,12 @@ var targetSyntax = regexp.MustCompile(`\\.|\$[0-9]?|%[0-9]|%\{[^}]*\}`)
 // toTemplate converts the target of a directive to quorate's template syntax. References to groups
 // that the pattern lacks become empty. The variable function converts %N and %{NAME}.
 func (p *pattern) toTemplate(target string, variable func(string) string) string {
+	isLiteral := p.re == nil && variable == nil
 	return targetSyntax.ReplaceAllStringFunc(target, func(s string) string {
 		switch {
 		case s[0] == '%' && variable != nil:
 			return variable(s)
-		case s[0] != '$' || len(s) == 1 || (p.re == nil && variable == nil):
+		case isLiteral || s[0] != '$' || len(s) == 1:
 			return strings.ReplaceAll(strings.TrimPrefix(s, `\`), "$", "$$")
 		case p.re == nil || int(s[1]-'0') > p.re.NumSubexp():
 			return ""

@@ -63,7 +63,11 @@ func (r reverseDirective) appliesTo(route *rule, replaces bool) bool {
 		return true
 	}
 	public := strings.TrimRight(r.d.Arg(0), "/")
-	return public == prefix || (route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public)))
+	if public == prefix {
+		return true
+	}
+	namesRouteTarget := route.act.target.balancer.hasURL(r.d.Arg(1))
+	return namesRouteTarget && (!replaces || ruletext.Within(prefix, public))
 }
 
 // hasURL reports whether a URL refers to the balancer or to one of its members.
@@ -89,19 +93,26 @@ func (c *converter) convertReverseDirectives(s *server) {
 			c.convertCookiePath(s, r)
 			continue
 		}
-		in, from, to := cmp.Or(r.in, r.host.top), r.d.Arg(0), r.d.Arg(1)
-		edit, when := headerChange{from: r.d.Where(), action: "edit", name: "Set-Cookie"}, []match{everything}
+		in := cmp.Or(r.in, r.host.top)
+		from, to := r.d.Arg(0), r.d.Arg(1)
+		edit := headerChange{from: r.d.Where(), action: "edit", name: "Set-Cookie"}
+		when := []match{everything}
 		switch {
 		case r.d.Is("ProxyPassReverse"):
-			if from, to = to, from; r.in != nil && len(r.in.where) > 0 && (len(r.d.Args) == 1 || r.in.pattern.re == nil) {
+			from, to = to, from
+			isInSection := r.in != nil && len(r.in.where) > 0
+			if isInSection && (len(r.d.Args) == 1 || r.in.pattern.re == nil) {
 				from, to = r.d.Arg(len(r.d.Args)-1), r.in.where[0].base()
 			}
 			if strings.HasSuffix(to, "/") && !strings.HasSuffix(from, "/") {
 				from += "/"
 			}
-			edit.name, edit.regex, edit.value = "Location", s.urlPattern(r.host, from), strings.ReplaceAll(to, "$", "$$")
+			edit.name = "Location"
+			edit.regex = s.urlPattern(r.host, from)
+			edit.value = strings.ReplaceAll(to, "$", "$$")
 			if s.reversesURL(r.host, from) {
-				if when = nil; !s.cluster && s.anyHost(r.host, func(h *host) bool { return !s.mapsPath(h, to, from) }) {
+				when = nil
+				if !s.cluster && s.anyHost(r.host, func(h *host) bool { return !s.mapsPath(h, to, from) }) {
 					c.Warn("%s: this mapping differs from a ProxyPass to the same worker, but each route reverses only its own mapping", r.d.Where())
 				}
 				for _, route := range s.actionRules(r.host) {
@@ -111,7 +122,8 @@ func (c *converter) convertReverseDirectives(s *server) {
 				}
 			}
 		default: // ProxyPassReverseCookieDomain
-			edit.regex, edit.value = `(?i)(;\s*domain=)`+regexp.QuoteMeta(from)+"[^;]*", "$1"+strings.ReplaceAll(to, "$", "$$")
+			edit.regex = `(?i)(;\s*domain=)` + regexp.QuoteMeta(from) + "[^;]*"
+			edit.value = "$1" + strings.ReplaceAll(to, "$", "$$")
 		}
 		if when == nil {
 			c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
@@ -142,7 +154,8 @@ func (s *server) mapsPath(h *host, public, worker string) bool {
 func (s *server) urlPattern(h *host, text string) string {
 	all := []string{regexp.QuoteMeta(text)}
 	for _, p := range s.balancers {
-		if rest, ok := strings.CutPrefix(text, "balancer://"+p.name); ok && !p.direct && (h == s.main || p.host == h || p.host == s.main) {
+		sharesHost := h == s.main || p.host == h || p.host == s.main
+		if rest, ok := strings.CutPrefix(text, "balancer://"+p.name); ok && !p.direct && sharesHost {
 			for _, m := range p.members {
 				all = append(all, regexp.QuoteMeta(m.url+strings.TrimRight(p.base, "/")+rest))
 			}
@@ -154,11 +167,16 @@ func (s *server) urlPattern(h *host, text string) string {
 // reversesURL reports whether rewrite_response handles redirects to a worker's URL.
 func (s *server) reversesURL(h *host, worker string) bool {
 	u, err := url.Parse(worker)
-	if err != nil || u.Host == "" || s.cluster || strings.EqualFold(u.Scheme, "balancer") {
+	namesServer := err == nil && u.Host != "" && !strings.EqualFold(u.Scheme, "balancer")
+	if !namesServer || s.cluster {
 		return true // registered workers can have addresses that the configuration does not list
 	}
-	return slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(worker) }) ||
-		(slices.Contains(h.names, strings.ToLower(u.Hostname())) && (h.tls.on == nil || !strings.EqualFold(u.Scheme, "http")))
+	if slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(worker) }) {
+		return true
+	}
+	isOwnName := slices.Contains(h.names, strings.ToLower(u.Hostname()))
+	dropsTLS := h.tls.on != nil && strings.EqualFold(u.Scheme, "http")
+	return isOwnName && !dropsTLS
 }
 
 // canonicalAddress returns the HOST:PORT of u, with all loopback addresses replaced by localhost.

@@ -121,7 +121,8 @@ func (s *server) grantedRoutes(h *host) (all []rule) {
 		}
 		url, isBalancer := strings.CutPrefix(in.proxy, "balancer://")
 		name, path, _ := strings.Cut(url, "/")
-		if canOverride && isBalancer && name != "" && !in.hasUpperCaseName {
+		namesBalancer := isBalancer && name != "" && !in.hasUpperCaseName
+		if canOverride && namesBalancer {
 			for _, m := range s.registeredPaths(h, "balancer://"+name+"/"+path) {
 				all = append(all, rule{from: in.from, match: m, key: keyAction, act: &action{kind: "route", balancer: name}})
 			}
@@ -139,12 +140,14 @@ func (s *server) unproxiedRules(h *host, later []rule) []rule {
 	documents := s.documentRule(h)
 	hasRoutes := slices.ContainsFunc(s.balancers, func(p *balancer) bool { return len(p.paths) > 0 })
 	hasMembers := slices.ContainsFunc(s.balancers, func(p *balancer) bool { return len(p.members) > 0 })
+	servesOthers := len(later) > 0 || documents.act.forwards() || hasMembers
 	// ResponseStatusCodeOnNoContext applies only behind a ProxyPass, but no_context_status to every route.
-	othersGet404 := len(later) == 0 && !documents.act.forwards() && !hasMembers && s.globals["shared.no_context_status"] == nil
+	othersGet404 := !servesOthers && s.globals["shared.no_context_status"] == nil
+	servesNothing := !s.cluster && !hasRoutes && h.documents == nil
 	switch {
 	case s.cluster && s.hasAllBalancers(h) && othersGet404:
 		return append(s.grantedRoutes(h), byContext)
-	case !s.cluster && s.createBalancers != createNowhere && !hasRoutes && h.documents == nil:
+	case servesNothing && s.createBalancers != createNowhere:
 		return append(slices.Clip(later), byContext) // the input forwards nothing, so quorate's default applies
 	}
 	if h.d != nil && documents.from == "" {
@@ -184,7 +187,8 @@ func (s *server) registeredPaths(h *host, prefix string) (all []match) {
 
 // lacksBalancer reports whether a target names a balancer that neither a directive nor mod_cluster creates in a host.
 func (s *server) lacksBalancer(h *host, t *target) bool {
-	return s.cluster && len(t.balancer.members) == 0 && !s.hasAllBalancers(h) && !declares(s.declarationsOf(h), t.balancer.name)
+	needsRegistrations := s.cluster && len(t.balancer.members) == 0
+	return needsRegistrations && !s.hasAllBalancers(h) && !declares(s.declarationsOf(h), t.balancer.name)
 }
 
 // reportRegistered reports what is surprising, or cannot be converted, about the registered applications of a host.

@@ -32,7 +32,8 @@ func readFlags(text string) (f rewriteFlags) {
 		name, value, _ := strings.Cut(strings.TrimSpace(flag), "=")
 		switch strings.ToUpper(name) {
 		case "R", "REDIRECT":
-			if f.status = "302"; value != "" {
+			f.status = "302"
+			if value != "" {
 				f.status, _ = parseStatus(value)
 			}
 		case "F", "FORBIDDEN":
@@ -87,8 +88,10 @@ var identityVariable = regexp.MustCompile(`(?i)REMOTE_|COOKIE|AUTH|SSL_CLIENT|X-
 // login page.
 func divertsSomeClients(d *source.Directive, conditions []condition) bool {
 	f := readFlags(d.Arg(2))
-	return !f.deniesAccess() && !f.proxy && (d.Arg(1) != "-" || f.status != "") &&
-		slices.ContainsFunc(conditions, func(c condition) bool { return identityVariable.MatchString(c.d.Arg(0)) })
+	if f.deniesAccess() || f.proxy || leavesRequestUnchanged(d) {
+		return false
+	}
+	return slices.ContainsFunc(conditions, func(c condition) bool { return identityVariable.MatchString(c.d.Arg(0)) })
 }
 
 // lostFlags describes the side effects of a RewriteRule that no rule reproduces. It returns "" if there are none.
@@ -124,7 +127,8 @@ func (s *server) rewriteOrder(h *host) []*host {
 		return slices.ContainsFunc(list, func(o string) bool { return strings.EqualFold(o, option) })
 	}
 	inherits := func(own, imposed string) bool {
-		return h != s.main && (has(options, own) || (has(s.main.rewriteOptions, imposed) && !has(options, "IgnoreInherit")))
+		isImposed := has(s.main.rewriteOptions, imposed) && !has(options, "IgnoreInherit")
+		return h != s.main && (has(options, own) || isImposed)
 	}
 	switch {
 	case inherits("Inherit", "InheritDown"):
@@ -187,7 +191,8 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	}
 	// unconverted denies the requests of the rule, unless it only redirects everyone or shows a maintenance page.
 	unconverted := func(why string) outcome {
-		if (strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions)) || strings.Contains(why, fixedFile) {
+		redirectsEveryone := strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions)
+		if redirectsEveryone || strings.Contains(why, fixedFile) {
 			return manual(key, why)
 		}
 		s.host.deny(d.Where(), areas...)
@@ -297,7 +302,8 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewr
 		if keep {
 			mapped = address
 		}
-		r.match, r.act = p.withCaptures(r.match, mapped), &action{kind: "route", passthrough: true, path: mapped}
+		r.match = p.withCaptures(r.match, mapped)
+		r.act = &action{kind: "route", passthrough: true, path: mapped}
 	case w.server.documentRule(s.host).act.root == "" || s.host.mounts != nil || w.server.cluster:
 		return "without the flag PT, the target is a local file: add the flag if a worker serves it, and convert again"
 	case startsInFileSystem(mapped, w.server.documentRule(s.host).act.root):
@@ -330,38 +336,58 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		next, _ = next.narrowTo(target)
 		a := *next.act
 		overlapsOriginal := func(m match) bool { return r.overlaps(m) && !r.excludesPrefix(m.path+m.prefix) }
-		servesPathUnchanged := a.path == "" && a.kind != "redirect" && (a.kind != "files" || target.path != "")
+		mapsToDirectory := a.kind == "files" && target.path == ""
+		servesPathUnchanged := a.path == "" && a.kind != "redirect" && !mapsToDirectory
+		forwardsOriginalPath := slices.Contains(s.nocanon, next.from)
+		hasSingleHandler := func() bool {
+			if !covered || !servesPathUnchanged || forwardsOriginalPath {
+				return false
+			}
+			// httpd tests these rules against either path.
+			competing := slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted)
+			return !slices.ContainsFunc(competing, func(o rule) bool { return o.overlaps(target) || overlapsOriginal(o.match) })
+		}
+		// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the
+		// access rules of the rewritten path, unless the path changes again.
+		treatsPathsDifferently := func(in *section) bool {
+			changes := slices.Concat(in.request, in.response)
+			before := slices.ContainsFunc(in.where, overlapsOriginal)
+			// A <Proxy> section leaves out the paths of RewriteRules, so it can miss the rewritten path.
+			missed := in.group < groupLocation && a.kind == "route" && slices.ContainsFunc(rewrites, func(o rule) bool { return o.overlaps(target) })
+			after := missed || slices.ContainsFunc(in.where, target.overlaps)
+			hasRules := changes != nil || in.others != nil || in.actions != nil
+			hasSettings := in.preserveHost != "" || in.indexes != nil || in.fallback != nil
+			if hasRules || hasSettings {
+				if !before && !after {
+					return false
+				}
+				coversBoth := in.covers(&r.match) && in.covers(&target)
+				return !coversBoth || slices.ContainsFunc(changes, headerChange.testsPath)
+			}
+			skipsAccessRules := in.access != nil && (a.replace != "" || missed)
+			return skipsAccessRules && after && !in.covers(&r.match)
+		}
 		switch {
 		case next.testsRegistry():
 			r.problem = "these requests now receive 404, because the target depends on what the workers register. " +
 				"For an application, add ProxyPass " + target.base() + " balancer://NAME" + target.base() + ", with its balancer (by default, " + s.defaultBalancer + "). " +
 				"Otherwise add ProxyPass " + target.base() + " !. Then convert again"
-		case !covered || !servesPathUnchanged ||
-			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
-			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {
-				return o.overlaps(target) || overlapsOriginal(o.match) // httpd tests these against either path
-			}):
+		case !hasSingleHandler():
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
-		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
-			// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the
-			// access rules of the rewritten path, unless the path changes again.
-			changes := slices.Concat(in.request, in.response)
-			before, after := slices.ContainsFunc(in.where, overlapsOriginal), slices.ContainsFunc(in.where, target.overlaps)
-			// A <Proxy> section leaves out the paths of RewriteRules, so it can miss the rewritten path.
-			missed := in.group < groupLocation && a.kind == "route" && slices.ContainsFunc(rewrites, func(o rule) bool { return o.overlaps(target) })
-			after = after || missed
-			if changes != nil || in.others != nil || in.actions != nil || in.preserveHost != "" || in.indexes != nil || in.fallback != nil {
-				return (before || after) && (!in.covers(&r.match) || !in.covers(&target) || slices.ContainsFunc(changes, headerChange.testsPath))
-			}
-			return in.access != nil && (a.replace != "" || missed) && after && !in.covers(&r.match)
-		}):
+		case slices.ContainsFunc(s.sectionsInMergeOrder(h), treatsPathsDifferently):
 			r.problem = "these requests now receive 404, because the original and the rewritten paths are configured differently: configure the original paths, and use the P flag"
 		case a.replace == "" || target.path != "":
 			a.path, a.replace = cmp.Or(a.replace, r.act.path), ""
 		default:
-			a.path, a.replace = strings.TrimSuffix(a.replace, "/")+pathAfterPrefix(r.act.path, target.prefix), ""
+			a.path = strings.TrimSuffix(a.replace, "/") + pathAfterPrefix(r.act.path, target.prefix)
+			a.replace = ""
 		}
-		if a.query, a.rewrite = r.act.query, map[string]string{"route": "false"}[a.kind]; r.problem != "" || !a.forwards() {
+		a.query = r.act.query
+		a.rewrite = ""
+		if a.kind == "route" {
+			a.rewrite = "false"
+		}
+		if r.problem != "" || !a.forwards() {
 			a = action{kind: "reject"}
 		}
 		r.checksNewPath = a.path == r.act.path

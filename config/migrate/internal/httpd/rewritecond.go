@@ -53,14 +53,16 @@ func (s *server) matchConditions(h *host, all []condition) (list, excluded []mat
 		last := !c.or || i == len(all)-1
 		if c.not {
 			rest, ok := negate(some...)
-			if !ok && (!last || (i > 0 && all[i-1].or)) {
+			isAlternative := !last || (i > 0 && all[i-1].or)
+			if !ok && isAlternative {
 				return nil, nil, cannotMatch + "a negated client address in combination with OR"
 			} else if !ok {
 				excluded, rest = append(excluded, some...), []match{everything}
 			}
 			some = rest
 		}
-		if either = append(either, some...); last {
+		either = append(either, some...)
+		if last {
 			list, either = intersectAll(list, either), nil
 		}
 		if len(list) > maxConditionMatches {
@@ -134,7 +136,8 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 			return byScheme(name, name)
 		}
 		if c.captures || c.variable == "SERVER_NAME" { // only the header has the port and the client's spelling
-			if test.name = "host"; text != strings.ToLower(text) && !c.noCase && !c.captures {
+			test.name = "host"
+			if text != strings.ToLower(text) && !c.noCase && !c.captures {
 				test.regex = "(?i)" + text
 			}
 		}
@@ -159,7 +162,8 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 		return nil, cannotMatch + c.variable
 	}
 	test.kind, test.name = "header", textproto.CanonicalMIMEHeaderKey(header)
-	if list = []match{matchWhen(test)}; is("") { // for httpd, a missing header is empty
+	list = []match{matchWhen(test)}
+	if is("") { // for httpd, a missing header is empty
 		list = append(list, matchWhen(predicate{kind: test.kind, name: test.name, not: true}))
 	}
 	return list, ""
@@ -222,7 +226,8 @@ func readRewriteCond(d *source.Directive, s scope) condition {
 	c.pattern, c.not = strings.CutPrefix(d.Arg(1), "!")
 	switch {
 	case slices.Contains([]string{"-f", "-d", "-s", "-l", "-F", "-U", "-L", "-h", "-x"}, c.pattern):
-		if c.variable = requestedFile; fixedFileName.MatchString(text) {
+		c.variable = requestedFile
+		if fixedFileName.MatchString(text) {
 			c.variable = fixedFile
 		}
 	case orderComparison.MatchString(c.pattern):
@@ -246,7 +251,9 @@ var (
 func (c condition) withFlags(d *source.Directive) condition {
 	c.d = d
 	for f := range strings.SplitSeq(strings.ToUpper(strings.Trim(d.Arg(2), "[]")), ",") {
-		c.or, c.noCase = c.or || source.OneOf(strings.TrimSpace(f), "OR ORNEXT"), c.noCase || source.OneOf(strings.TrimSpace(f), "NC NOCASE")
+		flag := strings.TrimSpace(f)
+		c.or = c.or || source.OneOf(flag, "OR ORNEXT")
+		c.noCase = c.noCase || source.OneOf(flag, "NC NOCASE")
 	}
 	return c
 }
@@ -265,7 +272,8 @@ func readConditions(text string) (all []condition, ok bool) {
 	}
 	for _, part := range parts {
 		c, ok := readExpression(part)
-		if c.or = or; !ok {
+		c.or = or
+		if !ok {
 			return nil, false
 		}
 		all = append(all, c)
@@ -286,7 +294,11 @@ func readExpression(text string) (c condition, ok bool) {
 		return condition{variable: "REMOTE_ADDR", pattern: m[2], equal: true, not: m[1] != ""}, true
 	}
 	m := comparisonExpr.FindStringSubmatch(text)
-	if m == nil || m[3] == "-strmatch" || (m[3] == "-ipmatch" && !strings.HasSuffix(m[2], "REMOTE_ADDR")) {
+	if m == nil {
+		return c, false
+	}
+	testsOtherAddress := m[3] == "-ipmatch" && !strings.HasSuffix(m[2], "REMOTE_ADDR")
+	if m[3] == "-strmatch" || testsOtherAddress {
 		return c, false
 	}
 	last := len(m) - 1

@@ -16,7 +16,10 @@ import (
 // handleProxyPass converts ProxyPass and ProxyPassMatch.
 func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules"
-	where, p, args, caveat := s.section.where, s.section.pattern, d.Args, ""
+	where := s.section.where
+	p := s.section.pattern
+	args := d.Args
+	caveat := ""
 	isRegex := d.Is("ProxyPassMatch")
 	if d.Arg(0) == "~" {
 		isRegex, args = true, args[1:]
@@ -25,11 +28,13 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		if len(args) < 2 {
 			return invalid("a path followed by a target URL")
 		}
-		if !isRegex && d.From == nil && !d.Mount && len(d.Unknown) == 0 && looksLikePattern(args[0]) {
+		isAsWritten := d.From == nil && !d.Mount && len(d.Unknown) == 0
+		if !isRegex && isAsWritten && looksLikePattern(args[0]) {
 			return w.convertLiteralPattern(d, s)
 		}
 		ok := true
-		if p = (pattern{match: match{prefix: args[0]}}); isRegex {
+		p = pattern{match: match{prefix: args[0]}}
+		if isRegex {
 			p, caveat, ok = readActionPattern(args[0], args[1] == "!")
 		}
 		if !ok {
@@ -81,7 +86,9 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 				r.act = t.route()
 			}
 		}
-		lacksSlash := strings.HasSuffix(m.prefix, "/") && p.re == nil && strings.Count(args[0], "/") == 2 && d.From == nil
+		prefixHasSlash := p.re == nil && strings.HasSuffix(m.prefix, "/")
+		prefixLacksSlash := p.re == nil && !prefixHasSlash
+		lacksSlash := prefixHasSlash && strings.Count(args[0], "/") == 2 && d.From == nil
 		if problem == "" && lacksSlash && w.server.cluster {
 			problem = "the target lacks a final slash, so they fail with mod_cluster 1.3.20 and 2.0. To forward them, write " + args[0] + "/ and convert again"
 		}
@@ -89,11 +96,11 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 			add(m, action{kind: "reject"})
 			continue
 		}
-		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
+		if from := m.prefix; prefixHasSlash && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
 		} else if lacksSlash {
 			w.conv.Warn("%s: the target lacks a final slash: httpd appended the paths below %s to its host name and failed, but quorate forwards them", d.Where(), from)
-		} else if !strings.HasSuffix(from, "/") && p.re == nil && len(t.path) > 1 && strings.HasSuffix(t.path, "/") {
+		} else if prefixLacksSlash && len(t.path) > 1 && strings.HasSuffix(t.path, "/") {
 			w.conv.Warn("%s: the trailing slashes differ: workers receive %s as %s, without httpd's extra slash", d.Where(), from, strings.TrimSuffix(t.path, "/"))
 		}
 		*list = append(*list, r)
@@ -145,7 +152,9 @@ func (w *walker) reportShadowedExclusion(d *source.Directive, earlier rule) outc
 func (w *walker) reportExclusion(d *source.Directive, s scope, where []match, caveat string) outcome {
 	all := w.server.proxiesOf(s.host)
 	ofMain := all[:len(all)-len(s.host.proxies)]
-	if i := slices.IndexFunc(ofMain, func(r rule) bool { return slices.ContainsFunc(where, r.overlaps) }); i >= 0 && ofMain[i].forwardsAll(where) && !s.inLocation && !d.Mount {
+	i := slices.IndexFunc(ofMain, func(r rule) bool { return slices.ContainsFunc(where, r.overlaps) })
+	isShadowed := i >= 0 && ofMain[i].forwardsAll(where)
+	if isShadowed && !s.inLocation && !d.Mount {
 		return w.reportShadowedExclusion(d, ofMain[i])
 	}
 	w.warnOfBuiltInDocumentRoot(d, s)
@@ -188,7 +197,8 @@ func (w *walker) setMappedRoute(r *rule, d *source.Directive, h *host, p *patter
 		if strings.Count(fixed, "/") < 3 && dynamic {
 			t.path = ""
 		}
-		t.template, t.path = cmp.Or(t.path+url[len(fixed):], "/"), directoryOf(t.path)
+		t.template = cmp.Or(t.path+url[len(fixed):], "/")
+		t.path = directoryOf(t.path)
 		r.match = p.withCaptures(r.match, t.template)
 	}
 	r.act = t.route()
@@ -230,22 +240,30 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	} else if ok && !d.Is("RedirectTemp") {
 		status, args = known, args[1:]
 	}
-	where, p, list := s.section.where, pattern{}, &s.section.actions
-	away, keep, caveat := status[0] == '3', false, ""
+	where := s.section.where
+	list := &s.section.actions
+	away := status[0] == '3'
+	var p pattern
+	keep, caveat := false, ""
 	if len(args) > 1 || (!away && len(args) == 1) { // the directive has a URL path argument
 		ok := true
-		if p, keep = (pattern{match: match{prefix: args[0]}}), !d.Is("RedirectMatch"); !keep {
+		p = pattern{match: match{prefix: args[0]}}
+		keep = !d.Is("RedirectMatch")
+		if !keep {
 			p, caveat, ok = readActionPattern(args[0], status >= "400")
 		}
 		if !ok {
 			return w.reportUnconvertedRedirect(d, s, caveat)
 		}
-		where, args, list = p.matches(), args[1:], &s.section.redirects
+		where = p.matches()
+		args = args[1:]
+		list = &s.section.redirects
 	}
 	if away && len(args) == 0 {
 		return invalid("a target URL")
 	}
-	if keep && away && strings.HasSuffix(p.prefix, "/") && !strings.HasSuffix(args[0], "/") && !strings.Contains(args[0], "?") {
+	redirectsDirectory := keep && away && strings.HasSuffix(p.prefix, "/")
+	if redirectsDirectory && !strings.HasSuffix(args[0], "/") && !strings.Contains(args[0], "?") {
 		why := "the trailing slashes differ: httpd redirected " + p.prefix + "x to " + args[0] + "x, which is rarely intended; quorate inserts a slash"
 		if withRootPath(args[0]) == args[0] {
 			caveat = why
@@ -265,7 +283,8 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 				return manual(key, problem)
 			}
 		}
-		if r.act.late = list == &s.section.actions; list != &s.section.redirects {
+		r.act.late = list == &s.section.actions
+		if list != &s.section.redirects {
 			*list = append(*list, r)
 			continue
 		}
@@ -291,7 +310,8 @@ func (r *rule) setRedirect(p *pattern, status, to string, keep bool) (problem st
 	if !keep {
 		to, keep = p.mapPrefix(to, r.match)
 	}
-	if to = withRootPath(to); keep {
+	to = withRootPath(to)
+	if keep {
 		r.match = r.inWholeSegments()
 	}
 	address, fragment, hasFragment := strings.Cut(to, "#")
@@ -335,7 +355,12 @@ func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why str
 
 // withRootPath appends "/" to a URL that has no path.
 func withRootPath(to string) string {
-	if _, rest, ok := strings.Cut(to, "://"); ok && rest != "" && !strings.Contains(rest, "/") && !strings.Contains(rest, wholePath) && replaceGroups(rest, nil) == rest {
+	_, rest, ok := strings.Cut(to, "://")
+	if !ok || rest == "" {
+		return to
+	}
+	mayHavePath := strings.Contains(rest, "/") || strings.Contains(rest, wholePath) || replaceGroups(rest, nil) != rest
+	if !mayHavePath {
 		return to + "/"
 	}
 	return to
@@ -475,7 +500,8 @@ func (s *server) actionRules(h *host) []rule {
 	owners := slices.Compact([]*host{h, s.main})
 	var redirects, unmounted, aliases []rule
 	for _, of := range owners {
-		redirects, aliases = append(redirects, of.redirects...), append(aliases, of.aliases...)
+		redirects = append(redirects, of.redirects...)
+		aliases = append(aliases, of.aliases...)
 		if h.mounts != nil {
 			unmounted = append(unmounted, of.unmounted...)
 		}
@@ -525,7 +551,8 @@ func (s *server) resolveTargets(h *host, rules []rule) []rule {
 			continue
 		}
 		t, a := r.act.target, action{kind: "route", query: r.act.query}
-		if a.balancer, a.replace = t.resolve(r.base()); t.template != "" {
+		a.balancer, a.replace = t.resolve(r.base())
+		if t.template != "" {
 			a.replace, a.path = "", strings.TrimRight(t.balancer.base, "/")+t.template
 		} else if a.replace != "" {
 			rules[i].match = r.inWholeSegments()

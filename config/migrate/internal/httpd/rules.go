@@ -99,7 +99,8 @@ func (r rule) narrowTo(where match) (rule, bool) {
 		deeper := *r.act
 		if deeper.keep {
 			to, query, own := strings.Cut(deeper.to, "?")
-			if deeper.to = strings.TrimSuffix(to, "/") + more; own {
+			deeper.to = strings.TrimSuffix(to, "/") + more
+			if own {
 				deeper.to += "?" + query
 			}
 		}
@@ -129,7 +130,8 @@ func expandExceptions(all []rule) (out []rule) {
 		for _, where := range intersectAll([]match{r.match}, r.except) {
 			for _, later := range out {
 				if n, ok := later.narrowTo(where); ok {
-					if before = append(before, n); later.covers(&where) {
+					before = append(before, n)
+					if later.covers(&where) {
 						break
 					}
 				}
@@ -176,7 +178,13 @@ func isUnused(all []rule, r *rule) bool {
 		return false
 	}
 	at := slices.IndexFunc(all, func(a rule) bool {
-		return a.key == keyAction && (a.covers(&r.match) || (a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix))) // a closed rule is temporary
+		if a.key != keyAction { // a closed rule is temporary
+			return false
+		}
+		if a.covers(&r.match) {
+			return true
+		}
+		return a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix)
 	})
 	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }

@@ -122,7 +122,10 @@ func canRetry(u *use) bool {
 // whose probe can request a path, all static workers count.
 func isProbed(u *use) bool {
 	_, requestsPath := u.server.clusterSettings["upstream.health.path"]
-	return !u.files && (!isStatic(u) || requestsPath || u.lookup("upstream.health.probe").d != nil)
+	if u.files {
+		return false
+	}
+	return !isStatic(u) || requestsPath || u.lookup("upstream.health.probe").d != nil
 }
 
 func requestsPerConnection(u *use) setting {
@@ -173,7 +176,13 @@ func setsAffinityCookie(u *use) bool {
 }
 
 func readsRouteCookie(u *use) bool {
-	return !u.files && (!isStatic(u) || (stickyCookie(u).value != "" && !setsAffinityCookie(u)))
+	if u.files {
+		return false
+	}
+	if !isStatic(u) {
+		return true
+	}
+	return stickyCookie(u).value != "" && !setsAffinityCookie(u)
 }
 
 func routeCookieName(u *use) setting {

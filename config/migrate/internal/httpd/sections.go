@@ -97,11 +97,13 @@ func (s *server) mergeOrderWith(h *host, proxies []*section) []*section {
 // the paths that mod_proxy forwards to the section's URL.
 func (s *server) resolveProxySections(h *host) (all []*section) {
 	routes := h.withViews(s.routingRules(h))
-	onlyProxies := s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil
+	hasAliases := h.aliases != nil || s.main.aliases != nil
+	onlyProxies := s.documentRule(h).act.root == "" && !hasAliases && h.mounts == nil
 	locations := inherited(s, h, func(o *host) []*section { return o.locations })
 	hasRedirects := slices.ContainsFunc(locations, func(in *section) bool { return in.redirects != nil })
+	proxiesEverything := onlyProxies && !hasRedirects
 	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
-		if in.proxy == "" && in.response == nil && onlyProxies && !hasRedirects {
+		if in.proxy == "" && in.response == nil && proxiesEverything {
 			all = append(all, in) // all requests that are served are proxied
 			continue
 		}
@@ -248,12 +250,14 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		w.reportUnverified(d, why)
 		return nil
 	}
-	if s.section = matched; why != "" {
+	s.section = matched
+	if why != "" {
 		w.conv.Note(d, result.Manual, "shared.rules", why)
 	} else {
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 	}
-	s.inLocation, s.limit, s.require = !d.Is("Proxy") && !d.Is("ProxyMatch"), nil, nil
+	s.inLocation = !d.Is("Proxy") && !d.Is("ProxyMatch")
+	s.limit, s.require = nil, nil
 	s.context = map[bool]string{true: strings.ToUpper(d.Name[:1]), false: "P"}[s.inLocation]
 	s.inManagerPage = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
 		return in.Is("SetHandler") && strings.EqualFold(in.Arg(0), "mod_cluster-manager")
@@ -262,7 +266,8 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		w.server.managers = append(w.server.managers, s.section)
 	}
 	if s.inLocation {
-		s.section.group, s.host.locations = max(s.section.group, groupLocation), append(s.host.locations, s.section)
+		s.section.group = max(s.section.group, groupLocation)
+		s.host.locations = append(s.host.locations, s.section)
 	} else {
 		if d.Is("Proxy") && !strings.HasPrefix(d.Arg(0), "*") {
 			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
@@ -307,7 +312,11 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 			return nil, cannotMatch + "this condition"
 		}
 		in = newSection(d, intersectAll(s.section.where, list)...)
-		in.group, in.loose = map[bool]int{false: groupIf, true: groupNestedIf}[s.inLocation], s.section.loose
+		in.group = groupIf
+		if s.inLocation {
+			in.group = groupNestedIf
+		}
+		in.loose = s.section.loose
 		for _, m := range excluded {
 			in.overrides = append(in.overrides, matchRegion{match: m, excluded: true})
 		}
@@ -327,7 +336,9 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 		return nil, note
 	}
 	in = newSection(d, p.matches()...)
-	in.pattern, in.loose, in.misreadByProxyPass = p, note != "", !isRegex || !strings.ContainsAny(text, "*?[")
+	in.pattern = p
+	in.loose = note != ""
+	in.misreadByProxyPass = !isRegex || !strings.ContainsAny(text, "*?[")
 	return in, note
 }
 
@@ -362,8 +373,16 @@ func limitsAccess(d *source.Directive) bool {
 		has := func(text string) bool {
 			return slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return strings.EqualFold(in.Name+strings.Join(in.Args, ""), text) })
 		}
-		open := has("allowfromall") && !has("orderallow,deny") && !has("ordermutual-failure")
-		return ((has("orderallow,deny") || has("ordermutual-failure")) && !has("allowfromall")) || slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return limitsAccess(in) && !(open && in.Is("Deny")) })
+		allowsAll := has("allowfromall")
+		deniesByDefault := has("orderallow,deny") || has("ordermutual-failure")
+		if deniesByDefault && !allowsAll {
+			return true
+		}
+		open := allowsAll && !deniesByDefault
+		return slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
+			isOverridden := open && in.Is("Deny")
+			return limitsAccess(in) && !isOverridden
+		})
 	}
 	switch value := strings.ToLower(strings.Join(d.Args, " ")); strings.ToLower(d.Name) {
 	case "require":

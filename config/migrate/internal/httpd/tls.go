@@ -140,12 +140,14 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasC
 		} else {
 			all = false
 		}
-		if is == "request" || is == "require" || h.tls.locationVerify != nil || main.tls.locationVerify != nil {
+		verifiesInLocation := h.tls.locationVerify != nil || main.tls.locationVerify != nil
+		if is == "request" || is == "require" || verifiesInLocation {
 			asks = h
 		}
-		if own := cmp.Or(h.tls.ca, main.tls.ca); ca == "" && (asks == h || !users) {
+		usesCA := asks == h || !users
+		if own := cmp.Or(h.tls.ca, main.tls.ca); usesCA && ca == "" {
 			ca = own
-		} else if own != "" && own != ca && (asks == h || !users) {
+		} else if usesCA && own != "" && own != ca {
 			why := "all virtual hosts on an address share one CA file, " + ca + ": give this host an address of its own for " + own
 			if users {
 				why = closedNote(why)
@@ -158,7 +160,8 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasC
 		return "", ""
 	}
 	lacksCA := ca == "" && !hasCADir
-	if users && needs != nil && (!all || lacksCA) {
+	listenerCanRequire := all && !lacksCA
+	if users && needs != nil && !listenerCanRequire {
 		for _, h := range hosts {
 			if cmp.Or(h.tls.clientAuth, main.tls.clientAuth) == "require" {
 				h.always = append(h.always, ruleWith(h.top.from, match{prefix: "/"}, "client_certificate", "required"))
@@ -244,7 +247,9 @@ func handleSSLProtocol(w *walker, d *source.Directive, s scope) outcome {
 
 // handleSSLFile converts the directives that name a certificate, key, chain or CA file.
 func handleSSLFile(w *walker, d *source.Directive, s scope) outcome {
-	t, name, key := &s.host.tls, w.conv.files.FullName(d.Arg(0)), ""
+	t := &s.host.tls
+	name := w.conv.files.FullName(d.Arg(0))
+	key := ""
 	switch strings.ToLower(d.Name) {
 	case "sslcertificatefile":
 		t.certs = append(t.certs, name)

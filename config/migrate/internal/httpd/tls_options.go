@@ -42,7 +42,8 @@ func (c *converter) listenerOption(s *server, hosts []*host, section, key string
 	var first tlsOption
 	for _, h := range hosts {
 		o := s.tlsOption(h, key)
-		if first = cmp.Or(first, o); o.from != nil && o.value != first.value {
+		first = cmp.Or(first, o)
+		if o.from != nil && o.value != first.value {
 			note := "all virtual hosts on an address share this setting, which takes the value at " + first.from.Where()
 			if strings.HasPrefix(key, "client_crl") {
 				note = result.RestrictionLost + note + "; put all revocation lists into one directory"
@@ -88,7 +89,8 @@ func tlsFileHandler(key string) handler {
 }
 
 func handleSSLCARevocationCheck(w *walker, d *source.Directive, s scope) outcome {
-	if s.host.tls.crlCheck = d.Arg(0); strings.EqualFold(d.Arg(0), "none") {
+	s.host.tls.crlCheck = d.Arg(0)
+	if strings.EqualFold(d.Arg(0), "none") {
 		return needless("the revocation lists were omitted, because httpd does not use them")
 	}
 	return converted(tlsPath(s)+".client_crl_file", "the whole chain is checked, and a CA without a list is accepted")
@@ -212,11 +214,12 @@ func (w *walker) convertCertHeader(d *source.Directive, s scope, name, value str
 	name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
 	format := map[string]string{"ssl-client-cert": "ssl", "ssl-client-escaped-cert": "ssl", "client-cert": "rfc9440"}[name]
 	automatic := source.OneOf(name, "ssl-cipher ssl-cipher-usekeysize ssl-session-id")
+	isReserved := format != "" || automatic || strings.HasPrefix(name, "ssl-client-")
 	switch {
 	case !d.Is("RequestHeader"):
 	case format != "" && strings.Contains(value, "SSL_CLIENT_CERT"):
 		return w.setTLSOption(d, s, "client_cert_headers", format, ""), true
-	case value == "" && (format != "" || automatic || strings.HasPrefix(name, "ssl-client-")):
+	case value == "" && isReserved:
 		return needless("quorate removes this header from client requests"), true
 	case automatic && strings.Contains(value, "%{SSL_"):
 		return needless("client_cert_headers: ssl also sends the cipher suite and its key size; workers need no session ID"), true
@@ -235,7 +238,12 @@ func (p keyPair) object(more ...any) *yaml.Node {
 // the key cannot be read, a program other than the distribution's prompt implies encryption.
 func (c *converter) passwordFile(s *server, h *host, section, key string) string {
 	dialog := cmp.Or(h.tls.passPhrase, s.main.tls.passPhrase)
-	if text, err := c.files.ReadFile(key); (err == nil && !bytes.Contains(text, []byte("ENCRYPTED"))) || (err != nil && !isPassPhraseProgram(dialog)) {
+	text, err := c.files.ReadFile(key)
+	isEncrypted := bytes.Contains(text, []byte("ENCRYPTED"))
+	if err != nil {
+		isEncrypted = isPassPhraseProgram(dialog)
+	}
+	if !isEncrypted {
 		return ""
 	}
 	file := c.SecretPath(path.Base(key) + ".password")

@@ -63,14 +63,16 @@ func mergeWebSocketBalancers(views []*balancer) {
 // connectorsIn returns, for each AJP member of p, the URL of the member of another balancer with the
 // same route and host name. It returns nil unless all members of both balancers form such pairs.
 func (p *balancer) connectorsIn(sockets *balancer) (urls []string) {
-	if len(p.members) != len(sockets.members) || p.base != sockets.base || p.sticky.value == "" || p.sticky.value != sockets.sticky.value {
+	sharesCookie := p.sticky.value != "" && p.sticky.value == sockets.sticky.value
+	if len(p.members) != len(sockets.members) || p.base != sockets.base || !sharesCookie {
 		return nil
 	}
 	for _, m := range p.members {
 		i := slices.IndexFunc(sockets.members, func(o *member) bool {
 			return o.route == m.route && o.hostname() == m.hostname() && o.disabled == m.disabled
 		})
-		if i < 0 || !strings.HasPrefix(m.url, "ajp:") || !workerName.MatchString(m.route) || strings.Contains(m.route, ".") {
+		routeCanBeName := workerName.MatchString(m.route) && !strings.Contains(m.route, ".")
+		if i < 0 || !strings.HasPrefix(m.url, "ajp:") || !routeCanBeName {
 			return nil
 		}
 		urls = append(urls, sockets.members[i].url)
@@ -89,8 +91,12 @@ func (m *member) hostname() string {
 func (w *walker) convertUpgradeRewrite(body []*source.Directive, s scope) (rest []*source.Directive) {
 	rewrites, rest := partitionDirectives(body, func(d *source.Directive) bool { return strings.HasPrefix(strings.ToLower(d.Name), "rewrite") })
 	last := len(rewrites) - 1
-	if last < 2 || !rewrites[0].Is("RewriteEngine") || !isOn(rewrites[0].Arg(0)) || !forwardsAllToWebSocket(rewrites[last]) ||
-		slices.ContainsFunc(rewrites[1:last], func(d *source.Directive) bool { return !d.Is("RewriteCond") }) {
+	if last < 2 {
+		return body
+	}
+	enablesEngine := rewrites[0].Is("RewriteEngine") && isOn(rewrites[0].Arg(0))
+	hasOtherDirectives := slices.ContainsFunc(rewrites[1:last], func(d *source.Directive) bool { return !d.Is("RewriteCond") })
+	if !enablesEngine || hasOtherDirectives || !forwardsAllToWebSocket(rewrites[last]) {
 		return body
 	}
 	var conditions []condition
@@ -103,7 +109,8 @@ func (w *walker) convertUpgradeRewrite(body []*source.Directive, s scope) (rest 
 		return body
 	}
 	p, _ := readPattern(d.Arg(0))
-	f, to := readFlags(d.Arg(2)), p.toTemplate(d.Arg(1), func(v string) string { return rewriteVariable(v, conditions) })
+	f := readFlags(d.Arg(2))
+	to := p.toTemplate(d.Arg(1), func(v string) string { return rewriteVariable(v, conditions) })
 	var found []rule
 	for _, m := range intersectAll(s.section.where, matched) {
 		r := rule{from: d.Where(), match: m, key: keyAction}
@@ -125,5 +132,7 @@ func forwardsAllToWebSocket(d *source.Directive) bool {
 	f, to := readFlags(d.Arg(2)), strings.ToLower(d.Arg(1))
 	onlyProxies := f.proxy && f.status+f.unsupported+lostFlags(d) == ""
 	isWebSocketURL := strings.HasPrefix(to, "ws://") || strings.HasPrefix(to, "wss://")
-	return d.Is("RewriteRule") && anyPath.MatchString(d.Arg(0)) && onlyProxies && isWebSocketURL && !strings.Contains(to, "$")
+	matchesAllPaths := d.Is("RewriteRule") && anyPath.MatchString(d.Arg(0))
+	hasFixedTarget := isWebSocketURL && !strings.Contains(to, "$")
+	return matchesAllPaths && onlyProxies && hasFixedTarget
 }

@@ -329,7 +329,9 @@ func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from str
 
 // rejectRoutedRootIndex is rejectRoutedIndexes for httpd's built-in DocumentRoot, which is a directory too.
 func (c *converter) rejectRoutedRootIndex(s *server, h *host, sections []*section, actions []rule) {
-	root, from, names := rule{match: match{path: "/"}}, "", []string{"index.html"}
+	root := rule{match: match{path: "/"}}
+	from := ""
+	names := []string{"index.html"}
 	if s.cluster || cmp.Or(h.documents, s.main.documents) != nil ||
 		slices.ContainsFunc(actions, func(r rule) bool { return r.act.kind != "reject" && !r.isNeutral() && r.covers(&root.match) }) {
 		return

@@ -124,7 +124,9 @@ func (p *port) capturedNames(h *host, patterns []string) (names []string) {
 				break
 			}
 			for _, n := range p.namesOf(other) {
-				if ruletext.MatchHost(w, n) || (strings.ContainsAny(n, "*?") && (ruletext.IsHostPattern(w) || ruletext.IsHostPattern(n))) {
+				isWildcard := strings.ContainsAny(n, "*?")
+				mayOverlap := isWildcard && (ruletext.IsHostPattern(w) || ruletext.IsHostPattern(n))
+				if ruletext.MatchHost(w, n) || mayOverlap {
 					names = append(names, n)
 				}
 			}
@@ -149,7 +151,8 @@ func (p *port) ownerOf(name string) *host {
 				if _, taken := p.owners[n]; taken {
 					continue
 				}
-				if p.owners[n] = i; strings.ContainsAny(n, "*?") {
+				p.owners[n] = i
+				if strings.ContainsAny(n, "*?") {
 					p.wild = append(p.wild, n)
 				}
 			}
@@ -190,7 +193,8 @@ func (s *server) mergeSites(all []*site) []*site {
 	var some []*site
 	for _, x := range all {
 		key := fmt.Sprint(x.ports, x.excluded, x.fingerprint)
-		if old := byNames[key]; old != nil && x.names != nil && old.names != nil && x.excluded == nil {
+		hasOnlyNames := x.names != nil && x.excluded == nil
+		if old := byNames[key]; hasOnlyNames && old != nil && old.names != nil {
 			old.names = append(old.names, x.names...)
 			continue
 		}
@@ -234,7 +238,9 @@ func (c *converter) writeRules(s *server) {
 			if _, all := common[r.key]; all {
 				continue
 			}
-			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !r.testsRegistry() && !slices.ContainsFunc(x.rules[i+1:], more) {
+			isAction := func(o rule) bool { return o.key == keyAction }
+			isNoOp := isAction(r) && r.isNeutral() && !r.testsRegistry()
+			if len(sites) == 1 && isNoOp && !slices.ContainsFunc(x.rules[i+1:], isAction) {
 				continue // omit a final no-op route, because routing by context is the default
 			}
 			// An earlier rule can now shadow r, as an http-only rule does on a port without TLS.
@@ -340,7 +346,8 @@ func (s *server) restrictToPorts(r *rule, ports []string) bool {
 	if r.scheme != "" {
 		ports = slices.DeleteFunc(slices.Clone(ports), func(p string) bool { return !slices.Contains(byScheme[r.scheme], p) })
 	}
-	if r.scheme = ""; len(ports) == len(s.ports) || len(ports) == 0 {
+	r.scheme = ""
+	if len(ports) == len(s.ports) || len(ports) == 0 {
 		return len(ports) > 0
 	}
 	for scheme, all := range byScheme {
@@ -374,7 +381,9 @@ func (w *ruleWriter) add(r rule) {
 	// Headers and temporary rejections get items of their own, so that deleting another rule leaves them.
 	key := fmt.Sprint(r.match, strings.HasSuffix(strings.Fields(r.key)[0], "_headers"), r.key == "closed")
 	i, again := w.at[key]
-	if last, has := w.last[r.key]; !again || (has && last >= i) || r.key == "closed" {
+	last, has := w.last[r.key]
+	wouldReorder := has && last >= i
+	if !again || wouldReorder || r.key == "closed" {
 		i = len(w.items)
 		w.items = append(w.items, &ruleItem{node: r.matchNode()})
 		w.at[key] = i
@@ -422,7 +431,8 @@ func (r *rule) matchNode() *yaml.Node {
 			continue
 		}
 		item := result.Object(p.kind, p.name, "equals", p.equals, "regex", p.regex, "not", map[bool]string{true: "true"}[p.not])
-		item.Style, when = yaml.FlowStyle, cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
+		item.Style = yaml.FlowStyle
+		when = cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
 		when.Content = append(when.Content, item)
 	}
 	return result.Object("hosts", r.hosts, "ports", r.ports, "scheme", r.scheme, "path", r.path, "path_prefix", prefix, "path_regex", pathRegex,
@@ -455,7 +465,8 @@ func (p *ruleValue) addTo(at *yaml.Node) {
 	case p.quoted:
 		value.Style = yaml.DoubleQuotedStyle
 	}
-	if at = result.Descend(at, p.keys); p.item {
+	at = result.Descend(at, p.keys)
+	if p.item {
 		value = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: append(at.Content, value)}
 	}
 	*at = *value

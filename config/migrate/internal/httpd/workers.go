@@ -221,7 +221,8 @@ func (w *walker) applyMemberParams(d *source.Directive, m *member, params []stri
 				m.loadFactor = f
 			}
 		case "lbset":
-			if m.standby = m.standby || v != "0"; v != "0" {
+			if v != "0" {
+				m.standby = true
 				m.tier = v
 			}
 		case "status":

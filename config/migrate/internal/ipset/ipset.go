@@ -29,7 +29,10 @@ func Compare(a, b netip.Prefix) int { return cmp.Or(a.Addr().Compare(b.Addr()), 
 // Contains reports whether one prefix of the set contains all of p.
 func (n Set) Contains(p netip.Prefix) bool {
 	i, same := slices.BinarySearchFunc(n, p, Compare)
-	return same || (i > 0 && n[i-1].Bits() <= p.Bits() && n[i-1].Contains(p.Addr()))
+	if same {
+		return true
+	}
+	return i > 0 && n[i-1].Bits() <= p.Bits() && n[i-1].Contains(p.Addr())
 }
 
 // Union returns the addresses that are in n or m.
@@ -103,7 +106,9 @@ func Parse(s string) (Set, bool) {
 	if address, mask, ok := strings.Cut(s, "/"); ok { // 10.0.0.0/255.0.0.0
 		m, err := netip.ParseAddr(mask)
 		a, aerr := netip.ParseAddr(address)
-		if err != nil || aerr != nil || !m.Is4() || !a.Is4() {
+		isMask := err == nil && m.Is4()
+		isAddress := aerr == nil && a.Is4()
+		if !isMask || !isAddress {
 			return nil, false
 		}
 		ones, bits := net.IPMask(m.AsSlice()).Size()

@@ -34,7 +34,8 @@ func Groups(text string) (groups [][2]int, alternates bool) {
 	for _, at := range token.FindAllStringIndex(text, -1) {
 		switch c, last := text[at[0]], len(open)-1; {
 		case c == '(':
-			open, groups = append(open, len(groups)), append(groups, [2]int{at[0], len(text) - 1})
+			open = append(open, len(groups))
+			groups = append(groups, [2]int{at[0], len(text) - 1})
 		case c == ')' && last >= 0:
 			groups[open[last]][1], open = at[0], open[:last]
 		case c == '|' && last < 0:
@@ -166,7 +167,8 @@ func enumerateStrings(re *syntax.Regexp) []string {
 		var all []string
 		for i := 0; i < len(re.Rune); i += 2 {
 			for r := re.Rune[i]; r <= re.Rune[i+1]; r++ {
-				if all = append(all, string(r)); len(all) > 10 || !utf8.ValidRune(r) {
+				all = append(all, string(r))
+				if len(all) > 10 || !utf8.ValidRune(r) {
 					return nil
 				}
 			}

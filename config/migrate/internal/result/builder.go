@@ -49,7 +49,8 @@ func (b *Builder) ResetReport() {
 // unresolved variable or if the note reports a lost restriction.
 func (b *Builder) Note(d *source.Directive, kind Kind, path, note string) {
 	if len(d.Unknown) > 0 && !isHostSpecific(d, kind) {
-		if kind = Manual; note != "" {
+		kind = Manual
+		if note != "" {
 			note = "; " + note
 		}
 		note = source.MissingValueAdvice(d.Unknown) + note
@@ -171,9 +172,12 @@ func (b *Builder) Result() (*Result, error) {
 	b.dropInvalidItems("workers")
 	b.dropInvalidItems("applications")
 	b.dropInvalidItems("rules")
-	redactValue, redactMessage := b.newRedactor(), b.newRedactor(messageWords...)
+	redactValue := b.newRedactor()
+	redactMessage := b.newRedactor(messageWords...)
 	for i := range b.Items {
-		b.Items[i].Value, b.Items[i].Note = redactValue(b.Items[i].Value), redactMessage(b.Items[i].Note)
+		item := &b.Items[i]
+		item.Value = redactValue(item.Value)
+		item.Note = redactMessage(item.Note)
 	}
 	for i := range b.warnings {
 		b.warnings[i] = redactMessage(b.warnings[i])

@@ -188,7 +188,9 @@ func withPrintableComments(n *yaml.Node) *yaml.Node {
 		return unicode.ReplacementChar
 	}
 	c := *n
-	c.HeadComment, c.LineComment, c.Content = strings.Map(printable, n.HeadComment), strings.Map(printable, n.LineComment), nil
+	c.HeadComment = strings.Map(printable, n.HeadComment)
+	c.LineComment = strings.Map(printable, n.LineComment)
+	c.Content = nil
 	for _, in := range n.Content {
 		c.Content = append(c.Content, withPrintableComments(in))
 	}
@@ -250,7 +252,8 @@ func flatten(values map[string]string, path string, n *yaml.Node) {
 func equalValues(a, b string) bool {
 	x, xerr := time.ParseDuration(a)
 	y, yerr := time.ParseDuration(b)
-	return a == b || (xerr == nil && yerr == nil && x == y)
+	isSameDuration := xerr == nil && yerr == nil && x == y
+	return a == b || isSameDuration
 }
 
 // Seconds formats a duration for the configuration, in whole seconds if possible and otherwise in

@@ -47,16 +47,18 @@ func (b *Builder) IsSecret(header, value string) bool {
 // secrets with Hide.
 func (b *Builder) displayValue(d *source.Directive) string {
 	last := d.Name[strings.LastIndexByte(d.Name, ' ')+1:]
+	setsVariable := d.Is("Define") || d.Is("SetEnv")
+	setsHeader := d.Is("RequestHeader") || d.Is("Header")
 	switch {
 	case secretName.MatchString(last) && len(d.Args) > 0:
 		for _, a := range d.Args {
 			b.Hide(a)
 		}
 		return redacted
-	case (d.Is("Define") || d.Is("SetEnv")) && secretName.MatchString(d.Arg(0)) && len(d.Args) > 1:
+	case setsVariable && secretName.MatchString(d.Arg(0)) && len(d.Args) > 1:
 		b.Hide(d.Arg(1))
 		return d.Arg(0) + " " + redacted
-	case (d.Is("RequestHeader") || d.Is("Header")) && len(d.Args) > 2 && secretHeader.MatchString(d.Arg(1)):
+	case setsHeader && len(d.Args) > 2 && secretHeader.MatchString(d.Arg(1)):
 		return d.Arg(0) + " " + d.Arg(1) + " " + redacted
 	}
 	whole := strings.Join(d.Args, " ")

@@ -26,7 +26,8 @@ func (b *Builder) dropInvalidItems(list string) {
 	for i := range b.InvalidItems(list, at.Content) {
 		at.Content[i] = nil
 	}
-	if at.Content = slices.DeleteFunc(at.Content, func(n *yaml.Node) bool { return n == nil }); len(at.Content) == 0 {
+	at.Content = slices.DeleteFunc(at.Content, func(n *yaml.Node) bool { return n == nil })
+	if len(at.Content) == 0 {
 		b.Doc.Remove("shared." + list)
 	}
 }
@@ -63,8 +64,12 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 // restrictsAccess reports whether a rule denies any request.
 func restrictsAccess(item *yaml.Node) bool {
 	has := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
+	needsCredentials := has("client_certificate", "required") || Child(item, "auth") != nil
+	if has("action", "reject") || needsCredentials {
+		return true
+	}
 	allow := Child(item, "allow_clients")
-	return has("action", "reject") || has("client_certificate", "required") || Child(item, "auth") != nil || (allow != nil && allow.Content[0].Value != "all")
+	return allow != nil && allow.Content[0].Value != "all"
 }
 
 // MarkManual turns the report entries at the given FILE:LINE into manual steps with the given
@@ -76,8 +81,11 @@ func (b *Builder) MarkManual(from, why string) {
 		if Location(*item) != from || (item.Path != "" && !strings.HasPrefix(item.Path, "shared.")) {
 			continue
 		}
-		if known = true; !strings.Contains(item.Note, why) {
-			item.Kind, item.Path, item.Note = Manual, cmp.Or(item.Path, "shared.rules"), strings.TrimSuffix(why+"; "+item.Note, "; ")
+		known = true
+		if !strings.Contains(item.Note, why) {
+			item.Kind = Manual
+			item.Path = cmp.Or(item.Path, "shared.rules")
+			item.Note = strings.TrimSuffix(why+"; "+item.Note, "; ")
 		}
 	}
 	if !known {

@@ -266,7 +266,13 @@ func (t *Tree) CanSearch(pattern string) bool {
 			return true
 		}
 	}
-	return !isAbsolute(pattern) && ((t.localRoot == "" && t.isConfigDir(t.serverRoot)) || (t.localRoot != "" && t.isConfigDir(t.localRoot)))
+	if isAbsolute(pattern) {
+		return false
+	}
+	if t.localRoot != "" {
+		return t.isConfigDir(t.localRoot)
+	}
+	return t.isConfigDir(t.serverRoot)
 }
 
 // Matches is like Glob, but returns nil if the pattern is invalid.

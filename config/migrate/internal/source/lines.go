@@ -96,7 +96,8 @@ func Words(s string) (all []string, closed bool) {
 			var b strings.Builder
 			i := 1
 			for ; i < len(s) && s[i] != quote; i++ {
-				if s[i] == '\\' && i+1 < len(s) && (s[i+1] == quote || s[i+1] == '\\') {
+				mayEscape := s[i] == '\\' && i+1 < len(s)
+				if mayEscape && (s[i+1] == quote || s[i+1] == '\\') {
 					i++
 				}
 				b.WriteByte(s[i])

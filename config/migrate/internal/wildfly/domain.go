@@ -163,7 +163,11 @@ func (w *converter) findSocketBindingGroup(domain, profile *element, name string
 		has := func(s *element) bool {
 			return s.get("name") == profile.find("mod-cluster")[0].get("management-socket-binding")
 		}
-		if (name != "" && g.get("name") == name) || (name == "" && slices.ContainsFunc(g.children, has)) {
+		fits := g.get("name") == name
+		if name == "" {
+			fits = slices.ContainsFunc(g.children, has)
+		}
+		if fits {
 			fit = append(fit, g)
 		}
 	}

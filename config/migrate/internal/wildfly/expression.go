@@ -16,7 +16,8 @@ import (
 // splitExpression splits s at each separator outside quotes and brackets, and omits empty parts.
 func splitExpression(s, separator string) (parts []string) {
 	s = strings.NewReplacer("\n", " ", "\r", " ", "\t", " ").Replace(s)
-	depth, from, quote := 0, 0, byte(0)
+	var depth, from int
+	var quote byte
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
 		case quote != 0 && c == '\\':
@@ -165,7 +166,8 @@ var plainPath = regexp.MustCompile(`^(/\.?[\pL\pN_~@+:-][\pL\pN_~@+:. -]*)*/?$`)
 
 func (c call) scope() scope {
 	paths := c.mainArgument("path")
-	if (c.name != "path-prefix" && c.name != "path") || !c.hasOnly("path") || len(paths) == 0 {
+	testsPath := c.name == "path-prefix" || c.name == "path"
+	if !testsPath || !c.hasOnly("path") || len(paths) == 0 {
 		return unknownScope
 	}
 	s := scope{isExact: c.name == "path-prefix"}

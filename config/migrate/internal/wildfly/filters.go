@@ -33,7 +33,9 @@ func (w *converter) findFilter(ref *element) *element {
 
 // convertFilterRef adds the effect of a filter to its host.
 func (w *converter) convertFilterRef(h *virtualHost, ref *element) {
-	filter, around, d := w.findFilter(ref), scopeOf(ref.get("predicate")), w.directiveFor(ref, "name")
+	filter := w.findFilter(ref)
+	around := scopeOf(ref.get("predicate"))
+	d := w.directiveFor(ref, "name")
 	switch {
 	case slices.Contains(passingFilters, filter.name):
 		w.b.Note(d, result.Manual, "", noteFilterSkipped)

@@ -138,7 +138,8 @@ func (w *converter) convertListener(l *element) {
 		case "proxy-address-forwarding":
 			kind, why := result.Needless, ""
 			if value == "true" {
-				kind, why = result.Manual, "list the networks of the front-end load balancers"
+				kind = result.Manual
+				why = "list the networks of the front-end load balancers"
 			}
 			w.b.Note(d, kind, "traffic.trusted_proxies", why)
 		case "certificate-forwarding":

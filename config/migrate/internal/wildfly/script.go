@@ -145,7 +145,8 @@ func parseAddress(s string, within []addressSegment) (address []addressSegment, 
 // splitTopLevel splits s at each occurrence of the separator byte outside quotes and brackets.
 func splitTopLevel(s string, at byte) []string {
 	var all []string
-	depth, quoted, from := 0, false, 0
+	var depth, from int
+	quoted := false
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
 		case c == '\\':

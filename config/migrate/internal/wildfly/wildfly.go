@@ -286,7 +286,8 @@ func (w *converter) copyAttribute(e *element, name string) {
 	}
 	if a.format != nil {
 		n, ok := w.intAttr(e, name)
-		if value = a.format(max(n, 0)); !ok {
+		value = a.format(max(n, 0))
+		if !ok {
 			return
 		}
 	}
