@@ -71,7 +71,9 @@ func (l *loader) checkACME() {
 	if address, err := mail.ParseAddress(a.Email); a.Email != "" && (err != nil || address.Address != a.Email) {
 		l.addError("shared.acme.email", "must be one e-mail address, such as ops@example.org", "")
 	}
-	if u, err := url.Parse(a.Directory.Value); a.Directory.Given && (err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil) {
+	u, err := url.Parse(a.Directory.Value)
+	isHTTPSURL := err == nil && u.Scheme == "https" && u.Hostname() != ""
+	if a.Directory.Given && (!isHTTPSURL || u.User != nil) {
 		l.addError("shared.acme.directory", "must be auto or an https:// URL without a user name", "")
 	}
 	for key, value := range map[string]string{"email": a.Email, "directory": a.Directory.Value, "profile": a.Profile, "eab_key_id": a.EABKeyID} {
@@ -79,13 +81,16 @@ func (l *loader) checkACME() {
 			l.addError("shared.acme."+key, "must be at most 255 characters long", "")
 		}
 	}
-	if list := a.Challenges.Value; a.Challenges.Given && !l.hasError("shared.acme.challenges") &&
-		(len(list) == 0 || len(slices.Compact(slices.Sorted(slices.Values(list)))) < len(list)) {
+	challenges := a.Challenges.Value
+	distinct := slices.Compact(slices.Sorted(slices.Values(challenges)))
+	isValidList := len(challenges) > 0 && len(distinct) == len(challenges)
+	if a.Challenges.Given && !l.hasError("shared.acme.challenges") && !isValidList {
 		l.addError("shared.acme.challenges", "must be auto, or list some of http-01, tls-alpn-01 and dns-01, once each", "")
 	}
 	// A text with only shared settings is merged with the cluster's, which can supply the rest.
 	partial := l.sent || c.isForCluster()
-	if len(a.Hosts) > 0 && !a.AcceptTerms && (!partial || c.Given("shared.acme.accept_terms")) {
+	decidesTerms := !partial || c.Given("shared.acme.accept_terms")
+	if len(a.Hosts) > 0 && decidesTerms && !a.AcceptTerms {
 		l.addError("shared.acme.hosts", "requires shared.acme.accept_terms: true", "read the CA's terms of service first")
 	}
 	if !partial {
@@ -106,7 +111,8 @@ func (l *loader) checkACMEHosts() {
 		domain, isWildcard := strings.CutPrefix(text, "*.")
 		name, err := idna.Lookup.ToASCII(strings.TrimSuffix(domain, "."))
 		_, notAddress := netip.ParseAddr(domain)
-		isName := err == nil && notAddress != nil && isHost(name) && !strings.HasSuffix(name, ".")
+		isDomain := err == nil && notAddress != nil
+		isName := isDomain && isHost(name) && !strings.HasSuffix(name, ".")
 		if isWildcard {
 			name = "*." + name
 		}
@@ -161,6 +167,9 @@ func isInside(dir, file string) bool {
 		return resolved
 	}
 	dir, file = resolve(dir), resolve(file)
+	if dir == "" || file == "" {
+		return false
+	}
 	relative, err := filepath.Rel(dir, file)
-	return dir != "" && file != "" && err == nil && filepath.IsLocal(relative)
+	return err == nil && filepath.IsLocal(relative)
 }

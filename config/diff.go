@@ -14,7 +14,8 @@ func Changed(a, b *Config) []string {
 // visitChanged calls visit for each key below path that differs.
 func visitChanged(a, b reflect.Value, path string, visit func(key string)) {
 	for _, f := range fieldsOf(a.Type()) {
-		x, y, at := a.FieldByIndex(f.index), b.FieldByIndex(f.index), joinPath(path, f.name)
+		x, y := a.FieldByIndex(f.index), b.FieldByIndex(f.index)
+		at := joinPath(path, f.name)
 		switch {
 		case isSection(f.typ):
 			visitChanged(x, y, at, visit)

@@ -63,7 +63,9 @@ const maxShown = 120
 
 // oneLine quotes and truncates a key or value as needed to display it on one line.
 func oneLine(s string) string {
-	if s != "" && len(s) <= maxShown && goodText(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+	isUnprintable := func(r rune) bool { return !unicode.IsPrint(r) }
+	fits := s != "" && len(s) <= maxShown
+	if fits && goodText(s) && !strings.ContainsFunc(s, isUnprintable) {
 		return s
 	}
 	if len(s) > maxShown {

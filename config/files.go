@@ -91,8 +91,13 @@ func (l *loader) checkFilesAction(path string, r *Rule) {
 }
 
 func isServablePath(s string) bool {
-	return checkText("whole_path", s) == "" && !strings.HasSuffix(s, "/") && !strings.Contains(s, ";") &&
-		!strings.Contains(strings.ReplaceAll(s, "/.well-known/", "/"), "/.")
+	if checkText("whole_path", s) != "" {
+		return false
+	}
+	isDirectory := strings.HasSuffix(s, "/")
+	hasParameters := strings.Contains(s, ";")
+	isHidden := strings.Contains(strings.ReplaceAll(s, "/.well-known/", "/"), "/.")
+	return !isDirectory && !hasParameters && !isHidden
 }
 
 // allowsDirectory reports whether a path, as it is written, lies under traffic.allowed_directories.

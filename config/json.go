@@ -21,7 +21,8 @@ func parseJSON(text []byte) *yaml.Node {
 	decoder.UseNumber()
 	document := &yaml.Node{}
 	open := []*yaml.Node{document} // the objects and arrays that enclose the next token
-	line, lineStart, offset := 1, 0, 0
+	line := 1
+	var lineStart, offset int
 	for {
 		token, err := decoder.Token()
 		if err != nil { // io.EOF, because the text is valid

@@ -35,7 +35,10 @@ func describeKeys(section reflect.Value, path string) (all []Key) {
 		k := Key{Name: at, Value: textOf(v), Default: textOf(fresh), Takes: strings.ReplaceAll(describeType(f, at), "`", ""),
 			Words: enumValues(f.typ, f.tag), Doc: f.tag.Get("doc")}
 		if f.typ.Kind() == reflect.Slice {
-			k.List, k.Value, k.Default, k.Takes = true, itemLines(v), itemLines(fresh), "list"
+			k.List = true
+			k.Value = itemLines(v)
+			k.Default = itemLines(fresh)
+			k.Takes = "list"
 		}
 		all = append(all, k)
 	}

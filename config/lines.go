@@ -32,7 +32,9 @@ func (w *lineWriter) writeSection(v reflect.Value, path, indent string, inItem b
 		defaults, _ = sectionDefaults.LoadOrStore(v.Type(), newSection(v.Type()))
 	}
 	for _, f := range fieldsOf(v.Type()) {
-		fv, def, at := v.FieldByIndex(f.index), defaults.(reflect.Value).FieldByIndex(f.index), path
+		fv := v.FieldByIndex(f.index)
+		def := defaults.(reflect.Value).FieldByIndex(f.index)
+		at := path
 		if (fv.IsZero() && def.IsZero()) || reflect.DeepEqual(fv.Interface(), def.Interface()) {
 			continue
 		}

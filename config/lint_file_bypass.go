@@ -23,24 +23,28 @@ type fileBypassCheck struct {
 // warnOfFileBypasses warns about restricted files that clients can still request through an
 // overlapping root or under another host name.
 func (l *loader) warnOfFileBypasses() {
-	rules, c, found := l.cfg.Shared.Rules, fileBypassCheck{rules: scopeIndex{}}, 0
+	rules := l.cfg.Shared.Rules
 	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.Action == "files" }) {
 		return
 	}
+	c := fileBypassCheck{rules: scopeIndex{}}
 	var restricting []*scope
 	for i := range rules {
 		s := newScope(&rules[i], i)
-		if s.Action != "" || s.Auth != nil || s.ClientCertificate != "" || len(s.AllowClients) > 0 {
+		hasAccessKey := s.Auth != nil || s.ClientCertificate != "" || len(s.AllowClients) > 0
+		if s.Action != "" || hasAccessKey {
 			c.rules.add(s)
 		}
 		if s.Action == "files" && s.RewritePath == "" && len(c.files) < maxIndexedRules {
 			c.files = append(c.files, s)
 		}
 		// Rejecting a whole host retires the name, and is not access control.
-		if s.restrictsAccess() && (s.Action != "reject" || s.firstPath() != "/" || len(s.Clients) > 0) {
+		retiresHost := s.Action == "reject" && s.firstPath() == "/" && len(s.Clients) == 0
+		if s.restrictsAccess() && !retiresHost {
 			restricting = append(restricting, s)
 		}
 	}
+	found := 0
 	for _, r := range restricting {
 		if text := c.describeBypass(r); text != "" && found < maxWarnings {
 			found++
@@ -84,12 +88,15 @@ func (c *fileBypassCheck) describeBypass(r *scope) string {
 // simulated request otherwise resembles one that r matches.
 func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *scope) string {
 	request := r.sampleRequest(true)
-	request.Path, request.Methods, request.Scheme = server.pathOf(file), []string{"GET"}, cmp.Or(server.Scheme, request.Scheme)
+	request.Path = server.pathOf(file)
+	request.Methods = []string{"GET"}
+	request.Scheme = cmp.Or(server.Scheme, request.Scheme)
 	if len(server.Ports) > 0 && (restriction == nil || len(r.Ports) == 0) {
 		request.Ports = server.Ports[:1]
 	}
 	for _, host := range slices.Concat(server.hosts, r.hosts, []string{"*"}) {
-		if c.probes++; c.probes > maxFileProbes {
+		c.probes++
+		if c.probes > maxFileProbes {
 			break
 		}
 		request.Hosts = []string{host}
@@ -105,7 +112,8 @@ func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *s
 func decidingRules(matching []*scope) (server, restriction *scope) {
 	var first Rule // the first value of each access key
 	for _, s := range matching {
-		first.Action, first.Auth = cmp.Or(first.Action, s.Action), cmp.Or(first.Auth, s.Auth)
+		first.Action = cmp.Or(first.Action, s.Action)
+		first.Auth = cmp.Or(first.Auth, s.Auth)
 		first.ClientCertificate = cmp.Or(first.ClientCertificate, s.ClientCertificate)
 		if len(first.AllowClients) == 0 {
 			first.AllowClients = s.AllowClients

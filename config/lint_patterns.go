@@ -61,7 +61,8 @@ func canMatch(pattern string, onPath bool) bool {
 		}
 		seen[s] = true
 		i, needsSlash := &program.Inst[s.pc], onPath && s.atStart
-		switch s.pc = i.Out; i.Op {
+		s.pc = i.Out
+		switch i.Op {
 		case syntax.InstFail:
 			return false
 		case syntax.InstMatch:

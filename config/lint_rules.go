@@ -39,27 +39,35 @@ func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 
 // restrictsAccess reports whether the rule denies access to some or all clients.
 func (r *Rule) restrictsAccess() bool {
-	return r.Action == "reject" || r.ClientCertificate == "required" || r.requiresLogin() || (len(r.AllowClients) > 0 && r.AllowClients[0] != "all")
+	limitsNetworks := len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
+	needsCredentials := r.ClientCertificate == "required" || r.requiresLogin()
+	return r.Action == "reject" || limitsNetworks || needsCredentials
 }
 
 // warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the
 // path itself.
 func (l *loader) warnOfUnprotectedParents() {
-	rules, closing, found := l.cfg.Shared.Rules, scopeIndex{}, 0
+	rules := l.cfg.Shared.Rules
+	closing := scopeIndex{}
 	for i := range rules {
 		if r := &rules[i]; r.restrictsAccess() || r.respondsLocally() {
 			closing.add(newScope(r, i))
 		}
 	}
+	found := 0
 	for i, r := range rules {
 		itself, inside := strings.CutSuffix(strings.TrimSuffix(r.PathPrefix, "*"), "/")
-		if !inside || itself == "" || r.Path != "" || r.PathRegex != "" || !r.restrictsAccess() {
+		matchesOnlyByPrefix := r.Path == "" && r.PathRegex == ""
+		omitsParent := matchesOnlyByPrefix && inside && itself != ""
+		if !omitsParent || !r.restrictsAccess() {
 			continue
 		}
-		if r.Path, r.PathPrefix = itself, itself; len(closing.covering(newScope(&r, i))) > 0 {
+		r.Path, r.PathPrefix = itself, itself
+		if len(closing.covering(newScope(&r, i))) > 0 {
 			continue
 		}
-		if found++; found <= maxWarnings {
+		found++
+		if found <= maxWarnings {
 			l.warn(indexPath("shared.rules", i)+".path_prefix", "does not protect "+itself+" itself; use "+itself+", which also covers all paths below it")
 		}
 	}
@@ -71,7 +79,9 @@ func (l *loader) warnOfRedirectLoops() {
 	const longest = 5 // maximum length of a redirect chain
 	t := &l.cfg.Traffic
 	secure := len(t.TrustedProxies) > 0 || slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil })
-	rules, acting, found := l.cfg.Shared.Rules, scopeIndex{}, 0
+	rules := l.cfg.Shared.Rules
+	acting := scopeIndex{}
+	found := 0
 	for i := range rules {
 		if rules[i].Action != "" {
 			acting.add(newScope(&rules[i], i))
@@ -87,14 +97,21 @@ func (l *loader) warnOfRedirectLoops() {
 		}
 		for hop := range longest {
 			by := acting.covering(newScope(&at, 0))
-			if len(by) == 0 || by[0].Action != "redirect" || by[0].expandsTarget() || (hop == 0 && by[0].index != i) {
+			hasFixedRedirect := len(by) > 0 && by[0].Action == "redirect" && !by[0].expandsTarget()
+			if !hasFixedRedirect {
 				break
 			}
-			if (away && len(by[0].hosts) == 0) || (at.Scheme == "https" && !secure) {
+			if hop == 0 && by[0].index != i {
+				break // another rule handles the first request
+			}
+			mayBeForeignHost := away && len(by[0].hosts) == 0
+			isUnservedScheme := at.Scheme == "https" && !secure
+			if mayBeForeignHost || isUnservedScheme {
 				break // the redirect's target URL may belong to another server, so a loop is not certain
 			}
 			if hop > 0 && by[0].index == i {
-				if found++; found <= maxWarnings {
+				found++
+				if found <= maxWarnings {
 					l.warn(indexPath("shared.rules", i)+".to", "causes a redirect loop back to this rule")
 				}
 				break
@@ -161,7 +178,9 @@ func (s *scope) followRedirect(at Rule) (next Rule, away bool) {
 	path, _, _ = strings.Cut(path, "?")
 	if u, err := url.Parse(path); err == nil && u.Host != "" {
 		path, away = cmp.Or(u.Path, "/"), true
-		next.Hosts, next.Ports, next.Scheme = []string{strings.ToLower(u.Host)}, nil, cmp.Or(u.Scheme, at.Scheme)
+		next.Hosts = []string{strings.ToLower(u.Host)}
+		next.Ports = nil
+		next.Scheme = cmp.Or(u.Scheme, at.Scheme)
 	}
 	if rest := strings.TrimPrefix(at.Path, strings.TrimSuffix(s.PathPrefix, "/")); s.KeepPath && strings.HasPrefix(rest, "/") {
 		path = strings.TrimSuffix(path, "/") + rest

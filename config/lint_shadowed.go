@@ -37,7 +37,8 @@ func (l *loader) warnOfShadowedKeys() {
 			} else {
 				return false
 			}
-			if found++; found <= maxWarnings {
+			found++
+			if found <= maxWarnings {
 				l.warn(indexPath("shared.rules", i)+"."+k.path, "has no effect: "+why)
 			}
 			return true
@@ -192,11 +193,17 @@ func (s *scope) enclosingKeys() (list []scopeKey) {
 func (s *scope) covers(o *scope) bool {
 	coversPath := (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.pathOrPrefix(), s.PathPrefix)
 	coversScheme := s.Scheme == "" || s.Scheme == o.Scheme
-	return coversPath && coversScheme && s.coversPatterns(o.Rule) &&
-		coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
-		coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
-		coversAll(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
-		s.coversHosts(o)
+	if !coversPath || !coversScheme || !s.coversPatterns(o.Rule) {
+		return false
+	}
+	if !coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) {
+		return false
+	}
+	if !coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) {
+		return false
+	}
+	containsNetwork := func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }
+	return coversAll(s.Clients, o.Clients, containsNetwork) && s.coversHosts(o)
 }
 
 // coversHosts first tests for equality, which is faster, because the rules of one site share a long host list.
@@ -206,13 +213,20 @@ func (s *scope) coversHosts(o *scope) bool {
 
 // mayOverlap reports whether some request might match both rules. It can return false positives.
 func (s *scope) mayOverlap(o *scope) bool {
-	a, b := strings.TrimSuffix(s.pathOrPrefix(), "*"), strings.TrimSuffix(o.pathOrPrefix(), "*")
-	return (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) &&
-		(len(s.hosts) == 0 || len(o.hosts) == 0 || slices.ContainsFunc(s.hosts, func(h string) bool {
-			return h == "*" || slices.ContainsFunc(o.hosts, func(k string) bool {
-				return k == "*" || coversHost(h, k) || coversHost(k, h) || mayShareHost(h, k) || mayShareHost(k, h)
-			})
-		}))
+	a := strings.TrimSuffix(s.pathOrPrefix(), "*")
+	b := strings.TrimSuffix(o.pathOrPrefix(), "*")
+	if !strings.HasPrefix(a, b) && !strings.HasPrefix(b, a) {
+		return false
+	}
+	if len(s.hosts) == 0 || len(o.hosts) == 0 {
+		return true
+	}
+	mayInclude := func(h, k string) bool { return coversHost(h, k) || mayShareHost(h, k) }
+	return slices.ContainsFunc(s.hosts, func(h string) bool {
+		return h == "*" || slices.ContainsFunc(o.hosts, func(k string) bool {
+			return k == "*" || mayInclude(h, k) || mayInclude(k, h)
+		})
+	})
 }
 
 // coversAll reports whether every item of the inner list is contained in some item of the outer
@@ -237,5 +251,8 @@ func coversHost(a, b string) bool {
 		return a == b || (!strings.ContainsAny(b, "*?") && ruletext.MatchHost(a, b))
 	}
 	domain, wild := strings.CutPrefix(a, "*")
-	return a == b || (wild && domain != "" && strings.HasSuffix(b, domain) && len(b) > len(domain))
+	if !wild || domain == "" {
+		return a == b
+	}
+	return strings.HasSuffix(b, domain) && len(b) > len(domain)
 }

@@ -165,7 +165,9 @@ func (l *loader) report(at position, path, value, rule, advice string) {
 	if len(l.errs.List) > maxErrors {
 		return
 	}
-	if name := path[strings.LastIndex(path, ".")+1:]; value != "" && isAtOrBelow(path, "shared") && strings.Contains(path, "header") && fsm.IsSecretName(name) && !strings.HasPrefix(value, "/") {
+	name := path[strings.LastIndex(path, ".")+1:]
+	isSecretHeader := isAtOrBelow(path, "shared") && strings.Contains(path, "header") && fsm.IsSecretName(name)
+	if isSecretHeader && value != "" && !strings.HasPrefix(value, "/") {
 		value = "*" // errors end up in the logs of pipelines
 	}
 	if advice == "" {
@@ -182,7 +184,8 @@ func (l *loader) applyDerivedDefaults() {
 			l.bad.set(key, position{})
 		}
 	}
-	c.Log.Output, c.AccessLog.Output = canonicalOutput(c.Log.Output), canonicalOutput(c.AccessLog.Output)
+	c.Log.Output = canonicalOutput(c.Log.Output)
+	c.AccessLog.Output = canonicalOutput(c.AccessLog.Output)
 	if c.Replica.Name == "" {
 		name, err := os.Hostname()
 		if err != nil {

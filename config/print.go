@@ -74,7 +74,8 @@ func (c *Config) Over(held Shared) Shared {
 
 func visitKeyPairs(a, b reflect.Value, path string, visit func(key string, a, b reflect.Value)) {
 	for _, f := range fieldsOf(a.Type()) {
-		x, y, at := a.FieldByIndex(f.index), b.FieldByIndex(f.index), joinPath(path, f.name)
+		x, y := a.FieldByIndex(f.index), b.FieldByIndex(f.index)
+		at := joinPath(path, f.name)
 		if isSection(f.typ) {
 			visitKeyPairs(x, y, at, visit)
 		} else {

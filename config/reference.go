@@ -120,7 +120,9 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 	var inner []func()
 	rows := false
 	for _, f := range fieldsOf(v.Type()) {
-		fv, at, doc := v.FieldByIndex(f.index), joinPath(path, f.name), f.tag.Get("doc")
+		fv := v.FieldByIndex(f.index)
+		at := joinPath(path, f.name)
+		doc := f.tag.Get("doc")
 		switch {
 		case isSection(f.typ):
 			inner = append(inner, func() { referenceSection(b, fv, at, "### ", doc) })

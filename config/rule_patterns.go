@@ -35,7 +35,11 @@ func (r *Rule) expandsTarget() bool { return r.hasPatterns() && strings.Contains
 
 // isHostPattern reports whether s is a valid host pattern.
 func isHostPattern(s string) bool {
-	return ruletext.IsHostPattern(s) && strings.Trim(s, "*") != "" && len(s) <= 253 && hostForm.MatchString(ruletext.SampleHost(s))
+	if !ruletext.IsHostPattern(s) || len(s) > 253 {
+		return false
+	}
+	matchesEverything := strings.Trim(s, "*") == ""
+	return !matchesEverything && hostForm.MatchString(ruletext.SampleHost(s))
 }
 
 // checkPatterns validates the rule's path_regex and conditions, and the templates that use their
@@ -79,7 +83,8 @@ func (l *loader) compilePattern(path, text string, onPath bool) *ruletext.Patter
 	}
 	l.warnOfDeadPattern(path, text, onPath)
 	l.size.patterns = append(l.size.patterns, p)
-	if l.size.instructions += p.Size; l.size.instructions > maxTotalPatternSize {
+	l.size.instructions += p.Size
+	if l.size.instructions > maxTotalPatternSize {
 		l.addError(path, fmt.Sprintf("the patterns of all rules together exceed the limit of %d instructions", maxTotalPatternSize), "use path or path_prefix where no pattern is needed")
 	}
 	return p

@@ -38,7 +38,8 @@ const authFileNotAllowed = "is not under traffic.allowed_directories, so clients
 
 // checkAuth validates a rule's auth key, whose path is at.
 func (l *loader) checkAuth(at string, a *RuleAuth) {
-	if (a == nil && !l.cfg.positions.contains(at)) || l.hasError(at) || l.hasError(at+".type") {
+	isOmitted := a == nil && !l.cfg.positions.contains(at)
+	if isOmitted || l.hasError(at) || l.hasError(at+".type") {
 		return
 	}
 	if a == nil || a.Type == "" {
@@ -129,8 +130,9 @@ func (l *loader) checkReplicaFile(at, name string) {
 
 // checkRateLimit validates a rule's rate_limit key, whose path is at.
 func (l *loader) checkRateLimit(at string, r *RuleRateLimit) {
+	isOmitted := r == nil && !l.cfg.positions.contains(at)
 	switch {
-	case (r == nil && !l.cfg.positions.contains(at)) || l.hasError(at) || l.hasError(at+".requests"):
+	case isOmitted || l.hasError(at) || l.hasError(at+".requests"):
 	case r == nil || !r.Requests.Given:
 		l.addError(at, "requires a number of requests", "for example, add requests: 100")
 	case r.Requests.Value > 0 && float64(r.Burst)/float64(r.Requests.Value)*r.Per.Hours() > 365*24:

@@ -29,7 +29,8 @@ func (c *Config) CheckChange(prune bool) error {
 
 // splitShared divides the entries of a mapping into those named `shared` and all others.
 func splitShared(top *yaml.Node) (shared, others *yaml.Node) {
-	shared, others = &yaml.Node{Kind: yaml.MappingNode}, &yaml.Node{Kind: yaml.MappingNode}
+	shared = &yaml.Node{Kind: yaml.MappingNode}
+	others = &yaml.Node{Kind: yaml.MappingNode}
 	for entry := range slices.Chunk(top.Content, 2) {
 		if nodeText(entry[0]) == "shared" {
 			shared.Content = append(shared.Content, entry...)

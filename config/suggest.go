@@ -186,7 +186,9 @@ func editDistance(a, b string) int {
 		return len(a)
 	}
 	longer := strings.HasPrefix(b, a) || (strings.HasPrefix(a, b) && len(b) >= 4)
-	if a != b && ((longer && len(a) >= 4) || strings.HasSuffix(b, "_"+a) || strings.HasSuffix(a, "_"+b)) {
+	differsAtEnd := longer && len(a) >= 4
+	differsAtStart := strings.HasSuffix(b, "_"+a) || strings.HasSuffix(a, "_"+b)
+	if a != b && (differsAtEnd || differsAtStart) {
 		return 1
 	}
 	var before []int
@@ -203,7 +205,9 @@ func editDistance(a, b string) int {
 				change++
 			}
 			next[j+1] = min(change, row[j+1]+1, next[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+			hasPrevious := i > 0 && j > 0
+			isTransposed := hasPrevious && a[i] == b[j-1] && a[i-1] == b[j]
+			if isTransposed {
 				next[j+1] = min(next[j+1], before[j-1]+1)
 			}
 		}

@@ -95,7 +95,8 @@ func (l *loader) checkTeamRule(sites *siteIndex, balancer string, index int) {
 }
 
 func (l *loader) checkTeamApplication(sites *siteIndex, balancer string, index int) {
-	a, item := &l.cfg.Shared.Applications[index], indexPath(applicationsKey, index)
+	a := &l.cfg.Shared.Applications[index]
+	item := indexPath(applicationsKey, index)
 	if l.hasError(item) {
 		return
 	}

@@ -267,7 +267,8 @@ func (l *loader) checkMCMP() {
 			l.checkListenerTLS(path+".tls", x.TLS, false, l.checkPair(path+".tls", x.TLS.Pair()))
 			clientAuth = x.TLS.ClientAuth
 		}
-		if !isLoopback(hostport.Host(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
+		hasAccessControl := m.AllowedCIDRs.Given || clientAuth == "require" || m.TokensFile != ""
+		if !isLoopback(hostport.Host(x.Address)) && !hasAccessControl {
 			l.addError(l.addressPath(path), "a non-loopback address requires access control", "set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
 		}
 	}
@@ -286,7 +287,8 @@ func (l *loader) checkAdmin() {
 		l.rejectKeyPairOptions("admin.tls", t.KeyPairOptions)
 		l.rejectClientKeys("admin.tls", t.ClientCAFile, t.ClientVerification, "requires cert_file and key_file")
 	}
-	if !isLoopback(hostport.Host(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
+	hasAccessControl := a.AllowedCIDRs.Given || a.TLS.ClientAuth == "require" || a.TokensFile != ""
+	if !isLoopback(hostport.Host(a.Address)) && !hasAccessControl {
 		l.addError("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
 	}
 }
@@ -396,7 +398,10 @@ func addressesConflict(a, b string) bool {
 	}
 	nA, _ := strconv.Atoi(portA)
 	nB, _ := strconv.Atoi(portB)
-	return nA == nB && nA != 0 && (hostport.IsWildcard(hostA) || hostport.IsWildcard(hostB) || sameHost(hostA, hostB))
+	if nA != nB || nA == 0 {
+		return false
+	}
+	return hostport.IsWildcard(hostA) || hostport.IsWildcard(hostB) || sameHost(hostA, hostB)
 }
 
 // sameHost reports whether a and b denote the same host. IP addresses are compared by value and

@@ -111,7 +111,8 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	if info == nil {
 		return
 	}
-	if l.size.bytes += len(text); l.size.exceeded() != "" {
+	l.size.bytes += len(text)
+	if l.size.exceeded() != "" {
 		l.addError(key, "with its error page files, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
 		return
 	}

@@ -20,7 +20,9 @@ var ruleVariable = regexp.MustCompile(`\$\{?(client_ip|host|request_id|scheme)\b
 func (l *loader) checkHealthHeaders(path, hostKey string, headers map[string]string) {
 	size, seen := 0, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		at, lower, value := joinPath(path, name), strings.ToLower(name), headers[name]
+		at := joinPath(path, name)
+		lower := strings.ToLower(name)
+		value := headers[name]
 		switch err := ruletext.CheckRequestHeader(ruletext.Set, name); {
 		case err != nil:
 			l.addError(at, err.Error(), "")

@@ -76,7 +76,8 @@ func (l *loader) checkRule(path string, r *Rule) {
 // setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
 // release.
 func (r *Rule) setsOnlyAction() bool {
-	return r.Action != "" && r.Action != "files" && len(r.keysSet()) == 1 && !r.hasPatterns()
+	isOriginalAction := r.Action != "" && r.Action != "files"
+	return isOriginalAction && len(r.keysSet()) == 1 && !r.hasPatterns()
 }
 
 // rejectEmptyList rejects an explicitly empty matcher list. It would match everything, although its

@@ -47,24 +47,33 @@ func checkText(rule, s string) string {
 	ok, must := false, ""
 	switch rule {
 	case "given":
-		ok, must = s != "", "must not be empty"
+		ok = s != ""
+		must = "must not be empty"
 	case "name":
-		ok, must = nameForm.MatchString(s), "must be 1 to 64 letters, digits, dots, hyphens or underscores"
+		ok = nameForm.MatchString(s)
+		must = "must be 1 to 64 letters, digits, dots, hyphens or underscores"
 	case "address", "address_or_none":
-		ok, must = isAddress(s, true) || (s == "" && rule == "address_or_none"), "must be HOST:PORT or :PORT"
+		isOmitted := s == "" && rule == "address_or_none"
+		ok = isOmitted || isAddress(s, true)
+		must = "must be HOST:PORT or :PORT"
 	case "name_server", "name_server_or_none":
 		isOmitted := s == "" && rule == "name_server_or_none"
-		ok, must = isOmitted || isAddress(hostport.WithDefaultPort(s, "53"), false), "must be the HOST or HOST:PORT of a name server"
+		ok = isOmitted || isAddress(hostport.WithDefaultPort(s, "53"), false)
+		must = "must be the HOST or HOST:PORT of a name server"
 	case "remote":
-		ok, must = isAddress(withGossipPort(s), false), "must be the HOST or HOST:PORT of another replica"
+		ok = isAddress(withGossipPort(s), false)
+		must = "must be the HOST or HOST:PORT of another replica"
 	case "host":
-		ok, must = s == "" || (isHost(s) && !hostport.IsWildcard(s)), "must be a reachable host name or IP address, without a port"
+		ok = s == "" || (isHost(s) && !hostport.IsWildcard(s))
+		must = "must be a reachable host name or IP address, without a port"
 	case "server_name":
-		ok, must = isHost(s), "must be auto or a host name"
+		ok = isHost(s)
+		must = "must be auto or a host name"
 	case "group":
 		a, err := netip.ParseAddr(s)
 		// An IPv6 socket cannot send to an IPv4-mapped multicast group.
-		ok, must = err == nil && a.IsMulticast() && !a.Is4In6(), "must be a multicast address"
+		ok = err == nil && a.IsMulticast() && !a.Is4In6()
+		must = "must be a multicast address"
 	case "path_prefix":
 		return checkPathSyntax(s)
 	case "context", "whole_path", "replacement":
@@ -73,37 +82,52 @@ func checkText(rule, s string) string {
 		}
 		return cmp.Or(checkPathSyntax(s), checkWildcard(rule, s), checkPathCanMatch(s))
 	case "ready_path":
-		ok, must = s == "" || isPath(s), "must be a path that starts with /"
+		ok = s == "" || isPath(s)
+		must = "must be a path that starts with /"
 	case "probe_path":
-		ok, must = s == "*" || isPath(strings.Replace(s, "?", "", 1)), "must be * or a path that starts with /"
+		ok = s == "*" || isPath(strings.Replace(s, "?", "", 1))
+		must = "must be * or a path that starts with /"
 	case "check_path":
-		ok, must = s == "" || isPath(strings.Replace(s, "?", "", 1)), "must be a path that starts with /"
+		ok = s == "" || isPath(strings.Replace(s, "?", "", 1))
+		must = "must be a path that starts with /"
 	case "grpc_service":
-		ok, must = s == "" || tokenForm.MatchString(s), "must be a service name such as shop.v1.Orders, or *"
+		ok = s == "" || tokenForm.MatchString(s)
+		must = "must be a service name such as shop.v1.Orders, or *"
 	case "token":
-		ok, must = tokenForm.MatchString(s), "must be an HTTP method"
+		ok = tokenForm.MatchString(s)
+		must = "must be an HTTP method"
 	case "method":
 		// Methods are case-sensitive, so a rule for "post" would never match.
-		ok, must = tokenForm.MatchString(s) && s == strings.ToUpper(s), "must be an uppercase HTTP method"
+		ok = tokenForm.MatchString(s) && s == strings.ToUpper(s)
+		must = "must be an uppercase HTTP method"
 	case "upgrade":
-		ok, must = isUpgrade(s), "must be a protocol such as websocket, or *; h2c, HTTP and TLS are never tunneled"
+		ok = isUpgrade(s)
+		must = "must be a protocol such as websocket, or *; h2c, HTTP and TLS are never tunneled"
 	case "connector":
-		ok, must = isConnector(s), "must be http://HOST:PORT or https://HOST:PORT"
+		ok = isConnector(s)
+		must = "must be http://HOST:PORT or https://HOST:PORT"
 	case "session_name":
-		ok, must = s == "" || (len(s) <= 29 && tokenForm.MatchString(s)), "must be auto or a name of at most 29 characters"
+		ok = s == "" || (len(s) <= 29 && tokenForm.MatchString(s))
+		must = "must be auto or a name of at most 29 characters"
 	case "delimiter":
-		ok, must = len(s) == 1 && s > " " && s < "\x7f" && !strings.ContainsAny(s, `;,="`), "must be one character other than ; , = \""
+		isVisibleCharacter := len(s) == 1 && s > " " && s < "\x7f"
+		ok = isVisibleCharacter && !strings.ContainsAny(s, `;,="`)
+		must = "must be one character other than ; , = \""
 	case "balancer":
-		ok, must = isBalancer(s), "must be at most 39 lowercase characters, without spaces or <>\"'\\,"
+		ok = isBalancer(s)
+		must = "must be at most 39 lowercase characters, without spaces or <>\"'\\,"
 	case "balancer_or_none":
 		return checkText("balancer", s+strings.Repeat("-", max(0, 1-len(s))))
 	case "rule_host":
-		ok, must = isRuleHost(s), "must be a host name or *.DOMAIN, without a port"
+		ok = isRuleHost(s)
+		must = "must be a host name or *.DOMAIN, without a port"
 	case "any_host":
-		ok, must = s == "*" || isRuleHost(s) || isHostPattern(s), "must be a host name, *.DOMAIN, a pattern such as www.*, or *, without a port"
+		ok = s == "*" || isRuleHost(s) || isHostPattern(s)
+		must = "must be a host name, *.DOMAIN, a pattern such as www.*, or *, without a port"
 	case "allowed":
 		_, network := parsePrefix(s)
-		ok, must = network || s == "all" || s == "none", "must be all, none or a network such as 10.0.0.0/8"
+		ok = network || s == "all" || s == "none"
+		must = "must be all, none or a network such as 10.0.0.0/8"
 	case "header_value":
 		if len(s) > maxHeader {
 			return "must be at most 8 KiB: workers and browsers reject longer headers"
@@ -113,18 +137,22 @@ func checkText(rule, s string) string {
 		}
 		return ""
 	case "error_status":
-		ok, must = errorStatus.MatchString(s), "must be a status from 400 to 599"
+		ok = errorStatus.MatchString(s)
+		must = "must be a status from 400 to 599"
 	case "log_format":
 		if _, err := logformat.Parse(s); err != nil && !isStructuredLog(s) {
 			return err.Error()
 		}
 		return ""
 	case "worker_error":
-		ok, must = errorStatus.MatchString(s) || s == "all" || s == "none", "must be all, none or a status from 400 to 599"
+		ok = errorStatus.MatchString(s) || s == "all" || s == "none"
+		must = "must be all, none or a status from 400 to 599"
 	case "verbatim":
-		ok, must = len(s) <= maxHeader, "must be at most 8 KiB"
+		ok = len(s) <= maxHeader
+		must = "must be at most 8 KiB"
 	case "page":
-		ok, must = isPage(s), "must be UTF-8 text of at most 64 KiB"
+		ok = isPage(s)
+		must = "must be UTF-8 text of at most 64 KiB"
 		if err := ruletext.CheckPage(s); ok && err != nil {
 			return err.Error()
 		}
@@ -132,13 +160,17 @@ func checkText(rule, s string) string {
 		must = checkWorkerURL(s)
 		ok = must == ""
 	case "domain":
-		ok, must = len(s) <= 64 && isVisibleASCII(s) && !strings.ContainsAny(s, `<>"'\,`), "must be at most 64 characters, without spaces or <>\"'\\,"
+		ok = len(s) <= 64 && isVisibleASCII(s) && !strings.ContainsAny(s, `<>"'\,`)
+		must = "must be at most 64 characters, without spaces or <>\"'\\,"
 	case "zone":
-		ok, must = zoneForm.MatchString(s), mustBeZone
+		ok = zoneForm.MatchString(s)
+		must = mustBeZone
 	case "zone_or_none":
-		ok, must = s == "" || zoneForm.MatchString(s), mustBeZone
+		ok = s == "" || zoneForm.MatchString(s)
+		must = mustBeZone
 	case "own_cookie":
-		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
+		ok = s == "" || tokenForm.MatchString(s)
+		must = "must be a cookie name"
 	case "cookie_domain":
 		return checkCookieDomainSyntax(s)
 	case "target":
@@ -214,9 +246,11 @@ func isConnector(s string) bool {
 	if err != nil || !hasHTTPScheme(u) || u.User != nil {
 		return false
 	}
-	endsAfterPort := (u.Path == "" || u.Path == "/") && u.RawQuery == "" && u.Fragment == ""
+	hasPath := u.Path != "" && u.Path != "/"
+	endsAfterPort := !hasPath && u.RawQuery == "" && u.Fragment == ""
 	port, err := strconv.ParseUint(u.Port(), 10, 16)
-	return endsAfterPort && err == nil && port > 0 && isHost(u.Hostname())
+	hasPort := err == nil && port > 0
+	return endsAfterPort && hasPort && isHost(u.Hostname())
 }
 
 // isHost reports whether s is a DNS name or an IP address without brackets.
@@ -378,7 +412,10 @@ func isVisibleASCII(s string) bool {
 
 func isURL(s string) bool {
 	u, err := url.Parse(s)
-	return err == nil && isVisibleASCII(s) && hasHTTPScheme(u) && u.Host != "" && u.User == nil
+	if err != nil || !isVisibleASCII(s) {
+		return false
+	}
+	return hasHTTPScheme(u) && u.Host != "" && u.User == nil
 }
 
 func hasHTTPScheme(u *url.URL) bool {
@@ -389,7 +426,9 @@ func hasHTTPScheme(u *url.URL) bool {
 // excluded because tunnelling them would bypass request validation.
 func isUpgrade(s string) bool {
 	name, _, _ := strings.Cut(strings.ToLower(s), "/")
-	return s == "*" || (tokenForm.MatchString(strings.Replace(s, "/", "", 1)) && name != "h2c" && name != "http" && name != "tls")
+	isExcluded := name == "h2c" || name == "http" || name == "tls"
+	isProtocol := tokenForm.MatchString(strings.Replace(s, "/", "", 1))
+	return s == "*" || (isProtocol && !isExcluded)
 }
 
 func isBalancer(s string) bool { return balancerForm.MatchString(s) && s == strings.ToLower(s) }

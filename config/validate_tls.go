@@ -42,9 +42,12 @@ func keyOfFile(keys []fileKey, file string) (key, prefix string) {
 
 // addFileError adds an error from a loader for the key below path whose file is at fault.
 func (l *loader) addFileError(path string, keys []fileKey, err error) {
-	file, problem, advice := "", unwrapPathError(err).Error(), ""
+	var file, advice string
+	problem := unwrapPathError(err).Error()
 	if bad, ok := errors.AsType[*certfile.PEMError](err); ok {
-		file, problem, advice = bad.File, bad.Problem, bad.Advice
+		file = bad.File
+		problem = bad.Problem
+		advice = bad.Advice
 	} else if bad, ok := errors.AsType[*fs.PathError](err); ok {
 		file = bad.Path
 	}
@@ -117,7 +120,9 @@ func (l *loader) rejectKeyPairOptions(path string, o KeyPairOptions) {
 func (l *loader) checkTrafficTLS(path string, x TrafficListener) {
 	t := x.TLS
 	var leaves []*x509.Certificate
-	if t.CertFile != "" || t.KeyFile != "" || (len(t.Certificates) == 0 && !t.ACME) {
+	hasPair := t.CertFile != "" || t.KeyFile != ""
+	needsPair := len(t.Certificates) == 0 && !t.ACME
+	if hasPair || needsPair {
 		leaves = append(leaves, l.checkPair(path, t.Pair()))
 	} else {
 		l.rejectKeyPairOptions(path, t.KeyPairOptions)

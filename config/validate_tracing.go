@@ -11,11 +11,12 @@ func (l *loader) checkTracing() {
 	if t.Endpoint == "" {
 		return
 	}
-	switch u, err := url.Parse(t.Endpoint); {
+	u, err := url.Parse(t.Endpoint)
+	switch {
 	case strings.ContainsAny(t.Endpoint, "@?#"): // the value is not quoted, because errors are logged
 		at, _ := l.cfg.sourceOf(key)
 		l.fail(at, key, "(hidden)", "must not contain credentials, a query or a fragment", "put credentials into tracing.headers_file")
-	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
+	case err != nil || !hasHTTPScheme(u) || u.Hostname() == "":
 		l.addError(key, "must be an http or https URL", "for example http://collector.example:4318")
 	case strings.HasSuffix(strings.TrimSuffix(u.Path, "/"), "/v1/traces"):
 		l.addError(key, "must be the base URL", "remove /v1/traces, which quorate appends")

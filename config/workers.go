@@ -76,7 +76,10 @@ func (w *Worker) Shares(o *Worker) bool {
 	common := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 	}
-	return w.URL == o.URL && common(w.Contexts, o.Contexts) && (len(w.Hosts) == 0 || len(o.Hosts) == 0 || common(w.Hosts, o.Hosts))
+	if w.URL != o.URL || !common(w.Contexts, o.Contexts) {
+		return false
+	}
+	return len(w.Hosts) == 0 || len(o.Hosts) == 0 || common(w.Hosts, o.Hosts)
 }
 
 func sortedUnique(list []string) []string {
@@ -113,7 +116,12 @@ func LoadWorker(item []byte) (Worker, error) {
 func checkWorkerURL(s string) string {
 	const must = "must be http://HOST:PORT, https://HOST:PORT or ajp://HOST:PORT"
 	u, err := url.Parse(s)
-	if err != nil || !isVisibleASCII(s) || defaultPorts[u.Scheme] == 0 || !isHost(u.Hostname()) || hostport.IsWildcard(u.Hostname()) {
+	if err != nil || !isVisibleASCII(s) {
+		return must
+	}
+	isKnownScheme := defaultPorts[u.Scheme] != 0
+	isSpecificHost := isHost(u.Hostname()) && !hostport.IsWildcard(u.Hostname())
+	if !isKnownScheme || !isSpecificHost {
 		return must
 	}
 	if port := u.Port(); port != "" {
@@ -178,7 +186,9 @@ func (x backendIndex) findShared(w *Worker) *Worker {
 // checkWorkers validates the static workers against each other.
 func (l *loader) checkWorkers() {
 	l.checkAffinityCookie()
-	names, cookies, earlier := map[string]string{}, map[string]string{}, backendIndex{}
+	names := map[string]string{}
+	cookies := map[string]string{}
+	earlier := backendIndex{}
 	for i := range l.cfg.Shared.Workers {
 		w, path := &l.cfg.Shared.Workers[i], indexPath("shared.workers", i)
 		cookieKey := l.mergeCookieKeys(path, &w.AffinityCookie, &w.SessionCookie)

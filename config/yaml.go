@@ -348,7 +348,8 @@ func (l *loader) addUnknownKey(at position, path string, section reflect.Type, n
 		return // the error would not be listed, so skip the expensive search for a similar key
 	}
 	rule := "unknown setting"
-	near, closed := suggestKeys(path, section, name), missingSpaceError(section, name)
+	near := suggestKeys(path, section, name)
+	closed := missingSpaceError(section, name)
 	switch {
 	case describeLookalike(name) != "": // no suggestion: loader.report adds advice about the look-alike character
 	case name == "<<":
@@ -391,7 +392,8 @@ func sourceText(n *yaml.Node) string {
 	}
 	items := make([]string, len(n.Content))
 	for i, item := range n.Content {
-		if items[i] = "..."; item.Kind == yaml.ScalarNode {
+		items[i] = "..."
+		if item.Kind == yaml.ScalarNode {
 			items[i] = sourceText(item)
 		}
 	}

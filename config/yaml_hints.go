@@ -122,7 +122,12 @@ func textWithColon(line string) (mended, say string) {
 	key, value, _ := strings.Cut(line, ": ")
 	value = strings.TrimSpace(value)
 	first, _, again := strings.Cut(value, ": ")
-	if !again || keyForm.MatchString(first) || strings.ContainsAny(value[:1], "\"'[{|>&*!%@`#") || strings.ContainsAny(key, "\"'[{#") {
+	if !again || keyForm.MatchString(first) {
+		return line, ""
+	}
+	isPlainValue := !strings.ContainsAny(value[:1], "\"'[{|>&*!%@`#")
+	isPlainKey := !strings.ContainsAny(key, "\"'[{#")
+	if !isPlainValue || !isPlainKey {
 		return line, ""
 	}
 	return key + ": " + strconv.Quote(value), "the value must be quoted: " + strconv.Quote(value)
