@@ -167,10 +167,12 @@ func loadBootSnapshot(s *logstore.Store) (bootState, error) {
 		begin = bootState{Applied: a, Last: meta.Index, Snapshot: meta.ID}
 		break
 	}
+	logStartsLate := first > begin.Last+1
+	canReplay := begin.Snapshot != "" && !logStartsLate
 	switch {
-	case damage != nil && (begin.Snapshot == "" || first > begin.Last+1 || last < list[0].Index):
+	case damage != nil && (!canReplay || last < list[0].Index):
 		return bootState{}, fmt.Errorf("%w: %w; the Raft log (entries %d to %d) does not go back far enough", ErrDamaged, damage, first, last)
-	case last != 0 && first > begin.Last+1:
+	case last != 0 && logStartsLate:
 		return bootState{}, fmt.Errorf("%w: entries %d to %d are neither in a snapshot nor in the Raft log", ErrDamaged, begin.Last+1, first-1)
 	}
 	return begin, nil

@@ -140,7 +140,9 @@ func (f *bootstrapper) selectCandidates(now time.Time) ([]string, int) {
 	expect := f.r.cfg.BootstrapExpect
 	all := []string{f.r.id}
 	for _, c := range f.r.peers.snapshotAll() {
-		if c.isReachable(now) && c.report.ID == c.id && c.report.ClusterID == "" && c.report.Promise == nil && c.report.Expect == expect {
+		hasReported := c.isReachable(now) && c.report.ID == c.id
+		isFree := c.report.ClusterID == "" && c.report.Promise == nil
+		if hasReported && isFree && c.report.Expect == expect {
 			all = append(all, c.id)
 		}
 	}
@@ -247,7 +249,8 @@ func (f *bootstrapper) dropObsoletePromise(now time.Time) {
 	}
 	for _, id := range p.Replicas {
 		c, _ := f.r.peers.snapshotOf(id)
-		if id != f.r.id && c.isReachable(now) && c.report.ClusterID != "" && c.report.ClusterID != p.ClusterID {
+		isInOtherCluster := c.report.ClusterID != "" && c.report.ClusterID != p.ClusterID
+		if id != f.r.id && c.isReachable(now) && isInOtherCluster {
 			if err := f.storePromise(nil); err != nil {
 				f.r.fail(err)
 			}
@@ -272,10 +275,19 @@ func (f *bootstrapper) handlePromise(from string, p Promise) error {
 		return fmt.Errorf("it has already agreed to form a cluster with %d other replicas", len(is.Promise.Replicas)-1)
 	case len(p.Replicas) != r.cfg.BootstrapExpect || r.cfg.BootstrapExpect == 1:
 		return fmt.Errorf("its cluster.bootstrap_expect is %d, not %d", r.cfg.BootstrapExpect, len(p.Replicas))
-	case p.ClusterID == "" || !slices.IsSorted(p.Replicas) || p.Replicas[0] != from || !slices.Contains(p.Replicas, r.id):
+	case !p.isValidRequest(from, r.id):
 		return errors.New("invalid request to form a cluster")
 	}
 	return f.storePromise(&p)
+}
+
+// isValidRequest reports whether p names a cluster, comes from the replica with the lowest ID in it,
+// and includes the recipient. p must list at least one replica.
+func (p *Promise) isValidRequest(from, to string) bool {
+	if p.ClusterID == "" || !slices.IsSorted(p.Replicas) {
+		return false
+	}
+	return p.Replicas[0] == from && slices.Contains(p.Replicas, to)
 }
 
 // checkNameConflict returns an error if a live replica has a prior claim to this replica's name. A

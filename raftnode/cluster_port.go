@@ -96,10 +96,11 @@ func (r *Replica) effectiveClusterID() string {
 // without a prior claim to it.
 func (r *Replica) admitPeer(h transport.Hello) error {
 	mine := r.dataDir.identity().ClusterID
+	hasPriorClaim := mine != "" || r.id < h.ID
 	switch {
 	case r.fsm.Committed().State.Barred(h.ID): // check the committed state, because the boot state may contain uncommitted bans
 		return fmt.Errorf("%w: delete its data directory to rejoin", ErrRemoved)
-	case h.Name == r.cfg.Name && h.ClusterID == "" && (mine != "" || r.id < h.ID):
+	case h.Name == r.cfg.Name && h.ClusterID == "" && hasPriorClaim:
 		return fmt.Errorf("replica.name: %s is %w (%s)", h.Name, ErrNameTaken, r.Address())
 	}
 	return nil

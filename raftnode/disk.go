@@ -35,7 +35,8 @@ var errDiskHangs = errors.New("the disk hangs or returns errors")
 func adviceForErrno(errno syscall.Errno) string {
 	systemLog, makeWritable := "dmesg", "remount it read-write"
 	if runtime.GOOS == "windows" {
-		systemLog, makeWritable = "the System event log", "make the volume writable"
+		systemLog = "the System event log"
+		makeWritable = "make the volume writable"
 	}
 	switch errno {
 	case syscall.EIO, syscall.ENXIO, syscall.ENODEV, syscall.ESTALE, syscall.ETIMEDOUT:
@@ -159,7 +160,10 @@ func (r *Replica) awaitShutdown(ended <-chan error) error {
 		}
 		waits := time.Since(began)
 		since, writing := r.store.Writing()
-		if errors.Is(context.Cause(r.done), ErrKilled) || waits < diskShutdownTimeout || (waits < maxShutdownTime && (!writing || time.Since(since) < diskShutdownTimeout)) {
+		isKilled := errors.Is(context.Cause(r.done), ErrKilled)
+		isStuck := writing && time.Since(since) >= diskShutdownTimeout
+		isOverdue := waits >= diskShutdownTimeout && (isStuck || waits >= maxShutdownTime)
+		if isKilled || !isOverdue {
 			continue
 		}
 		if r.port != nil {

@@ -42,7 +42,8 @@ func (r *Replica) hashAt(q hashRequest) hashResponse {
 // majorityHashAt queries every member for its state hash at index. It returns the hash that more
 // than half of the members have, or "" if there is none. It takes at most a second.
 func (r *Replica) majorityHashAt(index uint64) string {
-	servers, q := r.servers(), hashRequest{index, max(r.State().State.Schema(), firstComparedSchema)}
+	servers := r.servers()
+	q := hashRequest{index, max(r.State().State.Schema(), firstComparedSchema)}
 	votes := make(map[string]int)
 	var others []string
 	for _, m := range servers {

@@ -26,7 +26,8 @@ func (l *leadership) expireWorkers(now time.Time) {
 	}
 	l.expiryChecked = now
 	reports := l.r.workerReports(now)
-	unreachable, lost := unreachableWorkers(reports, 0), unreachableWorkers(reports, after)
+	unreachable := unreachableWorkers(reports, 0)
+	lost := unreachableWorkers(reports, after)
 	since := make(map[fsm.JVMRoute]time.Time)
 	var expired []fsm.Command
 	for _, route := range unreachable {

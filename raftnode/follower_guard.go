@@ -86,7 +86,8 @@ func (g followerGuard) skipCompacted(q *raft.AppendEntriesRequest) {
 	if !compacted {
 		return
 	}
-	skip, skippedTerm := min(oldest-q.PrevLogEntry, uint64(len(q.Entries))), q.PrevLogTerm
+	skip := min(oldest-q.PrevLogEntry, uint64(len(q.Entries)))
+	skippedTerm := q.PrevLogTerm
 	if skip > 0 {
 		skippedTerm = q.Entries[skip-1].Term
 	}
@@ -98,7 +99,9 @@ func (g followerGuard) skipCompacted(q *raft.AppendEntriesRequest) {
 	if q.PrevLogEntry+skip == oldest {
 		term = skippedTerm
 	}
-	q.PrevLogEntry, q.PrevLogTerm, q.Entries = oldest, term, q.Entries[skip:]
+	q.PrevLogEntry = oldest
+	q.PrevLogTerm = term
+	q.Entries = q.Entries[skip:]
 }
 
 // fastForward reports whether this replica already has everything that a snapshot contains. If so, it
@@ -135,7 +138,8 @@ func (g followerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotR
 		// Also check LastLog: it is below the snapshot's index if an earlier attempt stored this
 		// snapshot but failed to restore it.
 		a, ok := r.Response.(*raft.AppendEntriesResponse)
-		return ok && r.Error == nil && a.Success && a.LastLog >= q.LastLogIndex
+		succeeded := ok && r.Error == nil && a.Success
+		return succeeded && a.LastLog >= q.LastLogIndex
 	case <-ctx.Done():
 		return false
 	}

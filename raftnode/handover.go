@@ -49,7 +49,8 @@ func (r *Replica) HandOver(ctx context.Context) error {
 func (r *Replica) transferLeadership(ctx context.Context, to string) error {
 	successor, others := r.chooseSuccessor(time.Now())
 	if to != "" {
-		successor, others = raft.Server{ID: raft.ServerID(to), Address: raft.ServerAddress(to)}, true
+		successor = raft.Server{ID: raft.ServerID(to), Address: raft.ServerAddress(to)}
+		others = true
 	}
 	if r.raft.State() != raft.Leader || !others {
 		return nil

@@ -98,7 +98,8 @@ func (h *dataDir) readIdentity(now time.Time) error {
 	b, err := os.ReadFile(h.identityPath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		h.isNew, h.current = true, identity{ID: uuid.NewString(), Created: now.UTC()}
+		h.isNew = true
+		h.current = identity{ID: uuid.NewString(), Created: now.UTC()}
 		if planted.SameID.On() {
 			h.current.ID = uuid.NewSHA1(uuid.Nil, []byte(h.dir)).String()
 		}
@@ -181,7 +182,8 @@ func lockDir(dir string) (f *os.File, readOnly bool, err error) {
 	f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if oserr.Is(err, syscall.EROFS) {
 		if existing, openErr := os.Open(path); openErr == nil { // the lock needs no write access
-			f, readOnly, err = existing, true, nil
+			f, err = existing, nil
+			readOnly = true
 		}
 	}
 	if err != nil {

@@ -325,7 +325,8 @@ func (l *leadership) checkGuards(taken []*proposal) []*proposal {
 			p.cmds[0].Unguard()
 		}
 		afterChange = afterChange || slices.ContainsFunc(p.cmds, func(c fsm.Command) bool {
-			return c.Settings != nil || (c.Origin == fsm.FromOperator && (c.Op == fsm.OpConfig || c.Op == fsm.OpDrop))
+			addsOrDropsWorker := c.Op == fsm.OpConfig || c.Op == fsm.OpDrop
+			return c.Settings != nil || (c.Origin == fsm.FromOperator && addsOrDropsWorker)
 		})
 		return false
 	})
@@ -341,7 +342,8 @@ func (l *leadership) filterNoOps(taken []*proposal) []*proposal {
 	var write []*proposal
 	var busy pendingRoutes // workers that have a command in this entry
 	for _, p := range taken {
-		if !p.isRetry && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick && !busy.containsAny(p.routes) {
+		mayBeNoOp := !p.isRetry && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick
+		if mayBeNoOp && !busy.containsAny(p.routes) {
 			now := l.r.fsm.Committed()
 			if res, idle := fsm.Idle(now.State, p.cmds[0]); idle {
 				if !l.verifier.enqueue(func(err error) { p.done <- proposalResult{res: res, index: now.Index, err: err} }) {

@@ -115,7 +115,8 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 		c.Members = append(c.Members, m)
 	}
 	for _, known := range r.peers.snapshotAll() {
-		if member[known.id] || !known.isReachable(now) || known.report.ID != known.id || known.report.Stopping {
+		hasReported := known.isReachable(now) && known.report.ID == known.id
+		if member[known.id] || !hasReported || known.report.Stopping {
 			continue
 		}
 		if err := r.checkJoin(known, committed.State, now); err != nil {
@@ -138,7 +139,9 @@ func (r *Replica) isNameInUse(name string, now time.Time) bool {
 // isUpToDate reports whether a replica is reachable and has applied all but the most recent
 // entries.
 func isUpToDate(c peerState, committed Applied, now time.Time) bool {
-	return c.isReachable(now) && !c.report.Stopping && !c.report.Boot && c.report.AppliedIndex+128 >= committed.Index
+	isRunning := c.isReachable(now) && !c.report.Stopping
+	hasCaughtUp := !c.report.Boot && c.report.AppliedIndex+128 >= committed.Index
+	return isRunning && hasCaughtUp
 }
 
 // checkJoin returns an error if the reachable non-member c must not be added. Its report arrived on

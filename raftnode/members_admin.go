@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
 
@@ -71,15 +72,14 @@ func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 // same name. A replica never learns the name of a member that failed before it joined, such as the
 // one that it replaces.
 func (r *Replica) checkNameIsCertain(who string, target Member) error {
-	isID := len(who) >= 8 && strings.HasPrefix(target.ID, who)
-	if isID || !target.Reachable {
+	if isIDPrefix(who, target.ID) || !target.Reachable {
 		return nil
 	}
 	for _, m := range r.Members() {
-		isNameless := m.Name == m.ID[:min(8, len(m.ID))]
+		isNameless := m.Name == textfmt.ShortID(m.ID)
 		if isNameless && !m.Reachable {
 			return &Refusal{
-				Why:  fmt.Sprintf("%s (%s) is running, and the unreachable replica %s may have the same name", who, target.ID[:8], m.Name),
+				Why:  fmt.Sprintf("%s (%s) is running, and the unreachable replica %s may have the same name", who, textfmt.ShortID(target.ID), m.Name),
 				Help: "Specify the replica by its ID",
 			}
 		}
@@ -117,7 +117,11 @@ func (r *Replica) Transfer(ctx context.Context, who string) (NewLeader, error) {
 		return r.onLeader(ctx, "/v1/transfer", target.ID, (*leadership).transferTo)
 	})
 	// Wait until this replica has also learned of the new leader.
-	for err == nil && before != "" && (r.leader.currentView().id == before || r.leader.currentView().id == "") {
+	knowsNewLeader := func() bool {
+		leader := r.leader.currentView().id
+		return leader != before && leader != ""
+	}
+	for err == nil && before != "" && !knowsNewLeader() {
 		err = syncutil.Sleep(ctx, 2*time.Millisecond)
 	}
 	if err != nil {
@@ -139,7 +143,7 @@ func (r *Replica) findMember(who string) (Member, error) {
 		if m.ID == who {
 			return m, nil
 		}
-		if m.Name == who || (len(who) >= 8 && strings.HasPrefix(m.ID, who)) {
+		if m.Name == who || isIDPrefix(who, m.ID) {
 			found = append(found, m)
 		}
 	}
@@ -161,9 +165,14 @@ func (r *Replica) findMember(who string) (Member, error) {
 		if !m.Reachable {
 			state = "unreachable"
 		}
-		list = append(list, fmt.Sprintf("%s (%s)", m.ID[:8], state))
+		list = append(list, fmt.Sprintf("%s (%s)", textfmt.ShortID(m.ID), state))
 	}
 	return Member{}, &Refusal{Why: fmt.Sprintf("%d replicas are named %s: %s", len(found), who, strings.Join(list, ", ")), Help: "Specify the replica by its ID"}
+}
+
+// isIDPrefix reports whether who is the start of id, and long enough to identify a replica.
+func isIDPrefix(who, id string) bool {
+	return len(who) >= 8 && strings.HasPrefix(id, who)
 }
 
 // AskedBy returns a context that attributes operations to the given requester in the event history.
@@ -249,7 +258,8 @@ func (l *leadership) noQuorumRefusal(c membership.Cluster) *Refusal {
 			gone = append(gone, l.r.peers.nameOf(m.ID))
 		}
 	}
-	names, are, them := strings.Join(gone, ", "), "is", gone[0]
+	names := strings.Join(gone, ", ")
+	are, them := "is", gone[0]
 	if len(gone) > 1 {
 		are, them = "are", "them"
 	}

@@ -31,7 +31,10 @@ func (c *Config) isTransient(name string) bool {
 // MustRejoin reports whether this replica was removed and would rejoin with a new ID if it were
 // restarted. Unlike IsRemoved, it ignores a ban that may be uncommitted.
 func (r *Replica) MustRejoin() bool {
-	return r.cfg.isOrchestrated() && !r.dataDir.readOnly && (r.removed.Load() || r.fsm.Committed().State.Barred(r.id))
+	if !r.cfg.isOrchestrated() || r.dataDir.readOnly {
+		return false
+	}
+	return r.removed.Load() || r.fsm.Committed().State.Barred(r.id)
 }
 
 // leave runs at the end of a graceful shutdown. A transient replica asks the leader to remove it,

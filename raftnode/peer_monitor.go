@@ -92,7 +92,12 @@ func (w *peerMonitor) logReachabilityChanges(now time.Time) {
 	r := w.r
 	for id := range w.members {
 		c, ok := r.peers.snapshotOf(id)
-		if !ok || id == r.id || (c.lastSuccess.IsZero() && c.firstFailure.IsZero()) || c.down == !c.isReachable(now) {
+		if !ok || id == r.id {
+			continue
+		}
+		wasContacted := !c.lastSuccess.IsZero() || !c.firstFailure.IsZero()
+		isDown := !c.isReachable(now)
+		if !wasContacted || c.down == isDown {
 			continue
 		}
 		r.peers.update(id, func(c *peerState) { c.down = !c.down })
@@ -157,7 +162,8 @@ func (w *peerMonitor) noteBehind(behind bool, now time.Time) {
 func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 	r, index := w.r, c.report.AppliedIndex
 	mine, ok := r.fsm.HashAt(index)
-	if !ok || c.report.Boot || c.report.Schema < firstComparedSchema || c.compared == index {
+	isComparable := ok && !c.report.Boot && c.report.Schema >= firstComparedSchema
+	if !isComparable || c.compared == index {
 		return
 	}
 	equal := c.report.StateHash == mine.String()
@@ -186,7 +192,8 @@ func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 func (w *peerMonitor) logForeignClusters() {
 	r, mine := w.r, w.r.dataDir.identity().ClusterID
 	for _, h := range r.cfg.Hints() {
-		if mine != "" && h.ClusterID != "" && h.ClusterID != mine && h.ID != r.id {
+		isForeign := mine != "" && h.ClusterID != "" && h.ClusterID != mine
+		if isForeign && h.ID != r.id {
 			r.refusals.logOnce(h.ID, h.Name, h.Address, transport.OtherCluster(r.cfg.Name, mine, h.Name, h.ClusterID))
 		}
 	}
@@ -206,7 +213,8 @@ func (w *peerMonitor) saveKnownPeers() {
 		c, _ := r.peers.snapshotOf(id)
 		k := knownPeer{ID: id, Name: c.name, Address: c.address, Zone: c.report.Zone}
 		if i := slices.IndexFunc(was, func(old knownPeer) bool { return old.ID == id }); i >= 0 {
-			k.Name, k.Address = cmp.Or(k.Name, was[i].Name), cmp.Or(k.Address, was[i].Address)
+			k.Name = cmp.Or(k.Name, was[i].Name)
+			k.Address = cmp.Or(k.Address, was[i].Address)
 			if c.name == "" { // no report since startup
 				k.Zone = was[i].Zone
 			}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // unreachableAfter is how long a peer may fail to respond before it is considered unreachable:
@@ -118,7 +120,7 @@ func (rs *peerTable) nameOf(id string) string {
 			return h.Name
 		}
 	}
-	return id[:min(8, len(id))]
+	return textfmt.ShortID(id)
 }
 
 // addressOf returns the address of a peer's cluster port, or "" if it is unknown. It consults
@@ -178,7 +180,9 @@ func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
 	if !rep.StartedAt.Equal(c.report.StartedAt) {
 		c.restarted = now
 	}
-	c.report, c.reported, c.notBefore = rep, now, made
+	c.report = rep
+	c.reported = now
+	c.notBefore = made
 	if rep.Name != "" {
 		c.name = rep.Name
 	}
@@ -192,8 +196,13 @@ func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
 // restart never lowers the applied index.
 func (c *peerState) detectStaleRestart(rep Report, now time.Time) {
 	was := c.report
-	if was.ClusterID != "" && was.ClusterID == rep.ClusterID && !was.Boot && rep.StartedAt.After(was.StartedAt) && rep.AppliedIndex < was.AppliedIndex {
-		c.putBack, c.had, c.has = now, was.AppliedIndex, rep.AppliedIndex
+	sameCluster := was.ClusterID != "" && was.ClusterID == rep.ClusterID
+	hasRestarted := rep.StartedAt.After(was.StartedAt)
+	hasLostEntries := !was.Boot && rep.AppliedIndex < was.AppliedIndex
+	if sameCluster && hasRestarted && hasLostEntries {
+		c.putBack = now
+		c.had = was.AppliedIndex
+		c.has = rep.AppliedIndex
 	}
 }
 
@@ -205,7 +214,9 @@ func (rs *peerTable) recordSuccess(id string, now time.Time) {
 	if c.lastSuccess.IsZero() || now.Sub(c.lastSuccess) >= unreachableAfter {
 		c.connected = now
 	}
-	c.lastSuccess, c.firstFailure, c.err = now, time.Time{}, ""
+	c.lastSuccess = now
+	c.firstFailure = time.Time{}
+	c.err = ""
 }
 
 // recordFailure records a failed exchange with a peer, and the reason.

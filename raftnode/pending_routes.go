@@ -27,7 +27,8 @@ func (b *pendingRoutes) remove(routes []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range routes {
-		if b.count[r]--; b.count[r] <= 0 {
+		b.count[r]--
+		if b.count[r] <= 0 {
 			delete(b.count, r)
 		}
 	}

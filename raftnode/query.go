@@ -31,7 +31,8 @@ func (r *Replica) QueryAll(ctx context.Context, topic string, body any, each fun
 	}
 	q := peerQuery{Topic: topic}
 	q.Body, _ = json.Marshal(body) // an invalid body fails as an empty one
-	results, errs := make([]json.RawMessage, len(members)), make([]error, len(members))
+	results := make([]json.RawMessage, len(members))
+	errs := make([]error, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
 		wg.Go(func() { results[i], errs[i] = r.queryMember(ctx, &m, q) })

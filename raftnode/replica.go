@@ -355,7 +355,8 @@ func stopCause(ctx context.Context) error {
 // checkStandalone returns an error if a standalone replica has the log of a multi-replica cluster.
 func (r *Replica) checkStandalone() error {
 	servers := r.servers()
-	if !r.standalone || len(servers) == 0 || (len(servers) == 1 && string(servers[0].ID) == r.id) {
+	isAlone := len(servers) == 0 || (len(servers) == 1 && string(servers[0].ID) == r.id)
+	if !r.standalone || isAlone {
 		return nil
 	}
 	return fmt.Errorf("%s: %w (%d): set cluster.secret_file", r.cfg.Dir, ErrNotAlone, len(servers))
@@ -410,6 +411,8 @@ func (r *Replica) systemCommand(op fsm.Op) fsm.Command { return r.fromSystem(fsm
 
 // fromSystem is like systemCommand, for a command that has a constructor.
 func (r *Replica) fromSystem(c fsm.Command) fsm.Command {
-	c.Origin, c.Replica, c.Source = fsm.FromSystem, r.cfg.Name, "system"
+	c.Origin = fsm.FromSystem
+	c.Replica = r.cfg.Name
+	c.Source = "system"
 	return c
 }

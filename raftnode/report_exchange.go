@@ -22,7 +22,8 @@ func (r *Replica) exchangeReports(ctx context.Context) {
 	w := &peerMonitor{r: r}
 	defer w.saveKnownPeers()
 	for {
-		began, every, sendTo := time.Now(), reportInterval, r.lacksReport
+		began := time.Now()
+		every, sendTo := reportInterval, r.lacksReport
 		select {
 		case <-r.bootstrapper.done:
 		default:

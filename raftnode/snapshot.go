@@ -67,7 +67,8 @@ func readSnapshot(r io.Reader) (Applied, error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return Applied{}, fmt.Errorf("read snapshot: %w", err)
 	}
-	body, sum := b[:snapshotHeaderSize-4], binary.BigEndian.Uint32(b[snapshotHeaderSize-4:])
+	body := b[:snapshotHeaderSize-4]
+	sum := binary.BigEndian.Uint32(b[snapshotHeaderSize-4:])
 	if string(b[:4]) != snapshotMagic || crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != sum {
 		return Applied{}, errors.New("read snapshot: header: checksum mismatch")
 	}

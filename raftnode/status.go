@@ -77,13 +77,17 @@ func (r *Replica) Status() Status {
 	s.Role = r.currentRole(s.Voter)
 	select {
 	case <-r.ready:
-		s.Term, s.CommitIndex, s.LastIndex = r.raft.CurrentTerm(), r.raft.CommitIndex(), r.raft.LastIndex()
+		s.Term = r.raft.CurrentTerm()
+		s.CommitIndex = r.raft.CommitIndex()
+		s.LastIndex = r.raft.LastIndex()
 	default:
 		s.Term, _ = r.store.CurrentTerm()
 	}
 	s.LostSince = r.leader.lostSince()
 	if id, since := r.leader.knownSince(); id != "" {
-		s.Leader, s.LeaderName, s.LeaderSince = id, r.peers.nameOf(id), since
+		s.Leader = id
+		s.LeaderName = r.peers.nameOf(id)
+		s.LeaderSince = since
 		if p, ok := r.peers.snapshotOf(id); ok && p.report.Role == "leader" && p.isReachable(now) {
 			// Prefer the election time that the leader reports, because this replica may have
 			// started after the election.
@@ -118,19 +122,31 @@ func (r *Replica) localReport() Report {
 	}
 	a := r.State()
 	is := r.dataDir.identity()
-	rep.ID, rep.Name, rep.ClusterID, rep.Promise = r.id, r.cfg.Name, is.ClusterID, is.Promise
-	rep.Expect, rep.Version, rep.Schema = r.cfg.BootstrapExpect, r.cfg.Version, fsm.SchemaVersion
-	rep.StartedAt, rep.Resigned, rep.Stopping, rep.Clock = r.started, r.resigned.Load(), r.stopping.Load(), time.Now().UnixMilli()
+	rep.ID = r.id
+	rep.Name = r.cfg.Name
+	rep.ClusterID = is.ClusterID
+	rep.Promise = is.Promise
+	rep.Expect = r.cfg.BootstrapExpect
+	rep.Version = r.cfg.Version
+	rep.Schema = fsm.SchemaVersion
+	rep.StartedAt = r.started
+	rep.Resigned = r.resigned.Load()
+	rep.Stopping = r.stopping.Load()
+	rep.Clock = time.Now().UnixMilli()
 	if secrets := r.secrets.Load(); secrets != nil {
 		for _, s := range *secrets {
 			rep.Secrets = append(rep.Secrets, s.String())
 		}
 	}
-	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), r.isBootState(a)
-	rep.Addresses.Cluster, rep.Zone = r.Address(), r.cfg.Zone
+	rep.AppliedIndex = a.Index
+	rep.StateHash = a.State.Hash().String()
+	rep.Boot = r.isBootState(a)
+	rep.Addresses.Cluster = r.Address()
+	rep.Zone = r.cfg.Zone
 	rep.Links = r.links(time.Now())
 	rep.WriteTime = max(1, r.recentWrites.median(time.Now()).Milliseconds())
-	rep.Trouble, rep.Leaving = r.diskProblems(), r.leaving.Load()
+	rep.Trouble = r.diskProblems()
+	rep.Leaving = r.leaving.Load()
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
 		return string(s.ID) == r.id && s.Suffrage == raft.Voter
 	})
@@ -167,15 +183,21 @@ func (r *Replica) members(withSelf bool) []Member {
 		zone, known := r.zoneOf(id)
 		m.Zone, m.ZoneUnknown = zone, !known
 		if id == r.id {
-			m.Self, m.Reachable, m.LastContact = true, true, 0
-			m.Address, m.Report = r.Address(), r.localReport()
+			m.Self = true
+			m.Reachable = true
+			m.LastContact = 0
+			m.Address = r.Address()
+			m.Report = r.localReport()
 			m.Role = m.Report.Role
 			list = append(list, m)
 			continue
 		}
 		p, _ := r.peers.snapshotOf(id)
-		m.Reachable, m.Error, m.Report = p.isReachable(now), p.err, p.report
-		m.Report.ID, m.Stopped = id, p.isStopped(now)
+		m.Reachable = p.isReachable(now)
+		m.Error = p.err
+		m.Report = p.report
+		m.Report.ID = id
+		m.Stopped = p.isStopped(now)
 		if !p.lastSuccess.IsZero() {
 			m.LastContact = now.Sub(p.lastSuccess)
 		}

@@ -57,7 +57,10 @@ func (t *commitTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress,
 	}
 	next := *q
 	if n := len(q.Entries); n > 0 {
-		next.Entries, next.PrevLogEntry, next.PrevLogTerm = nil, q.Entries[n-1].Index, q.Entries[n-1].Term
+		last := q.Entries[n-1]
+		next.Entries = nil
+		next.PrevLogEntry = last.Index
+		next.PrevLogTerm = last.Term
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -82,9 +85,13 @@ func (t *commitTransport) announce(id raft.ServerID, to raft.ServerAddress, seen
 		case latest == nil:
 			return
 		case latest != seen: // Raft is replicating, so wait for a pause
-			seen, q, delay, isDone = latest, *latest, minAnnounceDelay, false
+			seen = latest
+			q = *latest
+			delay = minAnnounceDelay
+			isDone = false
 		default:
-			isDone, delay = t.announceOnce(id, to, &q), min(2*delay, maxAnnounceDelay)
+			isDone = t.announceOnce(id, to, &q)
+			delay = min(2*delay, maxAnnounceDelay)
 		}
 	}
 }

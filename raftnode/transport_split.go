@@ -17,7 +17,8 @@ func splitAppend(q *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
 		}
 		head, rest := *q, *q
 		head.Entries, rest.Entries = q.Entries[:n], q.Entries[n:]
-		rest.PrevLogEntry, rest.PrevLogTerm = q.Entries[n-1].Index, q.Entries[n-1].Term
+		rest.PrevLogEntry = q.Entries[n-1].Index
+		rest.PrevLogTerm = q.Entries[n-1].Term
 		parts = append(parts, &head)
 		q = &rest
 	}

@@ -40,7 +40,9 @@ func (r *Replica) askMember(ctx context.Context, m Member, q workerQuery) Member
 	asked := time.Now()
 	err := r.callPeer(ctx, m.ID, "/v1/worker", q, &report)
 	if err == nil {
-		m.Reachable, m.Report, m.ReportAge = true, report.sorted(), time.Since(asked)
+		m.Reachable = true
+		m.Report = report.sorted()
+		m.ReportAge = time.Since(asked)
 		return m
 	}
 	if _, olderVersion := errors.AsType[*transport.AnswerError](err); olderVersion {

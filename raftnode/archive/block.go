@@ -82,7 +82,9 @@ func parseBlock(b []byte) (k block, ok bool) {
 		length: int(u32(b[53:])), payloadSum: u32(b[57:]),
 		before: u32(b[61:]), check: u32(b[65:]),
 	}
-	return k, k.check == crc32c(b[:65]) && uint32(k.length) <= maxPayload && (k.kind == kindState || k.kind == kindEntries)
+	isIntact := k.check == crc32c(b[:65])
+	isKnownKind := k.kind == kindState || k.kind == kindEntries
+	return k, isIntact && isKnownKind && uint32(k.length) <= maxPayload
 }
 
 // endOffset returns the offset of the next block.

@@ -149,7 +149,8 @@ func (w *Writer) prepend(staged []*segment) error {
 			return w.markTrimmed()
 		}
 		added := *s
-		added.path, added.name = strings.TrimSuffix(s.path, stagedSuffix), strings.TrimSuffix(s.name, stagedSuffix)
+		added.path = strings.TrimSuffix(s.path, stagedSuffix)
+		added.name = strings.TrimSuffix(s.name, stagedSuffix)
 		err := os.Rename(s.path, added.path)
 		if err != nil {
 			return err

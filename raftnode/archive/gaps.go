@@ -35,10 +35,12 @@ func (r *Reader) missingRanges(from, to uint64) (list []Gap) {
 				if err != nil {
 					continue
 				}
-				if found = true; rec.Previous > last {
+				found = true
+				if rec.Previous > last {
 					list = append(list, Gap{last + 1, rec.Previous})
 				}
-				if last = rec.Index; last > g.To {
+				last = rec.Index
+				if last > g.To {
 					break
 				}
 			}

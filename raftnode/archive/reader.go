@@ -164,11 +164,17 @@ func (r *Reader) mergeRecords(after, to uint64) iter.Seq2[Record, error] {
 			}
 			first := slices.MinFunc(heads, func(a, b *cursor) int { return cmp.Compare(a.index(), b.index()) })
 			for _, h := range heads {
-				// Report corruption only if no archive has the entry.
-				if h.err != nil && (first.ended || first.record.Previous > after) && !yield(Record{}, h.err) {
-					return
+				if h.err == nil {
+					continue
 				}
-				if h.err != nil && (first.ended || first.record.Previous > after || h.index() <= first.index()) {
+				// Report corruption only if no archive has the entry.
+				isMissing := first.ended || first.record.Previous > after
+				if isMissing {
+					if !yield(Record{}, h.err) {
+						return
+					}
+				}
+				if isMissing || h.index() <= first.index() {
 					h.err = nil
 				}
 			}
@@ -353,7 +359,8 @@ func (r *Reader) IndexAt(t time.Time) (uint64, error) {
 	var found *segment
 	for _, c := range r.copies {
 		for _, s := range c.segments {
-			if s.entries > 0 && s.from <= ms && (found == nil || s.base > found.base) {
+			isNewest := found == nil || s.base > found.base
+			if s.entries > 0 && s.from <= ms && isNewest {
 				found = s
 			}
 		}

@@ -111,7 +111,8 @@ func (r *Reader) SearchBack(to uint64, wanted func(fsm.Event) bool) iter.Seq2[Pi
 func (r *Reader) newestBefore(index uint64) (found *segment) {
 	for _, c := range r.copies {
 		for _, s := range c.segments {
-			if s.entries > 0 && s.base < index && (found == nil || s.base > found.base) {
+			isNewest := found == nil || s.base > found.base
+			if s.entries > 0 && s.base < index && isNewest {
 				found = s
 			}
 		}

@@ -45,10 +45,11 @@ func readTitle(f io.ReaderAt, size int64) (replica string, p blockEnd, err error
 	rest, magic := strings.CutPrefix(string(line), titleMagic)
 	version, replica, _ := strings.Cut(rest, " ")
 	v, err := strconv.Atoi(version)
+	isWellFormed := whole && magic && err == nil
 	switch {
 	case !whole && len(b) < maxTitle:
 		return "", p, &corruptionError{err: errTorn}
-	case !whole || !magic || err != nil || bytes.ContainsFunc(line, unicode.IsControl):
+	case !isWellFormed || bytes.ContainsFunc(line, unicode.IsControl):
 		return "", p, &corruptionError{err: errDamaged}
 	case v != formatVersion:
 		return "", p, fmt.Errorf("version %d, but this binary supports %d: %w", v, formatVersion, ErrVersion)
@@ -140,7 +141,8 @@ func (s *segment) scanHeaders() error {
 // addBlock updates the segment's metadata with its next block.
 func (s *segment) addBlock(k *block) {
 	if len(s.blocks) == 0 {
-		s.base, s.from, s.to = k.previous, k.from, k.to
+		s.base = k.previous
+		s.from, s.to = k.from, k.to
 		s.end.last = k.previous
 	}
 	if k.kind == kindEntries {
@@ -348,7 +350,8 @@ func scanSegments(dir string, known []*segment, unread func(*segment, error)) ([
 				continue
 			}
 			again := *k // update a copy, because an iterator may still be using the original
-			again.blocks, again.holes = slices.Clip(again.blocks), slices.Clip(again.holes)
+			again.blocks = slices.Clip(again.blocks)
+			again.holes = slices.Clip(again.holes)
 			s = &again
 		}
 		switch err := s.scanHeaders(); {

@@ -133,7 +133,8 @@ func (v *verifier) verifyEntry(r *Record, at int64, note func(uint64, int64, err
 	if err == nil && next.Hash() != r.Hash {
 		err = errState
 	}
-	if v.state = next; err != nil {
+	v.state = next
+	if err != nil {
 		note(r.Index, at, err)
 		v.state = nil
 		return
@@ -168,12 +169,15 @@ func (r *Reader) Compare() (common int, differ []Difference) {
 			return common, differ
 		}
 		hashes := make(map[string]fsm.Hash, len(heads))
-		same, first, having := true, fsm.Hash{}, 0
+		same := true
+		var first fsm.Hash
+		having := 0
 		for i, h := range heads {
 			if h.index() != index {
 				continue
 			}
-			if having++; having == 1 {
+			having++
+			if having == 1 {
 				first = h.record.Hash
 			}
 			same = same && h.record.Hash == first

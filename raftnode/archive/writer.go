@@ -249,7 +249,9 @@ func (w *Writer) close() error {
 func (w *Writer) drainQueue(spare []queuedRecord) []queuedRecord {
 	w.mu.Lock()
 	batch, late := w.queue, w.overflow
-	w.queue, w.queuedCommands, w.overflow = spare[:0], 0, queuedRecord{}
+	w.queue = spare[:0]
+	w.queuedCommands = 0
+	w.overflow = queuedRecord{}
 	w.mu.Unlock()
 	if late.Index != 0 {
 		// Records were dropped. Write the newest state as a snapshot, which ends the gap.
@@ -320,7 +322,9 @@ func (w *Writer) startSegment(index, term uint64, state *fsm.State) error {
 	if w.begun && index > w.last {
 		w.recordGap(Gap{w.last + 1, index})
 	}
-	w.live, w.last, w.begun = live, index, true
+	w.live = live
+	w.last = index
+	w.begun = true
 	w.signalStarted()
 	return nil
 }
@@ -377,7 +381,9 @@ func (w *Writer) handleWriteError(err error, batch []queuedRecord) {
 	if w.overflow.Index == 0 {
 		w.overflow = newest
 	}
-	w.queue, w.queuedCommands, w.size = nil, 0, 0
+	w.queue = nil
+	w.queuedCommands = 0
+	w.size = 0
 }
 
 // abandonLive closes the live segment without flushing it.
@@ -430,8 +436,14 @@ func (w *Writer) removeOld(now time.Time) {
 func (w *Writer) takeExpired(now time.Time) []*segment {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	total, n, old := w.totalBytes(), 0, w.countExpired(w.allSegments(), now.UnixMilli())
-	for ; n < len(w.done) && (n < old || (w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes)); n++ {
+	total := w.totalBytes()
+	old := w.countExpired(w.allSegments(), now.UnixMilli())
+	n := 0
+	for ; n < len(w.done); n++ {
+		isTooLarge := w.cfg.MaxBytes > 0 && total > w.cfg.MaxBytes
+		if n >= old && !isTooLarge {
+			break
+		}
 		total -= w.done[n].end.at
 	}
 	list := w.done[:n]

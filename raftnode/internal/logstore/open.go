@@ -175,7 +175,9 @@ func openLog(c Config, known mark, snapshots raft.SnapshotStore) (*Store, error)
 // checkLog checks for corruption that could crash bbolt. It skips the check if the file's size and
 // checksum match those recorded at the last clean close.
 func checkLog(path string, known mark, check func(path string, thorough bool) error) error {
-	size, sum, err := uint64(0), uint32(0), error(nil)
+	var size uint64
+	var sum uint32
+	var err error
 	if known.size > suspectSize {
 		size, sum, err = checksumFile(path)
 	} else if info, e := os.Stat(path); e != nil {

@@ -124,7 +124,8 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 		wish(Demote, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
 	}
 	wish(Drop, c.firstMatching(func(m Member) bool {
-		return !m.Voter && (m.Unreachable >= p.Forget || (m.Transient && m.Unreachable >= max(1, p.ForgetTransient)))
+		transientHasLeft := m.Transient && m.Unreachable >= max(1, p.ForgetTransient)
+		return !m.Voter && (m.Unreachable >= p.Forget || transientHasLeft)
 	}))
 	for _, id := range c.Joining {
 		wish(Add, id)
@@ -167,7 +168,10 @@ func (c Cluster) After(change Change) Cluster {
 // there is none. A non-empty id restricts the choice to that member. Otherwise Successor picks the
 // non-voter that has been up to date the longest.
 func (c Cluster) Successor(id string) string {
-	return c.longestMatching(upToDateFor, func(m Member) bool { return !m.Voter && m.UpToDate > 0 && (id == "" || m.ID == id) })
+	return c.longestMatching(upToDateFor, func(m Member) bool {
+		isSelected := id == "" || m.ID == id
+		return isSelected && !m.Voter && m.UpToDate > 0
+	})
 }
 
 // Has reports whether id is a member.
