@@ -118,7 +118,9 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, need permissi
 		c, err := s.authorizeToken(w, r, need)
 		// Browsers also attach the Basic password to cross-site requests, so a change needs the
 		// X-Quorate-Request header, which other sites cannot send.
-		if _, bearer := bearerToken(r); err == nil && change && !marked && !bearer {
+		_, bearer := bearerToken(r)
+		isUnmarkedChange := change && !marked
+		if err == nil && isUnmarkedChange && !bearer {
 			return caller{}, s.reject(r, endpoint.Forbidden, "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 		}
 		return c, err
@@ -162,7 +164,8 @@ func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need per
 	case token == "" && (t == nil || !sent):
 		why = "no token was supplied"
 	case t == nil && mayBeUnknown:
-		code, why = endpoint.TokenUnverified, "the supplied token is not listed in admin.tokens_file, and this replica is not ready, so it may lack the cluster's tokens"
+		code = endpoint.TokenUnverified
+		why = "the supplied token is not listed in admin.tokens_file, and this replica is not ready, so it may lack the cluster's tokens"
 	case t == nil:
 		why = "the supplied token is not listed in admin.tokens_file or by `quorate tokens list`"
 	case t.hasExpired():
@@ -211,8 +214,10 @@ func remoteHost(r *http.Request) string {
 // isCrossSiteFetch reports whether a page on another site issued the request. Following a link from
 // another site does not count. Only browsers send the Sec-Fetch headers.
 func isCrossSiteFetch(r *http.Request) bool {
-	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
-	return (site == "cross-site" || site == "same-site") && mode != "" && mode != "navigate"
+	site := r.Header.Get("Sec-Fetch-Site")
+	mode := r.Header.Get("Sec-Fetch-Mode")
+	isOtherOrigin := site == "cross-site" || site == "same-site"
+	return isOtherOrigin && mode != "" && mode != "navigate"
 }
 
 func (s *Server) listensOnLoopback() bool {
@@ -270,7 +275,8 @@ func (s *Server) lookupToken(token string) (found *Token) {
 		text := []byte(hex.EncodeToString(hash[:]))
 		for _, t := range s.cfg.ReplicatedTokens() {
 			if subtle.ConstantTimeCompare([]byte(t.Hash), text) == 1 {
-				if found = (&Token{Name: t.Name, Role: t.Role, Balancer: t.Balancer, replicated: true}); t.Expires != 0 {
+				found = &Token{Name: t.Name, Role: t.Role, Balancer: t.Balancer, replicated: true}
+				if t.Expires != 0 {
 					found.expires = time.UnixMilli(t.Expires)
 				}
 			}
@@ -307,7 +313,8 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 		defer end(nil)
 		s.active.Lock()
 		if t := s.lookupToken(token); t != nil {
-			if a.rank = t.readRank(); !t.expires.IsZero() {
+			a.rank = t.readRank()
+			if !t.expires.IsZero() {
 				defer time.AfterFunc(time.Until(t.expires)+time.Millisecond, s.TokensChanged).Stop()
 			}
 		}
@@ -326,7 +333,11 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 // be locked.
 func (s *Server) cancelRevoked() {
 	for a := range s.active.open {
-		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || t.hasExpired() || t.readRank() < a.rank) {
+		if a.rank <= 0 {
+			continue
+		}
+		t := s.lookupToken(a.token)
+		if t == nil || t.hasExpired() || t.readRank() < a.rank {
 			a.cancel(errTokenRevoked)
 			// The deadline also interrupts a write to a slow client.
 			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))

@@ -142,8 +142,11 @@ func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, er
 	}
 	operate := &c.server.cfg.Operate
 	for _, command := range commands {
-		command.Origin, command.Replica, command.Source = fsm.FromOperator, operate.Replica, c.source()
-		command.By, command.Reason = c.user.name, reason
+		command.Origin = fsm.FromOperator
+		command.Replica = operate.Replica
+		command.Source = c.source()
+		command.By = c.user.name
+		command.Reason = reason
 		var result fsm.Result
 		result, index, err = operate.Propose(c.ctx, command)
 		if err != nil {

@@ -28,7 +28,8 @@ func changeSource(r *http.Request, who string) string {
 func consoleUserName(r *http.Request) string {
 	const limit = 100 // maximum name length in bytes
 	name, err := url.PathUnescape(r.Header.Get(consoleHeader))
-	if err != nil || len(name) > limit || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+	isText := utf8.ValidString(name) && !strings.ContainsFunc(name, unicode.IsControl)
+	if err != nil || len(name) > limit || !isText {
 		return ""
 	}
 	return strings.TrimSpace(name)

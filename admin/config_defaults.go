@@ -39,7 +39,10 @@ func withDefaults(c Config) Config {
 				if dry || err != nil {
 					break
 				}
-				cmd.Origin, cmd.Replica, cmd.Source, cmd.By = fsm.FromOperator, o.Replica, source, by
+				cmd.Origin = fsm.FromOperator
+				cmd.Replica = o.Replica
+				cmd.Source = source
+				cmd.By = by
 				_, index, err = o.Propose(ctx, cmd)
 			}
 			return index, err

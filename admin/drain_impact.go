@@ -35,7 +35,8 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		c := &own.Contexts[i]
 		// Skip applications that are held on all workers: they are unavailable on purpose.
 		everywhere := c.Hold != nil && c.Hold.AllWorkers
-		isSelected := (path == "" || c.Path == path) && (alias == "" || c.hasAlias(alias))
+		matchesPath := path == "" || c.Path == path
+		isSelected := matchesPath && (alias == "" || c.hasAlias(alias))
 		if c.Status == "ENABLED" && !everywhere && isSelected {
 			left[c.Path] = append(left[c.Path], c)
 		}
@@ -49,7 +50,11 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		for k := range w.Contexts {
 			if c := &w.Contexts[k]; w.ObstaclesOf(c).CanServe() && len(left[c.Path]) > 0 {
 				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool {
-					return (ignoresHosts || c.sharesHost(mine)) && (w.ObstaclesOf(c).IsAvailable() || !own.ObstaclesOf(mine).Observed().IsAvailable())
+					if !ignoresHosts && !c.sharesHost(mine) {
+						return false
+					}
+					// A last resort replaces only a context that is not available either.
+					return w.ObstaclesOf(c).IsAvailable() || !own.ObstaclesOf(mine).Observed().IsAvailable()
 				})
 			}
 		}

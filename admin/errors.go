@@ -52,7 +52,8 @@ func errorResponse(err error) *endpoint.Error {
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return endpoint.Errorf(endpoint.BodyTooLarge, "the request body exceeds this endpoint's limit of %s", endpoint.FormatLimit(tooLarge.Limit))
 	}
-	code, field, hint := endpoint.Unavailable, "", ""
+	code := endpoint.Unavailable
+	var field, hint string
 	invalid, isInvalid := errors.AsType[InvalidRequestError](err)
 	parameter, isParameter := errors.AsType[*endpoint.ParameterError](err)
 	refusal, isRefusal := errors.AsType[*Refused](err)

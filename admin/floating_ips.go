@@ -101,7 +101,8 @@ func planMove(s *Status, address, to string) (FloatingIPMove, *Refused) {
 	for _, other := range s.FloatingIPs {
 		load[other.Holder]++
 	}
-	move, standby := FloatingIPMove{Address: address, From: f.Holder, To: to}, f.Standby()
+	move := FloatingIPMove{Address: address, From: f.Holder, To: to}
+	standby := f.Standby()
 	switch {
 	case to == "" && len(standby) == 0:
 		return move, &Refused{Detail: "no other replica can take " + address, Hint: hint}

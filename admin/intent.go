@@ -131,7 +131,8 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 
 // intentCommands returns the commands for a drain, hold or release.
 func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *IntentRequest) []fsm.Command {
-	if i := st.Intent(route); i != nil && q.Reason == "" && q.Context == "" && op != fsm.OpRelease {
+	inheritsReason := q.Reason == "" && q.Context == "" && op != fsm.OpRelease
+	if i := st.Intent(route); i != nil && inheritsReason {
 		// Keep the reason when a drain is repeated or followed by a hold.
 		q.Reason = i.Hold.Reason
 	}

@@ -109,7 +109,9 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveError(w, http.StatusBadRequest, "Bad request", err.Error())
 		return
 	}
-	if (m.CheckNonce && subtle.ConstantTimeCompare([]byte(q["nonce"]), []byte(m.nonce)) != 1) || (isCrossSite(r) && q.changesState()) {
+	hasWrongNonce := m.CheckNonce && subtle.ConstantTimeCompare([]byte(q["nonce"]), []byte(m.nonce)) != 1
+	isCrossSiteChange := isCrossSite(r) && q.changesState()
+	if hasWrongNonce || isCrossSiteChange {
 		q = query{}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)

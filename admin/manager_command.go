@@ -64,8 +64,11 @@ func (m *manager) execute(ctx context.Context, who string, q query) *managerErro
 	var g errgroup.Group
 	g.SetLimit(maxConcurrentProposals)
 	for i, c := range commands {
-		c.Origin, c.Replica, c.Source = fsm.FromOperator, m.Replica, managerSource(who)
-		c.By, c.Reason = who, "manager page"
+		c.Origin = fsm.FromOperator
+		c.Replica = m.Replica
+		c.Source = managerSource(who)
+		c.By = who
+		c.Reason = "manager page"
 		g.Go(func() error {
 			switch res, err := m.Propose(ctx, c); {
 			case err != nil:

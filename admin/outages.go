@@ -124,7 +124,8 @@ func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
 		}
 	}
 	for _, a := range st.Settings().Applications {
-		if a.Context == string(path) && a.MinWorkers > 0 && (len(a.Hosts) == 0 || id.Selects(a.Hosts, path)) {
+		requiresWorkers := a.Context == string(path) && a.MinWorkers > 0
+		if requiresWorkers && (len(a.Hosts) == 0 || id.Selects(a.Hosts, path)) {
 			return endpoint.Errorf(endpoint.Refused, "%s has min_workers in shared.applications; remove that setting with `quorate config apply`", id).In("context")
 		}
 	}

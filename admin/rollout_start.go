@@ -100,9 +100,13 @@ func (q *RolloutRequest) setOptions(st *fsm.State, r *fsm.Rollout) error {
 	r.ReusesWorkers = true
 	alwaysReuses := notYet() != "" // earlier schema versions end the drains at the start
 	r.ReusesWorkers = q.ReuseWorkers && !alwaysReuses
+	if !alwaysReuses || q.ReuseWorkers {
+		return nil
+	}
 	for _, n := range st.Nodes() {
 		c := r.ContextOn(n)
-		if alwaysReuses && !q.ReuseWorkers && n.Removed == 0 && c != nil && c.Hold.IsByRollout() && r.VersionOf(n) == fsm.NewVersion {
+		isHeldByRollout := n.Removed == 0 && c != nil && c.Hold.IsByRollout()
+		if isHeldByRollout && r.VersionOf(n) == fsm.NewVersion {
 			return endpoint.Errorf(endpoint.Refused, "%s may still run the version that has lost; stop it first, or add --reuse-workers if it has the new version", n.Route).In("reuse_workers")
 		}
 	}
@@ -139,7 +143,8 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 		}
 	}
 	hasPath := slices.ContainsFunc(known, func(k appid.ID) bool { return k.Path == r.Path })
-	switch balancers = slices.Compact(slices.Sorted(slices.Values(balancers))); {
+	balancers = slices.Compact(slices.Sorted(slices.Values(balancers)))
+	switch {
 	case len(balancers) > 1:
 		return nil, invalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, ThereAre("", balancers))
 	case len(balancers) == 0 && len(deployments) > 0 && deployments[0].MainHost() != "":

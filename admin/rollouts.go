@@ -277,12 +277,15 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	}
 	isStart := command.Rollout.ID == 0
 	for _, x := range st.RolloutsAt(command.Rollout.Path) {
-		if x.ID == command.Rollout.ID || (isStart && x.Alias == command.Rollout.Alias && x.Balancer == command.Rollout.Balancer) {
+		sameTarget := x.Alias == command.Rollout.Alias && x.Balancer == command.Rollout.Balancer
+		if x.ID == command.Rollout.ID || (isStart && sameTarget) {
 			result.Rollout = s.cfg.Rollout(st, x)
 			return result, nil
 		}
 	}
-	result.State, result.Waiting, result.Overrule = "finished", "", ""
+	result.State = "finished"
+	result.Waiting = ""
+	result.Overrule = ""
 	return result, nil
 }
 

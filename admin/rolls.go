@@ -176,8 +176,14 @@ func (q *RollStartRequest) Command() (fsm.Command, error) {
 	if err != nil {
 		return fsm.Command{}, err
 	}
-	r.Script, r.Artifacts, r.OnlyContext, r.Domain, r.IsExplicit = q.Script, q.Artifacts, q.OnlyContext, q.Domain, q.Explicit
-	r.SkipsJudgement, r.Balancer, r.ToBalancer = q.SkipJudgement, fsm.Lower(q.Balancer), fsm.Lower(q.ToBalancer)
+	r.Script = q.Script
+	r.Artifacts = q.Artifacts
+	r.OnlyContext = q.OnlyContext
+	r.Domain = q.Domain
+	r.IsExplicit = q.Explicit
+	r.SkipsJudgement = q.SkipJudgement
+	r.Balancer = fsm.Lower(q.Balancer)
+	r.ToBalancer = fsm.Lower(q.ToBalancer)
 	return r.StartCommand(q.Replaces), nil
 }
 
@@ -282,8 +288,9 @@ func (s *Server) checkMove(st *fsm.State, q *RollStartRequest) error {
 		return err
 	}
 	earlier := q.recordOf(st, q.Replaces)
-	hasBegun := (earlier.Balancer == from && earlier.ToBalancer == to) || (earlier.Balancer == to && earlier.ToBalancer == from)
-	if hasBegun || s.cfg.CheckMove == nil {
+	continuesMove := earlier.Balancer == from && earlier.ToBalancer == to
+	reversesMove := earlier.Balancer == to && earlier.ToBalancer == from
+	if continuesMove || reversesMove || s.cfg.CheckMove == nil {
 		return nil
 	}
 	if why := s.cfg.CheckMove(next, q.recordOf(next, q.Run)); why != "" {

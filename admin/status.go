@@ -185,7 +185,8 @@ func (w *WorkerSums) unavailableFor(p Problem) *Unavailable {
 	}
 	for i, u := range w.Unavailable {
 		sameHost := p.Alias == "" || len(u.Hosts) == 0 || slices.Contains(u.Hosts, p.Alias)
-		if u.Context == p.Context && u.Host == p.Host && u.Replica == p.Replica && sameHost {
+		sameApplication := u.Context == p.Context && u.Host == p.Host && sameHost
+		if sameApplication && u.Replica == p.Replica {
 			return &w.Unavailable[i]
 		}
 	}
@@ -196,7 +197,8 @@ func (w *WorkerSums) unavailableFor(p Problem) *Unavailable {
 func (w *WorkerSums) holdOn(u *Unavailable) *Intent {
 	for i, h := range w.Holds {
 		sameSite := h.Alias == "" || h.Alias == cmp.Or(u.Host, appid.DefaultHost) || slices.Contains(u.Hosts, h.Alias)
-		if slices.Contains(u.Workers, h.Route) && (h.Context == "" || (h.Context == u.Context && sameSite)) {
+		coversApplication := h.Context == "" || (h.Context == u.Context && sameSite)
+		if slices.Contains(u.Workers, h.Route) && coversApplication {
 			return &w.Holds[i]
 		}
 	}

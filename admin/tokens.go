@@ -64,7 +64,8 @@ func (s *Server) listTokens(c *call, _ *endpoint.None) (Tokens, error) {
 	if err != nil {
 		return Tokens{}, err
 	}
-	out, uses := Tokens{Tokens: []TokenInfo{}, Required: s.tokens.Load() != nil}, s.cfg.TokenUses()
+	out := Tokens{Tokens: []TokenInfo{}, Required: s.tokens.Load() != nil}
+	uses := s.cfg.TokenUses()
 	lastUse := func(name string, since int64) *time.Time {
 		if used := uses[name]; used.UnixMilli() >= since { // an earlier token may have had this name
 			return new(used.UTC())

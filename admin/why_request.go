@@ -49,7 +49,10 @@ func (q *WhyRequest) validate() error {
 		if !ok {
 			return invalidField("url", "must be http://HOST/PATH, HOST/PATH or /PATH")
 		}
-		q.Host, q.Path, q.Scheme, q.URL = host, path, cmp.Or(q.Scheme, scheme), ""
+		q.Host = host
+		q.Path = path
+		q.Scheme = cmp.Or(q.Scheme, scheme)
+		q.URL = ""
 	}
 	for _, line := range q.Headers {
 		if err := CheckHeader(line); err != nil {
@@ -61,8 +64,10 @@ func (q *WhyRequest) validate() error {
 
 // CheckHeader validates an element of WhyRequest.Headers.
 func CheckHeader(line string) error {
-	switch name, _, ok := strings.Cut(line, ":"); {
-	case !ok || name == "" || strings.ContainsAny(name, " \t") || strings.ContainsAny(line, "\r\n"):
+	name, _, ok := strings.Cut(line, ":")
+	hasName := ok && name != "" && !strings.ContainsAny(name, " \t")
+	switch {
+	case !hasName || strings.ContainsAny(line, "\r\n"):
 		return errors.New("must be NAME: VALUE on one line")
 	case strings.EqualFold(name, "Host"):
 		return errors.New("the Host header is taken from the URL")
@@ -80,7 +85,8 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 	}
 	// The query can contain another URL.
 	if before, rest, found := strings.Cut(text, "://"); found && !strings.ContainsAny(before, "/?") {
-		if text = rest; before == "http" || before == "https" {
+		text = rest
+		if before == "http" || before == "https" {
 			scheme = before
 		}
 	}

@@ -41,7 +41,8 @@ func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) err
 		return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
 	}
 	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
-		id, hint := appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}, "the worker has no applications"
+		id := appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}
+		hint := "the worker has no applications"
 		if known := appid.On(st, n); len(known) > 0 {
 			hint = "known names: " + appid.Suggest(id, known)
 		}

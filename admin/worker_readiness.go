@@ -65,8 +65,10 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	} else {
 		result = s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased)
 	}
-	result.Losing, result.Shields = losingVersions(state, route), s.shields(state, route)
-	if !result.Ready && !q.IfReleased && s.cfg.Responds != nil && hasOnlyContextHolds(state.Node(route)) {
+	result.Losing = losingVersions(state, route)
+	result.Shields = s.shields(state, route)
+	mayProbe := !result.Ready && !q.IfReleased && s.cfg.Responds != nil
+	if mayProbe && hasOnlyContextHolds(state.Node(route)) {
 		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)
 		defer cancel()
 		result.Responds = new(s.cfg.Responds(ctx, route))

@@ -83,7 +83,10 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	if !known {
 		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
 	}
-	a.Title, a.Role, a.Send = kind.title, kind.endpoint.Role, a.apiRequest()
+	a.Title = kind.title
+	a.Role = kind.endpoint.Role
+	a.Send = a.apiRequest()
+	needsWorker := a.Context == "" || a.Do == "remove" || a.Do == "weight"
 	switch {
 	case a.Do == "lead", a.Do == "remove-replica" && a.Replica != "":
 		s := c.Status()
@@ -97,7 +100,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		return a, nil
 	case a.Do == "add":
 		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted
-	case a.Worker == "" && (a.Context == "" || a.Do == "remove" || a.Do == "weight"):
+	case a.Worker == "" && needsWorker:
 		return nil, admin.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
 	a.Leaderless = c.Status().Cluster.Leader == ""
@@ -169,15 +172,17 @@ func (a *actionDialog) setWorkerStage() {
 	}
 	hold := a.Now.Hold
 	a.Stage = "ask"
+	changesDefinition := a.Do == "add" || a.Do == "remove" || a.Do == "weight"
+	isReleased := hold == nil && (a.Done || a.Also == nil)
 	switch {
-	case a.Done && (a.Do == "add" || a.Do == "remove" || a.Do == "weight"):
+	case a.Done && changesDefinition:
 		a.Stage = "done"
 	case (a.Do == "remove" || a.Do == "weight") && a.Known == nil:
 		a.Stage = "nobody"
 	case a.Do == "add", a.Do == "remove": // these actions keep the confirmation stage, "ask"
 	case a.Worker != "" && a.Known == nil && hold == nil:
 		a.Stage = "nobody"
-	case a.Do == "release" && hold == nil && (a.Done || a.Also == nil):
+	case a.Do == "release" && isReleased:
 		a.Stage = "done"
 	case hold != nil && hold.Mode == a.Do:
 		a.Stage = "running"
@@ -258,7 +263,8 @@ func (a *actionDialog) Progress() drainProgress {
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
 	case idle < quiet:
-		p.Value, p.Left = int(idle.Seconds()), textfmt.Duration(quiet-idle)+" if no further requests arrive"
+		p.Value = int(idle.Seconds())
+		p.Left = textfmt.Duration(quiet-idle) + " if no further requests arrive"
 	default:
 		p.Value, p.Left = p.Most, "none"
 	}

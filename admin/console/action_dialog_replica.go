@@ -51,7 +51,8 @@ func (a *actionDialog) setReplicaStage(s *admin.Status) {
 // checkRemoval determines whether the cluster would keep quorum without the replica, and sets
 // Refused or Left.
 func (m *replicaTarget) checkRemoval(s *admin.Status) {
-	voters, live, spare := 0, 0, false
+	var voters, live int
+	spare := false
 	for _, r := range s.Replicas {
 		switch {
 		case r.ID == m.ID:
@@ -80,7 +81,8 @@ func (m *replicaTarget) checkRemoval(s *admin.Status) {
 // setMoveStage determines the stage of the move of a floating IP address.
 func (a *actionDialog) setMoveStage(s admin.Status) {
 	i := slices.IndexFunc(s.FloatingIPs, func(f admin.FloatingIP) bool { return f.Address == a.Address })
-	switch a.Leaderless = s.Cluster.Leader == ""; {
+	a.Leaderless = s.Cluster.Leader == ""
+	switch {
 	case i < 0 || !slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == a.Replica }):
 		a.Stage = "nobody"
 	case s.FloatingIPs[i].Holder == a.Replica && s.FloatingIPs[i].State == admin.FloatingIPActive:

@@ -42,7 +42,8 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	id := identityOf(list.Workers, appid.Parse(q.URL.Query().Get("path")))
 	isSelected := contextFilter(list.Workers, id)
 	p := &applicationPage{Name: id.String(), Path: string(id.Path)}
-	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path]
+	q.Page.Title = cmp.Or(p.Name, q.Page.Title)
+	p.Recent = q.Recent().Applications[p.Path]
 	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return !isSelected(a.Context) })
 	if len(p.Hosts) == 0 {
 		return p, nil
@@ -61,7 +62,8 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	if q.At == "" {
 		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool {
-			return !p.hasContext(u.Context) || (id.Host != "" && u.Alias != "" && u.Alias != query.Host)
+			isOtherHost := id.Host != "" && u.Alias != "" && u.Alias != query.Host
+			return !p.hasContext(u.Context) || isOtherHost
 		})
 	}
 	var all []applicationWorker
@@ -138,7 +140,10 @@ func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) boo
 		receivers[strings.Join(d.Aliases, ",")] = true
 	}
 	return func(c *admin.Context) bool {
-		return identityPath(c) == id.Path && (id.Host == "" || c.Host == id.Host || receivers[strings.Join(c.Aliases, ",")])
+		if identityPath(c) != id.Path {
+			return false
+		}
+		return id.Host == "" || c.Host == id.Host || receivers[strings.Join(c.Aliases, ",")]
 	}
 }
 

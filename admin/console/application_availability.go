@@ -52,8 +52,11 @@ func (x unavailableIndex) find(a *application) *admin.Unavailable {
 		return slices.ContainsFunc(a.Aliases, func(alias string) bool { return strings.EqualFold(alias, host) })
 	}
 	for _, u := range items {
+		if a.Takes == 0 || u.Rule != "" {
+			return u
+		}
 		// A worker can have the path on another virtual host, which is served.
-		if a.Takes == 0 || a.Alias == "" || u.Rule != "" || len(u.Hosts) == 0 || slices.ContainsFunc(u.Hosts, isAlias) {
+		if a.Alias == "" || len(u.Hosts) == 0 || slices.ContainsFunc(u.Hosts, isAlias) {
 			return u
 		}
 	}

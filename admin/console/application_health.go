@@ -59,19 +59,28 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 	for i := range list.Applications {
 		x := &list.Applications[i]
 		holdsContext := x.Context == a.contextPath && a.Hold != nil && a.Hold.AllWorkers
-		if (x.Context == a.Path || holdsContext) && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
+		matchesPath := x.Context == a.Path || holdsContext
+		if matchesPath && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
 			a.Closed = x
 			break
 		}
 	}
 	a.notes = a.workerNotes()
-	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && ((f.Host == a.Host && len(f.Workers) == 0) || a.sharesErrorsOf(f.Workers)) {
-		a.failing = f
+	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil {
+		concernsWholeHost := f.Host == a.Host && len(f.Workers) == 0
+		if concernsWholeHost || a.sharesErrorsOf(f.Workers) {
+			a.failing = f
+		}
+	}
+	isDown := false
+	if u := a.Unavailable; u != nil {
+		noWorkerServes := a.Takes == 0 && u.Replica == ""
+		isDown = noWorkerServes || !u.Partial
 	}
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
 		a.State = appClosed
-	case a.Unavailable != nil && ((a.Takes == 0 && a.Unavailable.Replica == "") || !a.Unavailable.Partial):
+	case isDown:
 		a.State = appDown
 	case a.Unavailable != nil, a.failing != nil && a.failing.level == errorrate.Failing, a.hasNote(func(n workerNote) bool { return n.allFailing }):
 		a.State = appFailing
@@ -113,9 +122,12 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	_, ramping := w.SlowStart[c.Path]
 	switch o := w.ObstaclesOf(c); {
 	case o.Has(eligibility.Silent) && o.CanServe():
-		n.class, n.cause, n.lastResort = "bad", "not responding", true
+		n.class = "bad"
+		n.cause = "not responding"
+		n.lastResort = true
 	case w.Status == "suspect", w.Hold != nil, w.Status != "up" && o.Has(eligibility.Down|eligibility.Unreachable):
-		if n.cause = w.Status; w.Hold == nil && w.Status != "new" {
+		n.cause = w.Status
+		if w.Hold == nil && w.Status != "new" {
 			n.class = "bad"
 		}
 	case c.Hold != nil:
@@ -123,7 +135,9 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	case c.Effective != enabled:
 		n.cause = strings.ToLower(c.Effective)
 	case c.Health != nil:
-		n.class, n.lastResort, n.allFailing = "bad", true, c.Health.AllFailing
+		n.class = "bad"
+		n.lastResort = true
+		n.allFailing = c.Health.AllFailing
 		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
 	case o.Has(eligibility.DeniesAll):
 		n.class, n.cause = "bad", "denying all requests"

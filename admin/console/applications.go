@@ -160,7 +160,9 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 			a := known[at]
 			if i := len(all); a == nil {
 				a = &memory[i]
-				a.Context, a.key, a.cells = c, at, cells[i:i:i+1]
+				a.Context = c
+				a.key = at
+				a.cells = cells[i : i : i+1]
 				a.nameBySite()
 				known[at] = a
 				all = append(all, a)

@@ -80,11 +80,14 @@ func (q *request) seriesCharts(replicas []counters.Replica, filter ...string) ch
 	h := admin.TrafficHistory{Step: all.Step, End: all.End, All: make([]admin.Rate, len(all.All))}
 	for _, r := range replicas {
 		for age, p := range r.Series[:min(len(r.Series), len(h.All))] {
-			sum, requests := &h.All[len(h.All)-1-age], float64(p.Requests)/float64(h.Step)
+			sum := &h.All[len(h.All)-1-age]
+			requests := float64(p.Requests) / float64(h.Step)
 			if requests > 0 {
 				sum.P50 = (sum.P50*sum.Requests + float64(p.P50)*requests) / (sum.Requests + requests)
 			}
-			sum.Requests, sum.Errors, sum.P99 = sum.Requests+requests, sum.Errors+float64(p.Errors)/float64(h.Step), max(sum.P99, float64(p.P99))
+			sum.Requests += requests
+			sum.Errors += float64(p.Errors) / float64(h.Step)
+			sum.P99 = max(sum.P99, float64(p.P99))
 		}
 	}
 	c := q.chartsOf(&h, filter...)
@@ -130,7 +133,9 @@ func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts)
 	newChart := func(name string, v []float64, top float64, format func(float64) string, curves ...curve) chart {
 		x := chart{Name: name, Labels: [3]string{format(top), format(top / 2), "0"}, Curves: curves}
 		if peak := slices.Max(v); peak > 0 {
-			x.Peak, x.URL = format(peak), q.To("/time", "at", start.Add(time.Duration(slices.Index(v, peak)+1)*step).Format(time.RFC3339))
+			peakEnd := start.Add(time.Duration(slices.Index(v, peak)+1) * step)
+			x.Peak = format(peak)
+			x.URL = q.To("/time", "at", peakEnd.Format(time.RFC3339))
 		}
 		return x
 	}
@@ -143,7 +148,8 @@ func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts)
 		x.Total = formatNumber(int(math.Round(sum)))
 		return x
 	}
-	p50, p99 := values(h.All, func(r admin.Rate) float64 { return r.P50 }), values(h.All, func(r admin.Rate) float64 { return r.P99 })
+	p50 := values(h.All, func(r admin.Rate) float64 { return r.P50 })
+	p99 := values(h.All, func(r admin.Rate) float64 { return r.P99 })
 	top := max(roundUp(p99), 0.001)
 	c.All = []chart{
 		rateChart("Requests per second", "requests", requests),
@@ -243,7 +249,8 @@ func stepPath(values []float64, top float64, gaps bool) string {
 		} else if at >= 0 {
 			path = fmt.Appendf(path, "V%d", at)
 		}
-		if last = at; at >= 0 {
+		last = at
+		if at >= 0 {
 			path = fmt.Appendf(path, "H%d", i)
 		}
 	}

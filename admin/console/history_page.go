@@ -39,7 +39,8 @@ func (c *Console) loadHistory(q *request) (any, error) {
 			break
 		}
 	}
-	p.Before, p.Events = cmp.Or(p.Before, p.Past.Earlier), q.eventRows(p.Past.Events)
+	p.Before = cmp.Or(p.Before, p.Past.Earlier)
+	p.Events = q.eventRows(p.Past.Events)
 	p.Line, err = q.buildTimeline(p.Question, &p.Past)
 	return p, err
 }

@@ -71,7 +71,8 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if o.Clients.Colour != "bad" && slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Unobserved && w.Usable }) {
 		o.Clients.health = health{"Unknown", "some", "No replica recorded whether the workers were reachable at that time."}
 	}
-	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 && len(s.Workers.Failing) == 0 {
+	isEmpty := s.Workers.Total == 0 && o.Clients.Total == 0 && len(s.Workers.Failing) == 0
+	if q.At == "" && s.Cluster.ID != "" && isEmpty {
 		o.First = q.newOnboarding(&s)
 	}
 	return o, nil

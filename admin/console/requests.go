@@ -55,16 +55,21 @@ func (c *Console) loadRequests(q *request) (any, error) {
 	command := textfmt.Command("quorate", "requests").Switch("--in-flight", p.InFlight)
 	for _, name := range requestFilters {
 		if value := strings.TrimSpace(asked.Get(name)); value != "" {
-			p.Asked[name], v[name], command = value, []string{value}, command.Flag("--"+name, value)
+			p.Asked[name] = value
+			v[name] = []string{value}
+			command = command.Flag("--"+name, value)
 		}
 	}
-	if p.Command = command.String(); p.InFlight {
+	p.Command = command.String()
+	if p.InFlight {
 		v.Set("in_flight", "true")
 	}
 	var err error
 	p.Result, err = c.Requests(q.Context(), v)
 	if wrong, ok := errors.AsType[admin.InvalidRequestError](err); ok {
-		p.Wrong, p.Field, err = wrong.Error(), wrong.Field, nil
+		p.Wrong = wrong.Error()
+		p.Field = wrong.Field
+		return p, nil
 	}
 	return p, err
 }
@@ -93,7 +98,8 @@ func (c *Console) loadRequest(q *request) (any, error) {
 			p.Candidates = append(p.Candidates, s)
 		}
 	}
-	p.Rows, p.Command = q.eventRows(p.Events), textfmt.Command("quorate", "why").Flag("--id", p.ID).String()
+	p.Rows = q.eventRows(p.Events)
+	p.Command = textfmt.Command("quorate", "why").Flag("--id", p.ID).String()
 	return p, err
 }
 

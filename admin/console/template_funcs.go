@@ -33,7 +33,8 @@ var templateFuncs = template.FuncMap{
 func renderBackticks(text string) template.HTML {
 	var b strings.Builder
 	for i, part := range strings.Split(text, "`") {
-		if part = template.HTMLEscapeString(part); i%2 == 1 {
+		part = template.HTMLEscapeString(part)
+		if i%2 == 1 {
 			part = "<code>" + part + "</code>"
 		}
 		b.WriteString(part)
@@ -68,7 +69,8 @@ func formatNumber(n any) string {
 	case uint64:
 		s = strconv.FormatUint(n, 10)
 	case float64:
-		if s = strconv.FormatFloat(n, 'f', 1, 64); n >= 10 {
+		s = strconv.FormatFloat(n, 'f', 1, 64)
+		if n >= 10 {
 			s = strconv.FormatFloat(n, 'f', 0, 64)
 		}
 		s = strings.TrimSuffix(s, ".0")

@@ -77,7 +77,8 @@ func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t 
 		return t, nil
 	}
 	unread, unseen := "", ""
-	if t.TooMuch = past.Earlier != "" && past.Since.After(t.From); t.TooMuch {
+	t.TooMuch = past.Earlier != "" && past.Since.After(t.From)
+	if t.TooMuch {
 		unread = t.position(past.Since)
 	}
 	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // there is no leader data for the start of the period
@@ -178,7 +179,9 @@ func (t *timeline) buildBars(spans []admin.Span, class string) (list []timelineB
 		at[here] = len(list)
 		b := timelineBar{X: t.position(s.From), Width: formatPercent(max(.002, t.fraction(to)-t.fraction(s.From))), Class: class, Text: s.Name, Title: s.Name + ": " + s.Detail}
 		if s.Name == "" {
-			b.Class, b.Text, b.Title = "bad", "none", "no leader: "+s.Detail
+			b.Class = "bad"
+			b.Text = "none"
+			b.Title = "no leader: " + s.Detail
 		}
 		list = append(list, b)
 	}
@@ -191,7 +194,8 @@ func (t *timeline) buildMarks(events []admin.Happening, by string) (list []timel
 	last := -1
 	for i := range events {
 		h := eventRow{Happening: events[i]}
-		if h.By != by || h.Op == "LEADER" || h.Op == "LOST" || h.Op == "BACK" {
+		isClusterEvent := h.Op == "LEADER" || h.Op == "LOST" || h.Op == "BACK"
+		if h.By != by || isClusterEvent {
 			continue
 		}
 		part := t.fraction(h.Time)

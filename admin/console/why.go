@@ -187,11 +187,14 @@ func (y *whyPage) suggestRemedies(list *admin.Workers) {
 		case w.Hold != nil:
 			x.Release, x.Text = true, "was "+describeHold(w.Hold)+"."
 		case own.Hold != nil && !own.Hold.AllWorkers:
-			x.Context, x.Release, x.Text = path, true, "was "+describeHold(own.Hold)+"."
+			x.Context = path
+			x.Release = true
+			x.Text = "was " + describeHold(own.Hold) + "."
 		case w.Status == "suspect", !w.Usable && w.Status != "up" && w.Status != "standby":
 			x.Text = "is " + w.Status + ". " + nextStep(w)
 		case own.Status != enabled:
-			x.Context, x.Text = path, "was "+strings.ToLower(own.Status)+" by the worker itself. Start the application on the worker."
+			x.Context = path
+			x.Text = "was " + strings.ToLower(own.Status) + " by the worker itself. Start the application on the worker."
 		default:
 			continue
 		}

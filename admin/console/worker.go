@@ -57,7 +57,8 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	for name := range p.Hour.InFlight {
 		names[name] = true
 	}
-	details, totals := q.counters(counters.Query{Worker: p.Name}), map[string]*counters.Worker{}
+	details := q.counters(counters.Query{Worker: p.Name})
+	totals := map[string]*counters.Worker{}
 	for _, r := range details {
 		names[r.Name], totals[r.Name] = true, r.Worker
 	}

@@ -162,7 +162,10 @@ func markChosen(from []choice, value string) []choice {
 // applyGroupFilters records the active group filters and returns a predicate that reports whether a
 // row passes them.
 func (p *workersPage) applyGroupFilters(rows []*workerRow) func(*workerRow) bool {
-	balancer, domain, zone, like := p.Kept["balancer"], p.Kept["domain"], p.Kept["zone"], p.Kept["like"]
+	balancer := p.Kept["balancer"]
+	domain := p.Kept["domain"]
+	zone := p.Kept["zone"]
+	like := p.Kept["like"]
 	for _, o := range []groupFilter{{"balancer", "balancer", balancer}, {"domain", "domain", domain}, {"zone", "zone", zone},
 		{"like", "workers with the same applications as", like}} {
 		if o.Name != "" {
@@ -207,7 +210,8 @@ func (p *workersPage) sortRows(rows []*workerRow) {
 		return textfmt.Natural(a.Route, b.Route)
 	})
 	for _, h := range columnHeaders {
-		if h.Sorted = h.Sort == by; !h.currentOnly || p.Kept["at"] == "" {
+		h.Sorted = h.Sort == by
+		if !h.currentOnly || p.Kept["at"] == "" {
 			p.Heads = append(p.Heads, h)
 		}
 	}

@@ -111,10 +111,11 @@ func (q *request) workerRows(list *admin.Workers) []*workerRow {
 
 // setGrade rates the worker's health from 0 (bad) to 2 (good).
 func (r *workerRow) setGrade() {
+	isServing := r.Takes && r.Status == "up" && r.Refused == nil
 	switch {
 	case slices.Contains([]string{"down", "unreachable", statusRefused}, r.Status):
 		r.grade = 0
-	case r.Takes && r.Status == "up" && r.Refused == nil && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil:
+	case isServing && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil:
 		r.grade = 2
 	default:
 		r.grade = 1

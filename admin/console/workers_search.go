@@ -67,7 +67,8 @@ func extractPath(typed string) string {
 
 // isUnderContext reports whether path lies below the context path.
 func isUnderContext(path, context string) bool {
-	return context == "/" || (strings.HasPrefix(path, context) && len(path) > len(context) && path[len(context)] == '/')
+	rest, found := strings.CutPrefix(path, context)
+	return context == "/" || (found && strings.HasPrefix(rest, "/"))
 }
 
 // matchesApp reports whether an application matches the search.
@@ -130,7 +131,11 @@ func (s *search) collectApps(r *workerRow) bool {
 	for i := range r.Contexts {
 		c := &r.Contexts[i]
 		if !s.matchesApp(c) {
-			hosted = hosted || (i == 0 && s.matchesHost(c, nil)) || (i > 0 && s.matchesHost(c, &r.Contexts[i-1]))
+			var previous *admin.Context
+			if i > 0 {
+				previous = &r.Contexts[i-1]
+			}
+			hosted = hosted || s.matchesHost(c, previous)
 			continue
 		}
 		a := newWorkerApp(r.Worker, c)
