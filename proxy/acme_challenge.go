@@ -15,7 +15,10 @@ const (
 // tokens are routed as usual, because workers can have their own ACME clients.
 func checkACMEChallenge(x *exchange) *local.Response {
 	lookUp := x.p.cfg.KeyAuthorization
-	if !strings.HasPrefix(x.req.target(), acmeChallengePath) || lookUp == nil || (x.req.method != "GET" && x.req.method != "HEAD") {
+	if !strings.HasPrefix(x.req.target(), acmeChallengePath) || lookUp == nil {
+		return nil
+	}
+	if x.req.method != "GET" && x.req.method != "HEAD" {
 		return nil
 	}
 	if response := lookUp(x.req.path()[len(acmeChallengePath):]); response != "" {

@@ -64,7 +64,8 @@ func (p *Proxy) DrainAddress(ip netip.Addr, streamsBefore time.Time) {
 	drain.streamsBefore = streamsBefore
 	p.shutdown.addresses.update(func(m map[netip.Addr]addressDrain) { m[ip] = drain })
 	p.closeDueStreams()
-	graceOver, cutoff := time.Since(drain.began) >= addressIdleGrace, time.Since(p.started)-addressIdleGrace
+	graceOver := time.Since(drain.began) >= addressIdleGrace
+	cutoff := time.Since(p.started) - addressIdleGrace
 	for _, l := range p.clients.listeners {
 		l.interrupt(func(c *clientConn) bool {
 			if !c.arrivedOn(ip) {

@@ -31,7 +31,9 @@ func (a *AJP) packetSize() int {
 // returns an error if the request exceeds the packet size or the header limit.
 func (k *ajpTransport) appendForward(to []byte, d *route.Decision) ([]byte, error) {
 	x := k.x
-	r, in, b, f := &x.req, x.req.buf, &x.body, &k.request
+	r, in := &x.req, x.req.buf
+	b := &x.body
+	f := &k.request
 	target, stripped := upstreamTarget(x, d)
 	path, query, asked := strings.Cut(target, "?")
 	host := x.hostFor(k.u)
@@ -164,7 +166,13 @@ func (k *ajpTransport) addRuleAttributes() {
 // passesUnchanged reports whether f is a forwarding header from a trusted proxy that is passed to AJP
 // workers unchanged. For HTTP workers, quorate regenerates these headers instead.
 func (k *ajpTransport) passesUnchanged(f *http1.Field) bool {
-	return (f.ID == http1.XForwardedServer && k.x.peer.Trusted) || (f.ID == http1.Forwarded && k.x.origin.Agreed)
+	switch f.ID {
+	case http1.XForwardedServer:
+		return k.x.peer.Trusted
+	case http1.Forwarded:
+		return k.x.origin.Agreed
+	}
+	return false
 }
 
 // repeatForwarded appends the X-Forwarded headers that a front-end proxy sent, with the values that

@@ -22,7 +22,9 @@ func (k *ajpTransport) framing() (http1.Body, int64) {
 // expectBody makes relayBody discard the bytes beyond the length.
 func (k *ajpTransport) expectBody(length int64, none bool) {
 	none = none || k.x.resp.Status == 205
-	k.left, k.hasLength, k.noBody = length, length >= 0, none
+	k.left = length
+	k.hasLength = length >= 0
+	k.noBody = none
 	switch {
 	case none:
 		k.left = 0
@@ -121,7 +123,8 @@ func (k *ajpTransport) fillWithPackets(pipe *wire.Pipe) (next []byte) {
 		n, _ := k.c.TryRead(k.gap[:k.stream.Gap()]) // the next read detects a closed connection
 		ahead := k.stream
 		event, _, _, took, err := ahead.Next(k.gap[:n])
-		isLargePacket := err == nil && event == ajp.More && took == n && ahead.Unread() > directWriteSize
+		isInsidePacket := err == nil && event == ajp.More && took == n
+		isLargePacket := isInsidePacket && ahead.Unread() > directWriteSize
 		if !isLargePacket || k.left == 0 || pipe.Len() >= wire.MaxPipeFill {
 			return k.gap[:n]
 		}

@@ -92,7 +92,11 @@ func (k *ajpTransport) suspend() {
 	if k.big != nil {
 		bigBuffers.Put(k.big)
 	}
-	k.in, k.at, k.n, k.connErr, k.big, k.packet = nil, 0, 0, nil, nil, nil
+	k.in = nil
+	k.at, k.n = 0, 0
+	k.connErr = nil
+	k.big = nil
+	k.packet = nil
 }
 
 func (k *ajpTransport) close() {
@@ -108,17 +112,24 @@ func (k *ajpTransport) finish(complete bool) (reusable bool, keepAlive int) {
 		// Undertow offers to reuse the connection of a request that it cannot parse, and then closes it under the next one.
 		return false, -1
 	}
-	return complete && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld, -1
+	if !complete || k.bodyWithheld {
+		return false, -1
+	}
+	return k.stream.Reusable() && k.at == k.n, -1
 }
 
 func (k *ajpTransport) prepareRequest() *attemptError {
-	x, c, d := k.x, k.c, &k.x.attempt.decision
+	x, c := k.x, k.c
+	d := &x.attempt.decision
 	var err error
 	if x.out, err = k.appendForward(x.out[:0], d); err != nil {
 		x.p.log.Info("request too large for ajp", "request", x.req.id, "worker", d.Node.Route, "error", err.Error())
 		return k.fail(attemptError{kind: failedLimit, err: err})
 	}
-	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || (c.Doubtful && !x.dispatch.isReplayable(d)) {
+	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 {
+		return k.ping(d)
+	}
+	if c.Doubtful && !x.dispatch.isReplayable(d) {
 		return k.ping(d)
 	}
 	return nil
@@ -176,7 +187,8 @@ func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 }
 
 func (k *ajpTransport) sendRequest() *attemptError {
-	x, c, b := k.x, k.c, &k.x.body
+	x, c := k.x, k.c
+	b := &x.body
 	x.upstreamBufLen = 0
 	k.began = time.Now()
 	first := 0
@@ -251,7 +263,10 @@ func (k *ajpTransport) readResponse() *attemptError {
 // the response headers until more data arrives. It also waits if the response has no body, because
 // an END_RESPONSE packet always follows.
 func (k *ajpTransport) awaitFirstBodyBytes() *attemptError {
-	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.pump.uploading() {
+	if k.at < k.n || k.connErr != nil { // more data or an error has already arrived
+		return nil
+	}
+	if k.stream.Owes() || k.x.pump.uploading() { // the worker may be waiting for the request body
 		return nil
 	}
 	k.makeRoom()

@@ -90,7 +90,9 @@ func (a *attempt) forward() *attemptError {
 	a.needsHTTP1 = false
 	u := a.upstream()
 	a.logStart(u)
-	a.since, a.closed, a.repeatable = x.timing.start, 0, x.dispatch.isReplayable(&a.decision)
+	a.repeatable = x.dispatch.isReplayable(&a.decision)
+	a.since = x.timing.start
+	a.closed = 0
 	a.once = (!a.repeatable || a.repeated) && !u.protocol.pingsIdle
 	return a.sendToWorker(u)
 }
@@ -156,7 +158,8 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 		return f.unsent && a.closed < maxClosedNewConns
 	}
 	orphaned := f.err == errHostUnreachable && c.Orphaned()
-	crossed := c.Reused && f.kind == failedClosed && (f.unread || orphaned)
+	wasNotRead := f.unread || orphaned
+	crossed := c.Reused && f.kind == failedClosed && wasNotRead
 	if f.err == errHostUnreachable { // whatever has silenced this connection probably affects the idle ones too
 		u.pool.Orphaned()
 	} else if c.Reused && (f.unsent || f.kind == failedClosed) {
@@ -190,7 +193,11 @@ func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 		return time.Since(x.timing.start) < time.Second && x.p.freeDescriptors()
 	}
 	isBusy := err != nil && d.Node.Slow() && !d.Node.Suspect()
-	late := err == h2pool.ErrLatePreface || (errors.As(err, &dial) && (dial.Handshake || isBusy) && health.ReasonOf(dial.Err) == health.Late)
+	late := err == h2pool.ErrLatePreface
+	if !late && errors.As(err, &dial) {
+		mayBeAlive := dial.Handshake || isBusy
+		late = mayBeAlive && health.ReasonOf(dial.Err) == health.Late
+	}
 	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !late {
 		return false
 	}
@@ -257,7 +264,9 @@ func (a *attempt) sendOnConn(u *upstream, c *workerConn) *attemptError {
 // the failure f.
 func (a *attempt) handleResponse(f *attemptError) *attemptError {
 	x := a.x
-	w, d, t := &x.trip, &a.decision, a.target
+	w := &x.trip
+	d := &a.decision
+	t := a.target
 	if x.isParking() {
 		return nil
 	}

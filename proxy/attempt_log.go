@@ -59,7 +59,8 @@ func (c authClient) LogAttempt(service string, header http.Header) func(int, err
 		header.Set("Traceparent", string(x.trace.AppendParent(nil, entry.Span)))
 	}
 	return func(status int, err error) {
-		entry.Status, entry.Duration = status, requestlog.Seconds(time.Since(x.timing.start))-entry.Start
+		entry.Status = status
+		entry.Duration = requestlog.Seconds(time.Since(x.timing.start)) - entry.Start
 		if err != nil {
 			entry.Error = err.Error()
 		}

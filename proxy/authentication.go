@@ -85,7 +85,8 @@ func (c authClient) ForwardedHeaders() http.Header {
 func (c authClient) CanFollowSignIn() bool {
 	r := &c.x.req
 	wants := r.acceptedTypes()
-	return r.Upgrade.Len() == 0 && !wants.JSON() && (r.method == "GET" || r.method == "HEAD")
+	isRead := r.method == "GET" || r.method == "HEAD"
+	return isRead && r.Upgrade.Len() == 0 && !wants.JSON()
 }
 
 // dropIdentityHeaders removes forged identity headers from the client's headers or trailers, which

@@ -62,9 +62,13 @@ type requestBody struct {
 
 // reset clears b, but keeps the memory for trailers.
 func (b *requestBody) reset() {
-	x, fields, trailers := b.x, b.chunks.Fields[:0], b.chunks.Trailers[:0]
+	x := b.x
+	fields := b.chunks.Fields[:0]
+	trailers := b.chunks.Trailers[:0]
 	*b = requestBody{} // see exchange.reset
-	b.x, b.chunks.Fields, b.chunks.Trailers = x, fields, trailers
+	b.x = x
+	b.chunks.Fields = fields
+	b.chunks.Trailers = trailers
 }
 
 // isBuffered reports whether the whole body is in the buffer, so that it can be sent more than
@@ -78,7 +82,10 @@ func (b *requestBody) decoded() []byte { return b.x.req.buf[b.start:b.end] }
 // does not read.
 func (b *requestBody) init() {
 	x := b.x
-	b.start, b.end, b.raw = x.req.headerLen, x.req.headerLen, x.req.headerLen
+	start := x.req.headerLen
+	b.start = start
+	b.end = start
+	b.raw = start
 	b.limit = x.tuning.Limits.BodyBytes
 	if x.req.Length == 0 {
 		b.complete = true
@@ -91,7 +98,9 @@ func (b *requestBody) init() {
 		return
 	}
 	k := int(min(int64(x.req.buffered-x.req.headerLen), x.req.Length))
-	b.end, b.raw, b.total = x.req.headerLen+k, x.req.headerLen+k, int64(k)
+	b.end = x.req.headerLen + k
+	b.raw = b.end
+	b.total = int64(k)
 	b.remaining = x.req.Length - int64(k)
 	b.complete = b.remaining == 0
 }

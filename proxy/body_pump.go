@@ -36,7 +36,9 @@ type uploadTarget interface {
 
 // start starts streaming the rest of the body to c.
 func (m *bodyPump) start(c uploadTarget) {
-	m.conn, m.clientErr, m.workerErr = c, nil, nil
+	m.conn = c
+	m.clientErr = nil
+	m.workerErr = nil
 	m.finalWrite.Store(false)
 	m.ended.Store(false)
 	m.progress.Store(time.Now().UnixNano())

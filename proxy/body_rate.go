@@ -43,7 +43,8 @@ func (b *requestBody) admitSlowUpload() bool {
 		return true
 	}
 	missedOnlyMinRate := x.tuning.BodyMinRate > 0 && (timeout <= 0 || time.Since(b.waitStart) < timeout)
-	if !b.chunked || b.slow || (!b.isCall && !missedOnlyMinRate) {
+	mayBeSlow := b.isCall || missedOnlyMinRate
+	if !b.chunked || b.slow || !mayBeSlow {
 		return false
 	}
 	if x.p.limits.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {

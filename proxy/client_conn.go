@@ -123,14 +123,14 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 	cpucache.Prefetch(c.conn)
 	p := c.l.p
 	t := p.tuning.Load()
-	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.clients.parkAfter)
+	rests := !rested && c.requests > 0 && t.keepsIdleLongerThan(2*p.clients.parkAfter)
 	if rests {
 		c.conn.Arm(c.idleSince, p.clients.parkAfter, 2*p.clients.parkAfter)
 	} else {
 		c.setIdleDeadline(t)
 	}
 	c.idle.Store(true)
-	if (p.shutdown.draining.Load() && p.shutdown.graceOver.Load()) || p.isAborting() {
+	if p.isPastDrainGrace() || p.isAborting() {
 		return false, false
 	}
 	c.noData = false
@@ -160,6 +160,11 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 	return true, false
 }
 
+// keepsIdleLongerThan reports whether the idle timeout lets a client connection stay open for longer than d.
+func (t *Tuning) keepsIdleLongerThan(d time.Duration) bool {
+	return t.Timeouts.Idle <= 0 || t.Timeouts.Idle > d
+}
+
 // setIdleDeadline sets the deadline by which the client must start its next request.
 func (c *clientConn) setIdleDeadline(t *Tuning) {
 	wait, now := t.Timeouts.Idle, c.idleSince
@@ -185,8 +190,13 @@ func (c *clientConn) serveRequest() bool {
 		c.tuning = t
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
-	x.tuning, x.peer, x.l, x.pinned = c.tuning, &c.peer, c.l, &c.pinned
-	x.h1.client, x.h1.conn, x.downstream = c, c.conn, &x.h1
+	x.tuning = c.tuning
+	x.peer = &c.peer
+	x.l = c.l
+	x.pinned = &c.pinned
+	x.h1.client = c
+	x.h1.conn = c.conn
+	x.downstream = &x.h1
 	x.h1.chunked, x.h1.noBody = false, false
 	switch {
 	case c.overLimit && c.l.h2c && http2.IsPreface(x.req.buf[:x.req.buffered]):
@@ -232,7 +242,10 @@ func (c *clientConn) afterRequest(x *exchange) bool {
 	if x.client.closing {
 		// The client may still be sending, unless it declared this request its last and no further
 		// data has arrived.
-		x.client.lingering = x.client.lingering || (!x.req.Close && !x.h1.http10) || x.req.buffered > x.body.raw || c.conn.Stale()
+		if !x.client.lingering {
+			declaredLast := x.req.Close || x.h1.http10
+			x.client.lingering = !declaredLast || x.req.buffered > x.body.raw || c.conn.Stale()
+		}
 		return c.finishLastRequest(x, true)
 	}
 	rest := copy(x.req.buf, x.req.buf[x.body.raw:x.req.buffered])
@@ -264,7 +277,8 @@ func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 
 // countBytes adds the bytes transferred since the last call to the metrics.
 func (c *clientConn) countBytes(shard int) {
-	in, out, counts := c.conn.ReadBytes(), c.conn.Written(), c.l.p.stats.counts
+	in, out := c.conn.ReadBytes(), c.conn.Written()
+	counts := c.l.p.stats.counts
 	// Concurrent HTTP/2 streams can call Swap in any order. A single difference can then be
 	// negative, but the sum is correct.
 	counts.Add(shard, countReceived, int64(in-c.in.Swap(in)))
@@ -288,8 +302,10 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 			// request is small, so incomplete headers (n == 0) are refused too.
 			if !c.l.h1 && (n == 0 || !isOwnHealthCheck(x)) {
 				bad = errOnlyHTTP2
-			} else if bad != nil && bad.Status == 505 && !c.l.h2c && http2.IsPreface(x.req.buf[:x.req.buffered]) {
-				bad = errNoCleartextHTTP2
+			} else if bad != nil && bad.Status == 505 {
+				if !c.l.h2c && http2.IsPreface(x.req.buf[:x.req.buffered]) {
+					bad = errNoCleartextHTTP2
+				}
 			}
 			if bad != nil {
 				x.refuse(refuseHeaders(&p.cfg, bad))
@@ -410,7 +426,9 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	}
 	r := &local.Response{Status: 503, Message: "Too many connections.", Headers: []string{"Retry-After: 1"}, Close: true, Cause: errTooManyConns, Outcome: outcome.ProxyError}
 	if c.admission == ratelimit.Refused {
-		r.Status, r.Cause, r.Outcome = 429, errTooManyClientConns, outcome.Refused
+		r.Status = 429
+		r.Cause = errTooManyClientConns
+		r.Outcome = outcome.Refused
 	}
 	x.refuse(r)
 }

@@ -53,7 +53,9 @@ func (c *clientLimits) takeToken(x *exchange, l *route.RateLimit, now time.Durat
 		// Count every line of a repeated header, because the worker can use any of them.
 		f := &x.req.Fields[i]
 		if f.Value.Len() > 0 && !f.Listed && strings.EqualFold(x.req.text(f.Name), l.Header) {
-			if wait, counted = c.byHeader.Take(l.Limit, f.Value.Of(x.req.buf), now, dryRun), true; wait > 0 {
+			wait = c.byHeader.Take(l.Limit, f.Value.Of(x.req.buf), now, dryRun)
+			counted = true
+			if wait > 0 {
 				break
 			}
 		}

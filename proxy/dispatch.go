@@ -274,8 +274,14 @@ func (s *dispatch) shouldRetry(d *route.Decision, f *attemptError) bool {
 func (s *dispatch) spendRetryBudget(f *attemptError) bool {
 	x := s.x
 	worker := x.attempt.target.health
-	return worker.IsDown() || x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		(f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown())
+	if worker.IsDown() {
+		return true
+	}
+	if x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) {
+		return true
+	}
+	// The budget is used up, but a closed connection can be the first sign of a crash.
+	return f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown()
 }
 
 // nextDecision returns where a retry would go instead of the current worker.

@@ -131,7 +131,9 @@ func (s *sessionSet) expire(now time.Time) {
 
 func (s *sessionSet) rotateIfDue(now time.Time) {
 	if len(s.current) >= maxRecentSessions || now.Sub(s.since) >= maxGenerationAge {
-		s.current, s.previous, s.since = map[uint64]bool{}, s.current, now
+		s.previous = s.current
+		s.current = map[uint64]bool{}
+		s.since = now
 	}
 }
 

@@ -148,7 +148,10 @@ type clientState struct {
 
 func (p *Proxy) newExchange() *exchange {
 	x := &exchange{p: p, shard: p.stats.nextShard(), observed: new(observed)}
-	x.h1.x, x.body.x, x.pump.x, x.response.x = x, x, x, x
+	x.h1.x = x
+	x.body.x = x
+	x.pump.x = x
+	x.response.x = x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
 	x.goneWhileDialling = func() bool { x.attempt.target.health.SlowDial(x.attempt.dialStart); return x.gone() }
@@ -187,8 +190,13 @@ func (x *exchange) prefetch() {
 func (p *Proxy) putExchange(x *exchange) {
 	x.reset()
 	x.req.buffered = 0
-	x.downstream, x.peer, x.l, x.pinned = nil, nil, nil, nil
-	x.h1.client, x.h1.conn, x.h2 = nil, nil, h2{}
+	x.downstream = nil
+	x.peer = nil
+	x.l = nil
+	x.pinned = nil
+	x.h1.client = nil
+	x.h1.conn = nil
+	x.h2 = h2{}
 	if len(x.req.buf) > bufferSize {
 		x.req.buf = nil
 	}
@@ -202,13 +210,18 @@ func (x *exchange) reset() {
 	x.releaseBuffers()
 	x.body.releaseSlowUpload()
 	x.requestState = requestState{} // a literal with values would be built elsewhere and copied
-	x.timing.connecting, x.timing.firstByte, x.dispatch.x, x.attempt.x = -1, -1, x, x
+	x.timing.connecting = -1
+	x.timing.firstByte = -1
+	x.dispatch.x = x
+	x.attempt.x = x
 	x.req.reset()
 	x.body.reset()
 	x.matched.Reset()
 	x.h1.http10 = false
 	clear(x.cookies)
-	x.cookies, x.attempts, x.trace = x.cookies[:0], x.first[:0], traceState{}
+	x.cookies = x.cookies[:0]
+	x.attempts = x.first[:0]
+	x.trace = traceState{}
 }
 
 // ioBuffers are held while a request is written and while its response is relayed. They are pooled
@@ -229,8 +242,11 @@ var ioBufferPool = sync.Pool{New: func() any {
 // acquireBuffers sets up upstreamBuf and out, unless x already has them.
 func (x *exchange) acquireBuffers() {
 	if x.upstreamBuf == nil {
-		x.buffers = ioBufferPool.Get().(*ioBuffers)
-		x.upstreamBuf, x.out, x.resp.Fields = x.buffers.up, x.buffers.out[:0], x.buffers.fields[:0]
+		b := ioBufferPool.Get().(*ioBuffers)
+		x.buffers = b
+		x.upstreamBuf = b.up
+		x.out = b.out[:0]
+		x.resp.Fields = b.fields[:0]
 	}
 }
 
@@ -256,7 +272,10 @@ func (x *exchange) releaseBuffers() {
 		b.big = nil
 	}
 	b.fields, x.resp.Fields = x.resp.Fields, nil
-	x.upstreamBuf, x.out, x.upstreamBufLen, x.buffers = nil, nil, 0, nil
+	x.upstreamBufLen = 0
+	x.upstreamBuf = nil
+	x.out = nil
+	x.buffers = nil
 	ioBufferPool.Put(b)
 }
 
@@ -349,8 +368,12 @@ func (x *exchange) fillRouteFacts() {
 		}
 	}
 	f, tls := &x.facts, x.peer.TLS
-	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.tuning.upstream.MaxConnections
-	f.Method, f.Client, f.Port, f.HTTPS = x.req.method, x.origin.Addr, x.l.port, x.origin.HTTPS
+	f.Prefer = x.pinned.lastWorker()
+	f.MaxConnections = x.tuning.upstream.MaxConnections
+	f.Method = x.req.method
+	f.Client = x.origin.Addr
+	f.Port = x.l.port
+	f.HTTPS = x.origin.HTTPS
 	f.Headers, f.PublicHost = &x.req, x.origin.Host
 	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
 	x.scratch = x.facts.Reuse(x.req.host(), x.cookies, x.scratch[:0])

@@ -70,7 +70,9 @@ func (p *Proxy) reclaimIdle() (found bool) {
 // tryReclaim is one search of reclaimIdle. The first has no deadline. If wait is positive, another search may
 // succeed after that time.
 func (p *Proxy) tryReclaim(deadline time.Time) (found bool, wait time.Duration) {
-	e, now, isFirst := &p.exhaustion, time.Now(), deadline.IsZero()
+	e := &p.exhaustion
+	now := time.Now()
+	isFirst := deadline.IsZero()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if isFirst && now.Before(e.searchAfter) {

@@ -103,14 +103,17 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 // the settings c, but neither connections nor counters.
 func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exchange {
 	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}, auth: auth.New(cmp.Or(c.Files, new(allowdir.Policy)), slog.New(slog.DiscardHandler))}
-	p.cfg.ReadyPolled, p.cfg.upstream = nil, &upstreamSettings{Upstream: c.Upstream}
+	p.cfg.ReadyPolled = nil
+	p.cfg.upstream = &upstreamSettings{Upstream: c.Upstream}
 	if c.running != nil && c.running.Table() != t { // the current rate limits and queues do not apply to a past state
 		p.cfg.running = nil
 	}
 	p.table.Store(t)
 	p.loadClusterName()
 	x := &exchange{p: p, observed: new(observed), tuning: &p.cfg.Tuning, l: c.listenerAt(facts.Port)}
-	x.h1.x, x.body.x, x.downstream = x, x, &x.h1
+	x.h1.x = x
+	x.body.x = x
+	x.downstream = &x.h1
 	x.peer = &forwarded.Peer{Addr: facts.Client, Address: facts.Client.String(), Trusted: c.trusts(facts.Client), Secure: facts.HTTPS}
 	if facts.Certificate {
 		x.peer.TLS = &forwarded.TLS{Certificate: "valid"}

@@ -30,7 +30,8 @@ func (x *exchange) isGRPC() bool {
 
 // isRejectedCall is isGRPC for an HTTP/2 request whose headers could not be parsed.
 func isRejectedCall(s *http2.Stream) bool {
-	section, contentType := bytesconv.UnsafeString(s.Request), s.RejectedContentType
+	section := bytesconv.UnsafeString(s.Request)
+	contentType := s.RejectedContentType
 	if _, rest, ok := strings.Cut(section, "\nContent-Type: "); ok {
 		contentType, _, _ = strings.Cut(rest, "\r")
 	}
@@ -85,7 +86,10 @@ const firstMessageWait = 10 * time.Millisecond
 // that the server cannot read can end the connection, so all of them must be known in advance.
 func (t *http2Transport) mayShareConn() bool {
 	x, b := t.x, &t.x.body
-	if !t.u.servesGRPC.Load() || t.u.isWebServer.Load() || x.req.Login || !b.isBuffered() || hasTrailers(&b.chunks) {
+	if !t.u.servesGRPC.Load() || t.u.isWebServer.Load() {
+		return false
+	}
+	if x.req.Login || !b.isBuffered() || hasTrailers(&b.chunks) {
 		return false
 	}
 	encoding, _ := x.req.HeaderValue("grpc-encoding", 0)
@@ -112,7 +116,11 @@ func (t *http2Transport) missedDeadline() bool {
 	d, x := t.call.deadline, t.x
 	isUnary := !t.streaming && t.call.response.Count <= 1
 	isOverdue := d >= minBlamedDeadline && time.Since(x.timing.start) >= d-d/10 && time.Since(t.began) >= d/2
-	return isUnary && isOverdue && (!x.facts.PartialBody || x.pump.sentAll()) && !t.isStreamingMethod()
+	if !isUnary || !isOverdue {
+		return false
+	}
+	sentRequest := !x.facts.PartialBody || x.pump.sentAll()
+	return sentRequest && !t.isStreamingMethod()
 }
 
 // startCall is called once the headers of a gRPC response have arrived.
@@ -147,7 +155,8 @@ func (t *http2Transport) noteStatus(fields []http1.Field, b []byte) {
 	res := &t.x.result
 	for i := range fields {
 		if f := &fields[i]; string(f.Name.Of(b)) == "Grpc-Status" {
-			res.grpcStatus, res.hasGRPCStatus = grpcwire.ParseCode(bytesconv.UnsafeString(f.Value.Of(b))), true
+			res.grpcStatus = grpcwire.ParseCode(bytesconv.UnsafeString(f.Value.Of(b)))
+			res.hasGRPCStatus = true
 		}
 	}
 	if res.hasGRPCStatus && res.grpcStatus != 0 && res.cause == nil {
@@ -198,7 +207,7 @@ func (t *http2Transport) finishCall() {
 	switch {
 	case res.closedBy == "worker":
 		res.status = 502
-	case (((res.closedBy == "client" || x.h2.resetCode == http2.Cancel) && !res.hasGRPCStatus) || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
+	case t.wasGivenUp() && t.missedDeadline():
 		res.status, res.cause = 504, errResponseTimeout
 	case res.closedBy == "" && !res.hasGRPCStatus:
 		res.status = grpcwire.Unknown.HTTPStatus()
@@ -207,6 +216,15 @@ func (t *http2Transport) finishCall() {
 	}
 	x.resp.Status, x.attempt.logged().Status = res.status, res.status
 	x.attempt.recordResponse()
+}
+
+// wasGivenUp reports whether the call ended with DEADLINE_EXCEEDED, or the client left before its status arrived.
+func (t *http2Transport) wasGivenUp() bool {
+	res := &t.x.result
+	if res.grpcStatus == grpcwire.DeadlineExceeded {
+		return true
+	}
+	return !res.hasGRPCStatus && (res.closedBy == "client" || t.x.h2.resetCode == http2.Cancel)
 }
 
 // forwardCancellation reports whether the worker has cancelled the call, and makes the client's stream end likewise.

@@ -63,7 +63,8 @@ func (t *http2Transport) isServerStream(silent bool) bool {
 		return false
 	}
 	// Servers also send their headers early for an upload, which has a single result.
-	return (c.active && c.response.AtBoundary() && !c.clientStreams) || t.isStreamingMethod()
+	isBetweenMessages := c.active && c.response.AtBoundary()
+	return (isBetweenMessages && !c.clientStreams) || t.isStreamingMethod()
 }
 
 // KeepWaiting implements http2.StallHandler. A client that stops reading applies gRPC's normal backpressure, so it
@@ -77,7 +78,10 @@ func (t *http2Transport) KeepWaiting(stalled time.Duration) bool {
 		return false // trailers cannot overtake the unread data, so only a reset can end the stream
 	}
 	pastDeadline := t.call.deadline > 0 && now.Sub(x.timing.start) > t.call.deadline+minPollInterval
-	return stalled < t.timeout && !pastDeadline && !x.timing.expired(now) && !x.p.isAborting()
+	if stalled >= t.timeout || pastDeadline {
+		return false
+	}
+	return !x.timing.expired(now) && !x.p.isAborting()
 }
 
 // callMustClose reports whether the call is a stream that a shutdown has to close now.

@@ -67,8 +67,10 @@ func (h *h1) pollBody(to []byte) (int, error) {
 	switch {
 	case n > 0:
 		return n, nil
-	case errors.Is(err, os.ErrDeadlineExceeded) && !h.stopped.Load() && (until.IsZero() || time.Now().Before(until)):
-		return 0, errNoBytes
+	case errors.Is(err, os.ErrDeadlineExceeded) && !h.stopped.Load():
+		if until.IsZero() || time.Now().Before(until) {
+			return 0, errNoBytes
+		}
 	}
 	return 0, h.classifyReadError(err)
 }
@@ -107,7 +109,8 @@ func (h *h1) disconnected() bool {
 		return true
 	}
 	if x.client.halfClosedSince.IsZero() || x.client.halfClosedSent != x.result.sent {
-		x.client.halfClosedSince, x.client.halfClosedSent = time.Now(), x.result.sent
+		x.client.halfClosedSince = time.Now()
+		x.client.halfClosedSent = x.result.sent
 	}
 	return time.Since(x.client.halfClosedSince) >= limit
 }

@@ -232,7 +232,10 @@ func (h *h2) end(c *http1.Chunked) error {
 	if h.ended {
 		return nil
 	}
-	if c == nil || len(c.Fields) == 0 || (!h.inCall && !hasTrailers(c)) {
+	if c == nil || len(c.Fields) == 0 {
+		return h.flush(nil, true)
+	}
+	if !h.inCall && !hasTrailers(c) {
 		return h.flush(nil, true)
 	}
 	allowed := http1.TrailerAllowed
@@ -243,7 +246,9 @@ func (h *h2) end(c *http1.Chunked) error {
 	if err := h.s.Queue(x.out[:h.headerLen], x.out[h.headerLen:], timeout); err != nil {
 		return err
 	}
-	x.out, h.headerLen, h.ended = x.out[:0], 0, true
+	x.out = x.out[:0]
+	h.headerLen = 0
+	h.ended = true
 	return h.s.Send(appendH2Trailers(x.out, h.s, c, allowed), nil, true, timeout)
 }
 

@@ -158,7 +158,7 @@ func (h *h2Conn) awaitData() (ended, rests bool) {
 		case p.isAborting():
 			h.close(false)
 			return true, false
-		case limit > 0 && left <= 0, idle && (h.Done() || (p.shutdown.draining.Load() && p.shutdown.graceOver.Load())):
+		case limit > 0 && left <= 0, idle && (h.Done() || p.isPastDrainGrace()):
 			h.Stop()
 			h.close(true)
 			return true, false
@@ -190,6 +190,11 @@ func (h *h2Conn) awaitData() (ended, rests bool) {
 			return false, true
 		}
 	}
+}
+
+// isPastDrainGrace reports whether a shutdown has ended the grace period of idle connections.
+func (p *Proxy) isPastDrainGrace() bool {
+	return p.shutdown.draining.Load() && p.shutdown.graceOver.Load()
 }
 
 // currentTimeout returns the timeout that applies to the client's next input: its start time
@@ -260,7 +265,9 @@ func (h *h2Conn) startRequest(s *http2.Stream) {
 	if c.requests == 1 {
 		h.used.Store(true)
 	}
-	if limit := c.tuning.Limits.RequestsPerConnection; (limit > 0 && c.requests >= int64(limit)) || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
+	limit := c.tuning.Limits.RequestsPerConnection
+	reachedLimit := limit > 0 && c.requests >= int64(limit)
+	if reachedLimit || p.keepAliveDisabled(c.local) || c.reclaimed.Load() {
 		h.Leave()
 	}
 	x := p.getExchange()

@@ -35,9 +35,12 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	if f.Listed {
 		return false
 	}
-	if f.Underscore && !x.p.cfg.Underscores && f.ID != http1.ClientCert && !x.forwardsAsMetadata(f) {
-		x.reportDroppedHeader(restrictUnderscore, f)
-		return false
+	if f.Underscore && !x.p.cfg.Underscores {
+		isExempt := f.ID == http1.ClientCert || x.forwardsAsMetadata(f)
+		if !isExempt {
+			x.reportDroppedHeader(restrictUnderscore, f)
+			return false
+		}
 	}
 	switch f.ID {
 	case http1.Other, http1.Authorization, http1.UserAgent, http1.Referer, http1.ContentType, http1.Date:

@@ -184,7 +184,9 @@ func (t *http1Transport) spliceResponse(n int64) (ok bool, by string, err error)
 		if !ok {
 			return moved > 0, "", nil
 		}
-		moved, t.left, x.result.sent = moved+k, t.left-k, x.result.sent+k
+		moved += k
+		t.left -= k
+		x.result.sent += k
 		if k > 0 {
 			since = time.Now()
 		}

@@ -26,7 +26,9 @@ type http1Transport struct {
 
 func openHTTP1(w *roundTrip) transport {
 	t := &w.x.http1
-	t.roundTrip, t.used, t.expecting = w, 0, false
+	t.roundTrip = w
+	t.used = 0
+	t.expecting = false
 	return t
 }
 
@@ -55,8 +57,11 @@ func (t *http1Transport) prepareRequest() *attemptError {
 // generated ones: framing, Connection, TE, Expect, the forwarding headers and the request ID. The
 // client's own framing headers are never forwarded, which prevents request smuggling.
 func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
-	x, u, c, d := w.x, w.u, w.c, &w.x.attempt.decision
-	r, in, b := &x.req, x.req.buf, &x.body
+	x := w.x
+	u, c := w.u, w.c
+	d := &x.attempt.decision
+	r, in := &x.req, x.req.buf
+	b := &x.body
 	target, stripped := upstreamTarget(x, d)
 	to = append(to, x.req.method...)
 	to = append(to, ' ')
@@ -102,7 +107,7 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 		to = append(to, "Connection: Upgrade\r\nUpgrade: "...)
 		to = append(append(to, x.upgrade...), "\r\n"...)
 		lines += 2
-	case c != nil && c.Exchanges == 0 && (x.tuning.Limits.Headers == 0 || lines+maxLinesAfterConnection < x.tuning.Limits.Headers):
+	case c != nil && c.Exchanges == 0 && x.tuning.allowsMoreHeadersThan(lines+maxLinesAfterConnection):
 		// Keep-alive is the default, but requesting it explicitly makes Tomcat report its
 		// keep-alive timeout.
 		to = append(to, "Connection: keep-alive\r\n"...)
@@ -143,13 +148,19 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 	return append(to, "\r\n"...), lines
 }
 
+// allowsMoreHeadersThan reports whether a request with n header lines stays below the limit.
+func (t *Tuning) allowsMoreHeadersThan(n int) bool {
+	return t.Limits.Headers == 0 || n < t.Limits.Headers
+}
+
 // maxLinesAfterConnection is the number of header lines that appendRequest can add after the
 // Connection header: two for TE, five X-Forwarded headers, and one each for Expect, Forwarded,
 // X-Request-Id, traceparent and loopdetect.Passed.
 const maxLinesAfterConnection = 12
 
 func (t *http1Transport) sendRequest() *attemptError {
-	x, c, b := t.x, t.c, &t.x.body
+	x, c := t.x, t.c
+	b := &x.body
 	x.upstreamBufLen = 0
 	expecting := x.body.expectsContinue()
 	t.began = x.timing.now()
@@ -304,7 +315,10 @@ func (t *http1Transport) checkProgress() error {
 		}
 	}
 	err := t.checkAbort(now, t.since, t.timeout)
-	if !t.expecting || now.Sub(t.began) < continueTimeout || (err != nil && err != errResponseTimeout) {
+	if !t.expecting || now.Sub(t.began) < continueTimeout {
+		return err
+	}
+	if err != nil && err != errResponseTimeout {
 		return err
 	}
 	t.expecting, t.since = false, now
@@ -335,5 +349,8 @@ func (t *http1Transport) finish(complete bool) (reusable bool, keepAlive int) {
 	x, r := t.x, &t.x.resp
 	sentAll := x.pump.stop()
 	isPersistent := !r.Close && (r.Minor > 0 || r.KeepAlive)
-	return sentAll && complete && isPersistent && x.upstreamBufLen == t.used, r.KeepAliveTimeout
+	if !sentAll || !complete {
+		return false, r.KeepAliveTimeout
+	}
+	return isPersistent && x.upstreamBufLen == t.used, r.KeepAliveTimeout
 }

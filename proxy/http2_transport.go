@@ -31,7 +31,10 @@ type http2Transport struct {
 
 func openHTTP2(w *roundTrip) transport {
 	t := w.x.http2
-	t.roundTrip, t.stream, t.started, t.call = w, nil, false, grpcCall{}
+	t.started = false
+	t.roundTrip = w
+	t.stream = nil
+	t.call = grpcCall{}
 	return t
 }
 
@@ -55,7 +58,9 @@ func (t *http2Transport) close() {
 		}
 		t.conn.Release()
 	}
-	t.conn, t.stream, t.block = nil, nil, nil
+	t.conn = nil
+	t.stream = nil
+	t.block = nil
 }
 
 // prepareRequest also reserves the connection. Only ordinary gRPC calls share one, because servers respond to
@@ -197,15 +202,20 @@ func (t *http2Transport) classifyError(err error) *attemptError {
 	f := attemptError{kind: failedResponse, err: err}
 	_, isReset := err.(http2.ResetError)
 	goAwayCode := t.conn.ServerState().GoAwayCode
-	needsHTTP1 := !x.grpc && (err == http2.ResetError(http2.HTTP11Required) || (err == http2.ErrRefused && goAwayCode == http2.HTTP11Required))
+	streamNeedsHTTP1 := err == http2.ResetError(http2.HTTP11Required)
+	connNeedsHTTP1 := err == http2.ErrRefused && goAwayCode == http2.HTTP11Required
+	needsHTTP1 := !x.grpc && (streamNeedsHTTP1 || connNeedsHTTP1)
+	connFailed := err == http2.ErrRefused && goAwayCode != http2.NoError
 	switch {
-	case err == http2.ErrRefused && goAwayCode != http2.NoError && !needsHTTP1 && t.isResent():
+	case connFailed && !needsHTTP1 && t.isResent():
 		f.err = errRequestRejected // it was alone on the connection, so other workers would reject it too
 	case (err == http2.ErrRefused || needsHTTP1) && x.timing.firstByte < 0:
 		x.attempt.needsHTTP1 = needsHTTP1
 		x.pump.stop()
 		if !x.body.present || !x.body.taken {
-			f.kind, f.bodyIntact, f.unsent = failedDial, true, true
+			f.kind = failedDial
+			f.bodyIntact = true
+			f.unsent = true
 		}
 	case err == errStreamClosed:
 		f.kind = failedDial
@@ -278,7 +288,8 @@ func (t *http2Transport) checkProgress() error {
 func (t *http2Transport) framing() (http1.Body, int64) {
 	r := &t.x.resp
 	kind, length := r.Body()
-	if kind == http1.UntilClose || (kind == http1.ByLength && len(http1.AppendTrailerNames(nil, r.Fields, t.x.upstreamBuf)) > 0) || t.isCall() {
+	announcesTrailers := kind == http1.ByLength && len(http1.AppendTrailerNames(nil, r.Fields, t.x.upstreamBuf)) > 0
+	if kind == http1.UntilClose || announcesTrailers || t.isCall() {
 		return http1.ByChunks, -1
 	}
 	return kind, length
@@ -308,7 +319,8 @@ func (t *http2Transport) relayBody() bool {
 			return t.abortBody(err)
 		}
 		if n > 0 {
-			t.quiet, t.since = t.quiet && time.Since(t.since) >= minPollInterval, time.Time{}
+			t.quiet = t.quiet && time.Since(t.since) >= minPollInterval
+			t.since = time.Time{}
 			t.started = true
 		}
 		if t.writeBody(data, end) != nil {
@@ -398,7 +410,9 @@ func (t *http2Transport) abortBody(err error) bool {
 		return x.response.abort("quorate", err)
 	case err != errParking && by == "worker" && t.looksComplete():
 		return t.complete(nil) // a reset could only fail the client's next request
-	case err == errParking || (by == "client" && err != errBodyTooLarge) || !t.isCall():
+	case err == errParking || !t.isCall():
+		return x.response.abort(by, err)
+	case by == "client" && err != errBodyTooLarge:
 		return x.response.abort(by, err)
 	case t.call.response.SentPartly(): // trailers cannot follow a part of a message
 		return x.response.abort(by, err)

@@ -27,7 +27,9 @@ func (a *attempt) wantsHTTP2(u *upstream, protocol string) bool {
 	switch {
 	case protocol == fsm.ProtocolHTTP1 || u.protocol != &http1Protocol || a.needsHTTP1:
 		return false
-	case x.upgrade != "" || (x.req.Login && !x.grpc) || x.facts.Prefer == u.node: // these tie a connection to their client
+	case x.upgrade != "": // an upgrade takes over its connection
+		return false
+	case (x.req.Login && !x.grpc) || x.facts.Prefer == u.node: // these tie a connection to their client
 		return false
 	}
 	return protocol == fsm.ProtocolHTTP2 || time.Since(x.p.started) >= time.Duration(cmp.Or(u.primary, u).noHTTP2Until.Load())
@@ -41,7 +43,8 @@ func (s *workerSet) http2Upstream(t *target, u *upstream) *upstream {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if u.http2.Load() == nil {
-		conf, shared := s.settings(), s.newUpstream(u.config, t, &http2Protocol, u.verify)
+		conf := s.settings()
+		shared := s.newUpstream(u.config, t, &http2Protocol, u.verify)
 		shared.streams = h2pool.New(shared.pool, h2pool.Config{
 			MaxStreams:     cmp.Or(conf.MaxStreams, 20),
 			MaxIdle:        u.maxIdle,

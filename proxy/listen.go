@@ -195,7 +195,8 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	conn.SetWriteTimeout(t.Timeouts.Write)
 	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.shutdown.draining.Load()}
 	limit := int64(t.Limits.Connections)
-	isScarce, isFull := l.files.Scarce(conn), limit > 0 && open-p.exhaustion.closing.Load() > limit
+	isScarce := l.files.Scarce(conn)
+	isFull := limit > 0 && open-p.exhaustion.closing.Load() > limit
 	switch {
 	case !isScarce && (!isFull || p.reclaimIdle()):
 	case isScarce && p.freeDescriptors() && p.exhaustion.replaceBorrower(nil, c):
@@ -402,7 +403,8 @@ func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 // withLingerSlot calls the wait function, which delays closing a connection. It skips the call and
 // returns false if too many connections are already lingering or the proxy is aborting.
 func (p *Proxy) withLingerSlot(wait func()) bool {
-	limit, now := int64(p.tuning.Load().Limits.Connections), p.clients.lingering.Add(1)
+	limit := int64(p.tuning.Load().Limits.Connections)
+	now := p.clients.lingering.Add(1)
 	defer p.clients.lingering.Add(-1)
 	if p.isAborting() || (limit > 0 && now > max(limit/10, 16)) {
 		return false

@@ -22,7 +22,9 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 	}
 	x.recordCause(r.Cause, r.Status)
 	if r.Status == 0 || x.p.isAborting() { // abortAll closes the client's connection, so no status may be recorded as sent
-		x.result.closedBy, x.client.broken, x.client.closing = "client", true, true
+		x.result.closedBy = "client"
+		x.client.broken = true
+		x.client.closing = true
 		x.downstream.abort()
 		return
 	}
@@ -53,7 +55,9 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 		err = x.downstream.end(nil)
 	}
 	if err != nil {
-		x.client.broken, x.result.closedBy, x.result.cause = true, "client", err
+		x.client.broken = true
+		x.result.closedBy = "client"
+		x.result.cause = err
 	}
 }
 

@@ -121,7 +121,9 @@ func (s *stats) countForApplication(r *record) {
 	if r.probe {
 		return
 	}
-	c, class, took := &s.unmatched, statusClass(r.Status), r.Duration
+	c := &s.unmatched
+	class := statusClass(r.Status)
+	took := r.Duration
 	if r.application.Path != "" {
 		c = r.lastCounted.find(s, r.application)
 	}

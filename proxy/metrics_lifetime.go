@@ -33,7 +33,8 @@ func (u *lastUse) update(now time.Time, exists bool, requests uint64) (isObsolet
 // pruneCounters deletes the counters of the applications and balancers that have gone.
 func (p *Proxy) pruneCounters(now time.Time) {
 	s, table := p.stats, p.Table()
-	applications, balancers := map[appid.ID]bool{}, map[string]bool{noBalancer: true}
+	applications := map[appid.ID]bool{}
+	balancers := map[string]bool{noBalancer: true}
 	for _, n := range table.Nodes() {
 		balancers[n.Record().Config.Balancer] = true
 		for id := range applicationsOn(table.State(), n.Record()) {

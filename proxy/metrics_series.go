@@ -90,7 +90,8 @@ func (s *applicationSeries) update(all map[appid.ID]*contextStats) {
 		default:
 			room--
 		}
-		next[label], paths[label.Path] = cmp.Or(next[label], s.byLabel[label], new(seriesValues)), true
+		next[label] = cmp.Or(next[label], s.byLabel[label], new(seriesValues))
+		paths[label.Path] = true
 		next[label].addIncrease(all[id])
 	}
 	s.byLabel = next
@@ -149,7 +150,8 @@ func (v *seriesValues) collect(ch chan<- prometheus.Metric, path, host string) {
 			ch <- prometheus.MustNewConstMetric(descAppJudged, prometheus.CounterValue, v.judged[i][j], path, host, class, result)
 		}
 	}
-	count, buckets := uint64(0), make(map[float64]uint64, len(counters.LatencyBounds))
+	var count uint64
+	buckets := make(map[float64]uint64, len(counters.LatencyBounds))
 	for i, bound := range counters.LatencyBounds {
 		count += uint64(v.latency[i])
 		buckets[bound] = count

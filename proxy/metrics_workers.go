@@ -59,7 +59,8 @@ type workerSample struct {
 }
 
 func (p *Proxy) sampleWorker(n *route.Node) workerSample {
-	t, up, saturated := p.workers.target(n), 0.0, 0.0
+	t := p.workers.target(n)
+	var up, saturated float64
 	table, record := p.table.Load(), n.Record()
 	if table.ObstaclesOn(table.State(), record).AnyAvailable(record) {
 		up = 1

@@ -119,7 +119,10 @@ func (x *exchange) wasCutOffByStall() bool {
 // hasWaited reports whether the client has sent its whole request, and a wait that began at the given time
 // has lasted for a minimum. The time is zero if there is no wait. A stream may be silent.
 func (x *exchange) hasWaited(since time.Time, minimum time.Duration) bool {
-	return !since.IsZero() && time.Since(since) >= minimum && !x.result.streamed && (!x.body.present || x.pump.sentAll())
+	if since.IsZero() || time.Since(since) < minimum || x.result.streamed {
+		return false
+	}
+	return !x.body.present || x.pump.sentAll()
 }
 
 // outcomeOfLocal classifies a request that the replica ends with r.

@@ -148,7 +148,11 @@ func (a *attempt) resume() *attemptError {
 func (x *exchange) shrinkRequestBuf() {
 	b, old := &x.body, x.req.buf
 	size := x.req.headerLen + x.req.buffered - b.raw
-	if size >= bufferSize || len(old) < bufferSize || !b.complete || (b.taken && b.start < b.end) {
+	if size >= bufferSize || len(old) < bufferSize { // there is nothing to gain
+		return
+	}
+	isBodyNeeded := !b.complete || (b.taken && b.start < b.end)
+	if isBodyNeeded {
 		return
 	}
 	if cap(x.req.smallBuf) < size || cap(x.req.smallBuf) > 2*size {
@@ -162,7 +166,10 @@ func (x *exchange) shrinkRequestBuf() {
 	list.mu.Unlock()
 	clear(old[:x.req.buffered]) // a string that Rebase has missed then fails every test, not only under load
 	x.req.buf, x.req.buffered = small, size
-	b.start, b.end, b.raw, b.taken = x.req.headerLen, x.req.headerLen, x.req.headerLen, true
+	b.start = x.req.headerLen
+	b.end = x.req.headerLen
+	b.raw = x.req.headerLen
+	b.taken = true
 	if len(old) == bufferSize {
 		requestBuffers.Put((*[bufferSize]byte)(old))
 	}

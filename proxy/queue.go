@@ -44,7 +44,9 @@ type slotWait struct {
 
 func (s *slots) init(x *exchange) {
 	wake := x.spot.Wake
-	s.ofApplication.Wake, s.ofPool.Wake, s.isFull = wake, wake, x.isFull
+	s.ofApplication.Wake = wake
+	s.ofPool.Wake = wake
+	s.isFull = x.isFull
 }
 
 // release frees the pool's slot first, because the next request of the application needs it.
@@ -73,7 +75,9 @@ func (p *Proxy) isFull(s *slots, n *route.Node, c *route.Context) bool {
 // takeSlots acquires the slots for the decision d. If it fails, it returns the response that rejects the request,
 // or makes the request park, or does neither, in which case the caller must decide again.
 func (s *dispatch) takeSlots(d *route.Decision) (ok bool, refusal *local.Response) {
-	x, item, session := s.x, d.Context.Application(), d.HasSession()
+	x := s.x
+	item := d.Context.Application()
+	session := d.HasSession()
 	w, t := &x.slots.wait, x.p.workers.target(d.Node)
 	x.attempt.target = t
 	// Another worker may have a free slot. Most selections do not need to know which.
@@ -115,14 +119,18 @@ func isAhead(deadline time.Time) bool { return deadline.IsZero() || time.Now().B
 
 // startWait makes a queued request park. It sets the deadline for its queue, unless it has waited there before.
 func (s *dispatch) startWait(d *route.Decision, deadline *time.Time, timeout time.Duration) {
-	x, w, now := s.x, &s.x.slots.wait, time.Now()
+	x := s.x
+	w := &x.slots.wait
+	now := time.Now()
 	if w.since.IsZero() {
 		w.since = now
 	}
 	if deadline.IsZero() {
 		*deadline = parking.Earliest(now.Add(timeout), x.timing.deadline)
 	}
-	w.until, x.resumeAt, x.facts.IsFull = *deadline, atQueue, x.slots.isFull
+	w.until = *deadline
+	x.resumeAt = atQueue
+	x.facts.IsFull = x.slots.isFull
 	worker := d.Node.Route
 	if deadline == &w.forApplication && !d.HasSession() {
 		worker = ""
@@ -173,7 +181,8 @@ func (s *dispatch) resumeQueued() {
 	if forPool {
 		x.attempt.target.health.SlowDial(w.since)
 	}
-	if (forPool || x.slots.ofApplication.IsWaiting()) && isAhead(w.until) && !s.hasAlternative() {
+	isWaiting := forPool || x.slots.ofApplication.IsWaiting()
+	if isWaiting && isAhead(w.until) && !s.hasAlternative() {
 		x.resumeAt = atQueue
 		return
 	}
@@ -187,8 +196,11 @@ func (s *dispatch) hasAlternative() bool {
 	if d.Node == nil || !x.isFull(d.Node, d.Context) {
 		return true
 	}
+	if d.Node == old.Node {
+		return false
+	}
 	involvesSession := d.Sticky || old.Sticky
-	return d.Node != old.Node && (involvesSession || old.Node.Suspect() || x.attempt.target.retired.Load())
+	return involvesSession || old.Node.Suspect() || x.attempt.target.retired.Load()
 }
 
 // endWait records the end of a wait, if there was one.

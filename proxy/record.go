@@ -62,7 +62,9 @@ func (x *exchange) finishRequest() {
 		x.timing.ended = time.Now()
 	}
 	if x.result.closedBy == "client" && x.p.isAborting() { // abortAll has closed the client's connection
-		x.result.closedBy, x.result.cause, x.result.outcome = "quorate", errAborted, outcome.ProxyError
+		x.result.closedBy = "quorate"
+		x.result.cause = errAborted
+		x.result.outcome = outcome.ProxyError
 	}
 	x.matched.Count()
 	x.l.requests.Add(1)
@@ -86,19 +88,29 @@ func (x *exchange) report(bytesIn int64, observers ...observer) {
 	for _, observe := range observers {
 		observe(r)
 	}
-	r.Record, r.failedWorker, r.trace = accesslog.Record{}, nil, nil // the other fields are always overwritten
+	// The other fields are always overwritten.
+	r.Record = accesslog.Record{}
+	r.failedWorker = nil
+	r.trace = nil
 }
 
 // describeRequest fills in what the client sent. The record must be empty.
 func (r *record) describeRequest(x *exchange) {
 	req, peer := &x.req, x.peer
-	r.Time, r.RequestID, r.shard = x.timing.start, req.id, x.shard
-	r.Listener, r.Protocol, r.Client, r.User = x.l.label, x.downstream.protocol(), x.origin.Address, x.login.User
-	r.Peer, r.PeerPort, r.Local = peer.Addr, peer.Port, peer.Local.Addr()
+	r.Time, r.RequestID = x.timing.start, req.id
+	r.shard = x.shard
+	r.Listener, r.Protocol = x.l.label, x.downstream.protocol()
+	r.Client, r.User = x.origin.Address, x.login.User
+	r.Peer = peer.Addr
+	r.PeerPort = peer.Port
+	r.Local = peer.Local.Addr()
 	if t := peer.TLS; t != nil {
-		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher
+		r.ServerName = t.ServerName
+		r.TLSVersion = t.Version
+		r.TLSCipher = t.Cipher
 	}
-	r.Method, r.Host, r.Target = req.method, req.host(), req.target()
+	r.Method = req.method
+	r.Host, r.Target = req.host(), req.target()
 	r.Path, r.Query, _ = strings.Cut(r.Target, "?")
 	r.HeaderBytesIn = int64(req.headerLen)
 	if n := len(req.Fields); n > 0 {
@@ -124,8 +136,13 @@ func (r *record) describeRequest(x *exchange) {
 // describeResult fills in how the request was routed and how it ended.
 func (r *record) describeResult(x *exchange) {
 	t, res := &x.timing, &x.result
-	r.Duration, r.Queue, r.Connect, r.Response = t.ended.Sub(t.start), t.queued, t.connecting, t.firstByte
-	r.Balancer, r.Context, r.Worker, r.fromFiles = res.balancer, res.context, res.worker, res.fromFiles
+	r.Duration = t.ended.Sub(t.start)
+	r.Queue = t.queued
+	r.Connect = t.connecting
+	r.Response = t.firstByte
+	r.Balancer, r.Context = res.balancer, res.context
+	r.Worker = res.worker
+	r.fromFiles = res.fromFiles
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
 	if d.Why == route.NoContext || (res.status == http.StatusNotFound && d.Node != nil) {
@@ -138,8 +155,13 @@ func (r *record) describeResult(x *exchange) {
 		}
 	}
 	r.class = x.class()
-	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, int(res.attempts), res.index
-	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
+	r.RouteWanted = res.sessionRoute
+	r.RouteChanged = res.failedOver
+	r.Attempts = int(res.attempts)
+	r.Index = res.index
+	r.Status = res.status
+	r.BytesOut = res.sent
+	r.ClosedBy = res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
 	if res.hasGRPCStatus {
 		r.GRPCStatus = res.grpcStatus.Number()
@@ -150,7 +172,8 @@ func (r *record) describeResult(x *exchange) {
 	if res.status == 0 {
 		r.Status = statusAbandoned
 	} else {
-		r.HeaderBytesOut, r.ResponseHeaders = int64(res.sentHeaderBytes), bytesconv.UnsafeString(x.response.loggedHeaders)
+		r.HeaderBytesOut = int64(res.sentHeaderBytes)
+		r.ResponseHeaders = bytesconv.UnsafeString(x.response.loggedHeaders)
 	}
 	if res.outcome.FailsUser() {
 		if t := x.p.workers.targetOf(fsm.JVMRoute(res.worker)); t != nil {
@@ -159,16 +182,35 @@ func (r *record) describeResult(x *exchange) {
 	}
 }
 
-// summarize fills in r.summary from the other fields.
+// summarize fills in r.summary from the other fields. Related strings are assigned in pairs, which
+// share one write barrier check.
 func (r *record) summarize(x *exchange) {
 	s, d := &r.summary, &x.attempt.decision
-	s.ID, s.Time, s.Listener, s.Protocol, s.Client = r.RequestID, r.Time, r.Listener, r.Protocol, r.Client
-	s.Method, s.Host, s.Path, s.HTTPS = r.Method, r.Host, r.Path, x.origin.HTTPS
-	s.Status, s.Duration, s.ClosedBy, s.Error = r.Status, requestlog.Seconds(r.Duration), r.ClosedBy, r.Error
-	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
-	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, string(r.application.Path), r.Worker, r.RouteChanged || d.Changed
-	s.GRPCStatus, s.Site, s.Kind = r.GRPCStatus, r.application.Host, r.Outcome
-	s.SessionRoute, s.TraceID, s.Exempt = "", "", r.class == outcome.Exempt
+	s.Time, s.ID = r.Time, r.RequestID
+	s.Listener, s.Protocol = r.Listener, r.Protocol
+	s.Client = r.Client
+	s.Method = r.Method
+	s.Host, s.Path = r.Host, r.Path
+	s.HTTPS = x.origin.HTTPS
+
+	s.Status = r.Status
+	s.GRPCStatus = r.GRPCStatus
+	s.Duration = requestlog.Seconds(r.Duration)
+	s.ClosedBy, s.Error = r.ClosedBy, r.Error
+	s.BytesIn = r.BytesIn
+	s.BytesOut = r.BytesOut
+	s.Stream = x.result.streamed
+	s.Kind = r.Outcome
+	s.Exempt = r.class == outcome.Exempt
+
+	s.Attempts = x.attempts
+	s.Index = r.Index
+	s.Site, s.Context = r.application.Host, string(r.application.Path)
+	s.Balancer, s.Worker = r.Balancer, r.Worker
+	s.Failover = r.RouteChanged || d.Changed
+
+	s.SessionRoute = ""
+	s.TraceID = ""
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID
 	}

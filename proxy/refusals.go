@@ -49,7 +49,8 @@ func refuseHeaders(c *Config, bad *http1.Error) *local.Response {
 	case bad.Status == 431:
 		return overLimit(431, msgLargeHeaders, fmt.Errorf("%w (traffic.limits.header_bytes)", bad))
 	case bad.Status == 408:
-		r.Message, r.Reason = "Timed out waiting for the request headers.", local.Timeout
+		r.Message = "Timed out waiting for the request headers."
+		r.Reason = local.Timeout
 	case bad.Status == 405:
 		r.Message, r.Headers = msgMethod, []string{c.allowHeader()}
 	case bad.Status == 400:
@@ -103,11 +104,18 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 	case route.ToHTTPS:
 		return redirectToHTTPS(x)
 	case route.OnHold:
-		r.Message, r.Reason, r.Page, r.Outcome = msgOnHold, local.Unavailable, d.OnHold.Page, outcome.Maintenance
+		r.Message = msgOnHold
+		r.Reason = local.Unavailable
+		r.Page = d.OnHold.Page
+		r.Outcome = outcome.Maintenance
 	case route.Forced:
-		r.Message, r.Reason, r.Outcome = msgNoWorker, local.Unavailable, outcome.NoFailover
+		r.Message = msgNoWorker
+		r.Reason = local.Unavailable
+		r.Outcome = outcome.NoFailover
 	default:
-		r.Message, r.Reason, r.Outcome = msgNoWorker, local.Unavailable, outcome.NoWorker
+		r.Message = msgNoWorker
+		r.Reason = local.Unavailable
+		r.Outcome = outcome.NoWorker
 	}
 	return r
 }

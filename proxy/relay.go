@@ -47,7 +47,8 @@ func (w *roundTrip) relayResponse() (complete bool) {
 	if r.Status >= 400 && x.matched.ReplacesWorkerError(r.Status) {
 		return w.replaceWorkerError()
 	}
-	if kind != http1.NoBody && kind != http1.ByLength && !w.streaming && isEventStream(r, x.upstreamBuf) {
+	isOpenEnded := kind != http1.NoBody && kind != http1.ByLength
+	if isOpenEnded && !w.streaming && isEventStream(r, x.upstreamBuf) {
 		w.beginStream()
 	}
 	if err := x.response.writeHeaders(x.response.rewrite(r, x.upstreamBuf, w.u), declared, none); err != nil {

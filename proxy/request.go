@@ -29,7 +29,9 @@ type request struct {
 // reset prepares r for the next request. It preserves buf, which can already hold that request.
 func (r *request) reset() {
 	r.Reset()
-	r.headerLen, r.method, r.id = 0, "", ""
+	r.headerLen = 0
+	r.method = ""
+	r.id = ""
 }
 
 func (r *request) text(s http1.Span) string { return bytesconv.UnsafeString(s.Of(r.buf)) }

@@ -62,8 +62,11 @@ func (x *exchange) isMonitor() bool {
 // beginsWithParameters reports whether a query begins with the given parameters, which can be empty. Monitors
 // append one of their own to bypass caches.
 func beginsWithParameters(query, parameters string) bool {
+	if parameters == "" {
+		return true
+	}
 	rest, found := strings.CutPrefix(query, parameters)
-	return parameters == "" || (found && (rest == "" || rest[0] == '&'))
+	return found && (rest == "" || rest[0] == '&')
 }
 
 // isNavigation reports whether a browser opens a page. Browsers send Sec-Fetch-Mode only to HTTPS and

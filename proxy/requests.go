@@ -55,7 +55,10 @@ func (r *runningRequest) await(what uint32) { r.awaits.Store(what) }
 func (s *requestSet) add(x *exchange) {
 	l, r := &s.running[x.shard], &x.running
 	r.await(awaitsAdmission)
-	r.host, r.target, r.context, r.worker, r.x = x.req.host(), x.req.target(), "", "", x
+	r.host, r.target = x.req.host(), x.req.target()
+	r.context = ""
+	r.worker = ""
+	r.x = x
 	l.mu.Lock()
 	if r.previous = l.last; l.last == nil {
 		l.first = r
@@ -90,7 +93,8 @@ func (s *requestSet) remove(x *exchange) {
 	} else {
 		r.next.previous = r.previous
 	}
-	r.previous, r.next, r.x = nil, nil, nil
+	r.previous, r.next = nil, nil
+	r.x = nil
 	l.mu.Unlock()
 }
 
@@ -116,7 +120,9 @@ func (p *Proxy) Requests(q *requestlog.Query) (res requestlog.Result) {
 func (l *runningList) search(q *requestlog.Query, res *requestlog.Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, found, safe := time.Now(), map[bool]int{}, make([]byte, 0, 256)
+	now := time.Now()
+	found := map[bool]int{}
+	safe := make([]byte, 0, 256)
 	for r := l.first; r != nil; r = r.next {
 		x, awaits := r.x, r.awaits.Load()
 		path := bytesconv.UnsafeString(requestlog.AppendSafePath(safe, r.target, cap(safe))) // or a filter could probe a session ID

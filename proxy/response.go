@@ -85,8 +85,11 @@ func (w *responseWriter) rewrite(r *http1.Response, b []byte, u *upstream) []byt
 	m := &x.matched
 	leads := r.Status == 201 || (r.Status/100 == 3 && r.Status != 304)
 	identify := r.Status >= 500 && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return f.ID == http1.XRequestID })
-	if !m.Any() && !identify && (u == nil || (x.tuning.upstream.PreserveHost && !leads)) {
-		return b
+	if !m.Any() && !identify {
+		mayNameWorker := u != nil && (leads || !x.tuning.upstream.PreserveHost)
+		if !mayNameWorker {
+			return b
+		}
 	}
 	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
@@ -100,7 +103,8 @@ func (w *responseWriter) rewrite(r *http1.Response, b []byte, u *upstream) []byt
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {
-			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), w.forwardedPrefix(&v)
+			a.Back.RequestPath = x.facts.Path.Sent()
+			a.Back.ForwardedPrefix = w.forwardedPrefix(&v)
 		}
 		a.Back.HTTPSHost, a.Back.HTTPSPort = x.httpsAuthority()
 		if leads {
@@ -169,7 +173,9 @@ func (w *responseWriter) abort(by string, err error) bool {
 		by = "client"
 	}
 	if unsent := w.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
-		x.result.status, x.result.sent, x.result.streamed = 0, 0, false
+		x.result.status = 0
+		x.result.sent = 0
+		x.result.streamed = false
 		x.attempt.fail(withdrawalError(err, !x.body.present))
 		return false
 	}

@@ -115,7 +115,9 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 		return
 	}
 	x.recordRefusal(r, value)
-	p, is := x.p, Restriction{restrictions[r].setting, restrictions[r].effect, value[:min(len(value), longestValue)]}
+	p := x.p
+	shortened := value[:min(len(value), longestValue)]
+	is := Restriction{restrictions[r].setting, restrictions[r].effect, shortened}
 	if p.restrictions.inspect != nil {
 		p.restrictions.inspect(r, is)
 	} else if p.restrictions.logged[r].admit(is.Value, time.Now()) {

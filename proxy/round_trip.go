@@ -80,7 +80,10 @@ func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
 		wrote, n, err = w.c.WriteReadIdle(x.out, b)
 		// Try again if the deadline expired before anything was written, which can happen on a busy
 		// host.
-		if wrote > 0 || err != os.ErrDeadlineExceeded || x.p.isAborting() || now.Sub(w.began) > w.timeout {
+		if wrote > 0 || err != os.ErrDeadlineExceeded {
+			break
+		}
+		if x.p.isAborting() || now.Sub(w.began) > w.timeout {
 			break
 		}
 	}
@@ -98,8 +101,10 @@ func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
 		return 0, nil
 	case wrote == 0: // nothing was sent, for example because the connection was stale (wire.ErrStale)
 		return 0, w.notSent(err)
-	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && closedBeforeArrival(w.c):
-		return 0, w.notSent(errClosedBeforeResponse)
+	case err == io.EOF || err == io.ErrUnexpectedEOF:
+		if sent && closedBeforeArrival(w.c) {
+			return 0, w.notSent(errClosedBeforeResponse)
+		}
 	}
 	return 0, w.closedBeforeResponse(err, !x.body.present)
 }
@@ -138,7 +143,9 @@ const minTimeToLoss = 600 * time.Millisecond
 func (w *roundTrip) notSent(err error) *attemptError {
 	f := w.closedBeforeResponse(err, true)
 	if f.kind == failedClosed {
-		f.kind, f.dial, f.unsent = failedDial, health.Broken, true
+		f.kind = failedDial
+		f.dial = health.Broken
+		f.unsent = true
 	}
 	return f
 }
@@ -260,7 +267,8 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 		switch {
 		case n > 0:
 			// After a heartbeat, the next wait will probably be long too.
-			w.since, w.quiet = time.Time{}, w.quiet && now.Sub(w.since) >= minPollInterval
+			w.quiet = w.quiet && now.Sub(w.since) >= minPollInterval
+			w.since = time.Time{}
 			return n, nil
 		case err == io.EOF:
 			return 0, errTruncated

@@ -144,7 +144,9 @@ func (p *Proxy) Draining() []Draining {
 	for i := range list {
 		d := &list[i]
 		for at, n := range queued {
-			if (d.Route == "" || string(d.Route) == at.worker) && (d.Path == "" || string(d.Path) == at.path) {
+			matchesWorker := d.Route == "" || string(d.Route) == at.worker
+			matchesPath := d.Path == "" || string(d.Path) == at.path
+			if matchesWorker && matchesPath {
 				d.Requests += n
 			}
 		}

@@ -22,8 +22,9 @@ const (
 func (s *dispatch) excludeFailedWorker(d *route.Decision, f *attemptError) {
 	x, t := s.x, s.x.attempt.target
 	failsNewConnections := x.attempt.repeated && f.kind == failedClosed
+	mayKeepSession := d.Sticky && !failsNewConnections
 	switch {
-	case d.Sticky && !failsNewConnections && (f.isSilence() || t.node.Failure.Latest().Is(failure.NoConnection)):
+	case mayKeepSession && (f.isSilence() || t.node.Failure.Latest().Is(failure.NoConnection)):
 		if s.recheckSessionWorker(t) {
 			return
 		}
@@ -115,7 +116,11 @@ func (s *dispatch) candidates(failed *route.Node) (list []*route.Node) {
 	request.Avoid(failed)
 	for len(list) < maxCheckedCandidates {
 		n := route.Decide(table, &request).Node
-		if n == nil || (n.Suspect() && len(list) > 0 && !list[0].Suspect()) {
+		if n == nil {
+			break
+		}
+		hasBetterCandidate := n.Suspect() && len(list) > 0 && !list[0].Suspect()
+		if hasBetterCandidate {
 			break
 		}
 		list = append(list, n)

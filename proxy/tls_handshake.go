@@ -115,7 +115,9 @@ func (l *listener) reportHandshakeFailure(err error, client, serverName string) 
 	for !handshakeReasons[i].match(err) {
 		i++
 	}
-	failures, reason, log := &l.handshakeFailures[i], handshakeReasons[i].label, l.p.log.Debug
+	failures := &l.handshakeFailures[i]
+	reason := handshakeReasons[i].label
+	log := l.p.log.Debug
 	failures.count.Add(1)
 	if reason != reasonClosed && failures.logged.admit(client, time.Now()) {
 		log = l.p.log.Info

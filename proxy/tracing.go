@@ -51,7 +51,9 @@ func (r *record) describeTrace(x *exchange) {
 	if r.TraceID = bytesconv.UnsafeString(t.AppendID(r.traceID[:0])); !t.Sampled() || t.exported {
 		return
 	}
-	r.trace, r.traceState, t.exported = &t.Trace, "", true
+	r.trace = &t.Trace
+	r.traceState = ""
+	t.exported = true
 	for at := 0; t.Continued; {
 		var value string
 		if value, at = x.req.HeaderValue("tracestate", at); at == 0 || len(r.traceState) > 1<<10 {

@@ -45,7 +45,8 @@ func (w *roundTrip) runTunnel() {
 	x.client.tunnelled, x.client.closing = true, true
 	client, tcp := x.downstream.switchProtocols(&x.resp, x.response.rewrite(&x.resp, x.upstreamBuf, w.u))
 	tcp.SetKeepAlive(true) // detects a client that has vanished
-	settings, first := &x.tuning.upstream.Upgrade, x.upstreamBuf[w.headerLen:x.upstreamBufLen]
+	settings := &x.tuning.upstream.Upgrade
+	first := x.upstreamBuf[w.headerLen:x.upstreamBufLen]
 	w.tunnel = x.p.streams.tunnels.New(tunnel.Config{Client: client, Worker: w.c.Conn, WebSocket: strings.EqualFold(x.upgrade, "websocket"), Request: &x.spot,
 		IdleTimeout: settings.IdleTimeout, HalfClosedTimeout: settings.HalfClosedTimeout, HostTimeout: w.u.hostTimeout}, first)
 	w.beginStream()

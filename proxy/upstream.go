@@ -99,7 +99,9 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol, v
 			pc.TLS.NextProtos = []string{"h2", "http/1.1"}
 		}
 	} else if beside, ok := conf.connectors[t.node.Route]; ok && !u.protocol.canUpgrade {
-		c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
+		c.Type = beside.Type
+		c.Host = beside.Host
+		c.Port = beside.Port
 		u.upgrades = s.newUpstream(c, t, &http1Protocol, verify)
 		u.upgrades.isUpgradeConnector = true
 	}
@@ -147,7 +149,8 @@ func parseConnectors(list map[string]string) (map[string]fsm.NodeConfig, error) 
 		port, err := strconv.Atoi(u.Port())
 		isHTTP := u.Scheme == "http" || u.Scheme == "https"
 		hasPath := u.Path != "" && u.Path != "/"
-		if err != nil || !isHTTP || u.Hostname() == "" || hasPath {
+		hasAddress := u.Hostname() != "" && err == nil
+		if !isHTTP || !hasAddress || hasPath {
 			return nil, fmt.Errorf("upgrade connector of %s: %q: must be http://host:port or https://host:port", worker, at)
 		}
 		all[worker] = fsm.NodeConfig{Type: u.Scheme, Host: u.Hostname(), Port: port}

@@ -68,7 +68,9 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 	tlsChanged := !previous.TLS.equal(next.TLS)
 	for _, t := range p.workers.byRoute {
 		t.mu.Lock()
-		if old := t.current.Load(); old != nil && (poolsChanged || (tlsChanged && old.usesTLS())) {
+		old := t.current.Load()
+		needsNewTLS := tlsChanged && old != nil && old.usesTLS()
+		if old != nil && (poolsChanged || needsNewTLS) {
 			p.workers.replaceUpstream(t, old.config)
 		}
 		t.mu.Unlock()
@@ -82,9 +84,16 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 
 // poolSettings returns u without TLS and without the settings that no connection pool depends on.
 func (u Upstream) poolSettings() Upstream {
-	u.TLS, u.Health, u.Retry, u.AJP = UpstreamTLS{}, Health{}, Retry{}, AJP{}
+	u.TLS = UpstreamTLS{}
+	u.Health = Health{}
+	u.Retry = Retry{}
+	u.AJP = AJP{}
 	u.Upgrade = Upgrade{Connectors: u.Upgrade.Connectors}
-	u.MaxRequestTime, u.QueueTimeout, u.PreserveHost, u.XForwarded, u.Forwarded = 0, 0, false, false, false
+	u.MaxRequestTime = 0
+	u.QueueTimeout = 0
+	u.PreserveHost = false
+	u.XForwarded = false
+	u.Forwarded = false
 	return u
 }
 
@@ -94,7 +103,8 @@ func (a UpstreamTLS) equal(b UpstreamTLS) bool {
 	if !a.RootCAs.Equal(b.RootCAs) || !slices.EqualFunc(a.Certificates, b.Certificates, sameChain) {
 		return false
 	}
-	a.RootCAs, a.Certificates, b.RootCAs, b.Certificates = nil, nil, nil, nil
+	a.RootCAs, b.RootCAs = nil, nil
+	a.Certificates, b.Certificates = nil, nil
 	return reflect.DeepEqual(a, b)
 }
 

@@ -44,7 +44,8 @@ type demandCounters struct {
 func (u *demandCounters) followWorker(r fsm.JVMRoute, old, next *fsm.State, s *stats) {
 	was, is := old.Node(r), next.Node(r)
 	departures, earlier := next.DeparturesOf(r), old.DeparturesOf(r)
-	if was != nil && is != nil && slices.EqualFunc(was.VHosts, is.VHosts, hasSamePaths) && slices.Equal(departures, earlier) {
+	hasSameContexts := was != nil && is != nil && slices.EqualFunc(was.VHosts, is.VHosts, hasSamePaths)
+	if hasSameContexts && slices.Equal(departures, earlier) {
 		return
 	}
 	before, after := applicationsOn(next, was), applicationsOn(next, is)

@@ -67,8 +67,10 @@ func (c *UpstreamTLS) forWorker(host string, isAlias func(name string) bool) *tl
 		switch {
 		case c.Verify == "ca":
 			options.DNSName = ""
-		case s.ServerName != "" && isAlias != nil && leaf.VerifyHostname(s.ServerName) == nil && isAlias(s.ServerName):
-			options.DNSName = s.ServerName
+		case s.ServerName != "" && isAlias != nil:
+			if leaf.VerifyHostname(s.ServerName) == nil && isAlias(s.ServerName) {
+				options.DNSName = s.ServerName
+			}
 		}
 		if _, err := leaf.Verify(options); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}

@@ -42,7 +42,10 @@ type workerSet struct {
 
 // init makes s follow the routing table and the settings of p.
 func (s *workerSet) init(p *Proxy) (err error) {
-	s.table, s.settings, s.started, s.hour = &p.table, p.currentUpstream, p.started, p.stats.hour
+	s.table = &p.table
+	s.settings = p.currentUpstream
+	s.started = p.started
+	s.hour = p.stats.hour
 	s.log = p.log
 	s.byRoute = map[fsm.JVMRoute]*target{}
 	s.applications = &apphealth.Monitor{Table: p.Table, Log: p.log, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
@@ -150,7 +153,8 @@ func (s *workerSet) upstream(t *target) *upstream {
 
 // replaceUpstream gives t a new upstream and closes the old one. t.mu must be held.
 func (s *workerSet) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
-	old, u := t.current.Load(), s.newUpstream(config, t, protocolOf(&config), s.settings().TLS.verifyMode())
+	old := t.current.Load()
+	u := s.newUpstream(config, t, protocolOf(&config), s.settings().TLS.verifyMode())
 	t.current.Store(u)
 	if t.retired.Load() {
 		u.close()

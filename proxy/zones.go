@@ -39,7 +39,8 @@ func (p *Proxy) unreachableZones(ctx context.Context, names []string) []string {
 	}
 	workers := p.Table().NodesThat(func(n *route.Node) bool { return slices.Contains(names, n.Zone()) && n.Usable() })
 	rand.Shuffle(len(workers), func(i, j int) { workers[i], workers[j] = workers[j], workers[i] })
-	accepted, sampled := make(chan string, len(names)*zoneSampleSize), map[string]int{}
+	accepted := make(chan string, len(names)*zoneSampleSize)
+	sampled := map[string]int{}
 	for _, n := range workers {
 		zone := n.Zone()
 		if t := p.workers.targetOf(n.Record().Route); t != nil && slices.Contains(names, zone) && sampled[zone] < zoneSampleSize {
