@@ -169,7 +169,12 @@ func hexValue(c byte) int {
 func headerValues(section, name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for line := range strings.Lines(section) {
-			if n := len(name); len(line) > n && line[n] == ':' && strings.EqualFold(line[:n], name) && !yield(strings.Trim(line[n+1:], " \t\r\n")) {
+			n := len(name)
+			hasName := len(line) > n && line[n] == ':' && strings.EqualFold(line[:n], name)
+			if !hasName {
+				continue
+			}
+			if !yield(strings.Trim(line[n+1:], " \t\r\n")) {
 				return
 			}
 		}

@@ -107,7 +107,9 @@ func appendJSONEscaped(b []byte, s string) []byte {
 	if len(s) > cap(b)-len(b) {
 		return appendWithEscapes(b, s)
 	}
-	from, to, found := bytesconv.UnsafeBytes(s), b[len(b):][:len(s)], uint64(0)
+	from := bytesconv.UnsafeBytes(s)
+	to := b[len(b):][:len(s)]
+	var found uint64
 	if last := len(s) - 8; last < 0 {
 		for i, c := range from {
 			to[i] = c
@@ -144,7 +146,8 @@ func appendWithEscapes(b []byte, s string) []byte {
 		if i == len(s) {
 			break
 		}
-		c, size, high := s[i], 1, byte(0)
+		c, size := s[i], 1
+		var high byte
 		if c >= utf8.RuneSelf {
 			var r rune
 			r, size = utf8.DecodeRuneInString(s[i:])

@@ -65,7 +65,8 @@ type formatter struct {
 // second.
 func (n *formatter) appendSecond(b []byte, t time.Time, zone *time.Location, layout string) []byte {
 	if s := t.Unix(); s != n.second || len(n.stamp) == 0 {
-		n.second, n.stamp = s, time.Unix(s, 0).In(zone).AppendFormat(n.stamp[:0], layout)
+		n.second = s
+		n.stamp = time.Unix(s, 0).In(zone).AppendFormat(n.stamp[:0], layout)
 	}
 	return append(b, n.stamp...)
 }
