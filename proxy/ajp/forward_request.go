@@ -213,7 +213,10 @@ func (f *Forward) End(limit int) ([]byte, error) {
 // packet. An empty packet marks the end of the body, and is sent only in reply to GET_BODY_CHUNK.
 func PutBody(buf []byte, n int) []byte {
 	l := n + 2
-	buf[0], buf[1], buf[2], buf[3], buf[4], buf[5] = 0x12, 0x34, byte(l>>8), byte(l), byte(n>>8), byte(n)
+	_ = buf[BodyHead-1]                  // one bounds check for all six bytes
+	buf[0], buf[1] = 0x12, 0x34          // magic number
+	buf[2], buf[3] = byte(l>>8), byte(l) // packet length
+	buf[4], buf[5] = byte(n>>8), byte(n) // data length
 	return buf[:BodyHead+n]
 }
 
