@@ -107,7 +107,9 @@ func Parse(p []byte) (*Request, error) {
 	}
 	q := &Request{Attributes: map[byte]string{}, KeySize: -1}
 	method := c.readByte()
-	q.Protocol, q.URI, q.RemoteAddr = c.readString(), c.readString(), c.readString()
+	q.Protocol = c.readString()
+	q.URI = c.readString()
+	q.RemoteAddr = c.readString()
 	q.RemoteHost = c.readOptionalString()
 	q.ServerName, q.ServerPort = c.readString(), c.readInt()
 	q.TLS = c.readByte() != 0
