@@ -135,7 +135,9 @@ func (o *Origin) applyProxyHeaders() {
 		*o = f
 	}
 	o.HTTPS = f.HTTPS
-	scheme, host, port := o.firstHopValue(http1.XForwardedProto, hops), o.firstHopValue(http1.XForwardedHost, hops), o.firstHopValue(http1.XForwardedPort, hops)
+	scheme := o.firstHopValue(http1.XForwardedProto, hops)
+	host := o.firstHopValue(http1.XForwardedHost, hops)
+	port := o.firstHopValue(http1.XForwardedPort, hops)
 	o.setHost(host)
 	if portNumber(port) > 0 {
 		o.AskedPort = port
@@ -143,8 +145,12 @@ func (o *Origin) applyProxyHeaders() {
 	if !o.setScheme(scheme) && !known && o.AskedPort == "443" {
 		o.HTTPS = true
 	}
-	o.Behind = f.Behind || hops > 0 || scheme != "" || host != "" || port != ""
-	o.Agreed = f.Behind && wellFormed && f.Address == o.Address && f.HTTPS == o.HTTPS && f.Host == o.Host
+	describesURL := scheme != "" || host != "" || port != ""
+	o.Behind = f.Behind || hops > 0 || describesURL
+	o.Agreed = false
+	if f.Behind && wellFormed {
+		o.Agreed = f.Address == o.Address && f.HTTPS == o.HTTPS && f.Host == o.Host
+	}
 }
 
 // setScheme records the scheme that a proxy reports. It returns false if the scheme is unknown.
@@ -261,7 +267,10 @@ func splitAddress(s string) (address, port string, a netip.Addr) {
 		address, port = before, after
 	}
 	address, zone, zoned := strings.Cut(address, "%")
-	if !isNodePort(port) || (zoned && (!http1.ValidFieldName(zone) || !strings.Contains(address, ":"))) {
+	if !isNodePort(port) {
+		return "", "", a
+	}
+	if zoned && (!http1.ValidFieldName(zone) || !strings.Contains(address, ":")) { // only IPv6 has zones
 		return "", "", a
 	}
 	a, _ = netip.ParseAddr(address)
