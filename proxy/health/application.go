@@ -35,7 +35,8 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	defer cancel()
 	var status int
 	var err error
-	if check.GRPC != "" || (to.port == worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2) || check.Path == "" {
+	reachesHTTP2 := to.port == worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2
+	if check.GRPC != "" || reachesHTTP2 || check.Path == "" {
 		status, err = c.getHTTP2(ctx, to, check)
 	} else {
 		status, err = c.get(ctx, to, check, ajpSecret)
@@ -50,8 +51,9 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	} else if check.Path == "" {
 		what = "HTTP/2 preface"
 	}
+	isExpected := slices.Contains(check.Expect, status) || (len(check.Expect) == 0 && status < 400)
 	switch _, described := errors.AsType[*AnswerError](err); {
-	case err == nil && (slices.Contains(check.Expect, status) || (len(check.Expect) == 0 && status < 400)):
+	case err == nil && isExpected:
 		return nil
 	case err == nil:
 		return fmt.Errorf("%s: status %d", what, status)

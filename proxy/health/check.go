@@ -146,11 +146,14 @@ func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, a
 // HTTP request, or if the probe got a 400 response. The err argument is the probe's result, and the
 // return value replaces it.
 func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err error) error {
-	how, secure, address := w.checker.settings().Probe, c.Type == "https", Address(c.Host, c.Port)
+	how := w.checker.settings().Probe
+	secure := c.Type == "https"
+	address := Address(c.Host, c.Port)
+	probeSendsRequest := how != "tcp" && how != "none"
 	switch {
 	case isResponseKind(err, malformed):
 		secure = true
-	case err != nil || (how != "tcp" && how != "none") || c.Type == "ajp":
+	case err != nil || probeSendsRequest || c.Type == "ajp":
 		return err
 	}
 	if w.loopCheckedAddress == address {
@@ -185,7 +188,8 @@ func (w *Worker) SlowDial(since time.Time) {
 	limit := w.checker.ConnectTimeout(config)
 	now := time.Now()
 	waited := now.Sub(since)
-	if waited < limit/3 || waited >= limit || w.node.Suspect() || w.checker.settings().Probe == "none" {
+	isSlow := waited >= limit/3 && waited < limit
+	if !isSlow || w.node.Suspect() || w.checker.settings().Probe == "none" {
 		return
 	}
 	if last := w.slowDialProbed.Load(); now.UnixNano()-last < int64(limit) || !w.slowDialProbed.CompareAndSwap(last, now.UnixNano()) {

@@ -62,14 +62,17 @@ func (c *Checker) exchangeSettings(ctx context.Context, to endpoint) error {
 // probeAnyProtocol is probeVirtualHost for a worker that may speak only HTTP/2, as gRPC servers do. They log each
 // HTTP/1.1 request as an error, so after three in a row, only every hundredth probe sends one.
 func (w *Worker) probeAnyProtocol(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
-	c, to := w.checker, endpoint{scheme: config.Type, host: config.Host, port: config.Port, verify: w.verification()}
+	c := w.checker
+	to := endpoint{scheme: config.Type, host: config.Host, port: config.Port, verify: w.verification()}
 	if n := w.onlyHTTP2.Add(1); n > 3 && n%100 != 0 && c.exchangeSettings(ctx, to) == nil {
 		accepted.Store(true)
 		return nil
 	}
 	err := w.probeVirtualHost(ctx, config, accepted)
 	_, responded := errors.AsType[*AnswerError](err)
-	if err != nil && accepted.Load() && (!responded || isResponseKind(err, wrongProtocol)) && c.exchangeSettings(ctx, to) == nil {
+	lacksHTTP1 := !responded || isResponseKind(err, wrongProtocol)
+	mayOnlySpeakHTTP2 := err != nil && accepted.Load() && lacksHTTP1
+	if mayOnlySpeakHTTP2 && c.exchangeSettings(ctx, to) == nil {
 		return nil
 	}
 	w.onlyHTTP2.Store(0)
@@ -86,13 +89,15 @@ func (c *Checker) getHTTP2(ctx context.Context, to endpoint, check *fsm.HealthCh
 	transport.Protocols.SetHTTP2(true)
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
-	header, server := http.Header{}, to.scheme+"://"+cmp.Or(to.virtualHost, Address(to.host, to.port))
+	header := http.Header{}
+	server := to.scheme + "://" + cmp.Or(to.virtualHost, Address(to.host, to.port))
 	for line := range strings.Lines(withUserAgent(HeaderLines(check.Headers))) {
 		name, value, _ := strings.Cut(line, ":")
 		header.Add(name, strings.TrimSpace(value))
 	}
 	if check.GRPC != "" {
-		status, err = http.StatusOK, grpcwire.CheckHealth(ctx, transport, server, check.GRPC, header)
+		status = http.StatusOK
+		err = grpcwire.CheckHealth(ctx, transport, server, check.GRPC, header)
 	} else {
 		status, err = getStatus(ctx, transport, server+check.Path, header)
 	}

@@ -108,8 +108,10 @@ func (w *Worker) kindOfSilence() failure.Kind {
 // isSilence reports whether err shows no more than that the worker is silent. The listen queue of a
 // silent worker fills up, so its connection attempts eventually time out although its host is running.
 func (w *Worker) isSilence(err error) bool {
-	_, isUnanswered := errors.AsType[*responseTimeoutError](err)
-	return isUnanswered || (ReasonOf(err) == Late && w.node.SilentSince.Load() != nil && w.acceptsWhileSilent.Load())
+	if _, isUnanswered := errors.AsType[*responseTimeoutError](err); isUnanswered {
+		return true
+	}
+	return ReasonOf(err) == Late && w.node.SilentSince.Load() != nil && w.acceptsWhileSilent.Load()
 }
 
 // recordResponse ends the worker's silence, and reports whether there was one.
