@@ -279,7 +279,8 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 // applicationErrors returns the last minute's counts, given the number of the current step.
 func (m *Meter) applicationErrors(step int) errorrate.Application {
 	now, start := m.Classified(), m.window.start(step)
-	twoSteps, threeSteps := &m.window[(step+windowSteps-1)%windowSteps], &m.window[(step+windowSteps-2)%windowSteps]
+	twoSteps := &m.window[(step+windowSteps-1)%windowSteps]
+	threeSteps := &m.window[(step+windowSteps-2)%windowSteps]
 	primary := now.Primary()
 	newStreams := func(since *counts) uint64 { return uint64(max(0, m.streams.Load()-since.streams)) }
 	abandoned := primary.Since(twoSteps.classified().Primary())[outcome.Abandoned]
