@@ -138,7 +138,9 @@ func (c *Chunked) decodeFramingByte(b byte) *Error {
 		if b != '\n' {
 			return errChunkEnd
 		}
-		c.step, c.digits, c.extension = chunkSize, 0, 0
+		c.step = chunkSize
+		c.digits = 0
+		c.extension = 0
 	case chunkLast:
 		if b == '\r' {
 			c.step = chunkLastLF
@@ -250,7 +252,11 @@ func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
 }
 
 func trailerAllowed(name []byte) bool {
-	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 || (len(name) > 3 && bytesconv.EqualLower(name[:3], "if-")) {
+	if NameOf(name) != Other || bytes.IndexByte(name, '_') >= 0 {
+		return false
+	}
+	isPrecondition := len(name) > 3 && bytesconv.EqualLower(name[:3], "if-")
+	if isPrecondition {
 		return false
 	}
 	for _, never := range forbiddenTrailers {

@@ -38,7 +38,12 @@ const (
 	blank
 )
 
-func (s *headerParser) startLine(at int) { s.line, s.at, s.colon, s.seen = at, at, 0, 0 }
+func (s *headerParser) startLine(at int) {
+	s.line = at
+	s.at = at
+	s.colon = 0
+	s.seen = 0
+}
 
 // parseLines appends the complete lines of b to list, up to the empty line or an error. The caller truncates
 // b to the size limit of the header section. Only lines of an unusual form need parseLine.

@@ -146,9 +146,11 @@ func (r *Request) requestLine(b []byte, limit int) *Error {
 	i, err := r.scanRequestLine(w, i)
 	r.parser.at = i
 	switch {
-	case err != nil && r.step > atMethod && string(r.Method.Of(b)) == "PROXY" && b[r.Target.Start] != '/':
-		return errProxied
 	case err != nil:
+		isProxyHeader := r.step > atMethod && string(r.Method.Of(b)) == "PROXY" && b[r.Target.Start] != '/'
+		if isProxyHeader {
+			return errProxied
+		}
 		return err
 	case r.step == atFields:
 		r.fields = i

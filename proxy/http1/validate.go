@@ -15,7 +15,13 @@ func ValidFieldName[T Text](s T) bool { return allInClass(s, inToken) }
 // ValidFieldValue reports whether s is a valid field value: it has no control characters except
 // HTAB, and no leading or trailing whitespace (RFC 9110, section 5.5).
 func ValidFieldValue[T Text](s T) bool {
-	return len(s) == 0 || (!isBlank(s[0]) && !isBlank(s[len(s)-1]) && scanText(bytesconv.UnsafeBytes(s), 0) == len(s))
+	if len(s) == 0 {
+		return true
+	}
+	if isBlank(s[0]) || isBlank(s[len(s)-1]) {
+		return false
+	}
+	return scanText(bytesconv.UnsafeBytes(s), 0) == len(s)
 }
 
 // ValidTarget reports whether s is "*" or a path with an optional query. The bytes 0x21 to 0xFF are
@@ -101,11 +107,14 @@ func validIPv6[T Text](s T) bool {
 		}
 		groups++
 	}
-	return (groups == 8 && !short) || (groups < 8 && short)
+	if short { // "::" stands for at least one group
+		return groups < 8
+	}
+	return groups == 8
 }
 
 func validIPv4[T Text](s T) bool {
-	dots, digits, n := 0, 0, 0
+	var dots, digits, n int
 	for i := range len(s) {
 		switch c := s[i]; {
 		case c == '.' && digits > 0:
