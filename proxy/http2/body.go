@@ -101,7 +101,9 @@ func (b *bodyBuffer) free() {
 	for _, buffer := range b.later {
 		putBodyBuffer(buffer)
 	}
-	b.b, b.from, b.later = nil, 0, nil
+	b.b = nil
+	b.from = 0
+	b.later = nil
 }
 
 func putBodyBuffer(b []byte) {

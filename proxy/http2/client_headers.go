@@ -22,7 +22,11 @@ func AppendRequest(to, section []byte, scheme string, withLength bool) []byte {
 	}
 	for line := range bytes.Lines(fields) {
 		name, value := cutField(line)
-		if id := http1.NameOf(name); len(name) > 0 && !isConnectionField(id) && id != http1.Expect && (withLength || id != http1.ContentLength) {
+		id := http1.NameOf(name)
+		if len(name) == 0 || isConnectionField(id) || id == http1.Expect {
+			continue
+		}
+		if withLength || id != http1.ContentLength {
 			to = AppendField(to, name, value)
 		}
 	}

@@ -265,7 +265,10 @@ func (c *Conn) abortStream(s *Stream) {
 // closeIfDone stops counting s as open once it is aborted or complete in both directions. c.mu must
 // be held.
 func (c *Conn) closeIfDone(s *Stream) {
-	if !s.closed && (s.aborted || (s.sentEnd && s.receivedEnd)) {
+	if s.closed {
+		return
+	}
+	if s.aborted || (s.sentEnd && s.receivedEnd) {
 		s.closed = true
 		c.open--
 	}

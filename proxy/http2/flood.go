@@ -99,7 +99,17 @@ func (c *Conn) creditFloodBudget(n int) {
 func (c *Conn) waitForBackpressure() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for !c.closed && ((c.writing && c.queuedBytes() > 2*maxQueuedOutput) || (c.cfg.Streams > 0 && len(c.streams)-c.open > c.cfg.Streams)) {
+	for !c.closed && (c.hasOutputBacklog() || c.hasHandlerBacklog()) {
 		c.cond.Wait()
 	}
+}
+
+// hasOutputBacklog reports whether the peer reads too slowly for the queued frames. c.mu must be held.
+func (c *Conn) hasOutputBacklog() bool {
+	return c.writing && c.queuedBytes() > 2*maxQueuedOutput
+}
+
+// hasHandlerBacklog reports whether too many closed streams still have a handler. c.mu must be held.
+func (c *Conn) hasHandlerBacklog() bool {
+	return c.cfg.Streams > 0 && len(c.streams)-c.open > c.cfg.Streams
 }

@@ -25,7 +25,9 @@ type decodedField struct {
 
 // startBlock prepares d to decode block.
 func (d *decoder) startBlock(block []byte, t *stringBuffer) {
-	d.left, d.scratch, d.begun = block, t, false
+	d.left = block
+	d.scratch = t
+	d.begun = false
 }
 
 // next decodes the next field into d.name and d.value. It returns false at the end of the block, or
@@ -67,7 +69,9 @@ func (d *decoder) next() bool {
 		}
 		d.bad = true
 	}
-	d.left, d.decodedField, d.scratch = nil, decodedField{}, nil // even an empty slice keeps its buffer alive
+	d.left = nil // even an empty slice keeps its buffer alive
+	d.decodedField = decodedField{}
+	d.scratch = nil
 	return false
 }
 
@@ -97,7 +101,8 @@ func (d *decoder) lookupIndex(i int) bool {
 	if i >= len(staticTable) {
 		return d.table.at(i-len(staticTable), &d.decodedField)
 	}
-	d.name, d.value, d.line = staticTable[i].name, staticTable[i].value, ""
+	d.name, d.value = staticTable[i].name, staticTable[i].value
+	d.line = ""
 	return i > 0
 }
 

@@ -49,7 +49,9 @@ func (t *stringBuffer) decodeHuffman(coded []byte) bool {
 		if code.length == 0 || code.length > count {
 			break
 		}
-		to, pending, count = append(to, code.symbol), pending<<(code.length&63), count-code.length
+		to = append(to, code.symbol)
+		pending <<= code.length & 63
+		count -= code.length
 	}
 	if count < 8 && pending == ^(^uint64(0)>>count) { // only padding is left
 		t.b = to

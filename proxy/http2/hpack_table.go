@@ -34,7 +34,8 @@ func (t *dynamicTable) at(i int, f *decodedField) bool {
 	e := t.list[len(t.list)-1-i]
 	text := bytesconv.UnsafeString(t.data)[e.at:]
 	if f.name, text = text[:e.name], text[e.name:]; e.plain {
-		f.value, f.line = text[e.name+2:][:e.value], text[:e.name+e.value+lineOverhead]
+		f.value = text[e.name+2:][:e.value]
+		f.line = text[:e.name+e.value+lineOverhead]
 	} else {
 		f.value, f.line = text[:e.value], ""
 	}
@@ -54,7 +55,9 @@ func (t *dynamicTable) evictTo(most int) {
 		t.first++
 	}
 	if t.first == len(t.list) {
-		t.data, t.list, t.first = t.data[:0], t.list[:0], 0
+		t.data = t.data[:0]
+		t.list = t.list[:0]
+		t.first = 0
 	}
 }
 

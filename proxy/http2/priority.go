@@ -34,7 +34,10 @@ func (o *priority) parse(value []byte) {
 // hasPriorityOver reports whether s should send before t, which has been waiting longer.
 func (s *Stream) hasPriorityOver(t *Stream) bool {
 	a, b := s.priority, t.priority
-	return a.urgency < b.urgency || (a.urgency == b.urgency && a.sequential && b.sequential && s.id < t.id)
+	if a.urgency != b.urgency {
+		return a.urgency < b.urgency
+	}
+	return a.sequential && b.sequential && s.id < t.id
 }
 
 // awaitTurn waits until s is chosen to send, is aborted, or times out. The hungry argument means

@@ -83,13 +83,19 @@ func (c *Conn) receive(b []byte, slow bool) (taken int, err error) {
 // frame in pieces, of which only the last has the frame's flags.
 func (c *Conn) nextFrame(b []byte, slow bool) (f frame, n int, failed *connError) {
 	if c.missing == 0 {
-		if f, n, failed = parseFrame(b); n > 0 || !slow || failed != nil || len(b) <= frameHeaderLen {
+		f, n, failed = parseFrame(b)
+		if n > 0 || failed != nil { // the frame is complete or invalid
 			return f, n, failed
+		}
+		if !slow || len(b) <= frameHeaderLen {
+			return f, 0, nil
 		}
 		if f = parseFrameHeader(b); f.kind != kindData || f.hasFlag(flagPadded) {
 			return f, 0, nil
 		}
-		c.partial, c.missing, n = f, payloadLength(b), frameHeaderLen
+		c.partial = f
+		c.missing = payloadLength(b)
+		n = frameHeaderLen
 	}
 	f = c.partial
 	f.payload = b[n:min(len(b), n+c.missing)]
@@ -199,7 +205,7 @@ func (c *Conn) handleData(f *frame) *connError {
 	switch {
 	case s.body.available < 0:
 		return c.failStream(f.stream, s, FlowControlError)
-	case c.client != nil && !s.hasResponse, s.left >= 0 && (int64(len(data)) > s.left || (end && int64(len(data)) < s.left)):
+	case c.client != nil && !s.hasResponse, s.contradictsLength(int64(len(data)), end):
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	if s.left >= 0 {
@@ -217,6 +223,14 @@ func (c *Conn) handleData(f *frame) *connError {
 	return nil
 }
 
+// contradictsLength reports whether n more bytes of body exceed the declared length, or end the body too early.
+func (s *Stream) contradictsLength(n int64, end bool) bool {
+	if s.left < 0 {
+		return false
+	}
+	return n > s.left || (end && n < s.left)
+}
+
 // wasOpened reports whether stream is a client stream that has left the idle state.
 func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <= c.lastStreamID }
 
@@ -228,7 +242,13 @@ func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <=
 // data. Such in-flight frames are not charged to the flood budget, because one window can hold many
 // small frames. c.mu must be held.
 func (c *Conn) handleClosedStreamFrame(id uint32, s *Stream, data bool) *connError {
-	switch onItsWay := (s == nil && c.resetStreams.has(id)) || (s != nil && s.aborted && !s.cancelled); {
+	var onItsWay bool
+	if s == nil {
+		onItsWay = c.resetStreams.has(id)
+	} else {
+		onItsWay = s.aborted && !s.cancelled
+	}
+	switch {
 	case c.client != nil: // see Stream.Release
 		return nil
 	case !onItsWay:
@@ -267,7 +287,9 @@ func (c *Conn) handleHeaders(f *frame) *connError {
 	if f.hasFlag(flagEndHeaders) {
 		return c.handleHeaderBlock(f, b)
 	}
-	c.blockStart, c.block, c.since = *f, append([]byte(nil), b...), time.Now()
+	c.blockStart = *f
+	c.block = append([]byte(nil), b...)
+	c.since = time.Now()
 	c.blockStart.payload = nil
 	return nil
 }
@@ -312,7 +334,9 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 	if c.client != nil {
 		return c.handleResponseBlock(f, block)
 	}
-	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
+	s := c.streams[f.stream]
+	opens := f.stream > c.lastStreamID
+	end := f.hasFlag(flagEndStream)
 	isForgotten := !opens && s == nil && !c.resetStreams.has(f.stream)
 	isClosed := s != nil && s.closed && !s.aborted
 	if isForgotten || isClosed {
@@ -342,7 +366,9 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 		return c.openStream(s, h, end)
 	case s == nil || s.aborted || s.receivedEnd:
 		return c.handleClosedStreamFrame(f.stream, s, false)
-	case !end || (bad != nil && bad != errLong) || h.pseudo || s.left > 0:
+	case !end || s.left > 0: // trailers must end the stream, after the whole body
+		return c.failStream(f.stream, s, ProtocolError)
+	case h.pseudo || (bad != nil && bad != errLong): // the trailers are malformed
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	s.Trailers = h.appendTrailers(s.Trailers[:0], bad == nil)

@@ -260,7 +260,9 @@ func canonicalizeName(name []byte) {
 // appendTo appends the request line and header section in HTTP/1.1 format. The ends argument is
 // true if the request has no body.
 func (h *headerBlock) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
-	verb, target, where := h.value(method), h.value(path), h.value(authority)
+	verb := h.value(method)
+	target := h.value(path)
+	where := h.value(authority)
 	connects := h.is(method, "CONNECT")
 	switch {
 	case h.overLimit():

@@ -125,7 +125,9 @@ func (s *Stream) awaitAndLock(until time.Time) error {
 	c := s.conn
 	for {
 		c.mu.Lock()
-		stopped, gone, whole := s.interrupted, s.aborted, s.receivedEnd
+		stopped := s.interrupted
+		gone := s.aborted
+		whole := s.receivedEnd
 		if !stopped && !gone && s.body.unread() > 0 {
 			return nil
 		}
@@ -251,7 +253,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 // at all. c.mu must be held.
 func (c *Conn) sendAllowance(s *Stream, head, data int) (n int, may bool) {
 	room := maxQueuedOutput - c.queuedBytes()
-	if room <= 0 || (c.turn != s && (c.turn != nil || len(c.waiting) > 0)) {
+	if room <= 0 || (c.turn != s && (c.turn != nil || len(c.waiting) > 0)) { // no room, or another stream is ahead
 		return 0, false
 	}
 	n = max(0, min(data, s.window, c.window, room))

@@ -36,7 +36,9 @@ func (c *Conn) ReceiveWindow() int {
 // measureRoundTrip is called when the peer acknowledges the SETTINGS of the preface. c.mu must be held.
 func (c *Conn) measureRoundTrip() {
 	if !c.prefaceSent.IsZero() {
-		c.roundTrip, c.prefaceSent = min(max(time.Since(c.prefaceSent), minRoundTrip), c.roundTrip), time.Time{}
+		measured := max(time.Since(c.prefaceSent), minRoundTrip)
+		c.roundTrip = min(c.roundTrip, measured)
+		c.prefaceSent = time.Time{}
 	}
 }
 
@@ -50,7 +52,9 @@ func (c *Conn) refineRoundTrip(s *Stream, n int) {
 	}
 	b.beforeProbe -= n
 	if b.beforeProbe < 0 {
-		c.roundTrip, b.probeSent = min(c.roundTrip, max(time.Since(b.probeSent), minRoundTrip)), time.Time{}
+		measured := max(time.Since(b.probeSent), minRoundTrip)
+		c.roundTrip = min(c.roundTrip, measured)
+		b.probeSent = time.Time{}
 	}
 }
 
