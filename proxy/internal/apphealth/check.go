@@ -41,7 +41,9 @@ func (c *healthCheck) record(err error) {
 	if c.streak++; failing != (err != nil) && c.streak < needed && c.probed {
 		return
 	}
-	c.probed, c.streak, c.failure = true, 0, ""
+	c.probed = true
+	c.streak = 0
+	c.failure = ""
 	if err != nil {
 		c.failure = err.Error()
 	}

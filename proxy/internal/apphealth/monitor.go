@@ -58,7 +58,8 @@ func (m *Monitor) Findings() []Finding {
 
 // Run monitors the deployments until ctx is done and all probes have ended.
 func (m *Monitor) Run(ctx context.Context) {
-	m.members, m.probeSlots = map[*route.Context]*member{}, make(chan struct{}, maxConcurrentProbes)
+	m.members = map[*route.Context]*member{}
+	m.probeSlots = make(chan struct{}, maxConcurrentProbes)
 	for ctx.Err() == nil {
 		m.tick(ctx, time.Now())
 		syncutil.Sleep(ctx, time.Second)
@@ -111,8 +112,11 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 	}
 	others, newSessions := d.Context.TakeOutcomes()
 	check := d.Context.Application().Check()
-	if others.Requests+newSessions.Requests == 0 && !check.IsEnabled() && d.Context.Health() == nil && (x == nil || x.tracker.Idle()) {
-		return
+	hasNoEvidence := others.Requests+newSessions.Requests == 0 && !check.IsEnabled()
+	if hasNoEvidence && d.Context.Health() == nil {
+		if x == nil || x.tracker.Idle() {
+			return
+		}
 	}
 	if x == nil {
 		x = new(member)
