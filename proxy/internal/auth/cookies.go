@@ -43,5 +43,11 @@ func cookieName(pair string) string {
 func hasExpired(attributes string) bool {
 	// The name and value are placeholders, because net/http refuses some that browsers accept.
 	c, err := http.ParseSetCookie("a=b;" + attributes)
-	return err == nil && (c.MaxAge < 0 || (c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now())))
+	if err != nil {
+		return false
+	}
+	if c.MaxAge != 0 { // Max-Age takes precedence over Expires
+		return c.MaxAge < 0
+	}
+	return !c.Expires.IsZero() && c.Expires.Before(time.Now())
 }

@@ -194,7 +194,11 @@ func (r *Request) relayDenial(rule *route.Auth, denial *Response) *local.Respons
 	var lines []string
 	signIn := denial.Status == 401 && rule.SignInURL != "" && r.Client.CanFollowSignIn()
 	for _, name := range slices.Sorted(maps.Keys(denial.Header)) {
-		if name == "Set-Cookie" || (!signIn && name != "Cache-Control" && ruletext.CheckResponseHeader(ruletext.Set, name) == nil) {
+		isRelayed := name == "Set-Cookie"
+		if !isRelayed && !signIn {
+			isRelayed = name != "Cache-Control" && ruletext.CheckResponseHeader(ruletext.Set, name) == nil
+		}
+		if isRelayed {
 			for _, value := range denial.Header[name] {
 				lines = append(lines, name+": "+value)
 			}
