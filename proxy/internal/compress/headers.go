@@ -65,7 +65,8 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 		return false
 	}
 	isTooShort := length >= 0 && length < max(1, s.MinBytes) && h.Status != 304
-	if h.Status == 204 || h.Status == 205 || isTooShort || h.lists("Cache-Control", "no-transform") {
+	hasNoContent := h.Status == 204 || h.Status == 205
+	if hasNoContent || isTooShort || h.lists("Cache-Control", "no-transform") {
 		return false
 	}
 	for _, name := range exactBodyHeaders {
@@ -84,7 +85,10 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 	}
 	return mediaType != "text/event-stream" && slices.ContainsFunc(s.MediaTypes, func(pattern string) bool {
 		prefix, suffix, wildcard := strings.Cut(pattern, "*")
-		return pattern == mediaType || (wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix))
+		if pattern == mediaType {
+			return true
+		}
+		return wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix)
 	})
 }
 

@@ -49,7 +49,8 @@ func (a *Accepted) Add(value string) {
 func parseWeight(parameter string) float32 {
 	name, value, _ := strings.Cut(parameter, "=")
 	q, err := strconv.ParseFloat(strings.TrimSpace(value), 32)
-	if err != nil || !strings.EqualFold(strings.TrimSpace(name), "q") || !(q >= 0 && q <= 1) {
+	isInRange := q >= 0 && q <= 1 // false for NaN
+	if err != nil || !isInRange || !strings.EqualFold(strings.TrimSpace(name), "q") {
 		return 0
 	}
 	return float32(q)
@@ -70,7 +71,9 @@ func (a *Accepted) Choose(oneBlock bool) Coding {
 	switch best := max(gzip, zstd); {
 	case best == 0 || best < a.weightOf(Identity):
 		return Identity
-	case zstd > gzip || (zstd == gzip && oneBlock && a.listed[Zstd]):
+	case zstd > gzip:
+		return Zstd
+	case zstd == gzip && oneBlock && a.listed[Zstd]:
 		return Zstd
 	}
 	return Gzip

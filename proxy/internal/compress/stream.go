@@ -80,7 +80,10 @@ func (c *Compressor) NewStream() *Stream {
 
 // Release ends the use of s and of the slices that it has returned.
 func (s *Stream) Release() {
-	s.pending, s.started, s.crc, s.size = s.pending[:0], false, 0, 0
+	s.pending = s.pending[:0]
+	s.started = false
+	s.crc = 0
+	s.size = 0
 	s.c.active.Add(-1)
 	s.c.streams.Put(s)
 }

@@ -108,7 +108,10 @@ func (w *Writer) Write(b []byte, more bool) error {
 			return err
 		}
 	}
-	if more && w.flushAt.IsZero() && (len(w.stream.Pending()) > 0 || w.coding == Identity) {
+	if !more || !w.flushAt.IsZero() {
+		return nil
+	}
+	if len(w.stream.Pending()) > 0 || w.coding == Identity {
 		w.flushAt = time.Now().Add(maxDelay)
 	}
 	return nil
