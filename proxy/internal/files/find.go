@@ -37,7 +37,9 @@ func (s *Store) Find(r Request) (l Lookup) {
 		if !strings.Contains(path, `\`) { // a rule can let %5C through, which is a separator on Windows
 			l.File, l.Err = s.Open(rule.Root, path, rule.ToWorkers)
 		}
-		l.Path, l.Indirect, l.Status = path, indirect && l.Err == nil, statusOfFileError(l.Err)
+		l.Path = path
+		l.Indirect = indirect && l.Err == nil
+		l.Status = statusOfFileError(l.Err)
 	}
 	if r.Facts.Method != "GET" && r.Facts.Method != "HEAD" {
 		if !rule.ToWorkers {
@@ -104,7 +106,8 @@ func (r *Request) directoryLocation() string {
 func (l *Lookup) Describe(root string) (detail, outcome string) {
 	switch outcome = "no file is served"; {
 	case l.File != nil:
-		detail, outcome = fmt.Sprintf("%s: %d bytes, %s", l.File.Name, l.File.Info.Size(), l.File.Type), "file "+l.File.Name
+		detail = fmt.Sprintf("%s: %d bytes, %s", l.File.Name, l.File.Info.Size(), l.File.Type)
+		outcome = "file " + l.File.Name
 	case l.Err == nil:
 		detail = "files are served only for GET and HEAD"
 	case errors.As(l.Err, new(*allowdir.RootError)):
