@@ -46,7 +46,8 @@ func parseHash(text string) (func(password string) bool, error) {
 		return func(password string) bool { return equal(md5Crypt(m[1], []byte(password), []byte(m[2])), []byte(m[3])) }, nil
 	}
 	if m := shaCryptForm.FindStringSubmatch(text); m != nil && (m[1] == "5") == (len(m[4]) == 43) {
-		rounds, newHash, order := 5000, sha256.New, sha256Order
+		rounds := 5000
+		newHash, order := sha256.New, sha256Order
 		if m[1] == "6" {
 			newHash, order = sha512.New, sha512Order
 		}

@@ -43,7 +43,9 @@ func Parse(text []byte) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, seen, invalid := &File{users: map[string]*user{}}, map[string]bool{}, 0
+	f := &File{users: map[string]*user{}}
+	seen := map[string]bool{}
+	invalid := 0
 	for n, line := range textfile.Lines(text) {
 		name, rest, _ := strings.Cut(line, ":")
 		if seen[name] {
