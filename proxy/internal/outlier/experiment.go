@@ -49,7 +49,11 @@ func (x *Experiment) Assign(random uint32) (g *Group, toWorker bool) {
 	odds := uint32(2)
 	if x.Ejected() {
 		w := &x.worker
-		if x.phase == phaseEjected || w.waiting() > 0 || w.failed.Load() > 0 || max(w.succeeded.Load(), w.receiving.Load()) >= trialSuccesses {
+		if x.phase == phaseEjected || w.waiting() > 0 {
+			return nil, false
+		}
+		isDecided := w.failed.Load() > 0 || max(w.succeeded.Load(), w.receiving.Load()) >= trialSuccesses
+		if isDecided {
 			return nil, false
 		}
 		odds = trialOdds

@@ -105,7 +105,8 @@ func (w *window) decay(now time.Time) {
 
 func (w *window) add(now time.Time, c Counts) {
 	if c.Requests > 0 {
-		w.Counts, w.updated = w.Plus(errorrate.Counts{Requests: c.Requests, Failures: c.Failures}), now
+		w.Counts = w.Plus(errorrate.Counts{Requests: c.Requests, Failures: c.Failures})
+		w.updated = now
 		w.bySession = w.bySession.plus(c.bySession)
 	}
 }

@@ -92,7 +92,8 @@ func Evaluate(now time.Time, workers []*Tracker, maxEjected int) {
 	var newSessions float64
 	ejected := 0
 	for _, t := range workers {
-		all, fresh = all.Plus(t.all.asReference()), fresh.Plus(t.fresh.asReference())
+		all = all.Plus(t.all.asReference())
+		fresh = fresh.Plus(t.fresh.asReference())
 		newSessions += t.lastTick
 		if t.Ejected() && ejected == maxEjected {
 			t.experiment = nil
@@ -124,7 +125,9 @@ func Evaluate(now time.Time, workers []*Tracker, maxEjected int) {
 
 func (t *Tracker) eject(now time.Time) {
 	t.period = min(max(2*t.period, firstEjection), maxEjection)
-	t.experiment, t.changed, t.sessionsServed = &Experiment{phase: phaseEjected}, now, 0
+	t.experiment = &Experiment{phase: phaseEjected}
+	t.changed = now
+	t.sessionsServed = 0
 }
 
 // advanceEjection starts a trial when the ejection period is over, and acts on the result of the trial.
