@@ -69,8 +69,13 @@ func (d *direction) copy() (err error) {
 	}()
 	movedBefore := d.startInterval()
 	for {
-		if t.isAborted() || (d.frames != nil && t.GoingAway() && !t.sendClose()) {
+		if t.isAborted() {
 			return errShutdown
+		}
+		if d.frames != nil && t.GoingAway() {
+			if !t.sendClose() {
+				return errShutdown
+			}
 		}
 		n, err := d.read()
 		switch {

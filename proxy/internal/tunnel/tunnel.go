@@ -228,7 +228,9 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 		t.abort(errClientLost)
 	case t.halfClosedTimeoutRuns() && time.Since(epoch)-time.Duration(t.lastActivity.Load()) >= t.HalfClosedTimeout:
 		t.abort(errHalfClosed)
-	case t.GoingAway() || t.halfClosedTimeoutRuns() || t.Worker.Unacknowledged() || (clientTimeout > 0 && t.Client.Unacknowledged()):
+	case t.GoingAway() || t.halfClosedTimeoutRuns():
+		return true
+	case t.Worker.Unacknowledged() || (clientTimeout > 0 && t.Client.Unacknowledged()):
 		return true
 	default:
 		return t.checks.Add(-1) > 0
