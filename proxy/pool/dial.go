@@ -101,7 +101,9 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 		case name != "" && ctx.Err() == nil:
 			name, to.current = "", n
 		case p.skip(to.list[n]) && len(to.list) > 1 && ctx.Err() == nil:
-			name, to.list, to.current = serverName, slices.Concat(to.list[n+1:], to.list[:n]), 0
+			name = serverName
+			to.list = slices.Concat(to.list[n+1:], to.list[:n])
+			to.current = 0
 		default:
 			return nil, &DialError{Address: p.cfg.Address, Handshake: true, Err: err}
 		}

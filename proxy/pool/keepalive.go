@@ -33,7 +33,10 @@ func newKeepAliveModel() keepAliveModel {
 // staysOpen reports whether the worker is known to keep c open. The rested argument is how long c
 // has been idle.
 func (h *keepAliveModel) staysOpen(c *Conn, rested time.Duration) bool {
-	return c.Exchanges < h.safeResponses && (c.timeoutAdvertised || rested < closeDelay || rested+closeDelay <= h.safeIdle)
+	if c.Exchanges >= h.safeResponses {
+		return false
+	}
+	return c.timeoutAdvertised || rested < closeDelay || rested+closeDelay <= h.safeIdle
 }
 
 // allowsReuse reports whether a request can use c. The once argument is true for a request that

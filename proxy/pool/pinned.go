@@ -95,6 +95,8 @@ func (p *Pool) sweepPinned(at time.Duration) {
 // must be held.
 func (p *Pool) takeAll() []*Conn {
 	all := slices.AppendSeq(p.idle, maps.Keys(p.pinned))
-	p.idle, p.unused, p.pinned = nil, 0, nil
+	p.idle = nil
+	p.unused = 0
+	p.pinned = nil
 	return all
 }

@@ -267,7 +267,14 @@ func (p *Pool) Put(c *Conn, keepAlive int) {
 		c.detached = false
 		p.open++
 	}
-	kept := !c.detached && ((c.Private && p.parkPinned(c, now)) || (!c.Private && p.recycle(c, now)))
+	var kept bool
+	switch {
+	case c.detached: // the pool has no room for it
+	case c.Private:
+		kept = p.parkPinned(c, now)
+	default:
+		kept = p.recycle(c, now)
+	}
 	p.mu.Unlock()
 	if !kept {
 		p.discard(c, false)
@@ -329,8 +336,10 @@ func (p *Pool) recycle(c *Conn, now time.Duration) bool {
 
 // isReusable reports whether c can carry another request. p.mu must be held.
 func (p *Pool) isReusable(c *Conn) bool {
-	return !p.closed && c.generation == p.resolver.generation && c.maxIdleTime > 0 &&
-		(!p.cfg.Spread || slices.Contains(p.resolver.list, c.remote))
+	if p.closed || c.generation != p.resolver.generation || c.maxIdleTime <= 0 {
+		return false
+	}
+	return !p.cfg.Spread || slices.Contains(p.resolver.list, c.remote)
 }
 
 // idleLimit returns how long a connection can stay idle if the worker closes it after keepAlive

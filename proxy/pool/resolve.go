@@ -174,7 +174,9 @@ func (p *Pool) updateAddresses(list []netip.Addr) {
 	switch {
 	case list == nil:
 		w.generation++
-		w.list, w.current, gone = nil, 0, p.takeAll()
+		gone = p.takeAll()
+		w.list = nil
+		w.current = 0
 	case p.cfg.Spread:
 		gone = p.updateSpread(list)
 	case w.list == nil:

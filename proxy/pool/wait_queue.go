@@ -69,7 +69,8 @@ func (q *waitQueue) needsDial(w *waiter) bool {
 }
 
 func (q *waitQueue) push(w *waiter) {
-	w.queued, w.prev, w.next = true, q.last, nil
+	w.queued = true
+	w.prev, w.next = q.last, nil
 	if q.last != nil {
 		q.last.next = w
 	} else {
@@ -90,7 +91,8 @@ func (q *waitQueue) remove(w *waiter) {
 	} else {
 		q.last = w.prev
 	}
-	w.queued, w.prev, w.next = false, nil, nil
+	w.queued = false
+	w.prev, w.next = nil, nil
 	q.adjustCounts(w.want.ServerName, -1, 0)
 }
 
@@ -139,7 +141,8 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 		}
 		p.mu.Unlock() // a usable connection has just become idle, so try again
 	}
-	w.began, w.want = p.elapsed(), Criteria{Once: want.Once, ServerName: strings.Clone(want.ServerName)}
+	w.began = p.elapsed()
+	w.want = Criteria{Once: want.Once, ServerName: strings.Clone(want.ServerName)}
 	p.queue.push(w)
 	p.dialForWaiters()
 	p.mu.Unlock()
