@@ -21,7 +21,9 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 		end = r.Fields[n-1].Value.End
 	}
 	to = append(to[:0], b[:end]...)
-	fields, edits, lengths := r.Fields[:0], a.Headers.hasEdits(), a.Headers.nameLengths()|1<<len(contentLocation)
+	fields := r.Fields[:0]
+	edits := a.Headers.hasEdits()
+	lengths := a.Headers.nameLengths() | 1<<len(contentLocation)
 	for i, all := 0, r.Fields; i < len(all); i++ {
 		f := &all[i]
 		if !lengths.has(f.Name.Len()) && f.ID != http1.Location && f.ID != http1.SetCookie {
