@@ -27,7 +27,8 @@ func (q *tcpQuery) read(fd uintptr) {
 	size := uint32(unix.SizeofTCPInfo)
 	if _, _, e := unix.RawSyscall6(unix.SYS_GETSOCKOPT, fd, unix.IPPROTO_TCP, unix.TCP_INFO,
 		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0); e == 0 {
-		q.unanswered, q.pending = info.Retransmits+info.Probes, info.Unacked > 0 || info.Notsent_bytes > 0
+		q.unanswered = info.Retransmits + info.Probes
+		q.pending = info.Unacked > 0 || info.Notsent_bytes > 0
 		q.lastAck = time.Duration(info.Last_ack_recv) * time.Millisecond
 	}
 }

@@ -41,7 +41,11 @@ func (a *lazyConn) beginDirect(deadline *time.Time) (bool, error) {
 	if a.closed {
 		return false, net.ErrClosed
 	}
-	if a.file != nil || (deadline != nil && !deadline.IsZero() && time.Until(*deadline) <= 0) {
+	if a.file != nil {
+		return false, nil
+	}
+	hasExpired := deadline != nil && !deadline.IsZero() && time.Until(*deadline) <= 0
+	if hasExpired {
 		return false, nil
 	}
 	a.calls++

@@ -58,7 +58,9 @@ func OpenPipe(from, to *Conn) *Pipe {
 		}
 		_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // a pipe of the default size also works
 		p.cleanup = runtime.AddCleanup(p, closeEnds, p.ends)
-		p.onRead, p.onWrite, p.onTryRead = p.spliceIn, p.spliceOut, func(fd uintptr) { p.spliceIn(fd) }
+		p.onRead = p.spliceIn
+		p.onWrite = p.spliceOut
+		p.onTryRead = func(fd uintptr) { p.spliceIn(fd) }
 	}
 	p.from, p.to = from, to
 	return p
@@ -71,7 +73,8 @@ func closeEnds(ends [2]int) {
 
 // Close releases p and discards its contents.
 func (p *Pipe) Close() {
-	p.from, p.to, p.err = nil, nil, nil
+	p.from, p.to = nil, nil
+	p.err = nil
 	if p.filled == 0 {
 		pipes.Put(p)
 	} else {

@@ -65,7 +65,8 @@ func (c *Conn) readIdle(op readOp, b Buffers) (n int, err error) {
 	if err == nil {
 		err = e.err
 	}
-	e.idle, e.n, e.err = nil, 0, nil
+	e.idle = nil
+	e.n, e.err = 0, nil
 	return n, unwrapDeadline(err)
 }
 

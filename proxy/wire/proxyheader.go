@@ -67,7 +67,9 @@ func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	for _, x := range extensions {
 		// The first byte of the SSL TLV holds flags. Bit 0 (PP2_CLIENT_SSL) means that the client
 		// used TLS.
-		h.TLS = h.TLS || (x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0)
+		if x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0 {
+			h.TLS = true
+		}
 	}
 	return h, rest, nil
 }
@@ -82,8 +84,10 @@ func rewriteUnspecToLocal(b *bufio.Reader, begin []byte) bool {
 		return false
 	}
 	head, err := b.Peek(family + 1)
-	if err != nil || !bytes.HasPrefix(head, proxyproto.SIGV2) ||
-		head[command] != byte(proxyproto.PROXY) || head[family] != byte(proxyproto.UNSPEC) {
+	if err != nil || !bytes.HasPrefix(head, proxyproto.SIGV2) {
+		return false
+	}
+	if head[command] != byte(proxyproto.PROXY) || head[family] != byte(proxyproto.UNSPEC) {
 		return false
 	}
 	head[command] = byte(proxyproto.LOCAL)

@@ -18,7 +18,8 @@ func (c *Conn) TryRead(b []byte) (int, error) {
 	if err == nil {
 		err = e.err
 	}
-	e.in, e.n, e.err = nil, 0, nil
+	e.in = nil
+	e.n, e.err = 0, nil
 	if err == syscall.EAGAIN {
 		return 0, os.ErrDeadlineExceeded
 	}

@@ -36,7 +36,10 @@ func pendingEvents(fd uintptr) int16 {
 // On Windows, the poller does not check the deadline before the first call.
 func (c *Conn) runRead() error {
 	c.mu.Lock()
-	expired := c.interrupted || c.woken || (!c.readUntil.IsZero() && !time.Now().Before(c.readUntil))
+	expired := c.interrupted || c.woken
+	if !expired && !c.readUntil.IsZero() {
+		expired = !time.Now().Before(c.readUntil)
+	}
 	c.mu.Unlock()
 	if expired {
 		return os.ErrDeadlineExceeded
