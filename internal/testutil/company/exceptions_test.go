@@ -15,7 +15,7 @@ const (
 	absentDuringRollout exception = "a worker that is absent during a rollout"
 	// A context stores one drain or hold. If an operator has set it, either mode can apply after a loss by name.
 	// Until an upgrade is finalized, that loss is not recorded at all.
-	// See docs/limitations.md#deployments and docs/upgrades.md#from-060-or-earlier.
+	// See docs/limitations.md#deployments and docs/mixed-versions.md#from-060-or-earlier.
 	lossBehindOwnDrain exception = "a loss by name where an operator has already drained the context"
 	// Releasing a worker keeps an operator's drain of a losing version, so that it outlasts the next rollout.
 	// See docs/deploying.md#the-next-release.
@@ -35,7 +35,7 @@ const (
 	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
 	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
 	// A restart of the replica, and the finalization itself, lose the earlier departures.
-	// See docs/upgrades.md#from-060-or-earlier and docs/data-centers.md.
+	// See docs/mixed-versions.md#from-060-or-earlier and docs/data-centers.md.
 	needsFinalization exception = "an upgrade that is not finalized"
 )
 
