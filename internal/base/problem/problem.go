@@ -117,7 +117,7 @@ var kinds = []Kind{
 		"A replica is out of connections or file descriptors, and has no idle connection to close. It has turned away ten or more clients, the last one within 30 seconds.",
 		"Run `quorate requests --in-flight` to see what holds the connections. If that is normal, raise `traffic.limits.connections` or the limit on open files.", "", "overload.md"},
 	{ApplicationFailing, Error, onClients,
-		"In the last minute, at least 10 requests to an application and at least 5% of its requests [failed](monitoring.md#outcomes), or its workers have failed the last 10. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
+		"In the last minute, at least 10 requests to an application and at least 5% of its requests [failed](monitoring.md#outcomes), or its workers have failed the last 10 and none has succeeded. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
 		"Run `quorate requests --context PATH --outcome failed` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
 	{NoLeader, Error, onCluster,
 		"The cluster has no leader. Traffic continues, but no change is stored.",
