@@ -1,0 +1,229 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// newDeployAPI is like newStagedAPI, with the sites prod.example/cart and stage.example/cart. The tokens file has
+// the token admin, and the deploy tokens prod-ci, prod-cd, stage-ci and idle-ci.
+func newDeployAPI(t *testing.T) *testAPI {
+	f := newStagedAPI(t, fsm.SchemaVersion).cluster
+	f.editSettings(t, func(s *fsm.Settings) {
+		s.Sites = []fsm.Site{
+			{Hosts: []string{"prod.example", "www.prod.example"}, Path: "/cart", Balancer: "prod"},
+			{Hosts: []string{"stage.example"}, Path: "/cart", Balancer: "stage"},
+		}
+	})
+	return f.openAPI(t, func(c *Config) {
+		c.Roll = func(*fsm.Roll) Roll { return Roll{} }
+		c.Tokens = []Token{
+			tokenOf("admin", roleAdmin),
+			deployToken("prod-ci", "prod"),
+			deployToken("prod-cd", "prod"),
+			deployToken("stage-ci", "stage"),
+			deployToken("idle-ci", "idle"),
+		}
+	})
+}
+
+// wantBeyondScope checks that the limits of a deploy token have stopped a request, for the given reason.
+func (r reply) wantBeyondScope(reason string) {
+	r.t.Helper()
+	detail := r.wantRejected(403, "").Detail
+	wantContains(r.t, detail, "can change only the balancer")
+	wantContains(r.t, detail, reason)
+}
+
+// wantScope checks why a command is beyond the balancer prod. An empty reason means that it is within.
+func wantScope(t *testing.T, name string, st *fsm.State, command fsm.Command, reason string) {
+	t.Helper()
+	got := deployScope{state: st, balancer: "prod"}.checkCommand(&command)
+	if (got == "") != (reason == "") || !strings.Contains(got, reason) {
+		t.Errorf("%s: the reason is %q, want %q", name, got, reason)
+	}
+}
+
+func TestDeployTokenChangesOnlyItsOwnWorkers(t *testing.T) {
+	a := newDeployAPI(t)
+	const reason = "token prod-ci can change only the balancer prod: stage-blue is in the balancer stage"
+	for _, action := range []string{"drain", "hold", "release"} {
+		a.callAs("prod-ci", "POST /api/v1/workers/prod-blue/"+action, `{}`).wantStatus(200)
+		a.callAs("prod-ci", "POST /api/v1/workers/stage-blue/"+action, `{}`).wantBeyondScope(reason)
+		a.callAs("prod-ci", "POST /api/v1/workers/stage-blue/"+action+"?dry_run=true", `{}`).wantBeyondScope(reason)
+		a.callAs("admin", "POST /api/v1/workers/stage-blue/"+action, `{}`).wantStatus(200)
+	}
+	weight := a.callAs("prod-ci", "POST /api/v1/workers/prod-blue/weight", `{"percent": 50}`)
+	wantContains(t, weight.wantRejected(401, "").Detail, "can only drain, hold, release, roll and roll out in the balancer prod")
+}
+
+func TestDeployTokenChangesOnlyItsOwnSites(t *testing.T) {
+	a := newDeployAPI(t)
+	const advice = "; name the workers, or one of its own sites, as in --context prod.example/cart"
+	for _, action := range []string{"drain", "hold", "release"} {
+		change := func(token, context string) reply {
+			return a.callAs(token, "POST /api/v1/contexts/"+action, `{"context": "`+context+`"}`)
+		}
+		change("prod-ci", "prod.example/cart").wantStatus(200)
+		change("prod-ci", "/cart").wantBeyondScope("/cart without a host name covers all balancers" + advice)
+		change("prod-ci", "localhost/shop").wantBeyondScope("localhost/shop belongs to no declared site" + advice)
+		change("prod-ci", "stage.example/cart").wantBeyondScope("stage.example/cart belongs to the balancer stage" + advice)
+		change("idle-ci", "stage.example/cart").wantBeyondScope("ask an operator to declare a site for idle")
+	}
+}
+
+func TestDeployTokenEndsOnlyTheHoldsOfItsBalancersTokens(t *testing.T) {
+	for _, c := range []struct {
+		by, host string
+		path     fsm.Path
+		canEnd   bool
+	}{
+		{"prod-cd", "prod.example", "/cart", true},
+		{"prod-stored", "prod.example", "/cart", true},
+		{"admin", "prod.example", "/cart", false},
+		{"stage-ci", "prod.example", "/cart", false},
+		{"stage-stored", "prod.example", "/cart", false},
+		{"admin", "stage.example", "/cart", true},
+		{"admin", "prod.example", "/cart/api", true},
+	} {
+		t.Run(c.by+" at "+c.host+string(c.path), func(t *testing.T) {
+			a := newDeployAPI(t)
+			for _, balancer := range []string{"prod", "stage"} {
+				token := fmt.Sprintf(`{"name": "%s-stored", "role": "deploy", "balancer": %[1]q}`, balancer)
+				a.callAs("admin", "POST /api/v1/tokens", token).wantStatus(200)
+			}
+			a.cluster.mustApply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: c.by, Alias: c.host, Context: c.path})
+			for _, action := range []string{"release", "drain"} {
+				got := a.callAs("prod-ci", "POST /api/v1/contexts/"+action, `{"context": "www.prod.example/cart"}`)
+				if c.canEnd {
+					got.wantStatus(200)
+				} else {
+					got.wantBeyondScope("was set by " + c.by + ", which is not a deploy token of that balancer")
+				}
+			}
+		})
+	}
+}
+
+func TestDeployTokenCannotEndAnOperatorsHoldUnderAnotherName(t *testing.T) {
+	f := newDeployAPI(t).cluster
+	hold := fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "admin", Alias: "www.prod.example", Context: "/cart"}
+	sites := f.state().Settings().Sites
+	release := fsm.Command{Op: fsm.OpRelease, Alias: "WWW.prod.example", Context: "/cart"}
+
+	afterSite, _ := fsm.Preview(f.state(), hold)
+	wantScope(t, "a hold of the site", afterSite, release, "was set by admin")
+
+	f.editSettings(t, func(s *fsm.Settings) { s.Sites = nil })
+	f.mustApply(t, hold)
+	f.editSettings(t, func(s *fsm.Settings) { s.Sites = sites })
+	wantScope(t, "a hold that is older than the site", f.state(), release, "was set by admin")
+}
+
+func TestDeployTokenStartsOnlyItsOwnRollouts(t *testing.T) {
+	st := newDeployAPI(t).cluster.state()
+	for name, c := range map[string]struct {
+		alias, balancer string
+		workers         []fsm.JVMRoute
+		reason          string
+	}{
+		"its own worker":                  {"", "prod", []fsm.JVMRoute{"prod-green"}, ""},
+		"another balancer":                {"stage.example", "stage", nil, "the rollout of stage.example/cart is in the balancer stage"},
+		"all balancers":                   {"", "", nil, "the rollout of /cart is not limited to one balancer"},
+		"a future worker of its site":     {"prod.example", "prod", []fsm.JVMRoute{"new"}, ""},
+		"a future worker without a site":  {"", "prod", []fsm.JVMRoute{"new"}, "new is not registered"},
+		"a future worker of another site": {"stage.example", "prod", []fsm.JVMRoute{"new"}, "new is not registered"},
+		"another's worker on its site":    {"prod.example", "prod", []fsm.JVMRoute{"new", "stage-green"}, "stage-green is in the balancer stage"},
+	} {
+		r := fsm.Rollout{Path: "/cart", Alias: c.alias, Balancer: c.balancer, NewWorkers: c.workers}
+		wantScope(t, name, st, r.Command(fsm.RolloutStart, fsm.Figures{}), c.reason)
+	}
+}
+
+func TestDeployTokenControlsOnlyItsOwnRollouts(t *testing.T) {
+	a := newDeployAPI(t)
+	const start = `{"context": "stage.example/cart", "to": "green"}`
+	const reason = "is in the balancer stage; select your own application with --balancer prod"
+	a.callAs("prod-ci", "POST /api/v1/rollouts/start", start).wantBeyondScope(reason)
+	a.callAs("stage-ci", "POST /api/v1/rollouts/start", start).wantStatus(200)
+
+	disguised := *a.cluster.state().RolloutsAt("/cart")[0]
+	disguised.Balancer = "prod"
+	wantScope(t, "the ID of another's rollout", a.cluster.state(), disguised.Command(fsm.RolloutRollBack, fsm.Figures{}), reason)
+
+	for _, action := range []string{"pause", "resume", "promote", "rollback", "finish"} {
+		a.callAs("prod-ci", "POST /api/v1/rollouts/"+action, `{"context": "/cart"}`).wantBeyondScope(reason)
+		a.callAs("stage-ci", "POST /api/v1/rollouts/"+action, `{"context": "/cart"}`).wantStatus(200)
+	}
+}
+
+// rollOf returns the body of a request for a run at /cart, with further fields and pending workers.
+func rollOf(run int, fields string, routes ...string) string {
+	var workers []string
+	for _, route := range routes {
+		workers = append(workers, fmt.Sprintf(`{"route": %q, "host": "h", "port": 80, "stage": "pending"}`, route))
+	}
+	if workers != nil {
+		fields += `, "workers": [` + strings.Join(workers, ", ") + `]`
+	}
+	return fmt.Sprintf(`{"context": "/cart", "run": %d%s}`, run, fields)
+}
+
+func TestDeployTokenRecordsOnlyItsOwnRolls(t *testing.T) {
+	a := newDeployAPI(t)
+	change := func(action, body string) reply { return a.callAs("prod-ci", "POST /api/v1/rolls/"+action, body) }
+	const inStage = "the rolling deployment of /cart is in the balancer stage"
+	change("start", rollOf(1, "", "stage-blue")).wantBeyondScope(inStage)
+	change("start?dry_run=true", rollOf(1, "", "stage-blue")).wantBeyondScope(inStage)
+	change("start", rollOf(1, `, "explicit": true`, "prod-blue", "stage-blue")).wantBeyondScope("is not limited to one balancer")
+	change("start", rollOf(1, `, "balancer": "prod", "to_balancer": "stage"`, "prod-blue")).wantBeyondScope("changes two balancers")
+	change("start", rollOf(1, "", "prod-blue", "absent")).wantBeyondScope("absent is not registered")
+
+	a.callAs("stage-ci", "POST /api/v1/rolls/start", rollOf(1, "", "stage-blue")).wantStatus(200)
+	change("update", rollOf(1, `, "failure": "x"`)).wantBeyondScope(inStage)
+	change("end", rollOf(1, "")).wantBeyondScope(inStage)
+	change("start", rollOf(2, `, "replaces": 1`, "prod-blue")).wantBeyondScope(inStage)
+
+	change("start", rollOf(2, "", "prod-blue")).wantStatus(200)
+	change("update", rollOf(2, "", "prod-green")).wantStatus(200)
+	change("update", rollOf(2, "", "prod-blue", "stage-green")).wantBeyondScope("stage-green is in the balancer stage")
+
+	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpRemove, Route: "prod-blue", Whole: true})
+	a.cluster.addWorker(t, "prod-blue", "stage", "localhost", "/cart")
+	change("update", rollOf(2, "", "prod-blue")).wantStatus(200)
+	change("end", rollOf(2, "")).wantStatus(200)
+
+	elsewhere := fsm.Roll{Path: "/other", Run: 1, Balancer: "prod"}
+	wantScope(t, "the same run at another path", a.cluster.state(), elsewhere.StartCommand(0), "")
+}
+
+func TestOnlyADeployTokenHasABalancer(t *testing.T) {
+	a := newDeployAPI(t)
+	add := func(name, role, balancer string) reply {
+		return a.callAs("admin", "POST /api/v1/tokens", fmt.Sprintf(`{"name": %q, "role": %q, "balancer": %q}`, name, role, balancer))
+	}
+	add("ci", roleDeploy, "").wantRejected(400, "balancer")
+	add("ci", roleDeploy, "a,b").wantRejected(400, "balancer")
+	add("ci", roleDrain, "prod").wantRejected(400, "balancer")
+
+	a.cluster.editSettings(t, func(s *fsm.Settings) {
+		s.Sites = []fsm.Site{{Hosts: []string{"new.example"}, Path: "/", Balancer: "planned"}}
+	})
+	for balancer, warning := range map[string]string{
+		"Prod":    "",
+		"planned": "",
+		"prdo":    "no worker or site has the balancer prdo yet; check its spelling with `quorate workers`",
+	} {
+		wantEqual(t, balancer, decodeReply[TokenChange](add(balancer, roleDeploy, balancer), 200).Warning, warning)
+	}
+	wantEqual(t, "no balancer", decodeReply[TokenChange](add("ci", roleDrain, ""), 200).Warning, "")
+}
+
+func TestDeployTokenIsStoredOnlyAfterTheFinalization(t *testing.T) {
+	a := newClusterAt(t, 7).openAPI(t, withTokens)
+	got := a.callAs("admin", "POST /api/v1/tokens", `{"name": "ci", "role": "deploy", "balancer": "shop"}`)
+	wantContains(t, got.wantRejected(409, "").Hint, "admin.tokens_file")
+}
