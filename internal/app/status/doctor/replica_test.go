@@ -200,3 +200,20 @@ func TestDoctorWarnsOfACollectorThatRefuses(t *testing.T) {
 	x.checkTracing(t.Context(), cfg)
 	wantFindings(t, x.findings, "warn tracing: cannot export to "+collector.URL)
 }
+
+// The name would also select the replacement of a lost replica.
+func TestDoctorAdvisesTheIDOfAReplicaThatSharesItsName(t *testing.T) {
+	const id = "3f7d19aa5c0e4b6d8f1a2b3c4d5e6f70"
+	lost := admin.Replica{Name: "lb2", ID: id}
+	for other, want := range map[string]string{"lb2": textfmt.ShortID(id), "lb3": "lb2"} {
+		status := admin.Status{
+			Cluster:  admin.Cluster{ID: "c", Leader: "lb1"},
+			Replicas: []admin.Replica{{Name: other, ID: "9b8a7c6d5e4f", Reachable: true}, lost},
+		}
+		var x report
+		x.checkReplicas(t.Context(), []raftnode.Member{{Name: "lb2"}}, new(gossip.Gossip), &status)
+		if len(x.findings) != 1 || !strings.Contains(x.findings[0].Detail, "quorate replicas remove "+want) {
+			t.Errorf("beside %s: got %+v, want the removal of %s", other, x.findings, want)
+		}
+	}
+}
