@@ -175,3 +175,28 @@ func BenchmarkExposuresOf2000Workers(b *testing.B) {
 		exposureProblems(a)
 	}
 }
+
+func TestRolloutWarnsOfANewVersionThatGetsNoVisitors(t *testing.T) {
+	weight := func(s scenario, name fsm.JVMRoute, percent int) scenario {
+		c := fsm.SetWeight(name, percent)
+		c.Origin = fsm.FromOperator
+		return s.then(c)
+	}
+	started := blueAndGreen("/billing").rollOut(t, "/billing")
+	rolledBack := blueAndGreen("/billing").rollOut(t, "/billing", fsm.RolloutRollBack)
+	for name, c := range map[string]struct {
+		scenario
+		want string
+	}{
+		"no weight for the new version": {weight(started, "green", 0), "`quorate workers weight green 100%`"},
+		"a low weight":                  {weight(started, "green", 1), ""},
+		"no weight for the old version": {weight(started, "blue", 0), ""},
+		"after the rollback":            {weight(rolledBack, "green", 0), ""},
+	} {
+		s := c.state(t)
+		got := strings.Join(RolloutWarnings(s, inputOf(s).Table, s.Rollout("/billing")), "\n")
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
