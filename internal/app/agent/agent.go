@@ -228,9 +228,13 @@ func (a *agent) drain(ctx context.Context, deadline time.Time) {
 		r := a.sync(ctx, stopApp, a.loadFactor())
 		switch {
 		case r.confirmed && r.requests == 0:
-			confirmed, requests, zeros = time.Now(), 0, zeros+1
+			confirmed = time.Now()
+			requests = 0
+			zeros++
 		case r.confirmed:
-			confirmed, requests, zeros = time.Now(), r.requests, 0
+			confirmed = time.Now()
+			requests = r.requests
+			zeros = 0
 		case time.Since(confirmed) > waitWithoutQuorum, time.Since(confirmed) > waitWithoutReplicas && len(a.links) == 0:
 			a.Log.Warn("stopping, although no replica has confirmed the drain")
 			return

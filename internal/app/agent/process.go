@@ -42,12 +42,15 @@ func startProcess(c *Config) (*process, error) {
 	}
 	cmd := exec.Command(c.Command[0], c.Command[1:]...)
 	cmd.Env = append(os.Environ(), "QUORATE_AGENT_NAME="+c.Name, "QUORATE_AGENT_PORT="+port)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, childproc.Attributes()
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = childproc.Attributes()
 	if !textfmt.IsTerminal(os.Stdin) { // a read from the terminal would suspend a background group
 		cmd.Stdin = os.Stdin
 	}
 	g := new(group)
-	p, started := &process{groupControl: g, exited: make(chan struct{})}, make(chan error)
+	p := &process{groupControl: g, exited: make(chan struct{})}
+	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux signals the command when the thread that started it ends
 		defer runtime.UnlockOSThread()

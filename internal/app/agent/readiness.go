@@ -120,7 +120,9 @@ func (a *agent) awaitStart(ctx context.Context) bool {
 func (a *agent) checkContexts(ctx context.Context) {
 	ready, _ := url.Parse(a.urlOf(a.Ready))
 	for _, path := range a.Contexts {
-		if path == "/" || a.Scheme == "ajp" || strings.HasPrefix(a.Ready, ReadyByGRPC) || (ready != nil && ruletext.Within(ready.Path, path)) {
+		canRequestPages := a.Scheme != "ajp" && !strings.HasPrefix(a.Ready, ReadyByGRPC)
+		hasReadinessPage := ready != nil && ruletext.Within(ready.Path, path)
+		if path == "/" || !canRequestPages || hasReadinessPage {
 			continue
 		}
 		if _, err := a.get(ctx, (&url.URL{Path: path + "/"}).EscapedPath()); err == statusError(http.StatusNotFound) {

@@ -88,8 +88,11 @@ func notify(c chan<- struct{}) {
 
 // round calls send concurrently for each replica that is up, and returns the errors.
 func (r *registration) round(ctx context.Context, send func(*link) error) []error {
-	if len(r.arrivals) > 0 && r.cfg.Host == "" && !(r.registered && isLocal(r.host)) {
-		r.host = cmp.Or(localAddress(ctx, r.cfg.Replicas), r.host)
+	if len(r.arrivals) > 0 && r.cfg.Host == "" {
+		keepsHost := r.registered && isLocal(r.host)
+		if !keepsHost {
+			r.host = cmp.Or(localAddress(ctx, r.cfg.Replicas), r.host)
+		}
 	}
 	for len(r.arrivals) > 0 {
 		r.links = append(r.links, <-r.arrivals)
@@ -255,7 +258,8 @@ func (r *registration) address() string {
 func (r *registration) syncLink(ctx context.Context, l *link, rep report) (o outcome, err error) {
 	defer func() { l.configured = err == nil }()
 	method := rep.method
-	statusDue := method == enableApp || rep.precedesEnable || !l.configured || time.Since(l.lastStatus) >= r.cfg.StatusInterval/2
+	enables := method == enableApp || rep.precedesEnable
+	statusDue := enables || !l.configured || time.Since(l.lastStatus) >= r.cfg.StatusInterval/2
 	var node client.InfoNode
 	if l.configured && statusDue { // another worker can take over the route of an unreachable one
 		node, err = l.info(ctx)
@@ -266,9 +270,13 @@ func (r *registration) syncLink(ctx context.Context, l *link, rep report) (o out
 	}
 	if !l.configured {
 		node, err = r.configure(ctx, l)
+		o.accepted = err == nil
 		// Without a quorum, a replica still withdraws the contexts of a worker that it knows.
-		if o.accepted = err == nil; err != nil && (!r.registered || !isRejection(err) || isConflict(err)) {
-			return o, err
+		if err != nil {
+			canStillWithdraw := r.registered && isRejection(err) && !isConflict(err)
+			if !canStillWithdraw {
+				return o, err
+			}
 		}
 	}
 	if rep.precedesEnable && hasEnabledContext(node) {
