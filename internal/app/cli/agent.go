@@ -109,7 +109,12 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		a.Ready = agent.ReadyByGRPC
 	}
 	service, isGRPC := strings.CutPrefix(a.Ready, agent.ReadyByGRPC)
+	isValidGRPC := isGRPC && a.Scheme != "ajp" && !strings.ContainsAny(service, "/: ")
 	isMeasured := a.Load == agent.LoadFromCPU || isPage(a.Load, a.Scheme)
+	isValidLoad := isMeasured
+	if isFixed {
+		isValidLoad = fixed >= 0 && fixed <= 100
+	}
 	switch {
 	case len(a.Replicas) == 0:
 		return errors.New("--mcmp is required: specify the MCMP addresses of the replicas")
@@ -121,11 +126,11 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		return fmt.Errorf("--scheme: %q: must be http, https or ajp", a.Scheme)
 	case hasCredentials(a.Ready) || hasCredentials(a.Load):
 		return errors.New("--ready and --load: a URL must not contain credentials")
-	case a.Ready != "" && !isPage(a.Ready, a.Scheme) && (!isGRPC || a.Scheme == "ajp" || strings.ContainsAny(service, "/: ")):
+	case a.Ready != "" && !isPage(a.Ready, a.Scheme) && !isValidGRPC:
 		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp, a path that starts with /, grpc or grpc:SERVICE", a.Ready)
 	case a.Load == agent.LoadFromCPU && (len(a.Command) == 0 || !agent.CanMeasureCPU):
 		return errors.New("--load cpu requires a command to run, and Linux or Windows")
-	case (isFixed && (fixed < 0 || fixed > 100)) || (!isFixed && !isMeasured):
+	case !isValidLoad:
 		return fmt.Errorf("--load: %q: must be 0 to 100, cpu, an http or https URL or, unless --scheme is ajp, a path that starts with /", a.Load)
 	case a.CheckInterval < 100*time.Millisecond:
 		return fmt.Errorf("--check-interval: %s: must be at least 100ms", a.CheckInterval)
@@ -202,7 +207,11 @@ func isPage(s, scheme string) bool {
 		s = scheme + "://localhost" + s
 	}
 	u, err := url.Parse(s)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && validPort(u.Port())
+	if err != nil {
+		return false
+	}
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	return isHTTP && u.Hostname() != "" && validPort(u.Port())
 }
 
 // agentCredentials implements agent.Config.Credentials. It uses the first token, so that it also accepts

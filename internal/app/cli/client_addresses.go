@@ -56,7 +56,8 @@ func parseAdminAddress(addr string, secure bool) (adminAddress, error) {
 		e.base = scheme + e.base
 	}
 	u, err := url.Parse(e.base)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || !validPort(u.Port()) {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Hostname() == "" || !validPort(u.Port()) {
 		return adminAddress{}, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", addr)}
 	}
 	if !isURL && u.Port() == "" {

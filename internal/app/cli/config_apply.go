@@ -152,7 +152,8 @@ func (g *globals) previewApply(ctx context.Context, file string, conf *config.Co
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	g.addr, g.tokenFile = cmp.Or(os.Getenv("QUORATE_ADDR"), conf.Admin.Address), os.Getenv("QUORATE_TOKEN_FILE")
+	g.addr = cmp.Or(os.Getenv("QUORATE_ADDR"), conf.Admin.Address)
+	g.tokenFile = os.Getenv("QUORATE_TOKEN_FILE")
 	client, err := g.newClient()
 	if err != nil {
 		return would

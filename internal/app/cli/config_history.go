@@ -92,7 +92,8 @@ for confirmation, and applies them as a new change. INDEX is
 			if err != nil {
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
-			change.RevertTo, change.Reason = new(m.String()), cmp.Or(change.Reason, "revert to "+to)
+			change.RevertTo = new(m.String())
+			change.Reason = cmp.Or(change.Reason, "revert to "+to)
 			g.client.http.Timeout = stateTimeout
 			preview := change
 			preview.DryRun = true
@@ -119,7 +120,11 @@ for confirmation, and applies them as a new change. INDEX is
 				return fmt.Errorf("config revert: %w", err)
 			}
 			if !yes {
-				did.Diff, did.Unmet, did.Doubts, did.Impact = "", nil, nil, nil // the preview has shown them
+				// The preview has shown these.
+				did.Diff = ""
+				did.Unmet = nil
+				did.Doubts = nil
+				did.Impact = nil
 			}
 			return change.report(g, raw, did)
 		},

@@ -54,7 +54,8 @@ func printShared(w io.Writer, all *admin.SharedKeys) {
 	around := ""
 	for _, k := range keys {
 		path := strings.Split(k.Key, ".")[1:]
-		section, indent := strings.Join(path[:len(path)-1], "."), strings.Repeat("  ", len(path))
+		section := strings.Join(path[:len(path)-1], ".")
+		indent := strings.Repeat("  ", len(path))
 		if section != "" && section != around {
 			fmt.Fprintf(w, "  %s:\n", section)
 		}

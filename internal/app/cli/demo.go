@@ -175,9 +175,11 @@ func (d *demo) reportExit(ctx context.Context, dead *localcluster.Replica) {
 			return
 		}
 	}
-	out, begin, end := d.g.stdout, "", "\n"
+	out := d.g.stdout
+	begin, end := "", "\n"
 	if f, ok := textfmt.File(out); ok && textfmt.IsTerminal(f) {
-		out, begin, end = f, "\r", "\x1b[K\n" // overwrite the progress line
+		out = f
+		begin, end = "\r", "\x1b[K\n" // overwrite the progress line
 	}
 	fmt.Fprintf(out, "%s%s exited (%s)%s, restarting in 5s%s", begin, dead.Name, why, leads, end)
 }

@@ -54,7 +54,8 @@ func (d *demo) exampleCommands(program string) [][]string {
 	}
 	var all [][]string
 	if d.workers > 0 {
-		what, visits := "Send three requests. The sticky session stays on one worker", textfmt.Command("curl", "-b", "")
+		what := "Send three requests. The sticky session stays on one worker"
+		visits := textfmt.Command("curl", "-b", "")
 		if d.replicas > 1 {
 			what += " across replicas"
 		}

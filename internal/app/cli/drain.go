@@ -229,7 +229,8 @@ func (d *drainer) printSessionWarning(now admin.Drain) {
 
 // finish applies --then to a drain that is complete, and prints the result.
 func (d *startedDrain) finish(ctx context.Context) (err error) {
-	raw, now, took := d.raw, d.now, textfmt.Duration(time.Since(d.began))
+	raw, now := d.raw, d.now
+	took := textfmt.Duration(time.Since(d.began))
 	if raw == nil {
 		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}

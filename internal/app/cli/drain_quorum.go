@@ -45,7 +45,8 @@ func adviseOnStoppingZone(s *admin.Status, zone string) (warning string, steps [
 		case r.Voter:
 			failed = append(failed, r.Name)
 		}
-		if r.Reachable && (successor == nil || r.Role == "leader" || (r.Voter && !successor.Voter)) {
+		isPreferred := successor == nil || r.Role == "leader" || (r.Voter && !successor.Voter)
+		if r.Reachable && isPreferred {
 			successor = &r
 		}
 	}
@@ -101,7 +102,8 @@ func votersWithoutZone(s *admin.Status, zone string) int {
 		sizes, total := map[string]int{}, 0
 		for _, r := range s.Replicas {
 			// A replica without a zone is promoted only to fill a vacancy.
-			if r.Reachable && (r.Voter || r.Zone != "" || voters > s.Cluster.Voters) {
+			canVote := r.Voter || r.Zone != "" || voters > s.Cluster.Voters
+			if r.Reachable && canVote {
 				sizes[r.Zone]++
 				total++
 			}

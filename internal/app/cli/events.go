@@ -119,7 +119,10 @@ func (f *eventFilter) wantsObservations(cmd *cobra.Command, output string) bool 
 func (f *eventFilter) matches(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
-	return e.Op == history.Gap || e.Op == observation.Unobserved || (one(f.workers, e.Route) && f.matchesApplication(e) && op)
+	if e.Op == history.Gap || e.Op == observation.Unobserved {
+		return true
+	}
+	return one(f.workers, e.Route) && f.matchesApplication(e) && op
 }
 
 func (f *eventFilter) matchesApplication(e *admin.Event) bool {

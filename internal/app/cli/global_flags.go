@@ -181,7 +181,8 @@ func (g *globals) printRaw(raw []byte) error {
 // colourMode enables colour if standard output is a terminal, unless --no-color, NO_COLOR or
 // TERM=dumb disables it.
 func (g *globals) colourMode() textfmt.Colour {
-	return textfmt.Colour(textfmt.IsTerminal(g.stdout) && !g.noColor && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb")
+	isDisabled := g.noColor || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb"
+	return textfmt.Colour(textfmt.IsTerminal(g.stdout) && !isDisabled)
 }
 
 func (g *globals) stderrTerminal() bool { return textfmt.IsTerminal(g.stderr) }

@@ -48,10 +48,12 @@ func setUpHelp(root *cobra.Command) {
 			c.Short, c.Long = "Show help for a command", ""
 			c.Example = "  quorate help drain\n  quorate help replay log"
 		case "completion":
-			c.Short, c.Long = "Generate a completion script for bash, zsh, fish or PowerShell", ""
+			c.Short = "Generate a completion script for bash, zsh, fish or PowerShell"
+			c.Long = ""
 			c.Example = completionExamples["bash"]
 			for _, shell := range c.Commands() {
-				shell.Short, shell.Long = "Generate the completion script for "+shell.Name(), ""
+				shell.Short = "Generate the completion script for " + shell.Name()
+				shell.Long = ""
 				shell.Example = completionExamples[shell.Name()]
 				if shell.Name() == "bash" {
 					shell.Long = "The script requires the bash-completion package."

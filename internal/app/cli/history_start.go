@@ -18,7 +18,11 @@ func laterHistoryStart(headers http.Header, since string) *admin.Moment {
 		return nil
 	}
 	m, err := history.ParseMoment(since, time.Now())
-	if err != nil || (m.Time.IsZero() && m.Index >= start.Index) || !m.Time.Before(start.Time) {
+	if err != nil {
+		return nil
+	}
+	isIndexInHistory := m.Time.IsZero() && m.Index >= start.Index
+	if isIndexInHistory || !m.Time.Before(start.Time) {
 		return nil
 	}
 	return start

@@ -168,7 +168,9 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 		i.Alias = d.Alias
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
-	if h := d.Hold; op != releaseIntent && h != nil && (h.ByRollout || isUnmarkedLoss(h)) {
+	h := d.Hold
+	holdsLosingVersion := h != nil && (h.ByRollout || isUnmarkedLoss(h))
+	if op != releaseIntent && holdsLosingVersion {
 		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
 	}
 	return raw, d, nil
@@ -279,7 +281,8 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 			}
 			for _, name := range c.Aliases {
 				domain, wild := strings.CutPrefix(strings.ToLower(name), "*")
-				if c.More > 0 || strings.EqualFold(name, i.Alias) || (wild && strings.HasSuffix(strings.ToLower(i.Alias), domain)) {
+				matchesWildcard := wild && strings.HasSuffix(strings.ToLower(i.Alias), domain)
+				if c.More > 0 || strings.EqualFold(name, i.Alias) || matchesWildcard {
 					return
 				}
 				names = append(names, name)

@@ -53,7 +53,8 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	for _, w := range list.Workers {
 		isMember := i.group.includes(w.Domain, w.Zone)
-		if i.Path == "" || serving[w.Route] || (isMember && mayHaveUndeployed(w)) {
+		isInScope := i.Path == "" || serving[w.Route]
+		if isInScope || (isMember && mayHaveUndeployed(w)) {
 			groups = append(groups, i.group.nameOf(w.Domain, w.Zone))
 			if isMember {
 				names = append(names, w.Route)
@@ -165,7 +166,10 @@ func (i *holdTarget) withoutHeldWorkers(ctx context.Context, g *globals, names [
 	held := map[string]bool{}
 	for _, w := range list.Workers {
 		held[w.Route] = (i.Path == "" && isHeld(w.Hold)) || slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
-			return c.Path == i.Path && isHeld(c.Hold) && (i.Alias == "" || i.application().Selects(c.Aliases, fsm.Path(c.Path)))
+			if c.Path != i.Path || !isHeld(c.Hold) {
+				return false
+			}
+			return i.Alias == "" || i.application().Selects(c.Aliases, fsm.Path(c.Path))
 		})
 	}
 	var skipped []string

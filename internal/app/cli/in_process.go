@@ -20,7 +20,9 @@ func RunTrafficCommand(ctx context.Context, transport http.RoundTripper, args []
 		"workers": workersCommand,
 	}
 	c := constructors[args[0]](&globals{stdout: output, stderr: output, transport: transport})
-	c.SilenceUsage, c.SilenceErrors, c.CompletionOptions.DisableDefaultCmd = true, true, true
+	c.SilenceUsage = true
+	c.SilenceErrors = true
+	c.CompletionOptions.DisableDefaultCmd = true
 	c.SetArgs(args[1:])
 	return c.ExecuteContext(ctx)
 }

@@ -26,7 +26,9 @@ func (g *globals) addPagerFlag(c *cobra.Command) {
 func (g *globals) withPager(follow bool, print func(io.Writer) error) error {
 	f, ok := textfmt.File(g.stdout)
 	program := strings.Fields(cmp.Or(os.Getenv("PAGER"), "less"))
-	if !ok || follow || g.noPager || g.output == "json" || len(program) == 0 || program[0] == "cat" {
+	hasPager := len(program) > 0 && program[0] != "cat"
+	wantsPager := !follow && !g.noPager && g.output != "json"
+	if !ok || !hasPager || !wantsPager {
 		return print(g.stdout)
 	}
 	_, height, err := term.GetSize(int(f.Fd()))

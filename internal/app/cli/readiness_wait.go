@@ -51,8 +51,10 @@ func (r *readinessWait) run(ctx context.Context, workers []string, ready func(wo
 			case !now.Ready && (r.staysOut == nil || !r.staysOut(&now, listed())):
 				delete(readySince, name)
 			default:
-				if readySince[name] = cmp.Or(readySince[name], time.Now()); time.Since(readySince[name]) < r.settle {
-					why, settling = "ready, and must stay so for "+textfmt.Duration(r.settle), true
+				readySince[name] = cmp.Or(readySince[name], time.Now())
+				if time.Since(readySince[name]) < r.settle {
+					why = "ready, and must stay so for " + textfmt.Duration(r.settle)
+					settling = true
 					break
 				}
 				p.End()

@@ -78,7 +78,8 @@ func (r *releaser) checkWaitFlags(cmd *cobra.Command, args []string) error {
 		}
 	}
 	canWait := (len(args) > 0 || r.group.name() != "") && r.timeout > 0
-	if (r.wait && !canWait) || (!r.wait && cmd.Flags().Changed("timeout")) {
+	hasUnusedTimeout := !r.wait && cmd.Flags().Changed("timeout")
+	if (r.wait && !canWait) || hasUnusedTimeout {
 		return errors.New("--wait requires a WORKER, --domain or --zone, and --timeout requires --wait and must be positive")
 	}
 	return nil
@@ -304,8 +305,10 @@ func (i *holdTarget) holdsIn(list *admin.Workers) (all []holdTarget) {
 // aliases. The API does not report the alias of a hold on a single worker, so such a hold matches any
 // alias unless holdsIn has found that it is another site's.
 func (i *holdTarget) releaseCovers(x holdTarget) bool {
-	coversPath := x.Path == i.Path || (i.worker != "" && i.Path == "" && !i.WorkerOnly)
-	coversAlias := i.Alias == "" || (x.worker != "" && x.Alias == "") || strings.EqualFold(x.Alias, i.Alias)
+	includesAllContexts := i.worker != "" && i.Path == "" && !i.WorkerOnly
+	coversPath := x.Path == i.Path || includesAllContexts
+	isAliasUnknown := x.worker != "" && x.Alias == ""
+	coversAlias := i.Alias == "" || isAliasUnknown || strings.EqualFold(x.Alias, i.Alias)
 	return x.worker == i.worker && coversPath && coversAlias
 }
 

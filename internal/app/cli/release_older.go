@@ -32,7 +32,8 @@ func (r *releaser) sendRelease(ctx context.Context, status *admin.Status) ([]byt
 	if err != nil || !worker.WorkerOnly {
 		return raw, now, err
 	}
-	now.Losing, now.Shields = append(now.Losing, kept.losing...), append(now.Shields, kept.shields...)
+	now.Losing = append(now.Losing, kept.losing...)
+	now.Shields = append(now.Shields, kept.shields...)
 	for _, target := range others {
 		_, _, err = target.send(ctx, r.g, releaseIntent)
 		if err != nil {

@@ -61,7 +61,8 @@ with a hyphen. Each argument is
 				out.Ended, out.Begun = observation.Compare(pasts[0].Picture, pasts[1].Picture)
 			}
 			before, after := history.RedactAlike(pasts[0].State, pasts[1].State)
-			out.Changes, out.Diff = history.Changes(before, after), sharedsettings.Diff(before, after)
+			out.Changes = history.Changes(before, after)
+			out.Diff = sharedsettings.Diff(before, after)
 			defer r.printNotes(notes)
 			if r.output == "json" {
 				return r.printJSON(out)

@@ -70,12 +70,15 @@ one of them.`,
 				l.observations = r.opened.Observations
 			}
 			if until != "" {
-				l.hasEnd, l.end, l.to = true, last, end.EndIn(a)
+				l.hasEnd = true
+				l.end = last
+				l.to = end.EndIn(a)
 			}
 			return r.withPager(follow, func(w io.Writer) error {
 				l.p = newEventPrinter(r.globals, w)
 				err := l.print(cmd.Context(), follow)
-				if err == nil && l.hasEnd && l.p.day == "" && r.output != "json" {
+				printedNothing := l.p.day == "" && r.output != "json"
+				if err == nil && l.hasEnd && printedNothing {
 					fmt.Fprintln(w, "No change.")
 				}
 				return err

@@ -43,7 +43,8 @@ replica was observing at that time, and "suspect" if the replicas disagreed.`,
 				return err
 			}
 			w := past.Workers()
-			w.FloatingIPs, w.Zones = stateview.FloatingIPsOf(state), clusterstatus.PastZones(past)
+			w.FloatingIPs = stateview.FloatingIPsOf(state)
+			w.Zones = clusterstatus.PastZones(past)
 			if r.output == "json" {
 				return r.printJSON(struct {
 					admin.Workers

@@ -180,7 +180,8 @@ func (s *stepper) showEntry(index uint64) error {
 	instant := time.UnixMilli(now.Time())
 	picture := s.observations.At(instant)
 	s.entry, s.isObserved = entry, false
-	s.before, s.now = history.NewPast(before, entry.Previous, instant, picture), history.NewPast(now, entry.Index, instant, picture)
+	s.before = history.NewPast(before, entry.Previous, instant, picture)
+	s.now = history.NewPast(now, entry.Index, instant, picture)
 	s.describe(history.Events(&entry, 0))
 	return nil
 }
@@ -189,7 +190,8 @@ func (s *stepper) showEntry(index uint64) error {
 func (s *stepper) showObservations(e *admin.Event) {
 	state, earlier := s.now.State, e.Time.Add(-time.Millisecond)
 	s.isObserved = true
-	s.before, s.now = history.NewPast(state, s.entry.Index, earlier, s.observations.At(earlier)), history.NewPast(state, s.entry.Index, e.Time, s.observations.After(e))
+	s.before = history.NewPast(state, s.entry.Index, earlier, s.observations.At(earlier))
+	s.now = history.NewPast(state, s.entry.Index, e.Time, s.observations.After(e))
 	s.describe(slices.DeleteFunc(slices.Collect(s.observations.Events(e.Time, e.Time)), func(e admin.Event) bool { return !s.isShown(&e) }))
 }
 
@@ -214,8 +216,12 @@ func (s *stepper) stepForward() {
 	for item, err := range history.Merge(s.a.Records(index+1, 0), s.observations.Events(from, time.Time{})) {
 		index = cmp.Or(item.Record.Index, index)
 		e := item.Observation
-		if err == nil && ((e == nil && !s.matchesFilter(&item.Record)) || (e != nil && !s.isShown(e))) {
-			continue
+		if err == nil {
+			isHiddenEntry := e == nil && !s.matchesFilter(&item.Record)
+			isHiddenObservation := e != nil && !s.isShown(e)
+			if isHiddenEntry || isHiddenObservation {
+				continue
+			}
 		}
 		s.show(index, e, err)
 		return

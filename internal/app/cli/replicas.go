@@ -189,7 +189,9 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 		next := slices.IndexFunc(s.Replicas, func(r admin.Replica) bool { return !r.Voter && r.Reachable && r.ID != gone })
 		known := slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.ID == gone })
 		left := time.Until(end)
-		if left <= 0 || (!known && (s.Cluster.Voters >= s.Cluster.WantedVoters || next < 0)) {
+		awaitsPromotion := s.Cluster.Voters < s.Cluster.WantedVoters && next >= 0
+		isSettled := !known && !awaitsPromotion
+		if left <= 0 || isSettled {
 			return s, nil
 		}
 		if !known {
@@ -206,7 +208,9 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 func removedText(gone admin.Removed, s *admin.Status) string {
 	name := gone.Name
 	if s != nil {
-		gone.Voters, gone.WantedVoters, gone.FailureTolerance = s.Cluster.Voters, s.Cluster.WantedVoters, s.Cluster.FailureTolerance
+		gone.Voters = s.Cluster.Voters
+		gone.WantedVoters = s.Cluster.WantedVoters
+		gone.FailureTolerance = s.Cluster.FailureTolerance
 		if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == gone.Name }) {
 			name += " (" + textfmt.ShortID(gone.ID) + ")" // add the ID, because a replica that rejoined after losing its disk has the same name
 		}

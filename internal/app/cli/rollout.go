@@ -81,12 +81,15 @@ after a rollback. Ctrl-C only stops waiting.`,
 			return usageError{errors.New("specify either --to DOMAIN or --to-workers NAMES")}
 		}
 		q.Deadline = deadline.Seconds()
-		q.Context, q.Interval = args[0], ifGiven(cmd, "interval", new(interval.Seconds()))
+		q.Context = args[0]
+		q.Interval = ifGiven(cmd, "interval", new(interval.Seconds()))
 		if err := splitSelector(&q.Context, &q.Alias); err != nil {
 			return usageError{err}
 		}
-		q.MinRequests, q.MaxErrorIncrease = ifGiven(cmd, "min-requests", minRequests), ifGiven(cmd, "max-error-increase", maxIncrease)
-		q.OnFailure, q.PreviewCookie = ifGiven(cmd, "on-failure", onFailure), ifGiven(cmd, "preview-cookie", cookie)
+		q.MinRequests = ifGiven(cmd, "min-requests", minRequests)
+		q.MaxErrorIncrease = ifGiven(cmd, "max-error-increase", maxIncrease)
+		q.OnFailure = ifGiven(cmd, "on-failure", onFailure)
+		q.PreviewCookie = ifGiven(cmd, "preview-cookie", cookie)
 		raw, r, err := changeRollout(cmd, g, admin.StartRollout, q)
 		if err != nil {
 			return err

@@ -275,7 +275,10 @@ func (g *globals) reportEndedRollout(ctx context.Context, r *admin.Rollout) erro
 	if !hasWon(r, list) {
 		return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", rolloutTitle(r)), "Run `quorate events` to see the result")
 	}
-	r.State, r.Percent, r.Waiting, r.Doubt = "finished", 100, "", ""
+	r.State = "finished"
+	r.Percent = 100
+	r.Waiting = ""
+	r.Doubt = ""
 	raw, _ := json.Marshal(r)
 	return g.printResult(append(raw, '\n'), "%s", describeRollout(r))
 }

@@ -50,7 +50,9 @@ being served.`,
 					printFirstWorkers(g.stdout, g.knownWorkers(cmd.Context()), g.colourMode())
 				}
 			}
-			if (wait == 0 && !s.Cluster.Healthy) || (wait > 0 && pendingCondition(s) != "") {
+			isUnhealthy := wait == 0 && !s.Cluster.Healthy
+			waitedInVain := wait > 0 && pendingCondition(s) != ""
+			if isUnhealthy || waitedInVain {
 				return exitCodeError(3)
 			}
 			return nil
@@ -76,7 +78,8 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		left := time.Until(end)
 		code := endpoint.CodeOf(err)
 		unauthorized := code == endpoint.Unauthorized || code == endpoint.Forbidden
-		if left <= 0 || unauthorized || (err == nil && pendingCondition(s) == "") {
+		isReached := err == nil && pendingCondition(s) == ""
+		if left <= 0 || unauthorized || isReached {
 			return s, raw, err
 		}
 		what := pendingCondition(s)
@@ -108,7 +111,8 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 		// The advice for a code is printed once for each application, after its last problem.
 		advice := s.Advice(p)
 		sharesAdvice := func(q admin.Problem) bool {
-			return q.Code == p.Code && ((q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause) || s.Advice(q) == advice)
+			isSameCase := q.Context == p.Context && q.Host == p.Host && q.Cause == p.Cause
+			return q.Code == p.Code && (isSameCase || s.Advice(q) == advice)
 		}
 		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
 			if p.Remedy != "" {

@@ -30,7 +30,8 @@ type failureSources map[appid.ID]*failuresource.Source
 func (g *globals) findFailureSources(ctx context.Context, s *admin.Status) failureSources {
 	ctx, cancel := context.WithTimeout(ctx, maxSourceSearch)
 	defer cancel()
-	sources, all := failureSources{}, slices.Concat(s.Workers.Failing, s.Workers.Affected)
+	sources := failureSources{}
+	all := slices.Concat(s.Workers.Failing, s.Workers.Affected)
 	for _, f := range all[:min(len(all), maxExplained)] {
 		id := appid.ID{Host: f.Host, Path: fsm.Path(f.Context)}
 		query := failuresource.Query(id, f.Cause, f.Errors)

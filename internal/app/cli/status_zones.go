@@ -19,7 +19,8 @@ func printZones(w io.Writer, z *admin.Zones) {
 		t.Head = []string{"ZONE", "REPLICAS", "VOTERS", "AVAILABLE WORKERS"}
 	}
 	for _, zone := range z.List {
-		name, workers := cmp.Or(zone.Name, "(none)"), fmt.Sprintf("%d of %d", zone.Available, zone.Workers)
+		name := cmp.Or(zone.Name, "(none)")
+		workers := fmt.Sprintf("%d of %d", zone.Available, zone.Workers)
 		if r := zone.Replicas; r != nil {
 			t.Add(name, countReachable(r.Reachable, r.Total), countReachable(r.ReachableVoters, r.Voters), workers)
 		} else {

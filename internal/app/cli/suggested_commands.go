@@ -90,7 +90,8 @@ func (c connection) addToSuggestions(text string) string {
 	}
 	return suggestion.ReplaceAllStringFunc(text, func(match string) string {
 		groups := suggestion.FindStringSubmatch(match)
-		line, name := groups[suggestion.SubexpIndex("line")], groups[suggestion.SubexpIndex("name")]
+		line := groups[suggestion.SubexpIndex("line")]
+		name := groups[suggestion.SubexpIndex("name")]
 		switch {
 		case line != "":
 			return strings.TrimSuffix(match, line) + c.addToLine(shellWords.FindAllString(line, -1))

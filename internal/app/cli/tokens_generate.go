@@ -38,7 +38,9 @@ With --out, the token goes to a new file, and only the line is printed.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			name := args[0]
-			if name == "" || len(name) > 255 || strings.HasPrefix(name, "#") || strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
+			isSeparator := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
+			isOneWord := name != "" && !strings.ContainsFunc(name, isSeparator)
+			if !isOneWord || len(name) > 255 || strings.HasPrefix(name, "#") {
 				return usageError{fmt.Errorf("tokens generate: %q: must be one word", name)}
 			}
 			if err := rights.validate(); err != nil {

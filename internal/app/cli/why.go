@@ -126,7 +126,9 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 	if !ok {
 		return q, usageError{fmt.Errorf("%q: must be http://HOST/PATH, HOST/PATH or /PATH", args[0])}
 	}
-	q.Host, q.Path, q.Scheme = host, path, cmp.Or(q.Scheme, scheme)
+	q.Host = host
+	q.Path = path
+	q.Scheme = cmp.Or(q.Scheme, scheme)
 	return q, nil
 }
 
@@ -225,7 +227,10 @@ its routing and the events around it. This requires the drain role.`,
 			if why.Status != nil && *why.Status == http.StatusNotFound && !isForFile {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
-			if len(args) == 1 && requestlog.IsID(args[0]) && strings.ContainsAny(args[0], "0123456789") && !strings.Contains(args[0], ".") {
+			resemblesID := func(arg string) bool {
+				return requestlog.IsID(arg) && strings.ContainsAny(arg, "0123456789") && !strings.Contains(arg, ".")
+			}
+			if len(args) == 1 && resemblesID(args[0]) {
 				fmt.Fprintf(g.stderr, "%s was read as a host name. For a request ID, use --id\n", args[0])
 			}
 			if release, ok := releaseFor(&why); ok && q.At == "" {

@@ -432,9 +432,10 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 	default:
 		fmt.Fprintf(w, "Reachable from %s, not from %s.\n", strings.Join(yes, ", "), strings.Join(no, ", "))
 	}
+	isHeldAndDown := x.Status == "held" && len(yes) == 0 && len(no) > 0
 	if x.Awaited {
 		fmt.Fprintln(w, textfmt.Fold(w, awaitedAdvice, ""))
-	} else if x.Status == "unreachable" || (x.Status == "held" && len(yes) == 0 && len(no) > 0) {
+	} else if x.Status == "unreachable" || isHeldAndDown {
 		fmt.Fprintln(w, restartAdvice([]string{x.Route}, x.Unasked))
 	}
 	if x.Hold != nil {

@@ -94,7 +94,8 @@ sessions, --idle 0s moves the users instead of waiting for them.`,
 }
 
 func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
-	r.Application, r.ToBalancer = appid.Parse(r.selector), fsm.Lower(r.ToBalancer)
+	r.Application = appid.Parse(r.selector)
+	r.ToBalancer = fsm.Lower(r.ToBalancer)
 	if !cmd.Flags().Changed("observe") {
 		r.Observe = 4 * r.Settle
 	}
@@ -108,7 +109,8 @@ func (r *roller) validateArgs(cmd *cobra.Command, args []string) error {
 		return errors.New("--timeout and --doubt-timeout must be positive")
 	case min(r.Settle, r.Observe, r.Deadline, r.script.timeout) < 0:
 		return errors.New("--settle, --observe, --deadline and --command-timeout must not be negative")
-	case (cmd.Flags().Changed("domain") && r.Domain == "") || (cmd.Flags().Changed("worker") && len(r.Options.Workers) == 0):
+	case cmd.Flags().Changed("domain") && r.Domain == "",
+		cmd.Flags().Changed("worker") && len(r.Options.Workers) == 0:
 		return errors.New("--domain and --worker must not be empty")
 	case cmd.Flags().Changed("balancer") && r.Balancer == "":
 		return errors.New("--balancer must not be empty")

@@ -39,7 +39,9 @@ func (r rollCluster) Holds(ctx context.Context) ([]admin.Intent, error) {
 
 func (r rollCluster) drainerOf(t roll.Target) *drainer {
 	d := r.drain
-	d.worker, d.Path, d.Alias = t.Worker, t.Context, t.Alias
+	d.worker = t.Worker
+	d.Path = t.Context
+	d.Alias = t.Alias
 	return &d
 }
 
@@ -53,8 +55,12 @@ func (r rollCluster) HoldOf(ctx context.Context, t roll.Target) (hold *admin.Hol
 }
 
 func (r rollCluster) Change(ctx context.Context, c roll.Change) error {
-	op, d := [...]*intent{roll.Drain: drainIntent, roll.Hold: holdIntent, roll.Release: releaseIntent}[c.Action], r.drainerOf(c.Target)
-	d.Reason, d.Keep, d.WorkerOnly = c.Reason, c.Keep, true
+	intents := [...]*intent{roll.Drain: drainIntent, roll.Hold: holdIntent, roll.Release: releaseIntent}
+	op := intents[c.Action]
+	d := r.drainerOf(c.Target)
+	d.Reason = c.Reason
+	d.Keep = c.Keep
+	d.WorkerOnly = true
 	if r.drain.dryRun { // a preview fails quickly
 		_, _, err := d.call(ctx, r.g, op, true)
 		return classify(err, false)

@@ -35,7 +35,8 @@ func (s *rollScript) run(ctx context.Context, w admin.RollWorker, path string) e
 	c := exec.CommandContext(ctx, s.command[0], s.command[1:]...)
 	c.Env = append(os.Environ(), "QUORATE_WORKER="+w.Route, "QUORATE_WORKER_HOST="+w.Host, "QUORATE_WORKER_PORT="+strconv.Itoa(w.Port), "QUORATE_CONTEXT="+path)
 	c.Stdout, c.Stderr = s.output, s.output
-	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, 10*time.Second
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
+	c.WaitDelay = 10 * time.Second
 	err := c.Run()
 	switch {
 	case err == nil || errors.Is(err, exec.ErrWaitDelay): // a server that the command has started still has the output open

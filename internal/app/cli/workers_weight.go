@@ -29,7 +29,8 @@ The weight stays in effect even if the worker restarts.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			digits, hasSign := strings.CutSuffix(args[1], "%")
 			percent, err := strconv.Atoi(digits)
-			if err != nil || !hasSign || percent < 0 || percent > fsm.MaxWeight {
+			isPercentage := err == nil && hasSign
+			if !isPercentage || percent < 0 || percent > fsm.MaxWeight {
 				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
 			}
 			result, raw, err := admin.SetWorkerWeight.Call(cmd.Context(), g.client, admin.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
