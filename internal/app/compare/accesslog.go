@@ -109,7 +109,8 @@ func (l *LogReader) parse(line string) (Request, bool) {
 		if !match(format, line, values, &steps) {
 			continue
 		}
-		method, host, target, query := "GET", "", "", ""
+		method := "GET"
+		var host, target, query string
 		for i, it := range format {
 			switch v := values[i]; {
 			case it.Field == logformat.RequestLine:
@@ -170,9 +171,13 @@ func match(format []logformat.Item, line string, values []string, steps *int) bo
 		}
 		end += n
 		v := line[:end]
-		switch escaped := (len(v)-len(strings.TrimRight(v, `\`)))%2 == 1; {
-		case field == logformat.Time && !strings.HasPrefix(v, "["), field == logformat.Host && strings.Contains(v, " "),
-			next == 1 && (field == logformat.Status || field == logformat.Port) && strings.Trim(v, "-0123456789") != "":
+		trailingBackslashes := len(v) - len(strings.TrimRight(v, `\`))
+		escaped := trailingBackslashes%2 == 1
+		isNumeric := next == 1 && (field == logformat.Status || field == logformat.Port)
+		switch {
+		case field == logformat.Time && !strings.HasPrefix(v, "["),
+			field == logformat.Host && strings.Contains(v, " "),
+			isNumeric && strings.Trim(v, "-0123456789") != "":
 			return false
 		case escaped, field == logformat.Time && !strings.Contains(v, "]"):
 		case match(format[next:], line[end:], values[next:], steps):

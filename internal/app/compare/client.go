@@ -24,7 +24,8 @@ var defaultPorts = map[string]string{"http": "80", "https": "443"}
 // ParseProxy parses a URL without a path.
 func ParseProxy(text string) (Proxy, error) {
 	u, err := url.Parse(text)
-	if err != nil || defaultPorts[u.Scheme] == "" || HostName(u.Host) == "" || u.User != nil || u.RequestURI() != "/" {
+	hasOrigin := err == nil && defaultPorts[u.Scheme] != "" && HostName(u.Host) != ""
+	if !hasOrigin || u.User != nil || u.RequestURI() != "/" {
 		return Proxy{}, errors.New("must be http://HOST[:PORT] or https://HOST[:PORT]")
 	}
 	return Proxy{u.Scheme, HostName(u.Host), cmp.Or(u.Port(), defaultPorts[u.Scheme])}, nil

@@ -72,13 +72,17 @@ func (o *Options) differences(r Request, old, now response) (list []difference) 
 	// The proxies' own pages differ by design. httpd's have this exact Content-Type, and quorate's
 	// cannot be stored.
 	noStore := now.header.Get("Cache-Control") == "no-store"
-	own := old.status >= 300 && (old.header.Get("Content-Type") == "text/html; charset=iso-8859-1" || (noStore && old.header.Get("Cache-Control") != "no-store"))
+	isHTTPDPage := old.header.Get("Content-Type") == "text/html; charset=iso-8859-1"
+	isQuoratePage := noStore && old.header.Get("Cache-Control") != "no-store"
+	own := old.status >= 300 && (isHTTPDPage || isQuoratePage)
 	for name, kind := range comparedHeaders {
-		a, b := normalize(name, old.header, o.Old, r), normalize(name, now.header, o.New, r)
+		a := normalize(name, old.header, o.Old, r)
+		b := normalize(name, now.header, o.New, r)
 		switch {
 		case a == b:
 		case kind == redirectTarget && old.header.Get(name) == now.header.Get(name):
-		case own && (kind == mediaType || (kind == cachingHeader && (noStore || old.status < 400))):
+		case own && kind == mediaType:
+		case own && kind == cachingHeader && (noStore || old.status < 400):
 		case own && kind == securityHeader && a == "": // httpd's Header directive skips its own pages without "always"
 		default:
 			list = append(list, difference{kind, name, a, b})
@@ -109,7 +113,9 @@ func normalize(name string, h http.Header, p Proxy, r Request) string {
 		if host == p.Host {
 			host = r.Host
 		}
-		if port != "" && port != defaultPorts[u.Scheme] && (port != p.Port || u.Scheme != p.Scheme) {
+		isDefaultPort := port == "" || port == defaultPorts[u.Scheme]
+		isProxyPort := port == p.Port && u.Scheme == p.Scheme
+		if !isDefaultPort && !isProxyPort {
 			host += ":" + port
 		}
 		u.Host, u.Path = host, cmp.Or(u.Path, "/")
@@ -151,7 +157,8 @@ func (d difference) confirms(first difference) bool {
 	if d.header != first.header || d.header == "" {
 		return d.header == first.header
 	}
-	old1, old2, new1, new2 := tokens(first.old), tokens(d.old), tokens(first.new), tokens(d.new)
+	old1, new1 := tokens(first.old), tokens(first.new)
+	old2, new2 := tokens(d.old), tokens(d.new)
 	if d == first || (len(old1) != len(new1) && len(old2) != len(new2)) {
 		return true
 	}

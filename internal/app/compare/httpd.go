@@ -47,23 +47,28 @@ func AddHTTPD(s *Sample, items []migrate.Item, copyDir string, hosts ...string) 
 	slices.SortStableFunc(items, func(a, b migrate.Item) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
 	c := &site{copyDir: copyDir, listings: map[string][]string{}, hosts: slices.Clone(hosts)}
 	var sections []func() // evaluated when all roots are known
-	host, file, serverRoot, directory := new(string), "", "", ""
+	host := new(string)
+	var file, serverRoot, directory string
 	for _, it := range items {
 		name := strings.ToLower(it.Directive)
 		if it.File != file || name == "virtualhost" {
-			host, file, directory = new(string), it.File, ""
+			host = new(string)
+			file = it.File
+			directory = ""
 		}
 		value, isRegex := strings.CutPrefix(it.Value, "~ ")
 		name, isMatch := strings.CutSuffix(name, "match")
 		first, rest, _ := strings.Cut(value, " ")
-		value, isRegex = strings.Trim(value, `"`), isRegex || isMatch || name == "rewriterule"
+		value = strings.Trim(value, `"`)
+		isRegex = isRegex || isMatch || name == "rewriterule"
 		switch name {
 		case "serverroot":
 			serverRoot = value
 		case "servername", "serveralias":
 			for h := range strings.FieldsSeq(value) {
 				h = HostName(wildcards.Replace(h[strings.LastIndex(h, "/")+1:]))
-				c.hosts, *host = append(c.hosts, h), cmp.Or(*host, h)
+				c.hosts = append(c.hosts, h)
+				*host = cmp.Or(*host, h)
 			}
 		case "documentroot":
 			c.roots = append(c.roots, place{host, "/", value})
@@ -151,7 +156,8 @@ func (c *site) addCondition(host *string, condition string, values []string) {
 // rootsFor returns the roots to which a section of a virtual host might apply.
 func (c *site) rootsFor(host *string) []place {
 	return slices.DeleteFunc(slices.Clone(c.roots), func(r place) bool {
-		return len(c.roots) > maxSpread && *host != "" && *r.host != "" && *host != *r.host
+		isOfOtherHost := *host != "" && *r.host != "" && *host != *r.host
+		return len(c.roots) > maxSpread && isOfOtherHost
 	})
 }
 

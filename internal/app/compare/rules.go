@@ -31,7 +31,9 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 	for i, n := range file.Shared.Rules {
 		sources[fmt.Sprintf("shared.rules[%d]", i)] = strings.ReplaceAll(strings.TrimLeft(n.HeadComment, "# "), "\n# ", "; ")
 	}
-	table, settings, port := sharedsettings.PreviewTable(cfg), localconfig.RequestSettings(cfg), 0
+	table := sharedsettings.PreviewTable(cfg)
+	settings := localconfig.RequestSettings(cfg)
+	port := 0
 	// If no listener has the port, assume a port mapping to the first listener for the scheme.
 	for i, l := range cfg.Traffic.Listeners {
 		if _, p, _ := net.SplitHostPort(l.Address); p == o.New.Port || (port == 0 && (l.TLS != nil) == (o.New.Scheme == "https")) {
