@@ -114,7 +114,8 @@ func (t *Tracker) missedDeaths(peers []raftnode.Member) map[*route.Node]time.Tim
 	for _, m := range peers {
 		for _, d := range m.Report.Deaths {
 			n, at := t.nodeOf(d.Registration), timeOf(&m, m.Report.Clock-d.At)
-			if n != nil && (n.Suspect() || at.Before(t.Started)) && at.After(deaths[n]) {
+			isRelevant := n != nil && (n.Suspect() || at.Before(t.Started))
+			if isRelevant && at.After(deaths[n]) {
 				deaths[n] = at
 			}
 		}
