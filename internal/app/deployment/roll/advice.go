@@ -125,7 +125,8 @@ func (d *Deployment) offerResume(failure error) string {
 	resume := d.rollCommand("--resume")
 	if !d.isRecorded && len(d.withdrawn()) == 0 { // no marker holds the progress
 		rest := *d
-		rest.Domain, rest.Workers = "", namesOf(d.inStage(admin.RollPending, admin.RollDraining, admin.RollUpdating))
+		rest.Domain = ""
+		rest.Workers = namesOf(d.inStage(admin.RollPending, admin.RollDraining, admin.RollUpdating))
 		if rest.Workers == nil {
 			return "No worker is left to update.\n"
 		}

@@ -20,7 +20,8 @@ func (d *Deployment) selectBalancers(s *snapshot, rolls []admin.Roll, continues 
 		d.balancers = d.withoutDestination(balancersOf(selected))
 	}
 	wanted := d.balancers
-	if continues && d.Balancer == "" && d.Domain == "" && d.Workers == nil {
+	selectsAll := d.Balancer == "" && d.Domain == "" && d.Workers == nil
+	if continues && selectsAll {
 		wanted = nil // the workers of the earlier run can be absent
 	}
 	records := d.findRecords(s, rolls, wanted)

@@ -33,7 +33,8 @@ func (d *Deployment) checkUndisturbed(ctx context.Context, w *worker) error {
 func (d *Deployment) withdraw(ctx context.Context, w *worker, c Change) error {
 	c.Target, c.Reason = d.targetOf(w), d.reasonFor(w)
 	err := d.Cluster.Change(ctx, c)
-	if !c.DryRun && (err == nil || (w.reason == "" && errors.Is(err, ErrUncertain))) {
+	mayBeFirstHold := w.reason == "" && errors.Is(err, ErrUncertain)
+	if !c.DryRun && (err == nil || mayBeFirstHold) {
 		w.reason = c.Reason
 	}
 	return err
@@ -97,7 +98,8 @@ func (d *Deployment) drain(ctx context.Context, s *snapshot, w *worker, patient 
 		})
 		return d.changeIfPresent(ctx, w, Drain)
 	}
-	w.served, w.balancer = s.servicesOf(d.targetOf(w), accepts), s.byName[w.Route].Balancer
+	w.served = s.servicesOf(d.targetOf(w), accepts)
+	w.balancer = s.byName[w.Route].Balancer
 	err := d.drainKeeping(ctx, s, w, Change{Patient: patient})
 	if err != nil {
 		err = fmt.Errorf("%s: %w", w.Route, err)
@@ -225,7 +227,9 @@ func (d *Deployment) releaseWhenReady(ctx context.Context, workers []*worker) er
 func (d *Deployment) finish(ctx context.Context, w *worker, deadline time.Time) error {
 	note := ""
 	err := d.awaitWorker(ctx, w, deadline, func(r report) (string, error) {
-		if c := contextOf(r.byName[w.Route], d.path(), w.Alias); c != nil && c.Hold != nil && (c.Hold.AllWorkers || !d.OnlyContext) {
+		c := contextOf(r.byName[w.Route], d.path(), w.Alias)
+		isHeld := c != nil && c.Hold != nil
+		if isHeld && (c.Hold.AllWorkers || !d.OnlyContext) {
 			note = d.Application.String() + " stays " + describeHold(c.Hold)
 		}
 		return d.findFault(r.snapshot, []*worker{w}), d.checkBalancer(w, r.byName[w.Route])

@@ -63,7 +63,8 @@ func (d *Deployment) checkBalancer(w *worker, x *admin.Worker) error {
 		want = d.balancers[0]
 	}
 	mayLeave := d.ToBalancer == "" && slices.Contains(d.Expendable, d.path())
-	if x == nil || want == "" || x.Balancer == want || mayLeave {
+	isMisplaced := x != nil && want != "" && x.Balancer != want
+	if !isMisplaced || mayLeave {
 		return nil
 	}
 	return balancerError{w.Route, x.Balancer, want}

@@ -111,7 +111,9 @@ func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
 // selectFrom returns the workers that the options select.
 func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *admin.Worker) bool {
-		return (d.Domain != "" && w.Domain != d.Domain) || (d.Workers != nil && !slices.Contains(d.Workers, w.Route))
+		isInOtherDomain := d.Domain != "" && w.Domain != d.Domain
+		isUnlisted := d.Workers != nil && !slices.Contains(d.Workers, w.Route)
+		return isInOtherDomain || isUnlisted
 	})
 	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
@@ -239,7 +241,8 @@ func (d *Deployment) checkRollouts(s *snapshot, pending []*worker) error {
 		}
 		for _, w := range pending {
 			c := contextOf(s.byName[w.Route], d.path(), w.Alias)
-			if c != nil && slices.Contains(r.Old.Workers, w.Route) && (r.Alias == "" || slices.Contains(c.Aliases, r.Alias)) {
+			servesAlias := c != nil && (r.Alias == "" || slices.Contains(c.Aliases, r.Alias))
+			if servesAlias && slices.Contains(r.Old.Workers, w.Route) {
 				return rolloutError{r, w.Route}
 			}
 		}

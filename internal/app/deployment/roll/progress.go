@@ -68,7 +68,8 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 		d.OnlyContext = wasOnlyContext
 		return textfmt.WithHint(err, "Make sure that the other run has stopped.\n"+offer("To continue", d.rollCommand("--resume"))+d.offerStartOver()+d.offerAbandon(d.earlier != nil))
 	}
-	isActive := d.earlier != nil && d.earlier.Failure == "" && time.Since(d.earlier.Since) < silenceLimit && !d.wasReleased()
+	mayBeRunning := d.earlier != nil && d.earlier.Failure == ""
+	isActive := mayBeRunning && time.Since(d.earlier.Since) < silenceLimit && !d.wasReleased()
 	switch withdrawn := namesOf(d.withdrawn()); {
 	case !d.takesOver() && withdrawn != nil:
 		return refuse(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(withdrawn, ", ")))
@@ -124,7 +125,10 @@ func (d *Deployment) loadHolds(holds []admin.Intent) {
 func (d *Deployment) adoptAbandoned(holds []admin.Intent) {
 	for _, h := range holds {
 		w := d.workers[h.Route]
-		if w != nil && w.reason == "" && h.Hold.Reason == reasonOf(d.Application) && h.Context == d.targetOf(w).Context {
+		if w == nil || w.reason != "" {
+			continue
+		}
+		if h.Hold.Reason == reasonOf(d.Application) && h.Context == d.targetOf(w).Context {
 			w.Stage, w.reason = admin.RollUpdating, h.Hold.Reason
 		}
 	}
@@ -156,11 +160,13 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 	var updated []string
 	for _, recorded := range r.Workers {
 		w, x := &worker{RollWorker: recorded}, s.byName[recorded.Route]
-		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || (x != nil && d.Domain != "" && x.Domain == d.Domain)
+		isInDomain := x != nil && d.Domain != "" && x.Domain == d.Domain
+		isWanted := !isSelected || slices.Contains(d.Workers, w.Route) || isInDomain
 		switch {
 		case d.workers[w.Route] != nil:
 		case w.Stage == admin.RollUpdated && isSameVersion:
-			d.workers[w.Route], updated = w, append(updated, w.Route)
+			d.workers[w.Route] = w
+			updated = append(updated, w.Route)
 		case !isWanted:
 		case x == nil:
 			d.Output.Printf("Warning: %s is not registered, so it is left out. It may not have the new version.", w.Route)
@@ -298,7 +304,10 @@ func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, advice st
 	if d.earlier == nil {
 		return nil, "", errors.New("--abandon: there is no record of a run for " + d.title())
 	}
-	d.isRecorded, d.Application, d.run, d.OnlyContext = true, d.earlier.ID(), d.earlier.Run, d.earlier.OnlyContext
+	d.isRecorded = true
+	d.Application = d.earlier.ID()
+	d.run = d.earlier.Run
+	d.OnlyContext = d.earlier.OnlyContext
 	d.loadHolds(holds)
 	d.releaseUntouched(ctx)
 	if d.earlier.ToBalancer != "" {

@@ -95,7 +95,11 @@ func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
 	isHost := func(alias string) bool { return alias == "*" || slices.Contains(hosts, alias) }
 	for i := range w.Contexts {
 		c := &w.Contexts[i]
-		if c.Path == x.Path && (!s.separatesHosts(w) || slices.Contains(hosts, "*") || c.Host == x.Host || slices.ContainsFunc(c.Aliases, isHost)) {
+		if c.Path != x.Path {
+			continue
+		}
+		matchesAnyHost := !s.separatesHosts(w) || slices.Contains(hosts, "*")
+		if matchesAnyHost || c.Host == x.Host || slices.ContainsFunc(c.Aliases, isHost) {
 			return c
 		}
 	}

@@ -199,7 +199,8 @@ func (d *Deployment) awaitEvidence(ctx context.Context, isAfterRelease bool) err
 		hasTraffic := r.Old.Requests+r.New.Requests > 0
 		lacksRequests := hasTraffic && r.New.Requests-before < enoughRequests
 		waited := time.Since(began)
-		isEarly := isAfterRelease && (waited < d.Settle || (lacksRequests && waited < d.Observe))
+		awaitsRequests := lacksRequests && waited < d.Observe
+		isEarly := isAfterRelease && (waited < d.Settle || awaitsRequests)
 		if isAfterRelease && !isEarly {
 			watchEnded = cmp.Or(watchEnded, time.Now())
 			isEarly = r.hasOutstandingRequest(watchEnded)
