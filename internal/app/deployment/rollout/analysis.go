@@ -97,9 +97,11 @@ const minSample = 20
 // reference returns the counts that the new version is compared with, given a group of the old version's
 // requests.
 func (p *period) reference(l *level, c *criteria, old errorrate.Tally) errorrate.Counts {
-	n, rate := p.old.Requests(), max(l.counts(old).Rate(), l.counts(p.expectedOthers).Rate())
+	n := p.old.Requests()
+	rate := max(l.counts(old).Rate(), l.counts(p.expectedOthers).Rate())
 	if c.isReplaced {
-		n, rate = n+c.baseline.Requests, max(rate, l.counts(c.baseline).Rate())
+		n += c.baseline.Requests
+		rate = max(rate, l.counts(c.baseline).Rate())
 		if n < minSample { // nothing is known about the old version, so assume that it served every request quickly
 			n = max(minSample, l.counts(p.new.All()).Requests)
 		}

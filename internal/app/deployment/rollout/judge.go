@@ -59,7 +59,8 @@ type judge struct {
 
 // collect adds what the replicas have counted in a step since the last call.
 func (j *judge) collect(id trialID, step int, outcomes map[string][]errorrate.Step, now time.Time) {
-	own, others := map[string]*errorrate.Step{}, map[string]map[string]*errorrate.Step{}
+	own := map[string]*errorrate.Step{}
+	others := map[string]map[string]*errorrate.Step{}
 	for replica, list := range outcomes {
 		for i := range list {
 			if x := &list[i]; (trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}) == id && x.Number == step {
@@ -72,7 +73,8 @@ func (j *judge) collect(id trialID, step int, outcomes map[string][]errorrate.St
 		for i := range x.Others {
 			name := x.Others[i].Context
 			if others[name] == nil {
-				others[name], j.others[name] = map[string]*errorrate.Step{}, cmp.Or(j.others[name], new(judge))
+				others[name] = map[string]*errorrate.Step{}
+				j.others[name] = cmp.Or(j.others[name], new(judge))
 			}
 			others[name][replica] = &x.Others[i]
 		}
@@ -88,8 +90,11 @@ func (j *judge) addReports(step int, totals map[string]*errorrate.Step, now time
 		if old := j.whole.old.All(); old.Requests > 0 {
 			j.baseline = old
 		}
-		j.step, j.analysis, j.updated = step, analysis{}, now
-		j.reported, j.others = map[string]*errorrate.Step{}, map[string]*judge{}
+		j.step = step
+		j.analysis = analysis{}
+		j.updated = now
+		j.reported = map[string]*errorrate.Step{}
+		j.others = map[string]*judge{}
 	}
 	var old, new errorrate.Version
 	j.waiting, j.longestWait = 0, 0
@@ -149,7 +154,9 @@ func (j *judge) compareLevels(c *criteria, now time.Time) Verdict {
 		l := &levels[i]
 		// A level without requests of its own shows no more than the one before it. A slow response is
 		// better than none, however many there are.
-		if v.New.With(l.result) <= 0 || (c.isOther && !j.isCurrent(l, c)) || (isRepair && l.result == errorrate.Slow) {
+		lacksEvidence := v.New.With(l.result) <= 0 || (c.isOther && !j.isCurrent(l, c))
+		isSlowRepair := isRepair && l.result == errorrate.Slow
+		if lacksEvidence || isSlowRepair {
 			j.harmSince[i] = time.Time{}
 			continue
 		}

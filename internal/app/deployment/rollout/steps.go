@@ -92,7 +92,9 @@ func (t *trial) assess(state *fsm.State, r *fsm.Rollout, o *Observation, h healt
 	}
 	s.verdict = t.decide(&c, now)
 	if r.SkipsJudgement {
-		s.verdict.Harm, s.verdict.Doubt, s.verdict.DoubtSince = "", "", time.Time{}
+		s.verdict.Harm = ""
+		s.verdict.Doubt = ""
+		s.verdict.DoubtSince = time.Time{}
 	}
 	return s
 }
