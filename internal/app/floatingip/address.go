@@ -92,12 +92,17 @@ func (ip *address) observe(p packet, now time.Time) {
 	ip.other, ip.otherSeen = p.sender, now
 	result := probeAnswered
 	if p.claim != nil {
-		result, ip.rival, ip.otherID, ip.otherClaimed = probeClaimed, p.claim, p.claim.ID, now
+		result = probeClaimed
+		ip.rival = p.claim
+		ip.otherID = p.claim.ID
+		ip.otherClaimed = now
 	}
 	ip.probe, ip.response = max(ip.probe, result), max(ip.response, result)
 	if ip.holder.id != 0 {
 		ip.holder.heard = now
-		ip.reach.suspectUntil, ip.reach.outvoted, ip.reach.disputed = time.Time{}, false, stopwatch{}
+		ip.reach.suspectUntil = time.Time{}
+		ip.reach.outvoted = false
+		ip.reach.disputed = stopwatch{}
 	}
 }
 
@@ -133,7 +138,9 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	for _, p := range peers {
 		s := p.status.Address(ip.record.Address)
 		if !p.inContact(now) {
-			v.holderGone = v.holderGone || (s.Holds && p.exited && now.Sub(p.heard) < burstDuration)
+			if s.Holds && p.exited && now.Sub(p.heard) < burstDuration {
+				v.holderGone = true
+			}
 			continue
 		}
 		v.peers = append(v.peers, candidate{name: p.status.Name, claim: s.Claim, eligible: s.Eligible, holds: s.Holds,
@@ -153,7 +160,8 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	// A link that has just come up may not carry packets yet, so unanswered probes prove nothing. The
 	// replica waits for its peers again, as it does at startup.
 	waited := ip.starting.update(ip.eligible, now) >= startWait
-	ip.started = ip.problem == nil && (ip.started || peerHolds || eligiblePeers >= len(cluster.PeerIDs) || waited)
+	knowsPeers := peerHolds || eligiblePeers >= len(cluster.PeerIDs)
+	ip.started = ip.problem == nil && (ip.started || knowsPeers || waited)
 	v.starting = !ip.started
 	if peerHolds || now.Sub(ip.released) > contactTimeout {
 		ip.handedTo = ""
@@ -161,7 +169,9 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	// A replica that was cut off when it took the address still knows a leader for a while, and its
 	// proposal would be committed after its return. It therefore waits until a majority has responded
 	// or the leader has outlasted any such doubt, and then gives the real holder time to object.
-	backed := ip.holds && cluster.HasLeader && (2*heardSinceTaken >= len(cluster.PeerIDs) || now.Sub(ip.taken) > burstDuration)
+	majorityResponded := 2*heardSinceTaken >= len(cluster.PeerIDs)
+	outlastedDoubt := now.Sub(ip.taken) > burstDuration
+	backed := ip.holds && cluster.HasLeader && (majorityResponded || outlastedDoubt)
 	if backed && ip.backed.since.IsZero() && ip.record.Holder != a.cfg.Name {
 		ip.announceNow = true
 	}
@@ -178,11 +188,14 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 func (a *Agent) checkConflict(ip *address, peers []peer, peerHolds bool, now time.Time) {
 	byPeer := ip.otherSeen.Sub(ip.otherClaimed) < burstDuration &&
 		slices.ContainsFunc(peers, func(p peer) bool { return claimID(p.status.Name) == ip.otherID })
-	// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
-	foreign := !byPeer && (ip.probe == probeAnswered || (ip.probe == probeClaimed && ip.claim.Quorum))
+		// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
+	claimedDespiteQuorum := ip.probe == probeClaimed && ip.claim.Quorum
+	foreign := !byPeer && (ip.probe == probeAnswered || claimedDespiteQuorum)
 	// Packets from a previous holder are normal shortly after a move.
-	conflict := ip.contested.update(!ip.holds && !peerHolds && foreign, now) > burstDuration ||
-		(ip.holds && !byPeer && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory)
+	contestedFor := ip.contested.update(!ip.holds && !peerHolds && foreign, now)
+	seenWhileHeld := ip.holds && !byPeer && ip.otherSeen.Sub(ip.taken) > burstDuration
+	seenRecently := now.Sub(ip.otherSeen) < conflictMemory
+	conflict := contestedFor > burstDuration || (seenWhileHeld && seenRecently)
 	if conflict && !ip.conflict {
 		a.cfg.Log.Warn("floating IP used by another host", "address", ip.addr, "mac", ip.other.String())
 	}
@@ -222,19 +235,31 @@ func (a *Agent) act(ctx context.Context, ip *address, d decision, now time.Time)
 		a.release(ip, d, now)
 		ip.reach.suspectUntil = now.Add(quietAfter + 2*cutOffAfter) // until its own probes can tell
 	}
-	ip.probe, ip.response, ip.rival, ip.inviting = probePending, probePending, nil, false
+	ip.probe = probePending
+	ip.response = probePending
+	ip.rival = nil
+	ip.inviting = false
 }
 
 func (a *Agent) take(ip *address, reason string, now time.Time) {
 	if !a.scan(now) || ip.problem != nil || !a.add(ip, now) {
 		return
 	}
-	ip.holds, ip.taken, ip.announceNow, ip.handedTo, ip.proposed = true, now, true, "", time.Time{}
+	ip.holds = true
+	ip.taken = now
+	ip.announceNow = true
+	ip.handedTo = ""
+	ip.proposed = time.Time{}
 	ip.takes++
 	ip.lastHolder = a.id
-	ip.holder, ip.linkWasDown, ip.reach, ip.announced = knownHolder{}, false, reach{}, time.Time{}
+	ip.holder = knownHolder{}
+	ip.linkWasDown = false
+	ip.reach = reach{}
+	ip.announced = time.Time{}
 	generation := uint16(ip.record.Generation)
-	if ip.tenure, ip.claim.Epoch = generation, generation; ip.record.Holder != a.cfg.Name {
+	ip.tenure = generation
+	ip.claim.Epoch = generation
+	if ip.record.Holder != a.cfg.Name {
 		ip.tenure, ip.claim.Epoch = generation+1, generation-1
 	}
 	a.cfg.Log.Info("floating IP acquired", "address", ip.addr, "interface", ip.link.name, "reason", reason)
@@ -275,7 +300,9 @@ func (a *Agent) release(ip *address, d decision, now time.Time) {
 			a.cfg.Log.Warn("floating IP not removed", "address", ip.addr, "error", err, "expires_in", lifetime)
 		}
 	}
-	ip.holds, ip.handedTo, ip.released = false, d.successor, now
+	ip.holds = false
+	ip.handedTo = d.successor
+	ip.released = now
 	if IsConfiguredOnHost(textfmt.ErrorText(ip.problem)) {
 		ip.handedTo = "" // this host still has the address
 	}

@@ -250,7 +250,8 @@ func (a *Agent) scan(now time.Time) bool {
 		}
 		// Remove what a crashed process left behind, or what is on a link that is no longer the right one.
 		for _, other := range links {
-			if slices.Contains(other.floating, ip.addr) && (!ip.scanned || (ip.holds && other.index != l.index)) {
+			isOnWrongLink := ip.holds && other.index != l.index
+			if slices.Contains(other.floating, ip.addr) && (!ip.scanned || isOnWrongLink) {
 				_ = a.net.remove(other, ip.addr) // otherwise the address expires
 			}
 		}

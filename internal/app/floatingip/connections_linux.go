@@ -82,7 +82,8 @@ func (n *linuxNetwork) connections(ip netip.Addr) (remotes []netip.AddrPort, err
 	listeners := listenAddresses(n.listeners)
 	for _, family := range families {
 		sockets, err := activeSockets(family)
-		if err != nil && !(ip.Is4() && family == unix.AF_INET6 && errors.Is(err, unix.ENOENT)) { // IPv6 can be disabled
+		isIPv6Disabled := ip.Is4() && family == unix.AF_INET6 && errors.Is(err, unix.ENOENT)
+		if err != nil && !isIPv6Disabled {
 			return nil, err
 		}
 		for _, s := range sockets {

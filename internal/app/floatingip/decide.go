@@ -184,8 +184,7 @@ func decide(v view, load map[string]int) decision {
 		d.reason = "no host responds for the address"
 	case v.probe == probeAnswered && v.holderGone:
 		d.reason = "the holder has exited"
-	case v.probe == probeClaimed && v.self.claim.Quorum && v.rival != nil && !v.rival.Quorum &&
-		!v.anyPeer(func(c candidate) bool { return c.holds }):
+	case v.probe == probeClaimed && v.isHolderCutOff():
 		d.reason = "the holder is cut off from the cluster"
 		delay += electionGrace
 	default:
@@ -241,8 +240,16 @@ func decideAsHolder(v view, load map[string]int) decision {
 func (v view) betterStandbys() []candidate {
 	return slices.DeleteFunc(slices.Clone(v.peers), func(c candidate) bool {
 		lacksQuorum := v.self.claim.Quorum && !c.claim.Quorum
-		return !c.reachesMore || !c.eligible || c.holds || lacksQuorum
+		isStandby := c.eligible && !c.holds
+		return !c.reachesMore || !isStandby || lacksQuorum
 	})
+}
+
+// isHolderCutOff reports whether this replica has a quorum, while the rival that claims the address
+// has none and no peer holds the address.
+func (v view) isHolderCutOff() bool {
+	rivalLacksQuorum := v.rival != nil && !v.rival.Quorum
+	return v.self.claim.Quorum && rivalLacksQuorum && !v.anyPeer(func(c candidate) bool { return c.holds })
 }
 
 func (v view) all() []candidate { return append(slices.Clip(v.peers), v.self) }

@@ -38,9 +38,15 @@ func (n *linuxNetwork) open(l link, ip netip.Addr) error {
 		return err
 	}
 	const flags = unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC
-	domain, kind, protocol, setUp := unix.AF_PACKET, unix.SOCK_DGRAM, 0, setUpARP
+	domain := unix.AF_PACKET
+	kind := unix.SOCK_DGRAM
+	protocol := 0
+	setUp := setUpARP
 	if ip.Is6() {
-		domain, kind, protocol, setUp = unix.AF_INET6, unix.SOCK_RAW, unix.IPPROTO_ICMPV6, setUpNDP
+		domain = unix.AF_INET6
+		kind = unix.SOCK_RAW
+		protocol = unix.IPPROTO_ICMPV6
+		setUp = setUpNDP
 	}
 	fd, err := unix.Socket(domain, kind|flags, protocol)
 	if err == nil {

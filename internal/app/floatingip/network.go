@@ -66,8 +66,10 @@ func findLink(links []link, ip netip.Addr, name string) (link, error) {
 			if p.Addr() == ip {
 				return link{}, fmt.Errorf("%s %s: remove it there, or choose an unused address", alreadyConfigured, l.name)
 			}
-			better := p.Bits() > subnet.Bits() || (p.Bits() == subnet.Bits() && l.up && !found.up)
-			if p.Contains(ip) && better && (name == "" || l.name == name) {
+			winsTie := p.Bits() == subnet.Bits() && l.up && !found.up
+			better := p.Bits() > subnet.Bits() || winsTie
+			isAllowed := name == "" || l.name == name
+			if p.Contains(ip) && better && isAllowed {
 				found, subnet = l, p.Masked()
 			}
 		}
@@ -79,7 +81,7 @@ func findLink(links []link, ip netip.Addr, name string) (link, error) {
 		return found, errors.New("no interface has a subnet that contains the address: check the address, or set replica.floating_ip_interface")
 	case found.mac == nil:
 		return found, fmt.Errorf("%s is not an Ethernet interface: set replica.floating_ip_interface", found.name)
-	case subnet.IsValid() && subnet.Bits() < ip.BitLen()-1 && (ip == subnet.Addr() || (ip.Is4() && !subnet.Contains(ip.Next()))):
+	case isReservedIn(subnet, ip):
 		return found, fmt.Errorf("the address is the network or broadcast address of %s", subnet)
 	case !found.up:
 		return found, fmt.Errorf("the link of %s is down", found.name)
@@ -91,8 +93,19 @@ func findLink(links []link, ip netip.Addr, name string) (link, error) {
 func acceptsOn(listeners []netip.AddrPort, ip netip.Addr) bool {
 	return slices.ContainsFunc(listeners, func(l netip.AddrPort) bool {
 		bound := l.Addr().Unmap()
-		return bound == ip || (bound.IsUnspecified() && (bound.Is6() || ip.Is4()))
+		coversFamily := bound.Is6() || ip.Is4()
+		return bound == ip || (bound.IsUnspecified() && coversFamily)
 	})
+}
+
+// isReservedIn reports whether ip is the network or broadcast address of subnet. A subnet of one or
+// two addresses has neither.
+func isReservedIn(subnet netip.Prefix, ip netip.Addr) bool {
+	if !subnet.IsValid() || subnet.Bits() >= ip.BitLen()-1 {
+		return false
+	}
+	isBroadcast := ip.Is4() && !subnet.Contains(ip.Next())
+	return ip == subnet.Addr() || isBroadcast
 }
 
 func listenAddresses(listeners []net.Listener) (list []netip.AddrPort) {

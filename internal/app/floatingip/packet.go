@@ -93,9 +93,13 @@ func parseNDP(b []byte) (p packet, ok bool) {
 	var options []ndp.Option
 	switch m := message.(type) {
 	case *ndp.NeighborSolicitation:
-		p.ip, p.probe, options = m.TargetAddress, true, m.Options
+		p.ip = m.TargetAddress
+		p.probe = true
+		options = m.Options
 	case *ndp.NeighborAdvertisement:
-		p.ip, ok, options = m.TargetAddress, true, m.Options
+		p.ip = m.TargetAddress
+		ok = true
+		options = m.Options
 	}
 	for _, option := range options {
 		switch o := option.(type) {

@@ -93,8 +93,11 @@ func (a *Agent) receive(packets []packet, now time.Time) {
 // sender, and they are no conflict (RFC 5227, section 2.4). Hosts can share a MAC address, as with
 // ipvlan, so another replica's claim always counts.
 func (a *Agent) isReflected(p packet) bool {
-	return slices.ContainsFunc(a.macs, func(mac net.HardwareAddr) bool { return bytes.Equal(mac, p.sender) }) &&
-		(p.claim == nil || p.claim.ID == a.id || p.isInvitation())
+	hasOwnMAC := slices.ContainsFunc(a.macs, func(mac net.HardwareAddr) bool { return bytes.Equal(mac, p.sender) })
+	if !hasOwnMAC {
+		return false
+	}
+	return p.claim == nil || p.claim.ID == a.id || p.isInvitation()
 }
 
 // watchTraffic notes which of the watched ports have received traffic, and forgets unused ports.

@@ -48,7 +48,9 @@ func (ip *address) noteHolder(id uint32, now time.Time) {
 		ip.holder = knownHolder{id: id, since: now}
 	}
 	if ip.lastHolder != id {
-		ip.lastHolder, ip.unrecorded, ip.noticedAt = id, id, ip.record.Generation
+		ip.lastHolder = id
+		ip.unrecorded = id
+		ip.noticedAt = ip.record.Generation
 	}
 	ip.holder.alive, ip.linkWasDown = now, false
 }
@@ -94,11 +96,16 @@ func (a *Agent) checkReach(ip *address, v *view, peers []peer, now time.Time) {
 			ip.holder = knownHolder{}
 		}
 	}
-	ip.linkWasDown = ip.linkWasDown || (ip.link.name != "" && !ip.link.up && len(peers) > 0)
+	isLinkDown := ip.link.name != "" && !ip.link.up
+	if isLinkDown && len(peers) > 0 {
+		ip.linkWasDown = true
+	}
 	v.holderMayLive = (ip.holder.id != 0 && !exited) || ip.linkWasDown
 	v.holderQuiet = ip.holder.id != 0 && now.Sub(ip.holder.since) > quietAfter && now.Sub(ip.holder.heard) > quietAfter
 
-	r, isolated, unanswered := &ip.reach, ip.probe == probeIsolated, ip.probe == probeUnanswered
+	r := &ip.reach
+	isolated := ip.probe == probeIsolated
+	unanswered := ip.probe == probeUnanswered
 	r.hearsHolder = !isolated && !unanswered && now.Sub(ip.holder.heard) <= quietAfter
 	r.missesHolder = v.holderQuiet && unanswered && v.anyPeer(func(c candidate) bool { return c.holds })
 	r.outvoted = r.outvoted || r.disputed.update(unanswered && v.onlyOthersHearHolder(), now) >= cutOffAfter
@@ -108,8 +115,10 @@ func (a *Agent) checkReach(ip *address, v *view, peers []peer, now time.Time) {
 
 	// A holder that still receives traffic may be on the clients' side of a split network, so it stays,
 	// unless the probes that it responds to show that only its sending fails.
-	missed := ip.holds && now.Sub(ip.taken) > quietAfter &&
-		v.anyPeer(func(c candidate) bool { return c.missesHolder }) && !v.anyPeer(func(c candidate) bool { return c.hearsHolder })
+	isEstablished := ip.holds && now.Sub(ip.taken) > quietAfter
+	missed := isEstablished &&
+		v.anyPeer(func(c candidate) bool { return c.missesHolder }) &&
+		!v.anyPeer(func(c candidate) bool { return c.hearsHolder })
 	port := a.portOf(ip)
 	if missed {
 		port.watchUntil = now.Add(watchLinger)

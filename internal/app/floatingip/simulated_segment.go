@@ -136,7 +136,8 @@ func (p *simulatedProcess) send(l link, sent packet) error {
 				continue
 			}
 			// An IPv6 probe goes to a multicast group that only the hosts with the address have joined.
-			if other.process != nil && (!received.probe || received.ip.Is4() || other.has(received.ip)) {
+			isIPv6Probe := received.probe && !received.ip.Is4()
+			if other.process != nil && (!isIPv6Probe || other.has(received.ip)) {
 				other.process.inbox = append(other.process.inbox, received)
 			}
 			if received.probe && other.has(received.ip) {

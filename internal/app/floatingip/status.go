@@ -80,7 +80,9 @@ func (a *Agent) Receive(peerID string, s Status) Status {
 		if !slices.Equal(s.Addresses, p.status.Addresses) {
 			a.wakeUp()
 		}
-		p.status, p.heard, p.exited = s, time.Now(), false
+		p.status = s
+		p.heard = time.Now()
+		p.exited = false
 	})
 	return a.Status()
 }
