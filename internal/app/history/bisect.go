@@ -180,7 +180,9 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 			return already, nil
 		}
 	}
-	replay, index, end := fsm.NewReplay(seen.state), b.First, start
+	replay := fsm.NewReplay(seen.state)
+	index := b.First
+	end := start
 	for item, err := range Merge(b.a.Records(b.First+1, b.Last), b.observations.Changes(start.Add(time.Millisecond), b.Until)) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
@@ -268,7 +270,8 @@ func (b *bisection) findCause(index uint64, p observation.Picture) (*Found, erro
 			return nil, err
 		} else if ok {
 			part := rec
-			part.Entry.Commands, part.Results = rec.Entry.Commands[:i+1], rec.Results[:i+1]
+			part.Entry.Commands = rec.Entry.Commands[:i+1]
+			part.Results = rec.Results[:i+1]
 			all = Events(&part, 0)
 			break
 		}

@@ -126,7 +126,9 @@ func (g *grouper) add(key groupKey, d *eventGroup) {
 	if g.open == nil {
 		g.open = map[groupKey]*eventGroup{}
 	}
-	if o := g.open[key]; o != nil && o.workers != nil && d.workers != nil && o.began.Sub(d.last.Time) <= coalesceWindow {
+	o := g.open[key]
+	bothHaveWorkers := o != nil && o.workers != nil && d.workers != nil
+	if bothHaveWorkers && o.began.Sub(d.last.Time) <= coalesceWindow {
 		// An observation from an earlier outage is not merged with those of other workers.
 		another := key.worker == "" && d.last.Position < 0 && o.last.Time.Sub(d.last.Time) > sameOutageWindow
 		if !another && (d.by != "operator" || o == g.list[len(g.list)-1]) {
@@ -190,7 +192,8 @@ func (d *eventGroup) toHappening() admin.Happening {
 	}
 	h.Workers = append(h.Workers, d.workers[:min(maxNames, len(d.workers))]...)
 	h.Contexts = append(h.Contexts, d.contexts[:min(maxNames, len(d.contexts))]...)
-	h.MoreWorkers, h.MoreContexts = len(d.workers)-len(h.Workers), len(d.contexts)-len(h.Contexts)
+	h.MoreWorkers = len(d.workers) - len(h.Workers)
+	h.MoreContexts = len(d.contexts) - len(h.Contexts)
 	if observation.IsOfObserver(d.last) {
 		h.Peer = d.last.Replica
 	}

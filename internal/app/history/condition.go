@@ -124,7 +124,9 @@ func (c *stateCounts) observe(p observation.Picture) {
 	for r := range affected {
 		c.addNode(c.nodes[r], -1)
 	}
-	c.picture, c.agreed, c.ignored = p, agreed, ignoredChecksIn(p)
+	c.picture = p
+	c.agreed = agreed
+	c.ignored = ignoredChecksIn(p)
 	for r := range affected {
 		c.addNode(c.nodes[r], +1)
 	}
@@ -300,13 +302,16 @@ func explainCondition(err error) error {
 	if !errors.As(err, &at) {
 		return err
 	}
-	text, wrong, known := at.Message, "", []string(nil)
+	text := at.Message
+	var wrong string
+	var known []string
 	if name, ok := strings.CutPrefix(text, "unknown name "); ok {
 		wrong, known = name, tagsOf(reflect.TypeFor[conditionEnv]())
 	}
 	for of, t := range map[string]reflect.Type{"worker": reflect.TypeFor[conditionWorker](), "context": reflect.TypeFor[conditionContext]()} {
 		if name, ok := strings.CutPrefix(text, "type "+t.String()+" has no field "); ok {
-			text, wrong, known = "a "+of+" has no field "+name, name, tagsOf(t)
+			text = "a " + of + " has no field " + name
+			wrong, known = name, tagsOf(t)
 		}
 	}
 	if wrong == "" {

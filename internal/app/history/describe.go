@@ -40,7 +40,8 @@ func IsByWorker(e *admin.Event) bool { return authorKind(e) == "worker" }
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
 func describeEvent(e *admin.Event) (what, more string) {
-	what, more = cmp.Or(verbs[e.Op], observationVerbs[e.Op], fsm.DescribeOp(e.Op)), cmp.Or(e.Brief, e.Detail)
+	what = cmp.Or(verbs[e.Op], observationVerbs[e.Op], fsm.DescribeOp(e.Op))
+	more = cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
 		return e.Op + " refused", more
 	}

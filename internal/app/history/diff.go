@@ -314,7 +314,8 @@ func rollChanges(a, b *fsm.State) (list []Change) {
 // findRoll returns the rolling deployment of s for the application of r, or nil. An upgrade adds the balancer to a run.
 func findRoll(s *fsm.State, r *fsm.Roll) *fsm.Roll {
 	for _, other := range s.Rolls() {
-		if other.Path == r.Path && other.Alias == r.Alias && (other.Balancer == r.Balancer || other.Run == r.Run) {
+		isSameApplication := other.Path == r.Path && other.Alias == r.Alias
+		if isSameApplication && (other.Balancer == r.Balancer || other.Run == r.Run) {
 			return other
 		}
 	}

@@ -28,7 +28,11 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 	}
 	position := 0
 	add := func(e admin.Event, v fsm.Event) {
-		e.Op, e.Route, e.Context, e.Alias, e.Detail = v.Op, string(v.Route), string(v.Context), v.Alias, v.Detail
+		e.Op = v.Op
+		e.Route = string(v.Route)
+		e.Context = string(v.Context)
+		e.Alias = v.Alias
+		e.Detail = v.Detail
 		e.Position = position
 		position++
 		list = append(list, e)
@@ -44,7 +48,9 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 			if v.Op == fsm.EventPurge || v.Op == fsm.EventClock { // caused by the passage of time, not by the command
 				e.Replica, e.Source = "", "system"
 			}
-			e.Peer, e.Brief, e.Reason = "", "", c.Reason
+			e.Peer = ""
+			e.Brief = ""
+			e.Reason = c.Reason
 			switch {
 			case v.Op == fsm.EventForm:
 				e.Brief = textfmt.ShortID(c.ClusterID)

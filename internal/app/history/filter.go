@@ -58,7 +58,11 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 			has[string(n.Route)] = HasApplication(n, id)
 		}
 		for i := range events {
-			if e := &events[i]; IsAbout(e, id) && e.Route != "" && (id.Host == "" || appid.IsSiteName(e.Alias)) {
+			e := &events[i]
+			if !IsAbout(e, id) || e.Route == "" {
+				continue
+			}
+			if id.Host == "" || appid.IsSiteName(e.Alias) {
 				has[e.Route] = true
 			}
 		}

@@ -30,7 +30,8 @@ func Merge(entries iter.Seq2[archive.Record, error], observations iter.Seq[admin
 		e, more := next()
 		for rec, err := range entries {
 			// Clocks differ a little, but an observation never precedes an entry that its replica had applied.
-			for ; err == nil && more && e.Time.UnixMilli() < rec.Entry.Time && e.Index < rec.Index; e, more = next() {
+			precedesEntry := func() bool { return e.Time.UnixMilli() < rec.Entry.Time && e.Index < rec.Index }
+			for ; err == nil && more && precedesEntry(); e, more = next() {
 				if !yield(Item{Observation: new(e)}, nil) {
 					return
 				}

@@ -38,7 +38,8 @@ func markObserved(t *route.Table, p observation.Picture) string {
 		f := p.Reachability(fsm.JVMRoute(n.Route))
 		replicas := strings.Join(f.SeenBy, ", ")
 		if f.IsUnanimous() {
-			why, awaited := describeLoss(&f), p.Find(admin.Event{Op: observation.Awaited, Route: n.Route})
+			why := describeLoss(&f)
+			awaited := p.Find(admin.Event{Op: observation.Awaited, Route: n.Route})
 			if awaited.IsUnanimous() {
 				why += "; it was not known to have sent STATUS since it refused a connection"
 			}
@@ -91,7 +92,8 @@ func withOverrides(s *fsm.State, p observation.Picture) *fsm.State {
 	for _, f := range p.Findings() {
 		at := slices.IndexFunc(overrideOps, func(op fsm.Op) bool { return op.String() == f.Code })
 		n := stateview.LiveNode(s, f.Route)
-		if f.Op != observation.Override || !f.IsUnanimous() || at < 0 || n == nil {
+		isAgreedOverride := f.Op == observation.Override && f.IsUnanimous()
+		if !isAgreedOverride || at < 0 || n == nil {
 			continue
 		}
 		c := fsm.Command{Op: overrideOps[at], Origin: fsm.FromWorker, Route: n.Route, Source: n.Source, Whole: f.Context == ""}
@@ -100,7 +102,8 @@ func withOverrides(s *fsm.State, p observation.Picture) *fsm.State {
 			if len(deployments) != 1 { // the observation does not say which virtual host
 				continue
 			}
-			c.Aliases, c.Contexts = deployments[0].Aliases, []fsm.Path{fsm.Path(f.Context)}
+			c.Aliases = deployments[0].Aliases
+			c.Contexts = []fsm.Path{fsm.Path(f.Context)}
 		}
 		s, _ = fsm.Preview(s, c)
 	}

@@ -73,7 +73,8 @@ func InZone(text string, now time.Time, zone *time.Location) (string, bool) {
 // parseAgo parses an age such as 10m, 1h30m or 7d. A leading minus sign is ignored.
 func parseAgo(text string) (time.Duration, bool) {
 	text = strings.TrimPrefix(text, "-")
-	if text == "" || (text[0] != '.' && (text[0] < '0' || text[0] > '9')) {
+	startsWithNumber := strings.IndexAny(text, ".0123456789") == 0
+	if !startsWithNumber {
 		return 0, false
 	}
 	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
@@ -180,7 +181,9 @@ func (m Moment) Doubts(r *archive.Reader) (list []string, err error) {
 	}
 	wrong, err := r.Misdated()
 	for _, w := range wrong {
-		if (!m.Time.Before(w.After) && m.Time.Before(w.Before)) || (!m.lastInstant().Before(w.First) && !m.Time.After(w.Last)) {
+		isBetweenNeighbors := !m.Time.Before(w.After) && m.Time.Before(w.Before)
+		overlapsWrongDates := !m.lastInstant().Before(w.First) && !m.Time.After(w.Last)
+		if isBetweenNeighbors || overlapsWrongDates {
 			list = append(list, w.String())
 		}
 	}

@@ -29,7 +29,8 @@ func decodeStatus(detail string) (d statusDetail) {
 		if !isLoad || errFrom != nil || errTo != nil {
 			return statusDetail{}
 		}
-		d.changed, d.from, d.to = true, from, to
+		d.changed = true
+		d.from, d.to = from, to
 	}
 	return d
 }

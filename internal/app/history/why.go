@@ -74,7 +74,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 		}
 		why.Steps = slices.Insert(why.Steps, afterRules, admin.Step{Step: "file", Detail: f.Detail})
 		if f.Status != 0 {
-			why.Status, why.Steps = &f.Status, append(why.Steps[:afterRules+1], admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)})
+			why.Status = &f.Status
+			lastStep := admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)}
+			why.Steps = append(why.Steps[:afterRules+1], lastStep)
 			return why
 		}
 	}
@@ -88,7 +90,8 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	answer := x.Outcome
-	why.Context, why.NoContext = x.Decision.Path, x.Decision.Why == route.NoContext
+	why.Context = x.Decision.Path
+	why.NoContext = x.Decision.Why == route.NoContext
 	if h := x.Decision.OnHold; h != nil {
 		why.Hold = &admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *stateview.HoldOf(h.Hold)}
 	}
