@@ -105,7 +105,9 @@ func (c *archiveCache) describeGaps(after, to uint64) (notes []string) {
 func (c *archiveCache) start() (after uint64, since time.Time, exists bool) {
 	_ = c.withReader(func(r *archive.Reader) error {
 		info := r.Info()[0]
-		after, since, exists = info.Last, info.From, info.Segments > 0
+		after = info.Last
+		since = info.From
+		exists = info.Segments > 0
 		if info.First == 0 {
 			return nil
 		}

@@ -89,7 +89,9 @@ func recordSize(r *archive.Record) int {
 func (e *entryBuffer) reset(index uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.base, e.records, e.size = index, nil, 0
+	e.base = index
+	e.records = nil
+	e.size = 0
 	e.notifyReaders()
 }
 

@@ -66,7 +66,9 @@ func (c *eventCache) snapshot() recentEvents {
 // initialize positions the empty cache at the start of the entry buffer.
 func (c *eventCache) initialize() {
 	_, base, _ := c.entries.recordsAfter(math.MaxUint64)
-	c.after, c.to, c.since = base, base, time.Now()
+	c.after = base
+	c.to = base
+	c.since = time.Now()
 	if records, _, _ := c.entries.recordsAfter(base); len(records) > 0 {
 		c.since = time.UnixMilli(records[0].Entry.Time)
 	}
@@ -114,7 +116,10 @@ func (c *eventCache) catchUp() {
 			over++ // never evict only some of a log entry's events
 		}
 		last := c.events[over-1]
-		c.events, c.after, c.since, c.whole = slices.Clone(c.events[over:]), last.Index, last.Time, false
+		c.events = slices.Clone(c.events[over:])
+		c.after = last.Index
+		c.since = last.Time
+		c.whole = false
 		c.pieces = maxPieces // the cache is full, so stop reading backwards
 	}
 }

@@ -172,7 +172,9 @@ func (x *historyQuery) collectRecent(news *recentEvents) {
 	if n := news.countUpTo(x.until.Index); x.until.Index >= news.after {
 		x.events = slices.Clone(news.events[:n])
 		slices.Reverse(x.events)
-		x.after, x.began, x.whole = news.after, news.since, news.whole
+		x.after = news.after
+		x.began = news.since
+		x.whole = news.whole
 	}
 }
 

@@ -91,7 +91,10 @@ func (o *observer) observeRemovals(v *View) (news []admin.Event) {
 }
 
 func (o *observer) stamp(v *View, e admin.Event) admin.Event {
-	e.Index, e.Time, e.Replica, e.Position = v.Index, v.At.UTC(), o.name, -1
+	e.Index = v.Index
+	e.Time = v.At.UTC()
+	e.Replica = o.name
+	e.Position = -1
 	return e
 }
 
@@ -112,7 +115,9 @@ func (o *observer) observeOthers(v *View, tell func(admin.Event)) {
 	}
 	maps.DeleteFunc(o.others, func(key observation.Key, _ admin.Event) bool { return current[key].Op != "" })
 	for _, e := range o.others.Sorted() {
-		e.Op, e.Detail, e.Brief = observation.EndOf(e.Op), "after "+textfmt.Duration(v.At.Sub(e.Time)), ""
+		e.Op = observation.EndOf(e.Op)
+		e.Detail = "after " + textfmt.Duration(v.At.Sub(e.Time))
+		e.Brief = ""
 		tell(e)
 	}
 	o.others = current

@@ -44,7 +44,9 @@ func (l *Log) StateAt(current raftnode.Applied, field, moment string) (*Historic
 		if err != nil {
 			return nil, err
 		}
-		t.State, t.Index, t.Warnings = found.state, found.index, doubts
+		t.State = found.state
+		t.Index = found.index
+		t.Warnings = doubts
 	}
 	t.Instant = m.Instant(t.State)
 	if m.Time.IsZero() {

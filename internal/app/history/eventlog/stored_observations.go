@@ -59,7 +59,9 @@ func (s *storedObservations) around(t, end time.Time) []admin.Event {
 	defer s.mu.Unlock()
 	s.reader.Refresh()
 	c := &s.cached
-	if (c.to.Equal(end) && c.bytes == s.reader.BytesBefore(end)) || (c.from.IsZero() && c.to.After(end) && c.bytes == s.reader.BytesBefore(c.to)) {
+	isSamePage := c.to.Equal(end) && c.bytes == s.reader.BytesBefore(end)
+	includesPage := c.from.IsZero() && c.to.After(end) && c.bytes == s.reader.BytesBefore(c.to)
+	if isSamePage || includesPage {
 		return c.events
 	}
 	*c = storedPage{from: end, to: end, bytes: s.reader.BytesBefore(end)}

@@ -15,7 +15,9 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	for _, v := range seen {
 		endsObserving := v.Op == observation.Shutdown || v.Op == observation.Unobserved
-		if n := len(list); n > 0 && list[n-1].To == nil && (v.Op == "LEADER" || endsObserving) {
+		n := len(list)
+		isLastOpen := n > 0 && list[n-1].To == nil
+		if isLastOpen && (v.Op == "LEADER" || endsObserving) {
 			list[n-1].To = new(v.Time)
 		}
 		if v.Op != "LEADER" {
@@ -59,7 +61,11 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 	for i := range list {
 		s := &list[i]
 		after := func(t time.Time) bool { return t.After(s.From) }
-		if at := slices.IndexFunc(removed[s.Name], after); !hasRecovered[i] && at >= 0 && (s.To == nil || removed[s.Name][at].Before(*s.To)) {
+		at := slices.IndexFunc(removed[s.Name], after)
+		if hasRecovered[i] || at < 0 {
+			continue
+		}
+		if s.To == nil || removed[s.Name][at].Before(*s.To) {
 			s.To = &removed[s.Name][at]
 		}
 	}
