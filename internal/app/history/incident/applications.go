@@ -261,7 +261,8 @@ func (b *builder) addPrecedents(a *Application) {
 		if !e.IsOutage { // it has started at some time in its first minute
 			start = earliest(e.From.Truncate(time.Minute).Add(time.Minute), e.To)
 		}
-		e.BeforeStart, e.BeforeEnd = list(Interval{e.From.Add(-lookBack), start}), []Precedent{}
+		e.BeforeStart = list(Interval{e.From.Add(-lookBack), start})
+		e.BeforeEnd = []Precedent{}
 		if !e.Ongoing {
 			e.BeforeEnd = list(Interval{latest(start.Add(time.Millisecond), end.Add(-lookBack)), end})
 		}
@@ -290,7 +291,11 @@ func (b *builder) relevanceFor(id appid.ID) func(*admin.Event) bool {
 		}
 	}
 	for i := range b.events {
-		if e := &b.events[i]; e.Route != "" && history.IsAbout(e, id) && (id.Host == "" || appid.IsSiteName(e.Alias)) {
+		e := &b.events[i]
+		if e.Route == "" || !history.IsAbout(e, id) {
+			continue
+		}
+		if id.Host == "" || appid.IsSiteName(e.Alias) {
 			workers[e.Route] = true
 		}
 	}
@@ -330,10 +335,14 @@ func (b *builder) precedents(i Interval, isRelevant func(*admin.Event) bool) []P
 		}
 		s := sighting{observation.KeyOf(&e), e.Op + e.Peer}
 		at, isKnown := positions[s]
-		if !isKnown || observation.IsOfObserver(&e) || slices.Contains(list[at].SeenBy, e.Replica) || e.Time.Sub(list[at].Time) > observation.DetectionDelay {
-			at, list = len(list), append(list, Precedent{Event: e})
+		isFromNewWitness := isKnown && !observation.IsOfObserver(&e) && !slices.Contains(list[at].SeenBy, e.Replica)
+		if !isFromNewWitness || e.Time.Sub(list[at].Time) > observation.DetectionDelay {
+			at = len(list)
+			list = append(list, Precedent{Event: e})
 		}
-		positions[s], list[at].SeenBy = at, slices.SortedFunc(slices.Values(append(list[at].SeenBy, e.Replica)), textfmt.Natural)
+		positions[s] = at
+		witnesses := append(list[at].SeenBy, e.Replica)
+		list[at].SeenBy = slices.SortedFunc(slices.Values(witnesses), textfmt.Natural)
 	}
 	list = slices.DeleteFunc(list, func(p Precedent) bool { return p.Time.Before(i.From) || p.Time.After(i.To) })
 	isByOperator := func(p *Precedent) int { return min(rank(&p.Event), 1) }

@@ -79,7 +79,8 @@ func (b *builder) conditions() (merged []Condition) {
 		slices.SortFunc(c.SeenBy, textfmt.Natural)
 		c.BrieflySeenBy = b.briefWitnesses(cut, c.seenFor)
 		for _, s := range b.spans {
-			if s.Contains(cut.From) && s.Contains(cut.To) && s.Replica != c.Peer && !slices.Contains(c.SeenBy, s.Replica) {
+			observedThroughout := s.Contains(cut.From) && s.Contains(cut.To)
+			if observedThroughout && s.Replica != c.Peer && !slices.Contains(c.SeenBy, s.Replica) {
 				c.NotSeenBy = append(c.NotSeenBy, s.Replica)
 			}
 		}
@@ -117,7 +118,8 @@ func (b *builder) sightings() (list []Condition) {
 		}
 		var observed []admin.Event
 		for _, e := range b.events {
-			if e.Position < 0 && e.Replica == span.Replica && e.Time.After(cut.From) && !e.Time.After(cut.To) {
+			isOwnObservation := e.Position < 0 && e.Replica == span.Replica
+			if isOwnObservation && e.Time.After(cut.From) && !e.Time.After(cut.To) {
 				observed = append(observed, e)
 			}
 		}

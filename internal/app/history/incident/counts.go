@@ -39,7 +39,9 @@ func countsOf(t *observation.Traffic) Counts {
 		background: t.Background, exempt: t.Exempt}
 	copy(c.Latency.Buckets[:], t.Latency)
 	if t.Outcomes.Total() == 0 && t.Requests > 0 {
-		c.Outcomes[outcome.Unknown], c.Failed, c.unknownAbandoned = t.Requests, t.ServerErrors, t.Abandoned
+		c.Outcomes[outcome.Unknown] = t.Requests
+		c.Failed = t.ServerErrors
+		c.unknownAbandoned = t.Abandoned
 	}
 	return c
 }
@@ -105,7 +107,8 @@ func (c *Counts) judge(hasOutage bool) errorrate.Verdict {
 	m := errorrate.Minute{Requests: outcome.Classified{All: c.Outcomes, Background: c.background, Exempt: c.exempt}}
 	unknown := &m.Unclassified
 	if !hasOutage {
-		unknown.Failed, unknown.Undecided = c.Failed-c.Outcomes.Sum(outcome.Kind.FailsUser), c.unknownAbandoned
+		unknown.Failed = c.Failed - c.Outcomes.Sum(outcome.Kind.FailsUser)
+		unknown.Undecided = c.unknownAbandoned
 	}
 	unknown.OK = c.Outcomes[outcome.Unknown] - min(c.Outcomes[outcome.Unknown], unknown.Failed+unknown.Undecided)
 	for kind := range outcome.NumKinds {

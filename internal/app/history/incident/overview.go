@@ -49,7 +49,8 @@ func (p presenter) Overview() (o overview) {
 				groups[i].others++
 				continue
 			}
-			positions[symptom], groups = len(groups), append(groups, group{application: a.Title(), largest: e})
+			positions[symptom] = len(groups)
+			groups = append(groups, group{application: a.Title(), largest: e})
 		}
 	}
 	slices.SortStableFunc(groups, func(x, y group) int { return compareEpisodes(x.largest, y.largest) })

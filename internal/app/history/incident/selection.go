@@ -30,7 +30,8 @@ func (b *builder) selectApplications(selector appid.ID, recorded []appid.ID) err
 	}
 	b.selected = map[appid.ID]func(*admin.Event) bool{}
 	for _, id := range known {
-		if id.Path == selector.Path && (selector.Host == "" || hosts[id.Host]) && b.selected[id] == nil {
+		isSelected := id.Path == selector.Path && (selector.Host == "" || hosts[id.Host])
+		if isSelected && b.selected[id] == nil {
 			b.selected[id] = b.relevanceFor(id)
 		}
 	}

@@ -27,10 +27,14 @@ func (p presenter) Table() [][]string {
 }
 
 func (c Counts) cells(name string) []string {
-	slow, median, tail := fmt.Sprint(c.Latency.Slow), c.Latency.quantile(0.5), c.Latency.quantile(0.99)
+	slow := fmt.Sprint(c.Latency.Slow)
+	median := c.Latency.quantile(0.5)
+	tail := c.Latency.quantile(0.99)
 	switch unknown := c.Outcomes[outcome.Unknown]; {
 	case unknown > 0 && unknown == c.Requests:
-		slow, median, tail = "unknown", "unknown", "unknown"
+		slow = "unknown"
+		median = "unknown"
+		tail = "unknown"
 	case unknown > 0:
 		slow += "+"
 	}
