@@ -49,7 +49,8 @@ func parseContents(content []byte) *contents {
 		if !ok && !bytes.HasSuffix(line, []byte("\n")) {
 			break // the replica is writing the line, or was killed while it did
 		}
-		if !ok || (r.Checkpoint != nil && r.Checkpoint.Version != formatVersion) || r.time().Before(last) {
+		isReadable := ok && (r.Checkpoint == nil || r.Checkpoint.Version == formatVersion)
+		if !isReadable || r.time().Before(last) {
 			c.isDamaged = true
 			endStretch(last)
 			continue

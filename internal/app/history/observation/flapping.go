@@ -85,7 +85,9 @@ func (x *changes) add(e admin.Event) []admin.Event {
 	}
 	x.flapsSince, x.omitted = e.Time, 0
 	flapping := x.begin
-	flapping.Time, flapping.Index, flapping.Flapping = e.Time, e.Index, true
+	flapping.Time = e.Time
+	flapping.Index = e.Index
+	flapping.Flapping = true
 	flapping.Detail = joinDetails(flapping.Detail, "flapping, so further changes are omitted")
 	return []admin.Event{flapping}
 }
@@ -98,7 +100,9 @@ func (x *changes) settle(now time.Time, index uint64) admin.Event {
 	if endOf[e.Op] == "" {
 		e.Detail = "" // it has the duration of only the last episode
 	}
-	e.Time, e.Index, e.Detail = now.UTC(), index, joinDetails(e.Detail, summary)
+	e.Time = now.UTC()
+	e.Index = index
+	e.Detail = joinDetails(e.Detail, summary)
 	x.flapsSince = time.Time{}
 	return e
 }

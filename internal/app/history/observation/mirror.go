@@ -51,7 +51,8 @@ func (s *Store) oldestWanted(files []file, now time.Time) time.Time {
 	if s.retention.MaxAge == 0 {
 		return s.floor
 	}
-	left, longestStep := s.retention.MaxAge+fileSpan, max(s.retention.MaxAge/7, 2*fileSpan)
+	left := s.retention.MaxAge + fileSpan
+	longestStep := max(s.retention.MaxAge/7, 2*fileSpan)
 	for _, f := range slices.Backward(files) {
 		step := min(now.Sub(f.start()), longestStep)
 		if step > left {
@@ -110,7 +111,9 @@ func (s *Store) Merge(list []Supplement) (hasGrown bool, err error) {
 			old = files[at]
 		}
 		size := x.Offset + int64(len(x.Content))
-		if !IsFileName(x.ID+".obs") || x.ID == s.id || x.Offset < 0 || x.Offset > old.size || size <= old.size || size > maxFileBytes {
+		isPeerFile := IsFileName(x.ID+".obs") && x.ID != s.id
+		extendsCopy := x.Offset >= 0 && x.Offset <= old.size && size > old.size
+		if !isPeerFile || !extendsCopy || size > maxFileBytes {
 			continue
 		}
 		if err := old.extend(x.Content[old.size-x.Offset:]); err != nil {

@@ -306,7 +306,8 @@ func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
 	spans := r.Spans(from, end.Add(copyDelay))
 	for i, s := range spans {
 		resumes := i+1 < len(spans) && spans[i+1].Replica == s.Replica
-		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || (!resumes && last.Sub(s.To) < copyDelay) {
+		mayAwaitCopy := !resumes && last.Sub(s.To) < copyDelay
+		if !isWithin(s.To) || shutdowns[Span{Replica: s.Replica, To: s.To}] || mayAwaitCopy {
 			continue
 		}
 		gap := admin.Event{Time: s.To, Replica: s.Replica, Op: Unobserved, Position: -1, Detail: "no observations from here on"}

@@ -98,10 +98,11 @@ func (s *Store) enqueue(r record) {
 	}
 	now := r.time()
 	if s.pendingItems > maxPendingItems {
-		s.pending, s.pendingItems, s.fileStart = nil, 0, time.Time{}
+		s.discardPending()
 	}
+	isFileComplete := now.Sub(s.fileStart) >= fileSpan || s.fileItems >= maxFileItems
 	// Times never decrease within a file, even if the clock is set back.
-	startsFile := s.fileStart.IsZero() || now.Sub(s.fileStart) >= fileSpan || now.Before(s.lastRecord) || s.fileItems >= maxFileItems
+	startsFile := s.fileStart.IsZero() || isFileComplete || now.Before(s.lastRecord)
 	if startsFile {
 		s.fileStart, s.fileItems = now, -len(s.conditions) // the next file would repeat the first checkpoint, so that does not count
 	}
@@ -118,7 +119,9 @@ func (s *Store) enqueue(r record) {
 	}
 	last := s.pending[len(s.pending)-1]
 	last.records = append(last.records, r)
-	s.lastRecord, s.pendingItems, s.fileItems = now, s.pendingItems+items, s.fileItems+items
+	s.lastRecord = now
+	s.pendingItems += items
+	s.fileItems += items
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -180,7 +183,7 @@ func (s *Store) Flush() error {
 		if err := s.writeBatch(b); err != nil {
 			s.closeFile()
 			s.mu.Lock()
-			s.pending, s.pendingItems, s.fileStart = nil, 0, time.Time{}
+			s.discardPending()
 			s.mu.Unlock()
 			return err
 		}
@@ -223,4 +226,12 @@ func (s *Store) closeFile() {
 		s.current.Close() // each write has reported its error
 	}
 	s.current, s.id = nil, ""
+}
+
+// discardPending drops the records that have not been written, so that the next record starts a new
+// file. s.mu must be held.
+func (s *Store) discardPending() {
+	s.pending = nil
+	s.pendingItems = 0
+	s.fileStart = time.Time{}
 }

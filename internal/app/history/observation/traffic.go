@@ -81,7 +81,8 @@ func (m *TrafficMeter) add(now time.Time, onlyFailing bool) {
 			t.Disruptions = m.TakeDisruptions(id)
 		}
 		if t.Requests > 0 || t.Slow > 0 || len(t.Standouts) > 0 || !t.Disruptions.IsEmpty() {
-			m.written[id], list = totals[id], append(list, t)
+			m.written[id] = totals[id]
+			list = append(list, t)
 		}
 	}
 	m.Store.AddTraffic(now, m.since.Truncate(time.Minute), list)
@@ -99,7 +100,8 @@ func trafficBetween(before, after counters.Responses) Traffic {
 	t := Traffic{Outcomes: after.Outcomes.Since(before.Outcomes), ServerErrors: after.Class[5] - before.Class[5], Abandoned: after.Abandoned - before.Abandoned}
 	t.Requests = t.Outcomes.Total()
 	if t.Outcomes.Sum(outcome.Kind.FailsUser) > 0 {
-		t.Background, t.Exempt = after.Background.Since(before.Background), after.Exempt.Since(before.Exempt)
+		t.Background = after.Background.Since(before.Background)
+		t.Exempt = after.Exempt.Since(before.Exempt)
 	}
 	t.ClientErrors = after.Class[4] - before.Class[4]
 	t.ClientErrors -= min(t.Abandoned, t.ClientErrors) // the totals are not read at one instant
