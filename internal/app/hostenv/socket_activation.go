@@ -24,7 +24,9 @@ type socket struct {
 // InheritedSockets takes ownership of the inherited sockets. It unsets their environment variables
 // so that child processes do not see them.
 func InheritedSockets() (Sockets, error) {
-	pid, count, names := os.Getenv("LISTEN_PID"), os.Getenv("LISTEN_FDS"), strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
+	pid := os.Getenv("LISTEN_PID")
+	count := os.Getenv("LISTEN_FDS")
+	names := strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
 	for _, name := range []string{"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"} {
 		os.Unsetenv(name)
 	}
@@ -60,7 +62,11 @@ func (all *Sockets) Take(address string) net.Listener {
 		return nil // the caller's subsequent Listen reports the invalid address
 	}
 	for i, s := range *all {
-		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || (isWildcard(a.IP) && isWildcard(want.IP))) {
+		a, ok := s.Addr().(*net.TCPAddr)
+		if !ok || a.Port != want.Port {
+			continue
+		}
+		if a.IP.Equal(want.IP) || (isWildcard(a.IP) && isWildcard(want.IP)) {
 			*all = slices.Delete(*all, i, i+1)
 			return s.Listener
 		}
