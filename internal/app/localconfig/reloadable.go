@@ -14,10 +14,17 @@ import (
 // restart.
 func MergeReloadable(running, conf *config.Config) *config.Config {
 	next := *running
-	next.Log.Level, next.Upstream, next.ACME, next.Tracing = conf.Log.Level, conf.Upstream, conf.ACME, conf.Tracing
+	next.Log.Level = conf.Log.Level
+	next.Upstream = conf.Upstream
+	next.ACME = conf.ACME
+	next.Tracing = conf.Tracing
 	t, u := &next.Traffic, conf.Traffic
-	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
-	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders
+	t.TrustedProxies = u.TrustedProxies
+	t.Timeouts = u.Timeouts
+	t.BodyMinRate = u.BodyMinRate
+	t.Limits = u.Limits
+	t.MaxSlowUploads = u.MaxSlowUploads
+	t.TrustClientCertHeaders = u.TrustClientCertHeaders
 	t.AllowedDirectories = u.AllowedDirectories
 	replaceFileName(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
 	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
@@ -29,14 +36,17 @@ func MergeReloadable(running, conf *config.Config) *config.Config {
 
 	a, b := &next.Admin.TLS, conf.Admin.TLS
 	if a.CertFile != "" && b.CertFile != "" {
-		a.CertFile, a.KeyFile, a.KeyPairOptions = b.CertFile, b.KeyFile, b.KeyPairOptions
+		a.CertFile = b.CertFile
+		a.KeyFile = b.KeyFile
+		a.KeyPairOptions = b.KeyPairOptions
 	}
 	replaceFileName(&a.ClientCAFile, b.ClientCAFile)
 	mergeClientVerification(&a.ClientVerification, b.ClientVerification)
 	t.Listeners = slices.Clone(t.Listeners)
 	for i := range t.Listeners {
 		a := &t.Listeners[i]
-		if len(t.Listeners) != len(u.Listeners) || a.Address != u.Listeners[i].Address || a.TLS == nil || u.Listeners[i].TLS == nil {
+		isSameListener := len(t.Listeners) == len(u.Listeners) && a.Address == u.Listeners[i].Address
+		if !isSameListener || a.TLS == nil || u.Listeners[i].TLS == nil {
 			continue
 		}
 		files, from := *a.TLS, u.Listeners[i].TLS
@@ -48,7 +58,8 @@ func MergeReloadable(running, conf *config.Config) *config.Config {
 	m.Listeners = slices.Clone(m.Listeners)
 	for i := range m.Listeners {
 		a := &m.Listeners[i]
-		if len(m.Listeners) != len(n.Listeners) || a.Address != n.Listeners[i].Address || a.TLS == nil || n.Listeners[i].TLS == nil {
+		isSameListener := len(m.Listeners) == len(n.Listeners) && a.Address == n.Listeners[i].Address
+		if !isSameListener || a.TLS == nil || n.Listeners[i].TLS == nil {
 			continue
 		}
 		files, from := *a.TLS, n.Listeners[i].TLS
@@ -60,7 +71,9 @@ func MergeReloadable(running, conf *config.Config) *config.Config {
 
 // mergeTLSFiles takes the reloadable values of a listener's tls section from a new configuration.
 func mergeTLSFiles(running *config.TLS, conf config.TLS) {
-	running.CertFile, running.KeyFile, running.KeyPairOptions = conf.CertFile, conf.KeyFile, conf.KeyPairOptions
+	running.CertFile = conf.CertFile
+	running.KeyFile = conf.KeyFile
+	running.KeyPairOptions = conf.KeyPairOptions
 	replaceFileName(&running.ClientCAFile, conf.ClientCAFile)
 	mergeClientVerification(&running.ClientVerification, conf.ClientVerification)
 }
@@ -78,7 +91,8 @@ func replaceFileName(file *string, by string) {
 func mergeClientVerification(running *config.ClientVerification, conf config.ClientVerification) {
 	replaceFileName(&running.ClientCADir, conf.ClientCADir)
 	if conf.ClientCRLFile != "" || conf.ClientCRLDir != "" {
-		running.ClientCRLFile, running.ClientCRLDir = conf.ClientCRLFile, conf.ClientCRLDir
+		running.ClientCRLFile = conf.ClientCRLFile
+		running.ClientCRLDir = conf.ClientCRLDir
 	}
 	running.ClientCRLAllowExpired = conf.ClientCRLAllowExpired
 }
