@@ -36,7 +36,9 @@ func (s *Server) openACME() error {
 		WhileLeader: s.replica.WhileLeader,
 		Read:        s.replica.Read,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
-			c.Origin, c.Replica, c.Source = fsm.FromSystem, s.cfg.Replica.Name, "system"
+			c.Origin = fsm.FromSystem
+			c.Replica = s.cfg.Replica.Name
+			c.Source = "system"
 			return s.replica.Propose(ctx, c)
 		},
 		Peers: s.acmePeers,

@@ -201,13 +201,15 @@ func (o operator) drainStatusOf(ctx context.Context, r fsm.JVMRoute, id appid.ID
 	hold := stateview.HoldOf(i.Hold)
 	n := now.State.Node(r)
 	for _, c := range i.Contexts {
-		isOfAnotherSite := n != nil && id.Host != "" && c.Alias != "" && n.Context(c.Alias, p) != n.Context(id.Host, p)
+		canCompareSites := n != nil && id.Host != "" && c.Alias != ""
+		isOfAnotherSite := canCompareSites && n.Context(c.Alias, p) != n.Context(id.Host, p)
 		if p != "" && c.Path == p && !isOfAnotherSite {
 			hold = stateview.HoldOf(c.Hold)
 		}
 	}
 	for _, h := range now.State.AppHolds() {
-		if r == "" && h.Path == p && (id.Host == "" || h.Alias == "" || h.Alias == id.Host) {
+		coversHost := id.Host == "" || h.Alias == "" || h.Alias == id.Host
+		if r == "" && h.Path == p && coversHost {
 			hold = stateview.HoldOf(h.Hold)
 		}
 	}
@@ -273,7 +275,10 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
 	for i := range cmds {
 		c := &cmds[i]
-		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
+		c.Origin = fsm.FromOperator
+		c.Replica = o.name
+		c.Source = source
+		c.By = by
 	}
 	if err := sharedsettings.CheckEntrySize(cmds); err != nil {
 		return 0, &admin.Refused{Detail: err.Error()}
@@ -295,7 +300,12 @@ func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []
 		return 0, explainProposeError(err)
 	}
 	for _, c := range cmds { // verify the result, because a concurrent change may have been committed first
-		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
+		if c.Op != fsm.OpConfig {
+			continue
+		}
+		n := o.replica.State().State.Node(c.Route)
+		isAsProposed := n != nil && n.Config.URL() == c.Config.URL() && n.Config.Fixed
+		if !isAsProposed {
 			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation: try again"}
 		}
 	}

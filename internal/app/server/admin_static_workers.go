@@ -40,7 +40,8 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		if w.Shares(&other) {
 			out.Also = append(out.Also, other.Name)
 		}
-		if other.Balancer == w.Balancer && w.SessionCookie != "" && other.SessionCookie != "" && other.SessionCookie != w.SessionCookie {
+		cookiesDiffer := w.SessionCookie != "" && other.SessionCookie != "" && other.SessionCookie != w.SessionCookie
+		if other.Balancer == w.Balancer && cookiesDiffer {
 			cookie = &other
 		}
 	}
@@ -59,7 +60,8 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		if err != nil {
 			return out, err
 		}
-		out.Replaced, out.Warnings = known, sharedsettings.CatchAllWarnings(now, commands)
+		out.Replaced = known
+		out.Warnings = sharedsettings.CatchAllWarnings(now, commands)
 		out.Warnings = append(out.Warnings, sharedsettings.IgnoredHostsWarnings(now, commands)...)
 	}
 	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))

@@ -189,7 +189,8 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	why := p.Explain(q, settings)
 	for _, step := range why.Steps {
 		// The simulated choice among equal workers depends on counters that are not in the state.
-		if step.Step != "at" && step.Step != "answer" && (step.Step != "choose" || why.Worker == firstWorker(r)) {
+		isOtherChoice := step.Step == "choose" && why.Worker != firstWorker(r)
+		if step.Step != "at" && step.Step != "answer" && !isOtherChoice {
 			report.Routing = append(report.Routing, step)
 		}
 	}
@@ -214,7 +215,10 @@ func explainTimeout(r *requestlog.Request, q admin.WhyRequest, t *route.Table, s
 		return ""
 	}
 	facts := route.NewFacts(r.Host, path, nil)
-	facts.Method, facts.Port, facts.Client, facts.HTTPS = q.Method, q.Port, q.Client, r.HTTPS
+	facts.Method = q.Method
+	facts.Port = q.Port
+	facts.Client = q.Client
+	facts.HTTPS = r.HTTPS
 	var matched route.Matched
 	t.Match(&facts, &matched)
 	timeout, setting := settings.Upstream.ExceededTimeout(r.Error, &matched, &worker.Config)

@@ -66,9 +66,14 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 	asked, fits := history.PortOf(q), 0
 	for i, address := range s.addresses.Traffic {
 		a, err := netip.ParseAddrPort(address)
-		if port := int(a.Port()); port == asked {
+		port := int(a.Port())
+		if port == asked {
 			return asked
-		} else if err == nil && fits == 0 && (q.Scheme == "" || (s.cfg.Traffic.Listeners[i].TLS != nil) == (q.Scheme == "https")) {
+		}
+		if err != nil || fits != 0 {
+			continue
+		}
+		if q.Scheme == "" || (s.cfg.Traffic.Listeners[i].TLS != nil) == (q.Scheme == "https") {
 			fits = port
 		}
 	}

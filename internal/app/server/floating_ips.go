@@ -45,7 +45,8 @@ func (s *Server) openFloatingIPs() error {
 			}
 			c := floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
 			if names := s.floating.reachingMore.Load(); names != nil {
-				c.ReachingMore, c.HealthInterval = *names, s.latestCfg.Load().Upstream.Health.Interval
+				c.ReachingMore = *names
+				c.HealthInterval = s.latestCfg.Load().Upstream.Health.Interval
 			}
 			return c
 		},
@@ -54,7 +55,9 @@ func (s *Server) openFloatingIPs() error {
 			return theirs, err
 		},
 		Propose: func(ctx context.Context, c fsm.Command) error {
-			c.Origin, c.Replica, c.Source = fsm.FromSystem, s.cfg.Replica.Name, "system"
+			c.Origin = fsm.FromSystem
+			c.Replica = s.cfg.Replica.Name
+			c.Source = "system"
 			_, _, err := s.replica.Propose(ctx, c)
 			return err
 		},

@@ -61,7 +61,9 @@ func (workerGauges) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (g workerGauges) Collect(ch chan<- prometheus.Metric) {
-	workers, contexts, holds := map[string]int{}, map[string]int{}, 0
+	workers := map[string]int{}
+	contexts := map[string]int{}
+	holds := 0
 	list := g.workers.list()
 	for _, w := range list.Workers {
 		workers[w.Status]++

@@ -102,7 +102,9 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 	for _, r := range slices.Sorted(slices.Values(s.proxy.Unchecked())) {
 		conditions = append(conditions, admin.Event{Op: observation.Unchecked, Route: string(r)})
 	}
-	peers, now, table := s.replica.Peers(), s.replica.Status(), s.proxy.Table()
+	peers := s.replica.Peers()
+	now := s.replica.Status()
+	table := s.proxy.Table()
 	unreachable, unhealthy := s.proxy.Unreachable(), unhealthyContexts(s.proxy)
 	if len(unreachable)+len(unhealthy) > 0 {
 		for d := range table.InGrace() {

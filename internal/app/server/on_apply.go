@@ -88,7 +88,9 @@ func logEvent(log *slog.Logger, before *fsm.State, a raftnode.Applied, c *fsm.Co
 		}
 	case fsm.EventStatus:
 		message, args = "worker changed", worker("what", v.Detail)
-		if n := before.Node(v.Route); n != nil && !n.Resync && n.Load > 0 && c.Load > 0 && c.Origin == fsm.FromWorker {
+		n := before.Node(v.Route)
+		wasInService := n != nil && !n.Resync && n.Load > 0
+		if wasInService && c.Load > 0 && c.Origin == fsm.FromWorker {
 			log.Debug(message, args...) // every worker can report a new load factor in every status interval
 			return
 		}

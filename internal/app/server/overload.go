@@ -20,7 +20,8 @@ func (s *Server) shareLimits(ctx context.Context) error {
 		began, interval := time.Now(), time.Second
 		var responses map[string]json.RawMessage
 		if !s.concurrency.IsEmpty() && len(s.addresses.Traffic) > 0 {
-			responses, interval = s.replica.QueryPeers(ctx, topicClaims), overload.Round
+			responses = s.replica.QueryPeers(ctx, topicClaims)
+			interval = overload.Round
 		}
 		reports = s.endRound(responses, reports)
 		if syncutil.Sleep(ctx, interval-time.Since(began)) != nil {
@@ -86,6 +87,7 @@ func (s *Server) addOverload(why *admin.Why) {
 }
 
 func noteWait(why *admin.Why, cause string) {
-	why.Problem, why.Consequence = cause, "503 unless a slot becomes free in time"
+	why.Problem = cause
+	why.Consequence = "503 unless a slot becomes free in time"
 	why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
 }

@@ -46,9 +46,13 @@ func (s *Server) notReady() []string {
 
 // isLastReplica reports whether no other replica is ready to take this one's traffic.
 func (s *Server) isLastReplica() bool {
-	return !slices.ContainsFunc(s.replica.Members(), func(m raftnode.Member) bool {
-		return !m.Self && m.Reachable && m.Report.Ready && len(m.Report.Addresses.Traffic) > 0
-	})
+	return !slices.ContainsFunc(s.replica.Members(), isServingPeer)
+}
+
+// isServingPeer reports whether m is another replica that is reachable and ready for traffic.
+func isServingPeer(m raftnode.Member) bool {
+	acceptsTraffic := m.Report.Ready && len(m.Report.Addresses.Traffic) > 0
+	return !m.Self && m.Reachable && acceptsTraffic
 }
 
 // watchReadiness checks every second whether this replica lags behind or is cut off from the
@@ -81,8 +85,7 @@ const cutOffAfter = 10 * time.Second
 // reaches at least one. If there is no such replica, moving traffic would not help.
 func isCutOff(unreachable, workers int, members []raftnode.Member) bool {
 	return workers > 0 && unreachable >= workers && slices.ContainsFunc(members, func(m raftnode.Member) bool {
-		r := &m.Report
-		return !m.Self && m.Reachable && r.Ready && len(r.Unreachable) < workers && len(r.Addresses.Traffic) > 0
+		return isServingPeer(m) && len(m.Report.Unreachable) < workers
 	})
 }
 
@@ -110,7 +113,6 @@ func (s *Server) setBehind(behind bool) {
 // If none does, moving traffic would not help.
 func peerHasNewerState(index uint64, members []raftnode.Member) bool {
 	return slices.ContainsFunc(members, func(m raftnode.Member) bool {
-		r := &m.Report
-		return !m.Self && m.Reachable && r.Ready && !r.Boot && r.AppliedIndex > index && len(r.Addresses.Traffic) > 0
+		return isServingPeer(m) && !m.Report.Boot && m.Report.AppliedIndex > index
 	})
 }

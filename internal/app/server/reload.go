@@ -144,7 +144,8 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if _, err := localconfig.ClusterSecrets(conf); err != nil {
 		return nil, nil, err
 	}
-	next, held := localconfig.MergeReloadable(r.running, conf), localconfig.FileDigests(conf)
+	next := localconfig.MergeReloadable(r.running, conf)
+	held := localconfig.FileDigests(conf)
 	var clusterFiles *listenertls.Section
 	if localconfig.ReloadsClusterTLS(next, conf) {
 		if clusterFiles, err = listenertls.LoadCluster(next); err != nil {

@@ -55,7 +55,9 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	}
 	for i := range plan.Commands {
 		c := &plan.Commands[i]
-		c.Replica, c.Source, c.By = cmp.Or(c.Replica, o.name), cmp.Or(c.Source, source), cmp.Or(c.By, by)
+		c.Replica = cmp.Or(c.Replica, o.name)
+		c.Source = cmp.Or(c.Source, source)
+		c.By = cmp.Or(c.By, by)
 		if c.Op == fsm.OpSettings {
 			c.Reason = cmp.Or(c.Reason, "restore")
 		}

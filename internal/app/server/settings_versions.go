@@ -75,7 +75,8 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 		return nil, nil, admin.InvalidRequestError{Field: "revert_to", Err: fmt.Errorf("the cluster did not exist at %s", moment)}
 	}
 	warnings = then.Warnings
-	was, is := then.State.Settings().Voters, s.replica.State().State.Settings().Voters
+	was := then.State.Settings().Voters
+	is := s.replica.State().State.Settings().Voters
 	if was != is && was > 0 {
 		warnings = append(slices.Clip(warnings), fmt.Sprintf("a revert does not change shared.voters, which was %d and stays %d", was, is))
 	}
