@@ -38,7 +38,9 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		AJPAttributes: HeadersInLog(r.AJPAttributes), RequestHeaderFiles: HeadersInLog(r.RequestHeaderFiles),
 	}
 	log.HostPatterns = slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern)
-	log.PathRegex, log.RewritePath, log.RewriteQuery = r.PathRegex, r.RewritePath, AutoToPtr(r.RewriteQuery)
+	log.PathRegex = r.PathRegex
+	log.RewritePath = r.RewritePath
+	log.RewriteQuery = AutoToPtr(r.RewriteQuery)
 	for _, c := range r.When {
 		log.When = append(log.When, fsm.Condition(c))
 	}
@@ -75,7 +77,9 @@ func ruleInFile(r fsm.Rule) config.Rule {
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, EncodedBackslash: r.EncodedBackslash, UpgradeProtocols: r.UpgradeProtocols,
 		AJPAttributes: headersInFile(r.AJPAttributes), RequestHeaderFiles: headersInFile(r.RequestHeaderFiles),
 	}
-	file.PathRegex, file.RewritePath, file.RewriteQuery = r.PathRegex, r.RewritePath, ptrToAuto(r.RewriteQuery)
+	file.PathRegex = r.PathRegex
+	file.RewritePath = r.RewritePath
+	file.RewriteQuery = ptrToAuto(r.RewriteQuery)
 	for _, c := range r.When {
 		file.When = append(file.When, config.Condition(c))
 	}

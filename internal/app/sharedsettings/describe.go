@@ -41,7 +41,9 @@ func (k *Descriptions) Get(state *fsm.State) []admin.SharedKey {
 	k.Lock()
 	defer k.Unlock()
 	if k.settings != state.Settings() || k.workers != workers.String() {
-		k.settings, k.workers, k.list = state.Settings(), workers.String(), Describe(state)
+		k.settings = state.Settings()
+		k.workers = workers.String()
+		k.list = Describe(state)
 	}
 	return slices.Clone(k.list)
 }

@@ -32,7 +32,8 @@ func listedHostWarnings(before, after *fsm.State) (list []string) {
 			was, _ := old.Reached(host, path)
 			is, isForwarded := next.Reached(host, path)
 			isOfSite := after.SiteAt(host, fsm.Path(path)) != nil // siteimpact reports those
-			if len(was) > 0 && len(is) == 0 && isForwarded && !isOfSite {
+			losesAllWorkers := len(was) > 0 && len(is) == 0
+			if losesAllWorkers && isForwarded && !isOfSite {
 				lost = append(lost, path)
 			}
 		}

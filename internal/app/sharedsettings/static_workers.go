@@ -115,7 +115,8 @@ func (b *Bodies) PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settin
 	if err != nil || !conf.Given("shared.workers") {
 		return nil, nil, err
 	}
-	are, wanted := StaticWorkers(now, next.DefaultBalancer), configuredWorkers(conf.Shared.Workers, next.DefaultBalancer)
+	are := StaticWorkers(now, next.DefaultBalancer)
+	wanted := configuredWorkers(conf.Shared.Workers, next.DefaultBalancer)
 	change := func(name, from, to string) {
 		changes = append(changes, admin.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
 	}
@@ -182,7 +183,9 @@ func FileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool
 func BootstrapWorkerCommands(c *config.Config) (cmds []fsm.Command) {
 	for _, w := range c.Shared.Workers {
 		for _, cmd := range RegistrationCommands(w, nil) {
-			cmd.Origin, cmd.Replica, cmd.Source = fsm.FromSystem, c.Replica.Name, "shared.workers"
+			cmd.Origin = fsm.FromSystem
+			cmd.Replica = c.Replica.Name
+			cmd.Source = "shared.workers"
 			cmds = append(cmds, cmd)
 		}
 	}

@@ -88,9 +88,12 @@ func DescribeEntry(events []admin.Event) (entry admin.SettingsEntry, mayBeStatic
 		case e.Refused:
 			continue
 		case e.Op == fsm.EventForm:
-			parts, mayBeStatic = append(parts, "cluster formed"), false
+			parts = append(parts, "cluster formed")
+			mayBeStatic = false
 		case e.Op == fsm.EventSettings:
-			parts, mayBeStatic = append(parts, strings.TrimSuffix(e.Detail, " ("+strconv.Quote(e.Reason)+")")), false
+			reasonSuffix := " (" + strconv.Quote(e.Reason) + ")"
+			parts = append(parts, strings.TrimSuffix(e.Detail, reasonSuffix))
+			mayBeStatic = false
 		case e.Op == fsm.EventConfig && byOperator:
 			parts = append(parts, "worker "+e.Route+" set")
 		case e.Op == fsm.EventDrop && byOperator && !slices.Contains(parts, "worker "+e.Route+" set"):

@@ -105,7 +105,9 @@ func ruleWarnings(s *fsm.State) (list []string) {
 	}
 	missing := map[string]bool{}
 	for i, r := range rules {
-		if name := fsm.Lower(r.Balancer); name != "" && s.Balancer(name) == nil && s.SitesOf(name) == nil && !missing[name] && len(missing) < maxWarnings {
+		name := fsm.Lower(r.Balancer)
+		isUnknown := name != "" && s.Balancer(name) == nil && s.SitesOf(name) == nil
+		if isUnknown && !missing[name] && len(missing) < maxWarnings {
 			missing[name] = true
 			list = append(list, fmt.Sprintf("shared.rules[%d].balancer: %s: no worker belongs to this balancer, so clients receive %d", i, strings.ToValidUTF8(r.Balancer, "?"), s.Settings().NoContextStatus))
 		}

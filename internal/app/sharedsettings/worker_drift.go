@@ -41,6 +41,8 @@ func (d *workerDrift) differences(conf *config.Config, state *fsm.State) []confi
 			config.Shared{Workers: SortedWorkers(configuredWorkers(conf.Shared.Workers, balancer))},
 			config.Shared{Workers: SortedWorkers(StaticWorkersOf(static, balancer))})
 	}
-	d.cfg, d.state, d.static = conf, state, static
+	d.cfg = conf
+	d.state = state
+	d.static = static
 	return d.result
 }
