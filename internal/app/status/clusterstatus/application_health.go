@@ -44,7 +44,10 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			merged[u.Route][key] = h
 			since := now.Add(-m.ReportAge - time.Duration(u.Age)*time.Millisecond).UTC()
 			if slices.Index(healthSeverity, u.State) > slices.Index(healthSeverity, h.State) {
-				h.State, h.Reason, h.Since, h.Replicas = u.State, u.Reason, since, nil
+				h.State = u.State
+				h.Reason = u.Reason
+				h.Since = since
+				h.Replicas = nil
 			}
 			if u.State == h.State {
 				h.Replicas = append(h.Replicas, m.Name)

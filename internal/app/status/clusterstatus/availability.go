@@ -155,7 +155,8 @@ func (a availability) workerStates(apps []unservedApp) (states []string, latest 
 				latest = since.UTC()
 			}
 			if key := [2]string{d.Node.Route, status}; !seen[key] {
-				seen[key], states = true, append(states, textfmt.Short(d.Node.Route)+" "+status)
+				seen[key] = true
+				states = append(states, textfmt.Short(d.Node.Route)+" "+status)
 			}
 		}
 	}

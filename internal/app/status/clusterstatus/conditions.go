@@ -18,7 +18,8 @@ import (
 // The previous result lets it tell a first registration from a restart during an outage.
 func Conditions(in *Input, previous []admin.Event) []admin.Event {
 	a := analyze(in)
-	list, earlier := a.heldApplications(), observation.Conditions{}.After(previous)
+	list := a.heldApplications()
+	earlier := observation.Conditions{}.After(previous)
 	for _, u := range a.unserved[:min(len(a.unserved), maxUnavailable)] {
 		if u.Secondary || (u.replica != "" && u.replica != in.Self.Name) {
 			continue

@@ -145,7 +145,8 @@ func AddExpired(d *admin.Drain, members []raftnode.Member, state *fsm.State, now
 	if d.Route != "" {
 		return
 	}
-	id, picture := appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}, raftnode.Connectivity(members)
+	id := appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}
+	picture := raftnode.Connectivity(members)
 	for _, m := range members {
 		isInDoubt := slices.Contains(picture.Unasked(), m.Name) && !slices.Contains(d.Partitioned, m.Name)
 		silence := max(silenceOf(m, picture, running), picture.LongestSilence(m.ID))

@@ -191,7 +191,10 @@ func rolloutThatNeeds(s *fsm.State, t *route.Table, hosts []workerHost, entrance
 	for _, h := range hosts {
 		for _, c := range h.vhost.Contexts {
 			r := s.RolloutOn(h.node, h.vhost.Aliases, c.Path)
-			isWayBack := r != nil && r.State != fsm.RolloutRolledBack && r.VersionOf(h.node) == fsm.OldVersion && h.whyClosed(s, &c) != losingVersion
+			if r == nil || r.State == fsm.RolloutRolledBack {
+				continue
+			}
+			isWayBack := r.VersionOf(h.node) == fsm.OldVersion && h.whyClosed(s, &c) != losingVersion
 			if isWayBack && (c.Path == entrance || t.SharesCookie(h.node.Route, h.vhost.ID, entrance, c.Path)) {
 				return r
 			}

@@ -34,7 +34,8 @@ func shieldedPath(s *fsm.State, t *route.Table, r fsm.JVMRoute, entrance fsm.Con
 			continue
 		}
 		for _, c := range h.vhost.Contexts {
-			hasBoth := own != nil && own.Removed == 0 && own.Context(entrance.Alias, entrance.Path) != nil && own.Context(entrance.Alias, c.Path) != nil
+			isRegistered := own != nil && own.Removed == 0
+			hasBoth := isRegistered && own.Context(entrance.Alias, entrance.Path) != nil && own.Context(entrance.Alias, c.Path) != nil
 			if c.Path == entrance.Path || (hasBoth && h.node.Route != r) {
 				continue
 			}

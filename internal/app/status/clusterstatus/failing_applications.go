@@ -24,7 +24,8 @@ const maxFailingMemory = time.Minute
 // reachable replicas. It omits those that no_usable_worker already reports for all of their clients, and
 // those that an operator has taken out of service.
 func (a *analysis) judgeApplications() {
-	failingSince, affectedSince := a.startsOf(a.Previous.failing), a.startsOf(a.Previous.affected)
+	failingSince := a.startsOf(a.Previous.failing)
+	affectedSince := a.startsOf(a.Previous.affected)
 	down, vanished := a.downApplications(), a.vanishedApplications()
 	a.badMinutes = a.Previous.badMinutes.recent(a.Now)
 	counts := sumErrors(a.Members)

@@ -18,7 +18,8 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 	for i := range list {
 		f := &list[i]
 		f.Holder = ""
-		holders, moving, conflict := 0, false, false
+		holders := 0
+		var moving, conflict bool
 		for _, replica := range statuses {
 			s := replica.Address(f.Address)
 			f.Replicas = append(f.Replicas, admin.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
@@ -27,7 +28,12 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 				f.Holder = replica.Name
 				holders++
 			}
-			moving, conflict = moving || s.Draining || s.HandedTo != "", conflict || s.Conflict != "" || floatingip.IsConfiguredOnHost(s.Problem)
+			if s.Draining || s.HandedTo != "" {
+				moving = true
+			}
+			if s.Conflict != "" || floatingip.IsConfiguredOnHost(s.Problem) {
+				conflict = true
+			}
 		}
 		switch {
 		case holders > 1 || conflict:

@@ -24,8 +24,11 @@ func withdrawalOf(c *fsm.Command) withdrawal { return withdrawal{c.Route, c.Cont
 
 func (x withdrawal) covers(d route.Deployment) bool {
 	isAlias := func(name string) bool { return strings.EqualFold(name, x.alias) }
-	return d.Node.Route == string(x.worker) && (x.path == "" || x.path == d.Context.Path) &&
-		(x.alias == "" || slices.ContainsFunc(d.Aliases(), isAlias))
+	if d.Node.Route != string(x.worker) {
+		return false
+	}
+	coversPath := x.path == "" || x.path == d.Context.Path
+	return coversPath && (x.alias == "" || slices.ContainsFunc(d.Aliases(), isAlias))
 }
 
 // lostBy returns the applications of x that are lost if x takes effect in s, and the other workers are drained too.
@@ -152,9 +155,11 @@ func (a availability) isNoWorse(d, target route.Deployment) bool {
 // peersOf returns for each target the groups of contexts with which it shares requests. A target that no
 // request reaches, such as one in an idle balancer, has one group: the contexts with a common alias.
 func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][][]route.Deployment {
-	peers, paths := map[*route.Context][][]route.Deployment{}, map[fsm.Path]bool{}
+	peers := map[*route.Context][][]route.Deployment{}
+	paths := map[fsm.Path]bool{}
 	for _, d := range targets {
-		peers[d.Context], paths[d.Context.Path] = nil, true
+		peers[d.Context] = nil
+		paths[d.Context.Path] = true
 	}
 	// Without a worker at the paths, every sample request fails, and lists the contexts that it matches.
 	for _, u := range t.Unserved(func(d route.Deployment) bool { return !paths[d.Context.Path] }) {
@@ -175,7 +180,8 @@ func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][][]
 		for _, target := range idle[d.Context.Path] {
 			isShared := func(host string) bool { return slices.Contains(target.Hosts(), host) }
 			mergesSites := ignoresHosts(t) && len(t.State().SitesOf(target.Balancer())) == 0
-			if mergesSites || d.Hosts() == nil || target.Hosts() == nil || slices.ContainsFunc(d.Hosts(), isShared) {
+			matchesAnyHost := mergesSites || d.Hosts() == nil || target.Hosts() == nil
+			if matchesAnyHost || slices.ContainsFunc(d.Hosts(), isShared) {
 				peers[target.Context][0] = append(peers[target.Context][0], d)
 			}
 		}

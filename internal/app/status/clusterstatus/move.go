@@ -59,7 +59,8 @@ func checkBalancers(s *fsm.State, r *fsm.Roll) string {
 		return "a rule selects that balancer; choose another one, or remove the rule until the workers have moved"
 	}
 	for _, n := range s.Nodes() {
-		if n.Removed == 0 && n.Config.Balancer == r.ToBalancer && r.Worker(n.Route) == nil && sharesPath(s, r, n) {
+		isInDestination := n.Removed == 0 && n.Config.Balancer == r.ToBalancer
+		if isInDestination && r.Worker(n.Route) == nil && sharesPath(s, r, n) {
 			return fmt.Sprintf("its worker %s has one of their context paths, and could receive their requests; choose another balancer, "+
 				"or list %[1]s together with the other workers in --worker", n.Route)
 		}

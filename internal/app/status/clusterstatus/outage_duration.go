@@ -16,7 +16,8 @@ func unreachableFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Dur
 	for _, m := range members {
 		ms, lost := m.Report.LostFor[r]
 		age := time.Duration(ms)*time.Millisecond + m.ReportAge
-		if !lost || !m.Reachable || isIgnored(&m, members) || age <= longest {
+		isWitness := lost && m.Reachable && !isIgnored(&m, members)
+		if !isWitness || age <= longest {
 			continue
 		}
 		running := time.UnixMilli(m.Report.Clock).Sub(m.Report.StartedAt) + m.ReportAge

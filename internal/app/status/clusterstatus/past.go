@@ -89,7 +89,8 @@ func withRecordedProblems(derived []admin.Problem, seen observation.Conditions) 
 // PastWorkers is like View.Workers for an earlier point in time.
 func PastWorkers(p *history.Past) admin.Workers {
 	list := p.Workers()
-	list.At, list.Away = history.TimeOf(p.Table.State()), awayIntents(p.Table.State())
+	list.At = history.TimeOf(p.Table.State())
+	list.Away = awayIntents(p.Table.State())
 	a := newAvailability(p.Table, workerStatusesAt(p), nil)
 	list.Unavailable = a.describe(a.unserved())
 	list.Zones = a.zones()
@@ -110,9 +111,14 @@ func workerStatusesAt(p *history.Past) (list []workerStatus) {
 		case as.Status == route.StatusSuspect:
 			w.since = f.Time
 		case as.Usable && f.Flapping:
-			w.status, w.why, w.since = route.StatusSuspect, "intermittently unreachable: "+f.Witnesses(), f.Time
+			w.status = route.StatusSuspect
+			w.why = "intermittently unreachable: " + f.Witnesses()
+			w.since = f.Time
 		case as.Usable && len(f.SeenBy) > 0:
-			w.status, w.why, w.since, w.cutOff = route.StatusSuspect, "unreachable: "+f.Witnesses(), f.Time, f.SeenBy
+			w.status = route.StatusSuspect
+			w.why = "unreachable: " + f.Witnesses()
+			w.since = f.Time
+			w.cutOff = f.SeenBy
 		}
 		list = append(list, w)
 	}
@@ -149,7 +155,9 @@ func fillHistoricalReplicas(out *admin.Status, members []raftnode.Member, seen o
 			}
 		}
 		if m.Self {
-			out.Replica.Role, out.Replica.Voter, out.Replica.Ready = r.Role, r.Voter, !away
+			out.Replica.Role = r.Role
+			out.Replica.Voter = r.Voter
+			out.Replica.Ready = !away
 		}
 		out.Replicas = append(out.Replicas, r)
 	}

@@ -49,7 +49,8 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 				allFailing[app] = true
 				all := p
 				all.Worker = ""
-				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", name)
+				all.Code = problem.AllChecksFailing
+				all.Summary = fmt.Sprintf("%s fails its health check on all workers", name)
 				all.Detail = all.Summary + " that accept new sessions in the balancer " + app.balancer + ", so the check is ignored and traffic continues"
 				list = slices.Insert(list, 0, all)
 			}
@@ -80,7 +81,8 @@ func overLimitProblems(a *analysis) (problems []admin.Problem) {
 func rolloutProblems(a *analysis) (list []admin.Problem) {
 	for _, r := range a.State.Rollouts() {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
-			name, qualifier := appid.OfRollout(a.State, r).String(), appid.RolloutQualifier(a.State, r)
+			name := appid.OfRollout(a.State, r).String()
+			qualifier := appid.RolloutQualifier(a.State, r)
 			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.InBalancer(name, qualifier), r.Target())
 			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
 				Host: appid.MainOf(r.Alias), Application: name, Qualifier: qualifier, Summary: summary, Detail: summary + ": " + r.Reason})
@@ -96,7 +98,8 @@ const lastingDoubt = time.Minute
 func doubtProblems(a *analysis) (list []admin.Problem) {
 	add := func(p admin.Problem, doubt string) {
 		if !p.Since.IsZero() && a.Now.Sub(p.Since) >= lastingDoubt {
-			p.Host, p.Summary = appid.MainOf(p.Alias), "the new version of "+appid.InBalancer(p.Application, p.Qualifier)+" is in doubt"
+			p.Host = appid.MainOf(p.Alias)
+			p.Summary = "the new version of " + appid.InBalancer(p.Application, p.Qualifier) + " is in doubt"
 			p.Detail = p.Summary + ": " + doubt
 			list = append(list, p)
 		}

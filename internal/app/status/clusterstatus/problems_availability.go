@@ -43,7 +43,9 @@ func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	p := admin.Problem{Code: problem.NoUsableWorker, Replica: first.replica, Context: first.Path, Alias: a.aliasOf(first),
 		Host: first.mainHost(a.table.State()), Cause: a.causeCode(first)}
 	if first.Secondary {
-		p.Code, p.Cause, p.Application = problem.AliasUnserved, "", p.Alias+p.Context
+		p.Code = problem.AliasUnserved
+		p.Cause = ""
+		p.Application = p.Alias + p.Context
 	}
 	var names, causes []string
 	for i := range apps {
@@ -54,8 +56,11 @@ func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 		shared := u.Partial || likePrevious || likeNext
 		if shared && u.Rule != "" && !u.Misrouted {
 			name += " in the balancer " + textfmt.Short(u.Balancer)
-		} else if shared && len(u.Hosts) > 0 && (u.Secondary || !slices.Contains(u.Hosts, u.mainHost(a.table.State()))) {
-			name = u.Path + " on " + textfmt.Short(u.Hosts[0])
+		} else if shared && len(u.Hosts) > 0 {
+			isOnOtherHost := u.Secondary || !slices.Contains(u.Hosts, u.mainHost(a.table.State()))
+			if isOnOtherHost {
+				name = u.Path + " on " + textfmt.Short(u.Hosts[0])
+			}
 		}
 		names = append(names, name)
 		if cause := a.cause(u); cause != "" {
@@ -151,16 +156,21 @@ func shortageProblems(a *analysis) []admin.Problem {
 	for _, x := range reportedShortages(a.Table.State(), &a.status.Workers) {
 		id := shortageID(x)
 		if paths == nil {
-			p.Context, p.Alias, p.Host, p.Application = x.Context, exactHost(x.Hosts), id.Host, id.String()
+			p.Context = x.Context
+			p.Alias = exactHost(x.Hosts)
+			p.Host = id.Host
+			p.Application = id.String()
 		}
 		name := id.String()
-		paths, details = append(paths, name), append(details, name+" ("+x.Why()+")")
+		paths = append(paths, name)
+		details = append(details, name+" ("+x.Why()+")")
 	}
 	if paths == nil {
 		return nil
 	}
 	const prefix = "too few workers for "
-	p.Summary, p.Detail = prefix+textfmt.Some(slices.Compact(paths), 3), prefix+textfmt.Some(details, 3)
+	p.Summary = prefix + textfmt.Some(slices.Compact(paths), 3)
+	p.Detail = prefix + textfmt.Some(details, 3)
 	return []admin.Problem{p}
 }
 

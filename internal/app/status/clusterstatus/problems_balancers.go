@@ -64,7 +64,8 @@ func overruledSettings(own *fsm.NodeConfig, b *fsm.Balancer, shared *fsm.Setting
 	if isSticky := *cmp.Or(affinity.Sticky, &b.Sticky); !isSticky {
 		return list
 	}
-	if own.StickyForce != b.StickyForce && affinity.Force == nil && (app == nil || app.Failover == nil) {
+	isForceOverridden := affinity.Force != nil || (app != nil && app.Failover != nil)
+	if own.StickyForce != b.StickyForce && !isForceOverridden {
 		add("StickySessionForce", b.StickyForce)
 	}
 	if own.StickyDrop != b.StickyDrop && affinity.Drop == nil {

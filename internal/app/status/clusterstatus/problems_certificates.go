@@ -21,7 +21,11 @@ func emptyListenerProblems(a *analysis) (problems []admin.Problem) {
 		return nil
 	}
 	for _, l := range a.Config.Traffic.Listeners {
-		if t := l.TLS; t != nil && t.ACME && t.CertFile == "" && len(t.Certificates) == 0 {
+		t := l.TLS
+		if t == nil || !t.ACME {
+			continue
+		}
+		if t.CertFile == "" && len(t.Certificates) == 0 {
 			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: a.Self.Name,
 				Detail: "has no certificate for " + l.Address + ": set shared.acme.hosts with quorate config apply"})
 		}
@@ -42,10 +46,12 @@ func orderProblems(a *analysis) []admin.Problem {
 		}
 		p := admin.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
-			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+listenertls.DescribeExpiry(*c.NotAfter, a.Now), *c.NotAfter
+			p.Detail = "the certificate of " + c.Names[0] + " " + listenertls.DescribeExpiry(*c.NotAfter, a.Now)
+			p.Since = *c.NotAfter
 		}
 		if c.State == admin.CertificateExpired && !hasValidFile(a.Certificates, p.Alias) {
-			p.Cause, p.Summary = problem.CauseExpired, "the certificate of "+p.Alias+" has expired"
+			p.Cause = problem.CauseExpired
+			p.Summary = "the certificate of " + p.Alias + " has expired"
 		}
 		if c.FailingSince != nil {
 			p.Detail, p.Since = p.Detail+": "+c.Error, *c.FailingSince
@@ -103,7 +109,8 @@ func servingProblems(a *analysis) (problems []admin.Problem) {
 		served = served || serves || !m.Reachable
 		var hosts []string
 		for _, r := range a.State.ACMERecords() {
-			if serves && m.Reachable && r.Chain != "" && !slices.Contains(m.Report.ACME.SecretIDs, autotls.SecretID(r.Key)) {
+			needsKey := serves && m.Reachable && r.Chain != ""
+			if needsKey && !slices.Contains(m.Report.ACME.SecretIDs, autotls.SecretID(r.Key)) {
 				hosts = append(hosts, r.Host)
 			}
 		}
@@ -131,7 +138,8 @@ func expiryProblems(a *analysis) []admin.Problem {
 			}
 			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
 			if end.Before(a.Now) && m.Reachable {
-				p.Cause, p.Summary = problem.CauseExpired, "the certificate "+file+" of "+m.Name+" has expired"
+				p.Cause = problem.CauseExpired
+				p.Summary = "the certificate " + file + " of " + m.Name + " has expired"
 			}
 			problems = append(problems, p)
 		}

@@ -51,5 +51,9 @@ func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (lis
 // replica. It allows for a second of clock skew, because a message can be rejected right after CONFIG.
 func hasRegisteredSince(s *fsm.State, r raftnode.Refused, now time.Time) bool {
 	n := s.Node(fsm.JVMRoute(r.Worker))
-	return n != nil && n.Removed == 0 && n.Source == r.Source && n.Since > now.Add(time.Second).UnixMilli()-r.Age
+	if n == nil || n.Removed != 0 {
+		return false
+	}
+	refusedAt := now.UnixMilli() - r.Age
+	return n.Source == r.Source && n.Since > refusedAt+time.Second.Milliseconds()
 }

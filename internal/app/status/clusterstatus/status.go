@@ -70,7 +70,8 @@ func (a *analysis) addWorkers(workers []workerStatus, unhealthy clusterHealth) {
 	a.workers, a.served = workers, newAvailability(a.Table, workers, unhealthy)
 	sums := &a.status.Workers
 	sumWorkers(workers, sums)
-	sums.Contexts, sums.Applications = a.Deployed.contexts, a.Deployed.applications
+	sums.Contexts = a.Deployed.contexts
+	sums.Applications = a.Deployed.applications
 	sums.Holds = append(stateview.ApplicationsOf(a.State), workerIntents(a.State)...)
 	sums.Unasked = a.unasked()
 	sums.Weights = stateview.WeightsOf(a.State)
@@ -174,7 +175,11 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 		ZoneUnknown: m.ZoneUnknown,
 	}
 	if m.Self {
-		r.Ready, r.AppliedIndex, r.StateHash, r.Version, r.Addresses = self.Ready, self.AppliedIndex, self.StateHash, self.Version, self.Addresses
+		r.Ready = self.Ready
+		r.AppliedIndex = self.AppliedIndex
+		r.StateHash = self.StateHash
+		r.Version = self.Version
+		r.Addresses = self.Addresses
 		r.LastContact = 0
 	}
 	if m.LastContact < 0 {

@@ -45,10 +45,12 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, w.Members, now), Applications: stateview.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = stateview.AwayWeightsOf(a.State)
-	out.Outages, out.Rollouts = stateview.OutagesOf(a.State), stateview.RolloutsOf(a.State)
+	out.Outages = stateview.OutagesOf(a.State)
+	out.Rollouts = stateview.RolloutsOf(a.State)
 	next := make(ContextCache, len(last))
 	served := w.availabilityIn(table)
-	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
+	out.Shortages = served.shortages()
+	out.Unavailable = served.describe(served.unserved())
 	unasked := w.unasked()
 	for _, n := range w.listedWorkers(a.State) {
 		x := stateview.WorkerWith(table, n, served.unhealthy.annotate(n, last.contextsOf(a.State, n, next)), now)
@@ -57,7 +59,9 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		if s == nil || s.node != n { // the worker has just changed
 			s = new(w.clusterStatus(a.State, n, served.unhealthy))
 		}
-		x.Reachable, x.Status, x.Why = s.reachable, s.status, s.why
+		x.Reachable = s.reachable
+		x.Status = s.status
+		x.Why = s.why
 		stateview.SetObstacles(&x, n, s.onAllReplicas)
 		x.Awaited = s.isAwaited
 		if len(unasked) > 0 && !anyReaches(s.reachable) {

@@ -119,7 +119,8 @@ func (w View) clusterStatus(state *fsm.State, n *fsm.Node, unhealthy clusterHeal
 	for _, m := range w.Members {
 		reaches, known := reachable[m.Name]
 		servesClients := m.Report.Ready && len(m.Report.Addresses.Traffic) > 0
-		if status == route.StatusSuspect && known && !reaches && servesClients {
+		cannotReach := known && !reaches
+		if status == route.StatusSuspect && cannotReach && servesClients {
 			s.cutOff = append(s.cutOff, m.Name)
 		}
 	}

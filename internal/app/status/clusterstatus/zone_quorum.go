@@ -115,7 +115,9 @@ func joinAlternatives(names []string) string {
 // spreadProblems returns a problem if the reachable replicas would allow a better spread of the voters.
 // That two zones cannot both be dispensable is not a problem, because nothing can be done about it.
 func spreadProblems(a *analysis) []admin.Problem {
-	voters, total, populated := map[string]int{}, 0, map[string]bool{}
+	voters := map[string]int{}
+	total := 0
+	populated := map[string]bool{}
 	for _, m := range a.Members {
 		if m.Voter {
 			voters[m.Zone]++
@@ -130,7 +132,8 @@ func spreadProblems(a *analysis) []admin.Problem {
 	}
 	for _, crowded := range a.Table.Zones().Names() {
 		i := slices.IndexFunc(a.Members, func(m raftnode.Member) bool {
-			return !m.Voter && m.Reachable && m.Zone != "" && voters[m.Zone]+1 < voters[crowded]
+			isCandidate := !m.Voter && m.Reachable && m.Zone != ""
+			return isCandidate && voters[m.Zone]+1 < voters[crowded]
 		})
 		if i >= 0 {
 			m := &a.Members[i]
@@ -146,7 +149,11 @@ func spreadProblems(a *analysis) []admin.Problem {
 func undefinedZoneProblems(a *analysis) (problems []admin.Problem) {
 	zoneMap := a.Table.Zones()
 	for _, m := range a.Members {
-		if named := m.Report.Zone; m.Reachable && named != "" && len(zoneMap.Names()) > 0 && !zoneMap.Has(named) {
+		named := m.Report.Zone
+		if !m.Reachable || named == "" {
+			continue
+		}
+		if len(zoneMap.Names()) > 0 && !zoneMap.Has(named) {
 			problems = append(problems, admin.Problem{Code: problem.ZoneUndefined, Replica: m.Name, Detail: "has replica.zone " + named + ", which is not in shared.zones"})
 		}
 	}
