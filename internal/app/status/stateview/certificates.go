@@ -22,7 +22,10 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 			failed = account
 			failed.Error = "account registration failed: " + account.Error
 		}
-		c.Failures, c.Error, c.FailingSince, c.RetryAt = failed.Failures, failed.Error, optionalTime(failed.FailingSince), optionalTime(failed.RetryAt)
+		c.Failures = failed.Failures
+		c.Error = failed.Error
+		c.FailingSince = optionalTime(failed.FailingSince)
+		c.RetryAt = optionalTime(failed.RetryAt)
 		switch {
 		case c.NotAfter != nil && now.After(*c.NotAfter):
 			c.State = admin.CertificateExpired
@@ -44,7 +47,8 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) cert
 func SetCertificateDetails(c *admin.Certificate, chain certfile.Summary) {
 	if leaf := chain.Leaf; leaf != nil {
 		c.Issuer = cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String())
-		c.Serial, c.NotAfter = leaf.SerialNumber.Text(16), new(chain.NotAfter.UTC())
+		c.Serial = leaf.SerialNumber.Text(16)
+		c.NotAfter = new(chain.NotAfter.UTC())
 	}
 }
 

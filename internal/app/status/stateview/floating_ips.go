@@ -13,7 +13,10 @@ func FloatingIPsOf(s *fsm.State) (list []admin.FloatingIP) {
 		f := admin.FloatingIP{Address: record.Address, State: admin.FloatingIPUnassigned, Replicas: []admin.FloatingIPReplica{}}
 		if record.Holder != "" {
 			since := time.UnixMilli(record.Since).UTC()
-			f.State, f.Holder, f.Recorded, f.Since = admin.FloatingIPActive, record.Holder, record.Holder, &since
+			f.State = admin.FloatingIPActive
+			f.Holder = record.Holder
+			f.Recorded = record.Holder
+			f.Since = &since
 		}
 		list = append(list, f)
 	}

@@ -44,7 +44,10 @@ func ShortagesOf(s *fsm.State, obstaclesOn func(*fsm.Node) eligibility.Lookup) (
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
 				for i := range s.MatchingApplications(c.Path, v.Aliases, n.Config.Balancer) {
-					if available[i] < items[i].MinWorkers && counted[i] != n && countsFor(s, &items[i], n, v.Aliases) && obstaclesOn(n)(&v, c).IsAvailable() {
+					if available[i] >= items[i].MinWorkers || counted[i] == n {
+						continue
+					}
+					if countsFor(s, &items[i], n, v.Aliases) && obstaclesOn(n)(&v, c).IsAvailable() {
 						counted[i] = n
 						available[i]++
 					}

@@ -32,7 +32,10 @@ func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
 // RolloutOf describes a rollout of s with what a replica knows about its progress.
 func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Rollout {
 	if r.SkipsJudgement && progress.Harm+progress.Doubt != "" { // from the last evaluation before the operator overruled it
-		progress.Harm, progress.Doubt, progress.Waiting, progress.DoubtSince = "", "", "", time.Time{}
+		progress.Harm = ""
+		progress.Doubt = ""
+		progress.Waiting = ""
+		progress.DoubtSince = time.Time{}
 	}
 	p := r.Plan
 	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
@@ -60,11 +63,13 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 	if r.Deadline != 0 && r.IsAnalyzed() {
 		out.Deadline = new(time.UnixMilli(r.Deadline).UTC())
 	}
-	hasNew, hasOld := s.HasAvailableWorker(r, fsm.NewVersion, progress.Failed), s.HasAvailableWorker(r, fsm.OldVersion, progress.Failed)
+	hasNew := s.HasAvailableWorker(r, fsm.NewVersion, progress.Failed)
+	hasOld := s.HasAvailableWorker(r, fsm.OldVersion, progress.Failed)
+	isSplit := out.Percent > 0 && out.Percent < 100
 	switch {
 	case out.Percent > 0 && !hasNew && hasOld:
 		out.ActualPercent = new(0)
-	case out.Percent > 0 && out.Percent < 100 && hasNew && !hasOld:
+	case isSplit && hasNew && !hasOld:
 		out.ActualPercent = new(100)
 	}
 	switch {

@@ -34,8 +34,12 @@ func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 	if v == nil {
 		v = new(rollout.Verdict)
 	}
-	out.Harm, out.Doubt, out.New, out.Old = v.Harm, v.Doubt, versionOf(v.New), versionOf(v.Old)
-	out.DoubtSince, out.OldIsWorse = v.DoubtSince.UTC(), v.OldIsWorse
+	out.Harm = v.Harm
+	out.Doubt = v.Doubt
+	out.New = versionOf(v.New)
+	out.Old = versionOf(v.Old)
+	out.DoubtSince = v.DoubtSince.UTC()
+	out.OldIsWorse = v.OldIsWorse
 	out.LongestWait = v.LongestWait.Seconds()
 	for _, w := range slices.SortedFunc(slices.Values(r.Workers), func(a, b fsm.RollWorker) int { return textfmt.Natural(string(a.Route), string(b.Route)) }) {
 		out.Workers = append(out.Workers, admin.RollWorker{Route: string(w.Route), Host: w.Host, Port: w.Port, Alias: w.Alias, Stage: w.Stage.String()})

@@ -16,7 +16,8 @@ func SiteThatTakes(s *fsm.State, balancer, host string, path fsm.Path) *fsm.Site
 	if site == nil || site.Balancer == balancer {
 		return nil
 	}
-	id, rules := appid.ID{Host: fsm.CanonicalHost(host), Path: path}, s.Settings().Rules
+	id := appid.ID{Host: fsm.CanonicalHost(host), Path: path}
+	rules := s.Settings().Rules
 	for i := range rules {
 		if r := &rules[i]; fsm.Lower(r.Balancer) == balancer && (len(r.Hosts) == 0 || id.Selects(r.Hosts, path)) {
 			return nil

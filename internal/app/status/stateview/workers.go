@@ -19,7 +19,9 @@ import (
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
-	out.Outages, out.Rollouts, out.Rolls = OutagesOf(s), RolloutsOf(s), RollsOf(s)
+	out.Outages = OutagesOf(s)
+	out.Rollouts = RolloutsOf(s)
+	out.Rolls = RollsOf(s)
 	out.VacantHosts = VacantHostsOf(table)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node) eligibility.Lookup { return table.ObstaclesOn(s, n) })
 	for _, n := range LiveNodes(s) {
@@ -62,7 +64,9 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 	w.Weight = weightOf(table.State().Intent(n.Route))
 	w.SlowStart = table.SlowStart(n.Route, now.UnixMilli())
 	as := table.Standing(n.Route, now.UnixMilli())
-	w.Status, w.Why, w.Usable = as.Status, as.Why, as.Usable
+	w.Status = as.Status
+	w.Why = as.Why
+	w.Usable = as.Usable
 	if run := table.Node(string(n.Route)); run != nil {
 		w.Elected = run.Elected()
 	}
