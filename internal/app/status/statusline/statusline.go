@@ -83,10 +83,12 @@ func leadingProblem(s *admin.Status) string {
 func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	state, rest := Parts(s, now)
 	clients := clientSentences[Clients(s)]
+	isClusterSound := state == healthy || state == standalone
 	switch what := leadingProblem(s); {
 	case state == removed || s.Cluster.ID == "": // this replica knows nothing about the cluster's clients
-	case what == "" && len(s.Workers.Affected) > 0 && (state == healthy || state == standalone):
-		state, rest = affected, affectedNames(s)+". "+clients+" The cluster is sound: "+rest
+	case what == "" && len(s.Workers.Affected) > 0 && isClusterSound:
+		state = affected
+		rest = affectedNames(s) + ". " + clients + " The cluster is sound: " + rest
 	case what == "" || s.Cluster.Leader == "":
 		rest += " " + clients
 	case state == degraded:
