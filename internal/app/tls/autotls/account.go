@@ -67,7 +67,9 @@ func (t *task) register(ctx context.Context) (err error) {
 	if kind := problemType(err); email != "" && (kind == acme.ProblemTypeInvalidContact || kind == acme.ProblemTypeUnsupportedContact) {
 		// Most CAs need no address. If this one does not, changeContact reports the rejection.
 		if anonymous, retryErr := t.createAccount(ctx, ""); retryErr == nil {
-			location, email, err = anonymous, "", nil
+			location = anonymous
+			email = ""
+			err = nil
 		}
 	}
 	if problemType(err) == acme.ProblemTypeUnauthorized { // the key can be that of a deactivated account
@@ -101,7 +103,8 @@ func (t *task) createAccount(ctx context.Context, email string) (location string
 	} else if directory.Meta != nil && directory.Meta.ExternalAccountRequired {
 		return "", errors.New("the CA requires external account binding: set shared.acme.eab_key_id and acme.eab_key_file")
 	}
-	account.Contact, account.TermsOfServiceAgreed = contactList(email), t.settings.AcceptTerms
+	account.Contact = contactList(email)
+	account.TermsOfServiceAgreed = t.settings.AcceptTerms
 	if account, err = t.client.NewAccount(ctx, account); err == nil && account.Location == "" {
 		err = errors.New("the CA returned no account URL")
 	}
@@ -172,7 +175,9 @@ func (t *task) changeAccountKey(ctx context.Context) error {
 			return stepError{failed, probe}
 		}
 	}
-	r.Key, r.OrderKey, r.RenewAt = r.OrderKey, "", 0
+	r.Key = r.OrderKey
+	r.OrderKey = ""
+	r.RenewAt = 0
 	if err := t.save("key replaced"); err != nil {
 		return err
 	}
@@ -231,7 +236,11 @@ func (t *task) replaceLostAccount(ctx context.Context, cause error) error {
 }
 
 func discardAccount(r *fsm.ACMERecord) {
-	r.Key, r.OrderKey, r.AccountURL, r.Email, r.RenewAt = "", "", "", "", 0
+	r.Key = ""
+	r.OrderKey = ""
+	r.AccountURL = ""
+	r.Email = ""
+	r.RenewAt = 0
 }
 
 func (t *task) accountOf(r fsm.ACMERecord) (acme.Account, error) {

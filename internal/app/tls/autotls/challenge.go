@@ -35,7 +35,8 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 	}
 	i := max(0, slices.IndexFunc(candidates, func(c acme.Challenge) bool { return c.Type == r.Challenge }))
 	challenge := candidates[i]
-	r.Challenge, r.KeyAuthorization = challenge.Type, challenge.KeyAuthorization
+	r.Challenge = challenge.Type
+	r.KeyAuthorization = challenge.KeyAuthorization
 	if err := t.save(""); err != nil {
 		return err
 	}

@@ -59,8 +59,12 @@ func problemType(err error) string {
 // isPermanent reports whether the CA has rejected a request in a way that a retry cannot change.
 func isPermanent(err error) bool {
 	problem, ok := errors.AsType[acme.Problem](err)
-	return ok && problem.Status < 500 && problem.Status != http.StatusTooManyRequests && problem.Status != http.StatusRequestTimeout &&
-		problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeBadNonce
+	if !ok {
+		return false
+	}
+	hasTransientStatus := problem.Status >= 500 || problem.Status == http.StatusTooManyRequests || problem.Status == http.StatusRequestTimeout
+	hasTransientType := problem.Type == acme.ProblemTypeRateLimited || problem.Type == acme.ProblemTypeBadNonce
+	return !hasTransientStatus && !hasTransientType
 }
 
 // describeError returns one line of bounded length. The CA controls much of the text.

@@ -42,9 +42,12 @@ func (t *task) obtain(ctx context.Context) error {
 func (t *task) openOrder(ctx context.Context, account acme.Account) (acme.Order, error) {
 	if r := &t.record; r.OrderURL != "" && t.keyring.Has(r.OrderKey) {
 		order, err := t.client.GetOrder(ctx, account, acme.Order{Location: r.OrderURL})
-		lost := isPermanent(err) || (err != nil && r.Failures > 0 && time.Since(time.UnixMilli(r.FailingSince)) > maxOrderOutage)
-		expired := err == nil && order.Status != acme.StatusValid && !order.Expires.IsZero() && time.Now().After(order.Expires)
-		if t.resumed = !lost && !expired; t.resumed {
+		keepsFailing := err != nil && r.Failures > 0 && time.Since(time.UnixMilli(r.FailingSince)) > maxOrderOutage
+		lost := isPermanent(err) || keepsFailing
+		canExpire := err == nil && order.Status != acme.StatusValid && !order.Expires.IsZero()
+		expired := canExpire && time.Now().After(order.Expires)
+		t.resumed = !lost && !expired
+		if t.resumed {
 			return order, err
 		}
 	}
@@ -168,7 +171,10 @@ func (t *task) download(ctx context.Context, account acme.Account, order acme.Or
 	if err != nil {
 		return err
 	}
-	r, chain, key, now := &t.record, string(body), t.record.OrderKey, time.Now()
+	r := &t.record
+	chain := string(body)
+	key := r.OrderKey
+	now := time.Now()
 	r.ClearOrder()
 	cert, err := loadKeyPair(t.keyring, r.Host, chain, key)
 	if err == nil && !now.Before(cert.Leaf.NotAfter) {
@@ -177,7 +183,9 @@ func (t *task) download(ctx context.Context, account acme.Account, order acme.Or
 	if err != nil {
 		return fmt.Errorf("the CA issued an unusable certificate: %w", err)
 	}
-	r.Chain, r.Key, r.Directory = chain, key, t.settings.Directory
+	r.Chain = chain
+	r.Key = key
+	r.Directory = t.settings.Directory
 	r.ClearFailures()
 	scheduleFirstRenewal(r, cert.Leaf, now)
 	if err := t.save("certificate issued"); err != nil {

@@ -58,7 +58,8 @@ func applyRenewalInfo(r *fsm.ACMERecord, leaf *x509.Certificate, info acme.Renew
 	if !info.HasWindow() {
 		return
 	}
-	start, latest := info.SuggestedWindow.Start.UnixMilli(), afterSixths(leaf, 4)
+	start := info.SuggestedWindow.Start.UnixMilli()
+	latest := afterSixths(leaf, 4)
 	if start >= latest {
 		latest = afterSixths(leaf, 5)
 	}

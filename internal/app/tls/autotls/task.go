@@ -104,7 +104,11 @@ func (t *task) recordFailure(cause error) error {
 // the error points to the setting.
 func (t *task) directory(ctx context.Context) (acme.Directory, error) {
 	directory, err := t.client.GetDirectory(ctx)
-	if err != nil && ctx.Err() == nil && t.transport.refusal == nil && !errors.As(err, new(*url.Error)) {
+	if err == nil || ctx.Err() != nil {
+		return directory, err
+	}
+	isTransportError := t.transport.refusal != nil || errors.As(err, new(*url.Error))
+	if !isTransportError {
 		err = fmt.Errorf("%s returned no ACME directory, so check shared.acme.directory: %s", t.client.Directory, describeError(err))
 	}
 	return directory, err

@@ -51,7 +51,8 @@ func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	now := time.Now()
-	t.retryAfter, t.refusal = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now)), nil
+	t.retryAfter = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now))
+	t.refusal = nil
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
 	if response.StatusCode < 400 {
 		return response, nil
@@ -64,7 +65,8 @@ func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	body, _ = json.Marshal(problem)
 	response.Header.Set("Content-Type", "application/problem+json")
-	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	response.ContentLength = int64(len(body))
 	return response, nil
 }
 
