@@ -31,11 +31,13 @@ var (
 
 // ParseKey reads the content of a key file. An error never quotes the secret.
 func ParseKey(text string) (*Key, error) {
-	statements, lines := keyStatement.FindAllStringSubmatch(text, -1), keyLine.FindAllStringSubmatch(text, -1)
+	statements := keyStatement.FindAllStringSubmatch(text, -1)
+	lines := keyLine.FindAllStringSubmatch(text, -1)
 	switch {
 	case len(statements) == 1:
 		name, options := statements[0][1], statements[0][2]
-		algorithm, secret := algorithmOption.FindStringSubmatch(options), secretOption.FindStringSubmatch(options)
+		algorithm := algorithmOption.FindStringSubmatch(options)
+		secret := secretOption.FindStringSubmatch(options)
 		if algorithm == nil || secret == nil {
 			return nil, errors.New("the key needs an algorithm and a secret")
 		}
