@@ -196,7 +196,8 @@ func (c *Certificates) ReloadFailures() []filewatch.Files {
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
 // files that are no longer used.
 func (c *Certificates) rebuild() {
-	usedPairs, usedTrusts := map[config.Certificate]bool{}, map[clientca.Source]bool{}
+	usedPairs := map[config.Certificate]bool{}
+	usedTrusts := map[clientca.Source]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
 		t.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return l.selectCertificate(index, hello) }

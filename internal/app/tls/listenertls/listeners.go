@@ -34,7 +34,8 @@ func baseTLS(t config.TLS, protocols ...string) *tls.Config {
 
 // ConfigureTraffic sets the TLS fields of the traffic listener with the given position in cfg.
 func (c *Certificates) ConfigureTraffic(out *proxy.Listener, cfg *config.Config, position int, acme *autotls.Store) (err error) {
-	key, l := localconfig.ListenerKey("traffic", position)+".tls", cfg.Traffic.Listeners[position]
+	key := localconfig.ListenerKey("traffic", position) + ".tls"
+	l := cfg.Traffic.Listeners[position]
 	t := l.TLS
 	base := baseTLS(t.TLS, l.ALPN()...)
 	if len(t.ClientNames) > 0 {
