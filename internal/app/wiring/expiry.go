@@ -62,7 +62,8 @@ func expiredWorkers(old, next *fsm.State, results []fsm.Result, afterLongGap boo
 		is := next.Node(was.Route)
 		isRemoved := is == nil || is.Removed != 0
 		isRegistering := !isRemoved && is.Number != was.Number && is.New
-		if was.Removed == 0 && !was.Config.Fixed && (isRemoved || isRegistering) {
+		wasRegistered := was.Removed == 0 && !was.Config.Fixed
+		if wasRegistered && (isRemoved || isRegistering) {
 			workers = append(workers, was.Route)
 		}
 	}
