@@ -217,7 +217,7 @@ func (t *task) replaceLostAccount(ctx context.Context, cause error) error {
 	if t.record.Host != "" {
 		owner = t.newTask(t.cfg.Store.state().ACMERecord(""), nil)
 		owner.lifetime = ctx
-		// During a key change, only the account's own task can tell which key is valid.
+		// During a key change, only the account's own task can determine which key is valid.
 		if used := t.state.ACMERecord(""); owner.record.Key != used.Key || owner.record.OrderKey != "" {
 			return nil
 		}

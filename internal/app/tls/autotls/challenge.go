@@ -68,7 +68,7 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 
 // awaitValidation polls an authorization until the challenge has succeeded or failed.
 //
-// A CA can report an error and leave the challenge open, to try again by itself or on request (RFC
+// A CA can report an error and leave the challenge open, to retry automatically or on request (RFC
 // 8555, section 8.2). Such an error counts as a failure if it persists.
 func (t *task) awaitValidation(ctx context.Context, account acme.Account, url string, challenge acme.Challenge) error {
 	var failingSince time.Time

@@ -3,8 +3,9 @@
 //
 // It adds and deletes single values, so a wildcard, its apex and other ACME clients can share a name.
 //
-// The resolvers are asked only for zones and their name servers. Questions about the record itself go to those
-// servers, because a resolver would cache its absence, and a company's CA can use the same resolver.
+// The resolvers are queried only for zones and their name servers. Queries for the record itself go
+// to those servers, because a resolver would cache its absence, and a company's CA can use the same
+// resolver.
 package dns01
 
 import (

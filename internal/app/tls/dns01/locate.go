@@ -40,13 +40,13 @@ func (s *Solver) Locate(ctx context.Context, host string) (string, error) {
 	return "", fmt.Errorf("the CNAME records at %s form a loop, or a chain of %d or more", first, maxAliases)
 }
 
-// A nameInfo says where the records of a name are. Its names are canonical, with the final dot.
+// A nameInfo locates the records of a name. Its names are canonical, with the final dot.
 type nameInfo struct {
 	zone   string
 	target string // of the name's own CNAME record, or ""
 }
 
-// inspect asks the servers of the enclosing zone about a canonical name.
+// inspect queries the servers of the enclosing zone for a canonical name.
 func (s *Solver) inspect(ctx context.Context, name string) (nameInfo, error) {
 	parent := parentOf(name)
 	zone, err := s.enclosingZone(ctx, parent)
@@ -95,7 +95,8 @@ func (s *Solver) enclosingZone(ctx context.Context, name string) (string, error)
 	return "", fmt.Errorf("the resolvers know no zone that contains %s: check acme.dns.resolvers", withoutDot(name))
 }
 
-// ask asks a zone's servers for the SOA record of a name. If none responds, as behind a firewall, it asks the resolvers.
+// ask queries a zone's servers for the SOA record of a name. If none responds, as behind a firewall,
+// it queries the resolvers.
 func (s *Solver) ask(ctx context.Context, servers []nameServer, name string) (*dns.Msg, error) {
 	for _, r := range askAll(ctx, servers, name, dns.TypeSOA) {
 		if r.err == nil && (r.response.Authoritative || isApex(r.response, name)) {

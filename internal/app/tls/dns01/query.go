@@ -137,7 +137,7 @@ type reply struct {
 	err      error
 }
 
-// askAll sends a question to all servers at once.
+// askAll sends a query to all servers concurrently.
 func askAll(ctx context.Context, servers []nameServer, name string, qtype uint16) []reply {
 	replies := make([]reply, len(servers))
 	var asking sync.WaitGroup

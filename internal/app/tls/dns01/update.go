@@ -46,7 +46,8 @@ func (s *Solver) sendUpdate(ctx context.Context, a action, r Record) error {
 
 	client := dns.Client{Net: "tcp", Timeout: updateTimeout, TsigSecret: map[string]string{s.Key.name: s.Key.secret}}
 	response, _, err := client.ExchangeContext(ctx, update, s.Server)
-	// A server does not sign its refusal of a key, so the library reports an error beside that response.
+	// A server does not sign its refusal of a key, so the library reports an error along with that
+	// response.
 	if response != nil && response.Rcode != dns.RcodeSuccess {
 		return fmt.Errorf("%s responded to the update of the zone %s with %s", s.Server, withoutDot(found.zone), describeRefusal(response))
 	}
