@@ -120,3 +120,12 @@ func TestPathAloneSelectsEveryHost(t *testing.T) {
 		t.Error("/api does not select git.example/api")
 	}
 }
+
+func TestEnclosesComparesWholeSegments(t *testing.T) {
+	for paths, want := range map[string]bool{"/ /a": true, "/a /a/b": true, "/ /": false, "/a /a": false, "/a /ab": false, "/a/b /a": false} {
+		outer, inner, _ := strings.Cut(paths, " ")
+		if got := Encloses(outer, inner); got != want {
+			t.Errorf("%s: got %t", paths, got)
+		}
+	}
+}

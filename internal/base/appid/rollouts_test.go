@@ -64,3 +64,24 @@ func TestSelectorOfARolloutSelectsNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestBalancerIsNamedOnlyIfAnotherHasTheSelector(t *testing.T) {
+	prod := withWorker(t, stateWith(t, func(*fsm.Settings) {}), "p1", "prod", "shop.example", "/")
+	both := withWorker(t, prod, "s1", "stage", "shop.example", "/")
+	r := &fsm.Rollout{Alias: "shop.example", Path: "/", Balancer: "prod"}
+	for _, c := range []struct {
+		state        *fsm.State
+		name, choice string
+	}{
+		{prod, "shop.example/", "shop.example/"},
+		{both, "shop.example/ (balancer prod)", "shop.example/ --balancer prod"},
+	} {
+		balancer := RolloutQualifier(c.state, r)
+		if got := InBalancer("shop.example/", balancer); got != c.name {
+			t.Errorf("got %q, want %q", got, c.name)
+		}
+		if got := Choice("shop.example/", balancer); got != c.choice {
+			t.Errorf("got %q, want %q", got, c.choice)
+		}
+	}
+}

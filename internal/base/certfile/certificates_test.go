@@ -98,3 +98,16 @@ func FuzzPair(f *testing.F) {
 		}
 	})
 }
+
+func TestCheckCompleteFindsATruncatedBundle(t *testing.T) {
+	cert := string(testcert.New("ca").CertPEM())
+	if err := CheckComplete(write(t, "ca", cert+cert)); err != nil {
+		t.Errorf("complete bundle: %v", err)
+	}
+	if err := CheckComplete(write(t, "ca", cert+cert[:100])); err == nil || !strings.Contains(err.Error(), "damaged PEM block") {
+		t.Errorf("truncated bundle: %v", err)
+	}
+	if err := CheckComplete(filepath.Join(t.TempDir(), "ca")); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("missing file: %v", err)
+	}
+}

@@ -70,3 +70,15 @@ func TestUnaskedReplicasAreSilentAndMayServe(t *testing.T) {
 		t.Errorf("got %q, want c", got)
 	}
 }
+
+func TestLongestSilenceSurvivesTheRestartOfOneReplica(t *testing.T) {
+	for want, p := range map[time.Duration]Picture{
+		0:               mesh("abc", "ac"),
+		2 * time.Second: mesh("abc", "").withoutLinks("a").with("b", Link{To: "c", Age: 2000}),
+		time.Minute:     mesh("abc", "ac").with("b", Link{To: "c", Age: 2000}),
+	} {
+		if got := p.silent("c").LongestSilence("c"); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}

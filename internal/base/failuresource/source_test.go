@@ -65,3 +65,40 @@ func TestRuleCoversEachRequestedHost(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestRuleListsOnlyTheMostFrequentHosts(t *testing.T) {
+	var requests []requestlog.Request
+	for _, host := range strings.Fields("a b c d e z z") {
+		requests = append(requests, requestlog.Request{Host: host})
+	}
+	if got, want := hostMatcher(requests), `when: [{field: host, regex: '^(a|b|c|d|z)$'}]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestRuleOmitsMatchersThatTheRequestsDoNotShare(t *testing.T) {
+	failures := slices.Repeat([]requestlog.Request{{Path: "*", Client: "192.0.2.1", Kind: outcome.WorkerError}}, 5)
+	want := `{clients: ["192.0.2.1/32"], judge: false}`
+	if got := Find(appid.ID{Path: "/"}, failures); got == nil || got.Rule != want {
+		t.Errorf("got %+v, want %s", got, want)
+	}
+	if got := Find(appid.ID{Path: "/"}, failures[1:]); got != nil {
+		t.Errorf("four failures have the source %+v", got)
+	}
+}
+
+func TestQueryLooksFurtherBackForRareFailures(t *testing.T) {
+	for _, c := range []struct {
+		cause  outcome.Kind
+		errors uint64
+		want   string
+	}{
+		{outcome.WorkerError, 5, "context=%2Fshop&judged=true&limit=200&outcome=worker_error&since=1m0s"},
+		{outcome.Vanished, 4, "context=%2Fshop&judged=true&limit=200&outcome=vanished&since=15m0s"},
+		{outcome.NoWorker, 5, ""},
+	} {
+		if got := Query(appid.ID{Path: "/shop"}, c.cause, c.errors).Encode(); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}

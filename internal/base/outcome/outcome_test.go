@@ -42,3 +42,11 @@ func TestCountsOfALaterReleaseAreNotLost(t *testing.T) {
 		t.Errorf("%d requests, %d failed, mostly %s", c.Total(), c.Sum(Kind.FailsUser), c.MainFailure())
 	}
 }
+
+func TestKindOfAStatus(t *testing.T) {
+	for status, want := range map[int]Kind{399: Served, 400: ClientError, 499: ClientError, 500: WorkerError, 501: ClientError, 502: WorkerError} {
+		if got := OfStatus(status); got != want {
+			t.Errorf("%d: got %s, want %s", status, got, want)
+		}
+	}
+}
