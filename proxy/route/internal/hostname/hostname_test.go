@@ -69,3 +69,20 @@ func TestHostMatchesExactlyOrByWildcard(t *testing.T) {
 		}
 	}
 }
+
+func TestSpellingsOfAName(t *testing.T) {
+	for _, c := range []struct {
+		alias, name string
+		want        bool
+	}{
+		{"Shop.Example.:8080", "shop.example", true},
+		{"*.example", ".example", true},
+		{"[::1]", "[::1]", true},
+		{"*.example", "shop.example", false},
+		{"www.shop.example", "shop.example", false},
+	} {
+		if got := IsSpellingOf(c.alias, c.name); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
