@@ -130,3 +130,23 @@ func TestUnreadyIgnoresMaintenanceOnlyIfAsked(t *testing.T) {
 	w.apply(t, fsm.Command{Op: fsm.OpHold, Route: "w1"})
 	want("/a", true, "the whole worker is drained or held")
 }
+
+func TestUnreadySaysWhyAWorkerHasNoApplication(t *testing.T) {
+	w := newFixture()
+	wantReason := func(want string) {
+		t.Helper()
+		if got := w.describeReadiness("", false); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	w.joinBalancer(t, "w1", "shop", "localhost", "/a")
+	w.apply(t, appCommand(fsm.OpRemove, "w1", "localhost", "/a"))
+	wantReason("has not registered an application")
+	w.declareSite(t, "shop.example", "/shop", "shop")
+	w.apply(t, appCommand(fsm.OpEnable, "w1", "localhost", "/b"))
+	wantReason("no site of its balancer routes to its applications")
+	w.apply(t, appCommand(fsm.OpEnable, "w1", "localhost", "/shop"))
+	wantReason("/shop")
+	w.apply(t, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "w1", Context: "/shop"})
+	wantReason("all its applications are drained or held")
+}

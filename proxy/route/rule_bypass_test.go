@@ -36,3 +36,35 @@ func TestBypassIsSoughtOnAPortThatTheRulesList(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestAnotherSiteOfTheBalancerIsABypassIfItHasTheSameApplication(t *testing.T) {
+	reject := func(hosts ...string) fsm.Rule { return fsm.Rule{Hosts: hosts, PathPrefix: "/shop", Action: "reject"} }
+	for name, c := range map[string]struct {
+		rules          []fsm.Rule
+		otherPath      string
+		hasSecondVHost bool
+		want           []string
+	}{
+		"open site":             {[]fsm.Rule{reject("a.example")}, "/", false, []string{"b.example"}},
+		"rule lists both sites": {[]fsm.Rule{reject("a.example", "b.example")}, "/", false, nil},
+		"a rule for each site":  {[]fsm.Rule{reject("a.example"), reject("b.example")}, "/", false, nil},
+		"site at another path":  {[]fsm.Rule{reject("a.example")}, "/wiki", false, nil},
+		"a virtual host each":   {[]fsm.Rule{reject("a.example")}, "/", true, nil},
+	} {
+		w := newFixture()
+		w.declareSite(t, "a.example", "/", "shop")
+		w.declareSite(t, "b.example", c.otherPath, "shop")
+		w.joinBalancer(t, "w1", "shop", "a.example", "/shop")
+		if c.hasSecondVHost {
+			w.apply(t, appCommand(fsm.OpEnable, "w1", "b.example", "/shop"))
+		}
+		w.change(t, func(s *fsm.Settings) { s.Rules = c.rules })
+		var got []string
+		for _, bypass := range w.table.Openings() {
+			got = append(got, bypass.Host)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

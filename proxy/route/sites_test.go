@@ -180,3 +180,139 @@ func TestDeclarationOfExactlyTheRegisteredAliases(t *testing.T) {
 	w.declareSite(t, "docs.example", "/", "docs")
 	w.wantDestinations(t, map[string]string{"docs.example/manual": "docs1", "unknown/manual": "plain"})
 }
+
+// companyWithOuterContext has the site api.example/api/v1, which the context /api serves.
+func companyWithOuterContext(t *testing.T) *fixture {
+	w := companyWithSites(t)
+	w.declareSite(t, "api.example", "/api/v1", "api")
+	w.joinBalancer(t, "api1", "api", "localhost", "/api")
+	return w
+}
+
+func TestApplicationAtAPathOfASite(t *testing.T) {
+	w := companyWithOuterContext(t)
+	for url, want := range map[string]string{
+		"shop.example/cart":   "www.shop.example/",
+		"*.blog.example/news": "*.blog.example/news",
+		"api.example/api/v1":  "api.example/api/v1",
+		"localhost/wiki":      "/wiki",
+	} {
+		host, path, _ := strings.Cut(url, "/")
+		if got := w.table.ApplicationAt(host, fsm.Path("/"+path)); got.String() != want {
+			t.Errorf("%s: got %s, want %s", url, got, want)
+		}
+	}
+}
+
+func TestDrainOfASiteCountsTheRequestsOfItsOuterContext(t *testing.T) {
+	w := companyWithOuterContext(t)
+	for _, url := range []string{"api.example/api/v1/x", "shop.example/api/v1/x"} {
+		d := Decide(w.table, urlRequest(url))
+		d.Begin()
+	}
+	w.apply(t, fsm.Command{Op: fsm.OpDrain, Alias: "api.example", Context: "/api/v1"})
+	for _, got := range [][]Draining{w.table.Draining(0), w.table.DrainingHosts(0)} {
+		if len(got) != 1 || got[0].Requests != 1 {
+			t.Errorf("got %+v, want one drain with one request", got)
+		}
+	}
+}
+
+func TestSiteWouldSelectOnlyItsOwnLongerContext(t *testing.T) {
+	w := companyWithSites(t)
+	for _, c := range []struct {
+		url, path, aliases string
+		want               bool
+	}{
+		{"shop.example/cart", "/cart", "www.shop.example shop.example", true},
+		{"shop.example/cart", "/", "www.shop.example shop.example", false},
+		{"shop.example/cart", "/cart", "shop.example", false},
+		{"empty.example/cart", "/", "empty.example", true},
+		{"unknown/shop", "/shop", "empty.example", false},
+	} {
+		if got := w.table.WouldSelect(urlRequest(c.url), c.path, strings.Fields(c.aliases)); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+func TestExplanationNamesTheSite(t *testing.T) {
+	w := companyWithSites(t)
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{PathPrefix: "/billing", Action: "route", Balancer: "billing"}}
+	})
+	for url, want := range map[string]string{
+		"shop.example/":        "www.shop.example/ (shared.sites[0]): only the balancer shop is considered",
+		"shop.example/billing": "www.shop.example/ (shared.sites[0]), but a rule selects the balancer billing",
+		"intranet/billing":     "none, but a rule selects the balancer billing",
+		"intranet/":            "none in shared.sites has this host and path",
+		"empty.example/":       "no worker of the balancer empty has an application for this site",
+	} {
+		if got := fmt.Sprint(Explain(w.table, urlRequest(url)).Steps); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %q", url, got, want)
+		}
+	}
+}
+
+func TestVacantSiteIsUnservedUnlessItIsHeld(t *testing.T) {
+	w := newFixture()
+	w.declareSite(t, "a.example", "/", "a")
+	w.declareSite(t, "b.example", "/b", "b")
+	w.declareSite(t, "c.example", "/", "c")
+	w.joinBalancer(t, "c1", "c", "localhost", "/")
+	wantUnserved := func(want string) {
+		t.Helper()
+		var got []string
+		for _, u := range w.table.Unserved(func(Deployment) bool { return true }) {
+			got = append(got, u.Balancer+u.Path)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	wantUnserved("a/ b/b")
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Alias: "b.example", Context: "/b"})
+	wantUnserved("a/")
+}
+
+func TestReachedListsTheEnabledContextsOfAURL(t *testing.T) {
+	w := companyWithSites(t)
+	w.joinBalancer(t, "shop2", "shop", "localhost", "/")
+	w.apply(t, appCommand(fsm.OpDisable, "shop2", "localhost", "/"))
+	w.change(t, func(s *fsm.Settings) { s.Rules = []fsm.Rule{{PathPrefix: "/admin", Action: "reject"}} })
+	for _, c := range []struct {
+		host, path, want string
+		isForwarded      bool
+	}{
+		{"shop.example", "/", "shop1", true},
+		{"*.blog.example", "/news", "blog1", true},
+		{"", "/wiki", "plain", true},
+		{"empty.example", "/", "", true},
+		{"shop.example", "/admin", "", false},
+	} {
+		list, isForwarded := w.table.Reached(c.host, c.path)
+		var got []string
+		for _, x := range list {
+			got = append(got, x.Node.Route)
+		}
+		if strings.Join(got, " ") != c.want || isForwarded != c.isForwarded {
+			t.Errorf("%+v: got %q and %t", c, got, isForwarded)
+		}
+	}
+}
+
+func TestRegisteredBalancerOfASite(t *testing.T) {
+	for _, neighbors := range []int{0, 2 * maxScannedGroups} {
+		w := companyWithSites(t)
+		for i := range neighbors {
+			name := fmt.Sprint("team", i)
+			w.declareSite(t, name+".example", "/", name)
+			w.joinBalancer(t, name, name, "localhost", "/", "/news")
+		}
+		w.change(t, func(s *fsm.Settings) {
+			when := []fsm.Condition{{Field: "registered_balancer", Equals: "shop"}}
+			s.Rules = []fsm.Rule{{When: when, Action: "reject", Status: 410}}
+		})
+		w.wantDestinations(t, map[string]string{"shop.example/": "410", "a.blog.example/news": "blog1", "localhost/": "plain"})
+	}
+}

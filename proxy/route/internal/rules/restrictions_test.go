@@ -28,7 +28,7 @@ func TestRestrictionsAreTheKeysThatDenyAnAnonymousClient(t *testing.T) {
 		"clients and methods":  {fsm.Rule{Action: "reject", Clients: []string{"192.0.2.0/24"}, Methods: []string{"PUT"}}, "action"},
 		"route":                {fsm.Rule{Action: "route", Path: "/a"}, ""},
 		"allowed client":       {fsm.Rule{AllowClients: []string{"192.0.2.0/24"}}, ""},
-		"optional certificate": {fsm.Rule{ClientCertificate: "optional"}, ""},
+		"no certificate":       {fsm.Rule{ClientCertificate: "none"}, ""},
 		"no authentication":    {fsm.Rule{Auth: fsm.Auth{Type: "none"}}, ""},
 		"several keys": {fsm.Rule{AllowClients: []string{"10.0.0.0/8"}, ClientCertificate: "required", Auth: fsm.Auth{Type: "basic"}},
 			"allow_clients client_certificate auth"},
