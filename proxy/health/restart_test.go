@@ -153,3 +153,44 @@ func TestBarNamesItsCause(t *testing.T) {
 	now = now.Add(restartgate.MaxWait)
 	wantCause("has responded for 30s")
 }
+
+func TestAdoptedDeathCountsOnlyWithoutALaterStatus(t *testing.T) {
+	status := time.Unix(1e9, 0)
+	for death, isDead := range map[time.Time]bool{status.Add(-time.Second): false, status.Add(time.Second): true} {
+		w := register(t, newChecker(t, Settings{Probe: "tcp"}), "ajp", listen(t, func(net.Conn) {}))
+		w.RecordStatus(restartgate.Status{Last: status})
+		w.AdoptDeath(death)
+		isReachable, err := w.Reachable()
+		if isReachable == isDead || w.Gate().IsClosed() != isDead {
+			t.Errorf("death at %s: reachable = %t, %v", death, isReachable, err)
+		}
+	}
+}
+
+func TestNewsOfTheWorkerEndsItsWaitWithoutAPeriodicProbe(t *testing.T) {
+	later := time.Now().Add(time.Hour)
+	for name, status := range map[string]restartgate.Status{
+		"STATUS at another replica": {Last: later},
+		"process still runs":        {Running: later},
+	} {
+		c := newChecker(t, Settings{Probe: "tcp", Interval: time.Hour})
+		w := register(t, c, "ajp", listen(t, func(net.Conn) {}))
+		w.AdoptDeath(time.Now())
+		w.RecordStatus(status)
+		c.Wait()
+		if isReachable, err := w.Reachable(); !isReachable {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestOnlyAClosedGateNeedsTheProbeNone(t *testing.T) {
+	w := register(t, newChecker(t, Settings{Probe: "none"}), "http", listen(t, func(net.Conn) {}))
+	if w.needsPeriodicProbe() {
+		t.Error("a worker behind an open gate is probed")
+	}
+	w.AdoptDeath(time.Now())
+	if !w.needsPeriodicProbe() {
+		t.Error("a worker behind a closed gate is not probed")
+	}
+}
