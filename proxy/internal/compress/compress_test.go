@@ -28,6 +28,8 @@ func TestChooseFollowsWeights(t *testing.T) {
 		"identity, gzip;q=0.5":       {Identity, Identity},
 		"identity;q=0, gzip;q=0.5":   {Gzip, Gzip},
 		"gzip;q=NaN, zstd;q=2, *;q=": {Identity, Identity},
+		"gzip;q=1, zstd;x=1":         {Gzip, Gzip},
+		"gzip;q=-1, zstd;q=-1":       {Identity, Identity},
 	} {
 		var a Accepted
 		a.Add(header)

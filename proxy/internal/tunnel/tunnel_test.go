@@ -3,12 +3,15 @@ package tunnel
 import (
 	"bytes"
 	"encoding/binary"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/proxy/wire"
 )
 
 type panickingEnd struct{ End }
@@ -69,4 +72,74 @@ func FuzzFrameScanner(f *testing.F) {
 			t.Error("a Close frame was not noticed")
 		}
 	})
+}
+
+// A fakeEnd has no input, and records its output.
+type fakeEnd struct {
+	End
+	written          []byte
+	writeErr         error
+	isUnacknowledged bool
+}
+
+func (*fakeEnd) TryRead([]byte) (int, error) { return 0, io.EOF }
+func (*fakeEnd) Lost(time.Duration) bool     { return false }
+func (e *fakeEnd) Unacknowledged() bool      { return e.isUnacknowledged }
+
+func (e *fakeEnd) Write(b []byte) (int, error) {
+	e.written = append(e.written, b...)
+	return len(b), e.writeErr
+}
+
+func goAway(t *Tunnel) { t.deadline.Store(int64(time.Since(epoch) + time.Hour)) }
+
+func TestOnlyAWebSocketThatGoesAwayIsSentACloseFrame(t *testing.T) {
+	for name, c := range map[string]struct {
+		webSocket, goesAway, isAborted bool
+		writeErr, want                 error
+		written                        []byte
+	}{
+		"open":           {webSocket: true, want: io.EOF},
+		"other protocol": {goesAway: true, want: io.EOF},
+		"going away":     {webSocket: true, goesAway: true, want: io.EOF, written: goingAwayFrame},
+		"broken client":  {webSocket: true, goesAway: true, writeErr: io.ErrClosedPipe, want: errShutdown, written: goingAwayFrame},
+		"aborted":        {isAborted: true, want: errShutdown},
+	} {
+		client := &fakeEnd{writeErr: c.writeErr}
+		tunnel := new(Group).New(Config{Client: client, Worker: new(wire.Conn), WebSocket: c.webSocket}, nil)
+		if c.goesAway {
+			goAway(tunnel)
+		}
+		if c.isAborted {
+			tunnel.aborted.Store(errIdle)
+		}
+		d := direction{t: tunnel, from: new(fakeEnd), frames: tunnel.frames, quiet: true}
+		if err := d.copy(); err != c.want || !bytes.Equal(client.written, c.written) {
+			t.Errorf("%s: got %v, and wrote %x", name, err, client.written)
+		}
+	}
+}
+
+func TestTunnelIsCheckedWhileATimeoutCanExpire(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare          func(*Tunnel)
+		isUnacknowledged bool
+		clientTimeout    time.Duration
+		want             bool
+	}{
+		"idle":              {clientTimeout: time.Hour},
+		"going away":        {prepare: goAway, want: true},
+		"half-closed":       {prepare: func(t *Tunnel) { t.halfClosed.Store(true) }, want: true},
+		"unacknowledged":    {isUnacknowledged: true, clientTimeout: time.Hour, want: true},
+		"no client timeout": {isUnacknowledged: true},
+	} {
+		client := &fakeEnd{isUnacknowledged: c.isUnacknowledged}
+		tunnel := new(Group).New(Config{Client: client, Worker: new(wire.Conn), HalfClosedTimeout: time.Hour}, nil)
+		if c.prepare != nil {
+			c.prepare(tunnel)
+		}
+		if got := tunnel.check(c.clientTimeout); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
 }
