@@ -71,6 +71,8 @@ func TestListedSiteNeedsAnItemForTheHeldPath(t *testing.T) {
 func TestListedSiteIncludesAHostOnlyWithAllItsWorkers(t *testing.T) {
 	listed := stateWith(t, listShop)
 	shop := withWorker(t, listed, "w1", "", "shop.example www.shop.example localhost", "/")
+	twoVHosts := withWorker(t, listed, "w1", "", "tenant.example", "/")
+	twoVHosts = withWorker(t, twoVHosts, "w1", "", "shop.example www.shop.example", "/")
 	for name, c := range map[string]struct {
 		state *fsm.State
 		host  string
@@ -79,6 +81,7 @@ func TestListedSiteIncludesAHostOnlyWithAllItsWorkers(t *testing.T) {
 		"no worker":                {listed, "www.shop.example", false},
 		"one worker":               {shop, "WWW.shop.example:443", true},
 		"unlisted alias":           {shop, "localhost", false},
+		"second virtual host":      {twoVHosts, "www.shop.example", true},
 		"also without the name":    {withWorker(t, shop, "w2", "", "www.shop.example", "/"), "www.shop.example", false},
 		"another path of the host": {withWorker(t, shop, "w2", "", "www.shop.example", "/api"), "www.shop.example", true},
 		"another host":             {withWorker(t, shop, "w2", "", "tenant.example", "/"), "www.shop.example", true},

@@ -28,6 +28,7 @@ func TestFindNamesTheSourceOfMostFailures(t *testing.T) {
 		"one client":      {"/shop/#", "2001:db8::1", 9, "a proxy for all users", `{path_prefix: "/shop", clients: ["2001:db8::1/128"], ` + rest},
 		"hostile text":    {"/shop/a/%22%1b${HOME}*", "192.0.2.#", 9, "paths below /shop/a.", `{path_prefix: "/shop/a", ` + rest},
 		"truncated":       {"/shop/aaa…", "192.0.2.#", 9, "", ""},
+		"invalid escape":  {"/shop/a/%zz", "192.0.2.#", 9, "paths below /shop/a.", `{path_prefix: "/shop/a", ` + rest},
 	} {
 		var failures []requestlog.Request
 		for i := range 10 {
