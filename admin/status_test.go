@@ -82,3 +82,11 @@ func TestAdviceRemovesAReplacedReplicaByItsID(t *testing.T) {
 		wantContains(t, advice, "`quorate replicas remove "+want+"`")
 	}
 }
+
+func TestOwnRemedyOfAProblemRequiresALeader(t *testing.T) {
+	p := Problem{Code: problem.RolledBack, Context: "/cart", Remedy: "Run the remedy."}
+	var status Status
+	wantEqual(t, "the remedy without a leader", status.Advice(p) == p.Remedy, false)
+	status.Cluster.Leader = "lb1"
+	wantEqual(t, "the advice with a leader", status.Advice(p), p.Remedy)
+}

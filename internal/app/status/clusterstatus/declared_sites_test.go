@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/status/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -85,5 +86,25 @@ func TestRuleOfASiteIsBypassedOnlyThroughItsBalancer(t *testing.T) {
 			s.Sites = append(s.Sites, fsm.Site{Hosts: []string{"b.example"}, Path: "/", Balancer: balancer})
 		})
 		wantEqual(t, balancer, len(proxy.TableOf(s.state(t)).Openings()), want)
+	}
+}
+
+func TestDrainOfASiteCoversOnlyTheWorkersThatServeIt(t *testing.T) {
+	enclosing := billingWorker.settings(func(x *fsm.Settings) {
+		x.Sites = []fsm.Site{{Hosts: []string{"a.example"}, Path: "/billing/en", Balancer: "billing"}}
+	})
+	for _, c := range []struct {
+		scenario
+		selector, want string
+	}{
+		{billingAndImpostor.withBillingSite(), "www.a.example/billing", "[b1]"},
+		{enclosing, "a.example/billing/en", "[b1]"},
+		{enclosing, "/billing/en", "[b1]"},
+		{enclosing, "b.example/billing/en", "[]"},
+		{enclosing, "/billing/de", "[]"},
+	} {
+		if got := fmt.Sprint(DrainedWorkers(c.state(t), "", appid.Parse(c.selector))); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.selector, got, c.want)
+		}
 	}
 }

@@ -100,3 +100,22 @@ func TestRolloutHasADeadlineUntilItIsComplete(t *testing.T) {
 	wantEqual(t, "complete", got.Deadline, nil)
 	wantEqual(t, "waiting", got.Waiting, "no worker of green is available, so new sessions go to the old version")
 }
+
+func TestRolloutListsTheOtherApplicationsOfItsNewWorkers(t *testing.T) {
+	enable := func(worker fsm.JVMRoute, alias string, path fsm.Path) fsm.Command {
+		return fsm.Command{Op: fsm.OpEnable, Route: worker, Aliases: []string{alias}, Contexts: []fsm.Path{path}}
+	}
+	s, r := blueAndGreen(t), rolloutToGreen()
+	r.Alias = "localhost"
+	wantEqual(t, "without any", RolloutOf(s, r, rollout.Progress{}).OtherApplications, nil)
+
+	s = statetest.MustApply(t, s,
+		enable("green", "localhost", "/wiki"),
+		enable("green", "b.example", "/shop"),
+		enable("blue", "localhost", "/old"),
+		fsm.Command{Op: fsm.OpConfig, Route: "green-2", Config: &fsm.NodeConfig{Type: "http", Host: "green-2", Port: 80, Domain: "green"}},
+		enable("green-2", "localhost", "/unrelated"))
+	got := RolloutOf(s, r, rollout.Progress{}).OtherApplications
+	slices.Sort(got)
+	wantEqual(t, "with others", got, []string{"/wiki", "b.example/shop"})
+}

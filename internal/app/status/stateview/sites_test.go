@@ -2,6 +2,7 @@ package stateview
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -118,7 +119,8 @@ func TestUnroutedContextsSayWhy(t *testing.T) {
 			[]admin.Unrouted{{Path: "/api", Aliases: []string{"x.w.example", "a.example", "y.w.example"}, Why: given + "api, prod"}}},
 	} {
 		s := withWorkerIn(t, withSites(t), c.balancer, c.path, c.aliases...)
-		wantEqual(t, name, unroutedOf(s, s.Node("w1")), c.want)
+		w := WorkerOf(route.Compile(s, route.Options{}), s.Node("w1"), time.Unix(1, 0))
+		wantEqual(t, name, w.Unrouted, c.want)
 	}
 }
 
