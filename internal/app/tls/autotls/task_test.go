@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -334,13 +335,40 @@ type tracedCA struct {
 	*tracedManager
 	offered []string
 	isValid bool
+
+	order       acme.Order // the pending one
+	orderStatus int        // of the response for it
+}
+
+// connect makes a task use the CA, and returns its account.
+func (ca *tracedCA) connect(task *task) acme.Account {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		ca.t.Fatal(err)
+	}
+	task.transport = newCATransport(nil)
+	task.client = &acme.Client{Directory: "https://ca.test/directory", HTTPClient: &http.Client{Transport: ca}}
+	return acme.Account{PrivateKey: key, Location: "https://ca.test/account"}
 }
 
 func (ca *tracedCA) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Replay-Nonce", "nonce")
 	var body any = struct{}{}
 	switch r.URL.Path {
 	case "/directory":
 		body = acme.Directory{NewNonce: "https://ca.test/nonce", NewOrder: "https://ca.test/order"}
+	case "/order":
+		ca.trace("order", "")
+		w.Header().Set("Location", "https://ca.test/new")
+	case "/pending":
+		body = ca.order
+		if ca.orderStatus != http.StatusOK {
+			w.Header().Set("Content-Type", "application/problem+json")
+			body = acme.Problem{Status: ca.orderStatus}
+		}
+		w.WriteHeader(ca.orderStatus)
 	case "/challenge":
 		ca.trace("validate", "")
 		ca.isValid = true
@@ -354,18 +382,11 @@ func (ca *tracedCA) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		body = authz
 	}
-	w := httptest.NewRecorder()
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Replay-Nonce", "nonce")
 	err := json.NewEncoder(w).Encode(body)
 	return w.Result(), err
 }
 
 func TestHostLeavesDNSOnlyAfterASecondFailure(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
 	all, onlyDNS := []string{DNS01, TLSALPN01, HTTP01}, []string{DNS01}
 	for name, c := range map[string]struct {
 		allowed, offered []string
@@ -387,10 +408,8 @@ func TestHostLeavesDNSOnlyAfterASecondFailure(t *testing.T) {
 				m.failing = c.failing
 				task := m.taskFor(fsm.ACMERecord{})
 				task.resumed = c.resumed
-				task.transport = newCATransport(nil)
 				ca := &tracedCA{tracedManager: m, offered: c.offered}
-				task.client = &acme.Client{Directory: "https://ca.test/directory", HTTPClient: &http.Client{Transport: ca}}
-				account := acme.Account{PrivateKey: key, Location: "https://ca.test/account"}
+				account := ca.connect(task)
 
 				wantError(t, task.authorize(t.Context(), account, "https://ca.test/authz"), c.err)
 				m.wantSteps(c.steps)
@@ -399,5 +418,79 @@ func TestHostLeavesDNSOnlyAfterASecondFailure(t *testing.T) {
 				wantEqual(t, "a pending challenge", task.record.KeyAuthorization != "", isPending)
 			})
 		})
+	}
+}
+
+// newKey returns an encrypted private key for the record of a host.
+func (m *tracedManager) newKey(host string) string {
+	keyring := m.cfg.Store.Keyring()
+	key, err := keyring.generate(keyring.IDs()[0], host)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	return key
+}
+
+func TestOrderIsResumedUnlessItIsLostOrExpired(t *testing.T) {
+	const tooLong = maxOrderOutage + time.Second
+	for name, c := range map[string]struct {
+		status      int
+		orderStatus string
+		expiresIn   time.Duration // 0 for never
+		failingFor  time.Duration
+		isResumed   bool
+	}{
+		"pending":                  {200, acme.StatusPending, time.Second, 0, true},
+		"without an expiry":        {200, acme.StatusPending, 0, 0, true},
+		"expired":                  {200, acme.StatusPending, -time.Second, 0, false},
+		"expired, but valid":       {200, acme.StatusValid, -time.Second, 0, true},
+		"unknown":                  {404, "", 0, 0, false},
+		"the start of an outage":   {429, "", 0, 0, true},
+		"a short outage":           {429, "", 0, time.Hour, true},
+		"a long outage":            {429, "", 0, tooLong, false},
+		"the end of a long outage": {200, acme.StatusPending, 0, tooLong, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newTracedManager(t)
+			record := fsm.ACMERecord{OrderURL: "https://ca.test/pending", OrderKey: m.newKey(apex)}
+			if c.failingFor > 0 {
+				record.Failures = 1
+				record.FailingSince = time.Now().Add(-c.failingFor).UnixMilli()
+			}
+			ca := &tracedCA{tracedManager: m, orderStatus: c.status, order: acme.Order{Status: c.orderStatus}}
+			if c.expiresIn != 0 {
+				ca.order.Expires = time.Now().Add(c.expiresIn)
+			}
+			task := m.taskFor(record)
+			_, err := task.openOrder(t.Context(), ca.connect(task))
+			wantEqual(t, name+": an error", err != nil, c.isResumed && c.status != 200)
+			wantEqual(t, name+": resumed", task.resumed, c.isResumed)
+			wantEqual(t, name+": a new order", slices.Contains(m.steps, "order"), !c.isResumed)
+		})
+	}
+}
+
+func TestAccountIsUpdatedOnlyForHostsOrANewKey(t *testing.T) {
+	const url = "https://ca.test/account"
+	for name, c := range map[string]struct {
+		account  fsm.ACMERecord
+		hasHosts bool
+		want     bool
+	}{
+		"current":                      {fsm.ACMERecord{AccountURL: url}, true, false},
+		"not registered":               {fsm.ACMERecord{}, true, true},
+		"another address":              {fsm.ACMERecord{AccountURL: url, Email: "old@a.example"}, true, true},
+		"a failed update":              {fsm.ACMERecord{AccountURL: url, Failures: 1}, true, true},
+		"no hosts":                     {fsm.ACMERecord{}, false, false},
+		"a new key without hosts":      {fsm.ACMERecord{AccountURL: url, RenewAt: 1}, false, true},
+		"a new key without an account": {fsm.ACMERecord{RenewAt: 1}, false, false},
+	} {
+		m := newTracedManager(t)
+		c.account.Key = m.newKey("")
+		r := m.newRound(statetest.MustApply(t, m.state, c.account.WriteCommand("")), nil)
+		if !c.hasHosts {
+			r.settings.Hosts = nil
+		}
+		wantEqual(t, name, r.needsAccountUpdate(), c.want)
 	}
 }

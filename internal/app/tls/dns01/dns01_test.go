@@ -43,18 +43,24 @@ type testServer struct {
 }
 
 func startServer(t *testing.T, lines ...string) *testServer {
-	udp, tcp := listenOnOnePort(t)
-	s := &testServer{address: udp.LocalAddr().String()}
+	s := new(testServer)
 	s.add(t, slices.Concat(strings.Split(baseRecords, "\n"), lines)...)
+	s.address = serve(t, s)
+	return s
+}
+
+// serve runs a handler over UDP and TCP, and returns its address.
+func serve(t *testing.T, handler dns.Handler) string {
+	udp, tcp := listenOnOnePort(t)
 	for _, server := range []*dns.Server{{PacketConn: udp}, {Listener: tcp}} {
 		started := make(chan struct{})
-		server.Handler = s
+		server.Handler = handler
 		server.NotifyStartedFunc = func() { close(started) }
 		go server.ActivateAndServe()
 		<-started
 		t.Cleanup(func() { server.Shutdown() })
 	}
-	return s
+	return udp.LocalAddr().String()
 }
 
 // listenOnOnePort finds a port that is free for both UDP and TCP.
@@ -295,7 +301,11 @@ func TestCanceledCommandLeavesNoChild(t *testing.T) {
 	}
 	defer fromChild.Close()
 	cancel()
-	wantError(t, <-result, "cannot add")
+	err = <-result
+	wantError(t, err, "cannot add")
+	if err != nil && strings.Contains(err.Error(), "command_timeout") {
+		t.Errorf("the cancellation counts as a timeout: %v", err)
+	}
 	if output, err := io.ReadAll(fromChild); len(output) > 0 || err != nil {
 		t.Errorf("the child has survived: got %q and %v", output, err)
 	}

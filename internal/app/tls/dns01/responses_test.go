@@ -66,3 +66,23 @@ func TestCanceledExchangeNamesNoAddress(t *testing.T) {
 		t.Errorf("got the error %v, want %q", err, want)
 	}
 }
+
+func TestResponseWithoutAuthorityCountsOnlyAsADelegation(t *testing.T) {
+	const name = challenge + "."
+	for owner, isDelegation := range map[string]bool{name: true, "example.": false} {
+		address := serve(t, dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+			referral := new(dns.Msg).SetReply(query)
+			referral.Ns = []dns.RR{&dns.NS{Hdr: dns.RR_Header{Name: owner, Rrtype: dns.TypeNS, Class: dns.ClassINET}, Ns: "ns.acme.example."}}
+			w.WriteMsg(referral)
+		}))
+		d := startDNS(t)
+		response, err := d.ask(t.Context(), []nameServer{{"ns1", address}}, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		askedResolver := d.resolver.timesAsked(challenge) > 0
+		if isApex(response, name) != isDelegation || askedResolver == isDelegation {
+			t.Errorf("a referral to %s: asked the resolver: %t, and got %v", owner, askedResolver, response)
+		}
+	}
+}
