@@ -210,7 +210,12 @@ func (a *area) isUnrestricted() bool {
 // accessLayers returns the layers of the sections with access directives.
 func accessLayers(sections []*section) (all []layer) {
 	const require, compat, cumulative = 1, 2, 4
-	bit := func(value int, set bool) int { return map[bool]int{true: value}[set] }
+	bit := func(value int, set bool) int {
+		if set {
+			return value
+		}
+		return 0
+	}
 	merges := slices.ContainsFunc(sections, func(s *section) bool { return s.access != nil && s.access.merging != "" })
 	for _, s := range slices.Backward(sections) {
 		a := s.access
@@ -312,8 +317,10 @@ func (k *clientClasses) allowRules(from string, where match, g allowedClients) (
 		all = append(all, ruleWith(from, some, "allow_clients", []string{"all", "none"}[i%2]))
 	}
 	clients := levels[0].Strings()
-	if levels[0] == nil || levels[0].IsAll() {
-		clients = []string{map[bool]string{true: "none", false: "all"}[levels[0] == nil]}
+	if levels[0] == nil {
+		clients = []string{"none"}
+	} else if levels[0].IsAll() {
+		clients = []string{"all"}
 	}
 	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients"), allowed: levels[0]}
 	if g.uneven {

@@ -317,7 +317,11 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 		case "failonstatus", "failontimeout":
 			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
-			p.settings.set(d, keyBalancing, map[bool]string{true: "least_requests", false: "round_robin"}[strings.EqualFold(v, "bybusyness")])
+			method := "round_robin"
+			if strings.EqualFold(v, "bybusyness") {
+				method = "least_requests"
+			}
+			p.settings.set(d, keyBalancing, method)
 			if !source.OneOf(v, "bybusyness byrequests cluster") {
 				notes = append(notes, "quorate balances requests by weighted round-robin")
 			}

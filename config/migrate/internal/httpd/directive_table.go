@@ -221,7 +221,11 @@ func directiveHandlers() map[string]handler {
 		"sslsessiontickets":      handleSSLSessionTickets,
 		"sslfips":                notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
 		"sslproxyverify": func(w *walker, d *source.Directive, s scope) outcome {
-			w.setScoped(d, s, keyVerify, map[bool]string{true: "full", false: "none"}[source.OneOf(d.Arg(0), "require optional")])
+			verify := "none"
+			if source.OneOf(d.Arg(0), "require optional") {
+				verify = "full"
+			}
+			w.setScoped(d, s, keyVerify, verify)
 			return converted(keyVerify, "")
 		},
 		"sslproxycheckpeername":     handleSSLProxyCheckPeerName,

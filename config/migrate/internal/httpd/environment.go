@@ -188,8 +188,12 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 		case isAttribute && (isComputed || w.conv.IsSecret(name, value)):
 			return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive the request attribute "+attribute+", because its value is computed or secret")
 		case isAttribute:
+			sent := "1"
+			if assigned {
+				sent = value
+			}
 			for _, m := range when {
-				s.section.others = append(s.section.others, attributeRule(d, m, attribute, map[bool]string{true: value, false: "1"}[assigned]))
+				s.section.others = append(s.section.others, attributeRule(d, m, attribute, sent))
 			}
 			kind, note = result.Converted, "sent to AJP workers as a request attribute"
 		case known && name == "no-jk" && precedesJK:

@@ -90,7 +90,11 @@ func (w *walker) readErrorPage(d *source.Directive, h *host, page string) (name,
 
 // handleProxyErrorOverride converts ProxyErrorOverride, which can list the statuses after On.
 func handleProxyErrorOverride(w *walker, d *source.Directive, s scope) outcome {
-	r := ruleWith(d.Where(), everything, keyReplaceErrors, map[bool]string{true: "all", false: "none"}[isOn(d.Arg(0))])
+	statuses := "none"
+	if isOn(d.Arg(0)) {
+		statuses = "all"
+	}
+	r := ruleWith(d.Where(), everything, keyReplaceErrors, statuses)
 	if len(d.Args) > 1 {
 		r.values = listValues(d.Args[1:], keyReplaceErrors)
 	}

@@ -40,7 +40,11 @@ func headerRules(sections []*section) (all []rule) {
 	changes := map[string][]headerChange{} // by rule key, in the order in which httpd applies them
 	for _, s := range sections {
 		for i, c := range slices.Concat(s.request, s.response) {
-			key := map[bool]string{true: "request_headers ", false: "response_headers "}[i < len(s.request)] + strings.ToLower(c.name)
+			list := "response_headers"
+			if i < len(s.request) {
+				list = "request_headers"
+			}
+			key := list + " " + strings.ToLower(c.name)
 			for _, c.when = range intersectAll(s.where, []match{c.when}) {
 				keys, changes[key] = appendNew(keys, key), append(changes[key], c)
 			}
@@ -56,7 +60,10 @@ func headerRules(sections []*section) (all []rule) {
 			areas = layers
 		}
 		for _, a := range areas {
-			r := rule{from: a.from, match: a.match, key: key, problem: map[bool]string{false: noteTooManyAreas}[ok]}
+			r := rule{from: a.from, match: a.match, key: key}
+			if !ok {
+				r.problem = noteTooManyAreas
+			}
 			applied := slices.DeleteFunc(slices.Clone(changes[key]), func(c headerChange) bool { return !c.when.covers(&a.match) })
 			r.combineHeaderChanges(slices.CompactFunc(applied, func(a, b headerChange) bool { // the matches of a section can overlap
 				return a.from == b.from && a.action == b.action && a.value == b.value && a.regex == b.regex
@@ -80,7 +87,7 @@ func (r *rule) combineHeaderChanges(lines []headerChange) {
 				values = append(values, l.value)
 			}
 		case "edit":
-			edit := []any{"name", l.name, "regex", l.regex, "replacement", l.value, "all", map[bool]string{true: "true"}[l.all]}
+			edit := []any{"name", l.name, "regex", l.regex, "replacement", l.value, "all", trueOrOmitted(l.all)}
 			if values != nil {
 				r.problem = "the values that rules set or add are not edited: write them in their final form"
 			}

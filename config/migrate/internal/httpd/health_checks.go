@@ -85,7 +85,9 @@ func (w *walker) applyHealthCheck(d *source.Directive, m *member, params []strin
 			path = m.path
 		}
 		m.settings.set(d, key, strings.Join([]string{path, cmp.Or(h.interval, "30s"), cmp.Or(h.passes, "1"), cmp.Or(h.fails, "1")}, "\n"))
-		note = map[bool]string{false: "quorate requests the path with GET"}[h.probe == "get"]
+		if h.probe != "get" {
+			note = "quorate requests the path with GET"
+		}
 	default:
 		key, h.path = "upstream.health", ""
 		problems = append(problems, h.setProbe(d, &m.settings)...)

@@ -41,7 +41,10 @@ const serverNameVariable = "${server_name}"
 
 // canonicalName returns the name by which httpd refers to a host, or "" if that is the requested name.
 func (s *server) canonicalName(h *host) string {
-	return map[bool]string{true: bareName(h.serverName)}[isOn(cmp.Or(h.canonical, s.main.canonical))]
+	if isOn(cmp.Or(h.canonical, s.main.canonical)) {
+		return bareName(h.serverName)
+	}
+	return ""
 }
 
 // qualifyRedirects completes the targets of redirects with the scheme and name of ServerName, where httpd uses them.
@@ -57,7 +60,11 @@ func (s *server) qualifyRedirects(h *host, all []rule) []rule {
 	for i, r := range all {
 		a := *r.act
 		if strings.HasPrefix(a.to, "/") && (name != "" || scheme == "https") {
-			a.to = scheme + "://" + serverNameVariable + map[bool]string{false: ":" + port}[source.OneOf(port, "80 443") || port == ""] + a.to
+			authority := serverNameVariable
+			if port != "" && !source.OneOf(port, "80 443") {
+				authority += ":" + port
+			}
+			a.to = scheme + "://" + authority + a.to
 		}
 		if rest, ok := strings.CutPrefix(a.to, "$scheme:"); ok { // from %{REQUEST_SCHEME}
 			a.to = scheme + ":" + rest
@@ -84,7 +91,10 @@ func handleMCMPKeepAliveTimeout(w *walker, d *source.Directive, s scope) outcome
 	if !ok {
 		return invalid("a duration")
 	}
-	note := map[bool]string{true: "raised to 60s, because workers keep their MCMP connection open"}[t < time.Minute]
+	note := ""
+	if t < time.Minute {
+		note = "raised to 60s, because workers keep their MCMP connection open"
+	}
 	return converted("mcmp.idle_timeout", cmp.Or(w.setGlobal(d, s, "mcmp.idle_timeout", result.Seconds(max(t, time.Minute))), note))
 }
 
@@ -258,7 +268,11 @@ func (c *converter) writeEncodedSlash(s *server) {
 		}
 		for i, r := range actions { // nocanon affects only the requests that no earlier action takes
 			if slices.ContainsFunc(actions[i:], func(o rule) bool { return isRaw(o) && o.overlaps(r.match) }) {
-				h.always = append(h.always, ruleWith(d.Where(), r.match, "encoded_slash", map[bool]string{true: "keep", false: "decode"}[isRaw(r)]))
+				policy := "decode"
+				if isRaw(r) {
+					policy = "keep"
+				}
+				h.always = append(h.always, ruleWith(d.Where(), r.match, "encoded_slash", policy))
 			}
 		}
 		if len(policies) == 1 {

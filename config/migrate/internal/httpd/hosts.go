@@ -394,7 +394,11 @@ func (c *converter) writeListeners(s *server) {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
 				c.writeMCMPListener(s, x.d, x.address, h)
 				for _, h := range x.mcmpHosts {
-					kind := map[bool]result.Kind{true: result.Converted, false: result.Manual}[h.documents == nil && len(h.aliases)+len(h.redirects)+len(h.rewriteRules)+len(h.mounts) == 0]
+					kind := result.Converted
+					mappings := len(h.aliases) + len(h.redirects) + len(h.rewriteRules) + len(h.mounts)
+					if h.documents != nil || mappings > 0 {
+						kind = result.Manual
+					}
 					c.Note(h.mcmpDirective, kind, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
@@ -489,8 +493,14 @@ func addressMatchScore(listener, text string) int {
 	if !matchesAddress || !matchesPort {
 		return 0
 	}
-	scores := map[bool]int{true: 1}
-	return 1 + scores[port != "*"] + 2*scores[address != ""]
+	score := 1
+	if port != "*" {
+		score++
+	}
+	if address != "" {
+		score += 2
+	}
+	return score
 }
 
 // isHostName reports whether n is valid in the hosts list of a rule: a hostname or a pattern.

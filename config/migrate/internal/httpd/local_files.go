@@ -255,7 +255,10 @@ func (s *server) withDirectoryIndexes(h *host, sections []*section) (all []*sect
 
 // fallbackPage returns the page of a FallbackResource or of an equivalent RewriteRule.
 func fallbackPage(d *source.Directive) string {
-	return d.Arg(map[bool]int{true: 1}[d.Is("RewriteRule")])
+	if d.Is("RewriteRule") {
+		return d.Arg(1)
+	}
+	return d.Arg(0)
 }
 
 var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(html?|txt|json|xml)$`)

@@ -16,7 +16,11 @@ func (m match) describe() string {
 		text = "=" + m.path
 	}
 	for _, p := range m.when {
-		text += map[bool]string{true: " not ", false: " and "}[p.not] + p.regex
+		operator := " and "
+		if p.not {
+			operator = " not "
+		}
+		text += operator + p.regex
 	}
 	return text
 }
@@ -34,7 +38,11 @@ var patternCases = map[string]string{
 func TestReadPattern(t *testing.T) {
 	for text, want := range patternCases {
 		p, problem := readPattern(text)
-		if got := map[bool]string{true: "unsupported "}[problem != ""] + p.match.describe(); got != want {
+		got := p.match.describe()
+		if problem != "" {
+			got = "unsupported " + got
+		}
+		if got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}

@@ -186,7 +186,10 @@ func canonicalAddress(u *url.URL) string {
 		host = "localhost"
 	}
 	if port == "" {
-		port = map[bool]string{true: "443", false: "80"}[strings.EqualFold(u.Scheme, "https")]
+		port = "80"
+		if strings.EqualFold(u.Scheme, "https") {
+			port = "443"
+		}
 	}
 	return net.JoinHostPort(host, port)
 }

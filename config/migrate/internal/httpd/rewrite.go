@@ -74,8 +74,12 @@ func handleRewriteRule(w *walker, d *source.Directive, s scope) outcome {
 		if lost := lostFlags(d); lost != "" && w.server.usesRewriteRules(s.host) {
 			o = manual(o.path, strings.TrimSuffix(lost+"; "+o.note, "; "))
 		}
+		note := ""
+		if o.kind != result.Needless {
+			note = "see the RewriteRule that follows"
+		}
 		for _, c := range conditions {
-			w.conv.Note(c.d, o.kind, o.path, map[bool]string{true: "see the RewriteRule that follows"}[o.kind != result.Needless])
+			w.conv.Note(c.d, o.kind, o.path, note)
 		}
 		return o
 	})

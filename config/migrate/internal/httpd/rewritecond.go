@@ -102,17 +102,26 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 	is := regexp.MustCompile(text).MatchString
 	// byScheme handles a variable that has one value for http and another for https.
 	byScheme := func(http, https string) ([]match, string) {
-		if is(http) != is(https) {
-			return []match{{prefix: "/", scheme: map[bool]string{true: "http", false: "https"}[is(http)]}}, ""
+		if is(http) && is(https) {
+			return []match{everything}, ""
 		}
-		return map[bool][]match{true: {everything}}[is(http)], ""
+		if is(http) {
+			return []match{{prefix: "/", scheme: "http"}}, ""
+		}
+		if is(https) {
+			return []match{{prefix: "/", scheme: "https"}}, ""
+		}
+		return nil, ""
 	}
 	test := predicate{kind: "field", regex: cmp.Or(text, "^"), captures: c.captures}
 	switch c.variable {
 	case "HTTPS":
 		return byScheme("off", "on")
 	case "REQUEST_SCHEME":
-		return byScheme(map[bool]string{true: "https", false: "http"}[strings.HasPrefix(h.serverName, "https://")], "https")
+		if strings.HasPrefix(h.serverName, "https://") {
+			return byScheme("https", "https")
+		}
+		return byScheme("http", "https")
 	case "SERVER_PORT":
 		if strings.Contains(h.serverName, ":") && !source.OneOf(portOf(h.serverName), strings.Join(s.portsOf(h), " ")) {
 			return nil, cannotMatch + "the port or scheme of ServerName"

@@ -62,8 +62,12 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		if i := slices.IndexFunc(*list, func(r rule) bool { return r.forwardsAll(where) }); i >= 0 && !s.inLocation && !d.Mount {
 			return w.reportShadowedExclusion(d, (*list)[i])
 		}
+		kind := "decline"
+		if caveat != "" { // do not serve files that a worker hid
+			kind = "reject"
+		}
 		for _, m := range withinMount(d, where) {
-			add(m, action{kind: map[bool]string{true: "decline", false: "reject"}[caveat == ""]}) // do not serve files that a worker hid
+			add(m, action{kind: kind})
 		}
 		return w.later(d, func() outcome { return w.reportExclusion(d, s, where, caveat) })
 	}

@@ -258,7 +258,10 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	}
 	s.inLocation = !d.Is("Proxy") && !d.Is("ProxyMatch")
 	s.limit, s.require = nil, nil
-	s.context = map[bool]string{true: strings.ToUpper(d.Name[:1]), false: "P"}[s.inLocation]
+	s.context = "P"
+	if s.inLocation {
+		s.context = strings.ToUpper(d.Name[:1])
+	}
 	s.inManagerPage = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
 		return in.Is("SetHandler") && strings.EqualFold(in.Arg(0), "mod_cluster-manager")
 	})

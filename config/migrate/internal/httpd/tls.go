@@ -52,7 +52,11 @@ func (c *converter) writeTrafficListener(s *server, l *source.Directive, address
 	} else if strings.EqualFold(l.Arg(1), "https") {
 		c.Note(l, result.Manual, key, "the protocol is https, but no virtual host on this address has SSLEngine on")
 	}
-	h2 := source.OneOf(map[bool]string{true: "h2", false: "h2c"}[len(with) > 0], cmp.Or(first.proto, s.main.proto))
+	http2Name := "h2c"
+	if len(with) > 0 {
+		http2Name = "h2"
+	}
+	h2 := source.OneOf(http2Name, cmp.Or(first.proto, s.main.proto))
 	var names []string
 	switch {
 	case h2 && len(with) == 0:
@@ -236,7 +240,10 @@ func handleSSLProtocol(w *walker, d *source.Directive, s scope) outcome {
 	if allowed["tlsv1"] || allowed["tlsv1.1"] {
 		note = "quorate requires at least TLS 1.2"
 	}
-	minimum := map[bool]string{true: "1.2", false: "1.3"}[allowed["tlsv1.2"] || note != ""]
+	minimum := "1.3"
+	if allowed["tlsv1.2"] || note != "" {
+		minimum = "1.2"
+	}
 	if d.Is("SSLProxyProtocol") {
 		w.setGlobal(d, s, "upstream.tls.min_version", minimum)
 		return converted("upstream.tls.min_version", note)

@@ -340,7 +340,10 @@ func (s *server) commonKeys(sites []*site) map[string]string {
 func (s *server) restrictToPorts(r *rule, ports []string) bool {
 	byScheme := map[string][]string{}
 	for _, p := range s.ports {
-		scheme := map[bool]string{true: "https", false: "http"}[p.tls]
+		scheme := "http"
+		if p.tls {
+			scheme = "https"
+		}
 		byScheme[scheme] = append(byScheme[scheme], p.number)
 	}
 	if r.scheme != "" {
@@ -416,9 +419,20 @@ func (r *rule) addTo(at *yaml.Node) {
 	}
 }
 
+// trueOrOmitted formats a flag for result.Object, which omits empty values.
+func trueOrOmitted(flag bool) string {
+	if flag {
+		return "true"
+	}
+	return ""
+}
+
 // matchNode returns a YAML mapping with the conditions of r, such as hosts and path_prefix.
 func (r *rule) matchNode() *yaml.Node {
-	prefix := map[bool]string{true: r.prefix}[r.prefix != "/"]
+	prefix := r.prefix
+	if prefix == "/" {
+		prefix = ""
+	}
 	var clients []string
 	if r.clients != nil {
 		clients = r.clients.Strings()
@@ -430,7 +444,7 @@ func (r *rule) matchNode() *yaml.Node {
 			pathRegex = p.regex
 			continue
 		}
-		item := result.Object(p.kind, p.name, "equals", p.equals, "regex", p.regex, "not", map[bool]string{true: "true"}[p.not])
+		item := result.Object(p.kind, p.name, "equals", p.equals, "regex", p.regex, "not", trueOrOmitted(p.not))
 		item.Style = yaml.FlowStyle
 		when = cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
 		when.Content = append(when.Content, item)

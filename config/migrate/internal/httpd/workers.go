@@ -107,7 +107,10 @@ func (w *walker) parseTarget(d *source.Directive, h *host, to string) (t *target
 		return nil, problem
 	}
 	_, address, _ := strings.Cut(m.url, "://")
-	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address) + map[bool]string{true: "-h2"}[m.http2]
+	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
+	if m.http2 {
+		name += "-h2"
+	}
 	t = &target{path: m.path, balancer: &balancer{name: name, host: h, direct: true, members: []*member{m}}}
 	m.path = ""
 	w.server.balancers = append(w.server.balancers, t.balancer)

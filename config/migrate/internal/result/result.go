@@ -36,7 +36,10 @@ func (i Item) rank() int {
 	if i.widensAccess() {
 		return -2
 	}
-	return map[bool]int{true: -1}[strings.Contains(i.Note, RestrictionClosed)]
+	if strings.Contains(i.Note, RestrictionClosed) {
+		return -1
+	}
+	return 0
 }
 
 // widensAccess reports whether quorate allows clients or workers that the old server denied.

@@ -96,7 +96,11 @@ func (w *converter) convert() {
 	b, root := w.b, w.root
 	w.selectBalancer()
 	w.threads = numberOf(w.findNamed("worker", "default").get("io-threads"))
-	w.convertSubsystems(map[bool][]*element{true: {root}, false: root.children}[root.isSubsystem("undertow")]...)
+	if root.isSubsystem("undertow") {
+		w.convertUndertow(root)
+	} else {
+		w.convertSubsystems(root.children...)
+	}
 	if w.filter != nil && !w.hasTrafficListener {
 		b.Doc.List("traffic.listeners", nil, "no listener for client traffic was converted")
 		b.Warn("no listener for client traffic was converted: traffic.listeners is empty, so the replica is a witness and serves no traffic")
