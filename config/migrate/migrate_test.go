@@ -1,19 +1,16 @@
 package migrate_test
 
 import (
-	"bytes"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/config"
@@ -22,66 +19,15 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/testutil/golden"
 	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.yaml.in/yaml/v3"
 )
 
-// httpdTestdata holds the cases for httpd. Those for WildFly are in testdata.
-const httpdTestdata = "internal/httpd/testdata"
-
-// Every element of the undertow and modcluster subsystems appears in the report, with all
-// attributes except name.
-func TestEveryElementIsReported(t *testing.T) {
-	for _, name := range migratetest.TestdataCases(t, "testdata") {
-		mains, err := filepath.Glob(filepath.Join(name, "*.xml"))
-		if err != nil || len(mains) == 0 {
-			continue
-		}
-		text, err := os.ReadFile(mains[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		reported := map[string]bool{}
-		for _, i := range migratetest.ConvertTestdata(t, name).Items {
-			reported[result.Location(i)+" "+i.Directive] = true
-			reported[result.Location(i)+" "+strings.Fields(i.Directive)[0]] = true
-		}
-		n, depth := 0, 0 // depth counts the open elements inside the undertow or modcluster subsystem
-		for d := xml.NewDecoder(bytes.NewReader(text)); ; {
-			line, _ := d.InputPos()
-			token, err := d.Token()
-			if err == io.EOF {
-				break
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			switch e := token.(type) {
-			case xml.StartElement:
-				at := result.Location(migrate.Item{File: filepath.Base(mains[0]), Line: line}) + " " + e.Name.Local
-				if depth > 0 {
-					if n++; !reported[at] && !slices.Contains([]string{"filters", "server", "host"}, e.Name.Local) {
-						t.Errorf("%s: %s is not in the report", name, at)
-					}
-					for _, a := range e.Attr {
-						if n++; a.Name.Local != "name" && !reported[at+" "+a.Name.Local] {
-							t.Errorf("%s: %s %s is not in the report", name, at, a.Name.Local)
-						}
-					}
-				}
-				if depth > 0 || (e.Name.Local == "subsystem" && ofSubsystem.MatchString(e.Name.Space)) {
-					depth++
-				}
-			case xml.EndElement:
-				depth = max(depth-1, 0)
-			}
-		}
-		if n == 0 {
-			t.Errorf("%s: no subsystem", name)
-		}
-	}
-}
-
-var ofSubsystem = regexp.MustCompile(":(undertow|modcluster):")
+// The directories with the cases of each product.
+const (
+	httpdTestdata   = "internal/httpd/testdata"
+	wildflyTestdata = "internal/wildfly/testdata"
+)
 
 // Every known directive appears in the report of at least one testdata case, and each report entry
 // has a valid Kind.
@@ -91,7 +37,7 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	kinds := map[string]map[migrate.Kind]bool{}
-	for _, name := range migratetest.TestdataCases(t, "testdata", httpdTestdata) {
+	for _, name := range migratetest.TestdataCases(t, wildflyTestdata, httpdTestdata) {
 		for _, i := range migratetest.ConvertTestdata(t, name).Items {
 			if !strings.ContainsRune("=~!-", rune(i.Kind)) || i.Line == 0 || i.File == "" {
 				t.Errorf("%s: %+v", name, i)
@@ -138,12 +84,35 @@ func TestExponentialDefineIsBounded(t *testing.T) {
 	}
 }
 
+func TestConversionScalesLinearly(t *testing.T) {
+	testenv.SkipIfShort(t)
+	tree := func(hosts int) migratetest.FakeFiles {
+		m := migratetest.FakeFiles{"httpd.conf": "Listen 80\nInclude hosts/*.conf\n"}
+		for i := range hosts {
+			m[fmt.Sprintf("hosts/%05d.conf", i)] = fmt.Sprintf("<VirtualHost *:80>\n  ServerName s%d.example\n  ProxyPass /a balancer://b%d/a\n</VirtualHost>\n", i, i%7)
+		}
+		return m
+	}
+	took := func(hosts int) time.Duration {
+		m, begun := tree(hosts), time.Now()
+		if r := m.Convert(t, migrate.Options{}, "httpd.conf"); !strings.Contains(string(r.Document), fmt.Sprintf("s%d.example", hosts-1)) {
+			t.Fatal("the last host is missing")
+		}
+		return time.Since(begun)
+	}
+	took(10)
+	small, large := took(200), took(4000)
+	if large > 100*small+time.Second { // 20 times as many hosts would take 400 times as long if the conversion were quadratic
+		t.Errorf("200 hosts take %v, 4000 take %v", small, large)
+	}
+}
+
 // No secret appears in the configuration, the report or the items.
 func TestSecretsAreHidden(t *testing.T) {
 	for name, secrets := range map[string][]string{
 		httpdTestdata + "/mod_proxy_cluster-2": {"not so secret"},
 		httpdTestdata + "/advertise":           {"s3cr3t-key"},
-		"testdata/load-balancer":               {"topsecret"},
+		wildflyTestdata + "/load-balancer":     {"topsecret"},
 		httpdTestdata + "/secrets":             {"defined-one", "second-one", "ajp-part", "user-part", "basic-part", "skipped-one", "host-one", "${UNKNOWN}"},
 	} {
 		r := migratetest.ConvertTestdata(t, name)
@@ -266,7 +235,7 @@ func FuzzHTTPD(f *testing.F) {
 }
 
 func FuzzWildFly(f *testing.F) {
-	addSeedFiles(f, "testdata/*/*.xml")
+	addSeedFiles(f, wildflyTestdata+"/*/*.xml")
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if len(text) <= 64<<10 && source.IsXML(text) {
 			checkInvariants(t, text)

@@ -1,6 +1,7 @@
 package migratetest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -107,4 +108,33 @@ func ReportMentions(r *migrate.Result, words ...string) bool {
 // UnwrappedReport returns the report with each entry on one line.
 func UnwrappedReport(r *migrate.Result, all bool) string {
 	return strings.NewReplacer("\n       ", " ", "\n    ", " ").Replace(r.Report(all))
+}
+
+// Entries returns the report with a line "DIRECTIVE KIND PATH: NOTE" for each entry, and a line "warning: TEXT" for
+// each warning.
+func Entries(r *migrate.Result) string {
+	var b strings.Builder
+	for _, i := range r.Items {
+		fmt.Fprintf(&b, "%s %c %s: %s\n", i.Directive, i.Kind, i.Path, i.Note)
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning: %s\n", warning)
+	}
+	return b.String()
+}
+
+// WantEntry checks that a text occurs in Entries.
+func WantEntry(t *testing.T, r *migrate.Result, want string) {
+	t.Helper()
+	if got := Entries(r); !strings.Contains(got, want) {
+		t.Errorf("want %q in\n%s", want, got)
+	}
+}
+
+// WantValue checks the result of ValueAt.
+func WantValue(t *testing.T, r *migrate.Result, path, want string) {
+	t.Helper()
+	if got := ValueAt(t, r, path); got != want {
+		t.Errorf("%s is\n%s\nwant\n%s", path, got, want)
+	}
 }

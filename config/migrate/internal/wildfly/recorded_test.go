@@ -1,4 +1,4 @@
-package migrate_test
+package wildfly_test
 
 import (
 	"strconv"
@@ -36,14 +36,14 @@ func TestWildFlyFiltersMatchRecordedResponses(t *testing.T) {
 			Statuses  []string
 		}
 	}
-	readRecording(t, "wildfly-responses.yaml", &recording)
+	migratetest.ReadRecording(t, "wildfly-responses.yaml", &recording)
 	for _, c := range recording.Cases {
 		t.Run(c.Name, func(t *testing.T) {
 			r := convertStandalone(t, `<host name="default-host"><filter-ref name="lb"/></host>`, c.XML, "<filters>", "<filters>"+recording.Filters)
 			if (r.Count(migrate.Manual) > 0) != c.Manual {
 				t.Errorf("manual steps: %q, expected: %t", migratetest.ManualSteps(r), c.Manual)
 			}
-			request := routerOf(t, string(r.Document))
+			request := migratetest.RouterOf(t, string(r.Document))
 			for i, host := range recording.Hosts {
 				for j, group := range strings.Split(c.Statuses[i], "|") {
 					for k, want := range strings.Fields(group) {

@@ -1,15 +1,13 @@
-package migrate_test
+package directives_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/testutil/migratetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // listenedPorts returns the ports from 81 to 89 that the new configuration listens on. Tests use
@@ -99,29 +97,6 @@ func TestUnresolvedLocationPathIsReported(t *testing.T) {
 		"  <Location /${HIDDEN}>\n    Require all denied\n  </Location>\n</VirtualHost>\n"}
 	if r := m.Convert(t, migrate.Options{}, "h"); r.Count(migrate.Manual) != 1 || !migratetest.ReportMentions(r, "Location", "!", "--env HIDDEN=VALUE") {
 		t.Errorf("%s", r.Report(true))
-	}
-}
-
-func TestConversionScalesLinearly(t *testing.T) {
-	testenv.SkipIfShort(t)
-	tree := func(hosts int) migratetest.FakeFiles {
-		m := migratetest.FakeFiles{"httpd.conf": "Listen 80\nInclude hosts/*.conf\n"}
-		for i := range hosts {
-			m[fmt.Sprintf("hosts/%05d.conf", i)] = fmt.Sprintf("<VirtualHost *:80>\n  ServerName s%d.example\n  ProxyPass /a balancer://b%d/a\n</VirtualHost>\n", i, i%7)
-		}
-		return m
-	}
-	took := func(hosts int) time.Duration {
-		m, begun := tree(hosts), time.Now()
-		if r := m.Convert(t, migrate.Options{}, "httpd.conf"); !strings.Contains(string(r.Document), fmt.Sprintf("s%d.example", hosts-1)) {
-			t.Fatal("the last host is missing")
-		}
-		return time.Since(begun)
-	}
-	took(10)
-	small, large := took(200), took(4000)
-	if large > 100*small+time.Second { // 20 times as many hosts would take 400 times as long if the conversion were quadratic
-		t.Errorf("200 hosts take %v, 4000 take %v", small, large)
 	}
 }
 

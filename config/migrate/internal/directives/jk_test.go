@@ -1,4 +1,4 @@
-package migrate_test
+package directives_test
 
 import (
 	"strings"
@@ -51,7 +51,7 @@ Proxy balancer://lb
 		"no mod_jk": {"Listen 80\n", "Listen 80\n"},
 	} {
 		m := migratetest.FakeFiles{"httpd.conf": c.conf, "workers.properties": workersProperties, "map.properties": "/m|/*=lb;reply_timeout=5\n!/m/x/*=lb\n-/off/*=lb\n"}
-		if got := migrate.JKTree(t, m, "httpd.conf"); got != c.want {
+		if got := translate(t, m).tree; got != c.want {
 			t.Errorf("%s:\n%s\nwant\n%s", name, got, c.want)
 		}
 	}
@@ -123,9 +123,9 @@ func TestJKMountsAreNotInherited(t *testing.T) {
 
 // A disabled worker is mod_jk's hot standby: it keeps its sessions.
 func TestJKDisabledWorkerBecomesHotStandby(t *testing.T) {
-	m := migratetest.FakeFiles{"httpd.conf": "Listen 80\nJkMount /* lb\n", "workers.properties": strings.Replace(workersProperties, "worker.node2.lbfactor=3", "worker.node2.activation=disabled", 1)}
+	m := migratetest.FakeFiles{"httpd.conf": "JkWorkersFile workers.properties\nJkMount /* lb\n", "workers.properties": strings.Replace(workersProperties, "worker.node2.lbfactor=3", "worker.node2.activation=disabled", 1)}
 	want := "BalancerMember ajp://10.0.0.6:8010 route=second timeout=120 status=+H\n"
-	if tree := migrate.JKTree(t, m, "httpd.conf", "workers.properties"); !strings.Contains(tree, want) {
+	if tree := translate(t, m).tree; !strings.Contains(tree, want) {
 		t.Errorf("%swants %s", tree, want)
 	}
 }

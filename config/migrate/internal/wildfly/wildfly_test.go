@@ -1,4 +1,4 @@
-package migrate_test
+package wildfly_test
 
 import (
 	"strings"
@@ -338,7 +338,7 @@ func TestWildFlyReportsWhatItDoesNotModel(t *testing.T) {
 		if got := migratetest.ListItems(t, r, c.key); got != c.want || !migratetest.ReportMentions(r, " ! ", c.manual) {
 			t.Errorf("%s: %s is %q, want %q and the step %q\n%s", c.name, c.key, got, c.want, c.manual, r.Report(false))
 		}
-		routerOf(t, string(r.Document)) // fails if the document is invalid
+		migratetest.RouterOf(t, string(r.Document)) // fails if the document is invalid
 	}
 }
 
