@@ -174,3 +174,19 @@ Ignored 2 requests for httpd's status pages, default aliases and .ht files, whic
 		t.Errorf("got:\n%s\nwant:\n%s", &got, want)
 	}
 }
+
+func TestProxyThatNeverRespondsEndsTheComparison(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer s.Close()
+	silent, err := ParseProxy(s.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := Options{Old: silent, New: silent, Headers: []string{"Accept: */*"}, Timeout: time.Minute, Progress: func(int) {}}
+	for count, compared := range map[int]int{2: 1, maxFailures + 3: maxFailures - 1} {
+		report, err := Run(t.Context(), o, slices.Repeat([]Request{{"GET", "h", "/"}}, count))
+		if err == nil || !strings.Contains(err.Error(), "does not respond") || report.Requests != compared {
+			t.Errorf("%d requests: got %v after %d, want an error after %d", count, err, report.Requests, compared)
+		}
+	}
+}
