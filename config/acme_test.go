@@ -78,6 +78,16 @@ func TestACMEDNSProviders(t *testing.T) {
 	if _, err := Load(Source{Set: slices.Concat(common, server, command)}); !strings.Contains(fmt.Sprint(err), "cannot be combined") {
 		t.Errorf("both providers: %v", err)
 	}
+	for _, unusedKey := range []bool{false, true} {
+		set := slices.Concat(common, command)
+		if unusedKey {
+			set = append(set, "acme.dns.tsig_key_file=key")
+		}
+		warnings := mustLoad(t, Source{Set: set}).Warnings
+		if strings.Contains(fmt.Sprint(warnings), "has no effect without acme.dns.server") != unusedKey {
+			t.Errorf("%q: warnings %q", set, warnings)
+		}
+	}
 	missing := append(common, "acme.dns.command="+program+" --verbose")
 	if _, err := Load(Source{Set: missing}); !strings.Contains(fmt.Sprint(err), "is not an executable file") {
 		t.Errorf("a command line: %v", err)

@@ -264,3 +264,18 @@ func FuzzTeamFile(f *testing.F) {
 		}
 	})
 }
+
+func TestUnreadableTeamFilesAreRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeTestFile(t, "shared.yaml", "shared: {}\n", 0o600)
+	if _, err := LoadDirectory("."); err != nil {
+		t.Errorf("without teams: %v", err)
+	}
+	unreadable := filepath.Join("teams", "shop.yaml")
+	if err := os.MkdirAll(unreadable, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := LoadDirectory("."); !strings.HasPrefix(fmt.Sprint(err), "configuration "+unreadable+": ") {
+		t.Errorf("a directory in place of a file: %v", err)
+	}
+}

@@ -555,6 +555,9 @@ func TestLoadAdminIgnoresOtherSectionsAndFiles(t *testing.T) {
 			t.Errorf("%q: address %q and error %v, want %s", text, section.Address, err, want)
 		}
 	}
+	if _, err := LoadAdmin(Source{File: file + ".missing"}); err == nil {
+		t.Error("a missing file was accepted")
+	}
 	if section, err := LoadAdmin(Source{Set: []string{"admin.address=:1"}}); err != nil || section.Address != ":1" {
 		t.Errorf("with --set: address %q and error %v", section.Address, err)
 	}

@@ -57,6 +57,8 @@ func TestPatternErrors(t *testing.T) {
 		`when: [{field: host, equals: A.example}], action: reject`:                "must be in lower case",
 		`when: [{query: a, regex: '[', not: true}], action: reject`:               "when[0].regex",
 		`when: [{header: X-Api-Key, equals: "*"}], action: route`:                 "restore the secret",
+		`when: [{field: registered_balancer, equals: A}], action: reject`:         "the names of balancers are converted to lower case",
+		`path_prefix: /a, replace_prefix: "/b;token=*"`:                           maskedSecret,
 		`rewrite_path: /$1`:                                                       "$1 requires path_regex",
 		`rewrite_path: new`:                                                       "must be a path that starts with /",
 		`rewrite_path: "/a?b"`:                                                    "rewrite_query",

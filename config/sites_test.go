@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 func loadSecondSite(item string) (*Config, error) {
@@ -41,5 +43,25 @@ func TestSitesAreCanonical(t *testing.T) {
 	const want = "[{[a.example] / a} {[a.example *.xn--bcher-kva.example] /b b}]"
 	if got := fmt.Sprint(c.Shared.Sites); got != want {
 		t.Errorf("sites %s, want %s", got, want)
+	}
+}
+
+func TestSiteLimits(t *testing.T) {
+	for _, excess := range []int{0, 1} {
+		var text strings.Builder
+		text.WriteString("shared:\n  sites:\n")
+		for i := range fsm.MaxSites + excess {
+			fmt.Fprintf(&text, "    - {hosts: [h%d.example], balancer: a}\n", i)
+		}
+		_, err := LoadShared("q.yaml", []byte(text.String()))
+		if (err != nil) != (excess > 0) || (err != nil && !strings.Contains(err.Error(), "exceeds the limit")) {
+			t.Errorf("%d sites more than the limit: %v", excess, err)
+		}
+
+		path := "/" + strings.Repeat("a", fsm.MaxContext-1+excess)
+		_, err = loadSecondSite("{hosts: [b.example], path: " + path + ", balancer: b}")
+		if (err != nil) != (excess > 0) || (err != nil && !strings.Contains(err.Error(), "must be at most")) {
+			t.Errorf("a path of %d bytes: %v", len(path), err)
+		}
 	}
 }
