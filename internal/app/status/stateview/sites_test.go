@@ -86,20 +86,26 @@ func TestWorkerIsDisplacedOnlyIfSitesTakeAllSelectedRequests(t *testing.T) {
 func TestDisplacedContextDoesNotCountTowardsMinWorkers(t *testing.T) {
 	taken, both := []string{"a.example"}, []string{"a.example", "b.example"}
 	for name, c := range map[string]struct {
-		item    fsm.Application
-		aliases []string
-		counts  bool
+		balancer string
+		item     fsm.Application
+		aliases  []string
+		counts   bool
 	}{
-		"a taken name":                  {fsm.Application{}, taken, false},
-		"a free name":                   {fsm.Application{}, both, true},
-		"an item for a site's balancer": {fsm.Application{Balancer: "prod"}, taken, true},
-		"an item for the taken name":    {fsm.Application{Hosts: taken}, both, false},
-		"an item for both names":        {fsm.Application{Hosts: both}, both, true},
-		"without the item's free name":  {fsm.Application{Hosts: both}, []string{"a.example", "c.example"}, false},
+		"a taken name":                  {"stage", fsm.Application{}, taken, false},
+		"a free name":                   {"stage", fsm.Application{}, both, true},
+		"an item for a site's balancer": {"prod", fsm.Application{Balancer: "prod"}, taken, true},
+		"an item for the taken name":    {"stage", fsm.Application{Hosts: taken}, both, false},
+		"an item for both names":        {"stage", fsm.Application{Hosts: both}, both, true},
+		"without the item's free name":  {"stage", fsm.Application{Hosts: both}, []string{"a.example", "c.example"}, false},
 	} {
-		s := withWorkerIn(t, withSites(t), "stage", "/shop", c.aliases...)
+		s := withWorkerIn(t, withSites(t), c.balancer, "/shop", c.aliases...)
 		c.item.Context = "/shop"
-		wantEqual(t, name, countsFor(s, &c.item, s.Node("w1"), c.aliases), c.counts)
+		c.item.MinWorkers = 1
+		settings := *s.Settings()
+		settings.Applications = []fsm.Application{c.item}
+		s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpSettings, Settings: &settings}, fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 1})
+		shortages := WorkersOf(route.Compile(s, route.Options{}), 1, time.Unix(1, 0)).Shortages
+		wantEqual(t, name, len(shortages) == 0, c.counts)
 	}
 }
 

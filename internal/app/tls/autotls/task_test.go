@@ -209,6 +209,10 @@ func TestFormerLeaderDeletesNothing(t *testing.T) {
 	cancel()
 	task := m.taskFor(pendingRecord(DNS01, "old"))
 	task.step = doNothing
+	m.cfg.DNSSolver = func() (DNSSolver, error) {
+		t.Error("the task has begun a deletion")
+		return m, nil
+	}
 	wantError(t, task.run(ctx), "")
 	m.wantSteps("")
 }
