@@ -154,3 +154,9 @@ func TestRollWithoutABalancerHasThatOfItsWorkers(t *testing.T) {
 		wantEqual(t, "the balancer", RollOf(s, &r, nil).Balancer, want)
 	}
 }
+
+func TestContextOfASitesBalancerCountsEvenUnderAnotherSitesName(t *testing.T) {
+	s := withWorkerIn(t, withSites(t), "api", "/shop", "localhost")
+	item := fsm.Application{Context: "/shop", Hosts: []string{"a.example"}, Balancer: "api"}
+	wantEqual(t, "the context counts", countsFor(s, &item, s.Node("w1"), item.Hosts), true)
+}
