@@ -47,13 +47,6 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		b.AddFile(f.Name)
 		j.readMountFile(main, f.Name, f.Text)
 	}
-	for _, name := range jkList(w.valueOf("list")) {
-		if p, ok := w.get(name, "mount"); ok {
-			for _, pattern := range jkList(strings.ReplaceAll(p.value, "/*", "/\x00")) {
-				main.addMount(p.d, strings.ReplaceAll(pattern, "\x00", "*"), name)
-			}
-		}
-	}
 	for _, h := range hosts {
 		copiesMounts := h.copies == "on" || (h.copies == "" && main.copies == "all")
 		if h != main && copiesMounts {

@@ -128,6 +128,8 @@ func TestJKDirectivesAreReported(t *testing.T) {
 		"JkAutoAlias /srv":                         "JkAutoAlias ! : add a rule with action: files",
 		"JkMountFile gone":                         "JkMountFile ! shared.workers",
 		"JkWorkerProperty worker.a.type=lb":        "the load balancer a has no balance_workers",
+		"JkWorkerProperty worker.a.mount=/x":       "write a JkMount for each of these paths",
+		"JkWorkerProperty worker.b.mount=/x":       "write a JkMount for each of these paths",
 	} {
 		got := translate(t, migratetest.FakeFiles{"httpd.conf": "JkMount /* a\n" + line + "\n"})
 		migratetest.WantEntry(t, got.report, want)

@@ -226,10 +226,12 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 			w.b.Note(d, result.Needless, "", "the value was substituted where it is used")
 		case name == "": // a global property, such as worker.list or worker.maintain
 			w.b.Note(d, result.Needless, "", "")
+		case name == "mount":
+			w.b.Note(d, result.Manual, "shared.rules", "write a JkMount for each of these paths, and convert again")
 		case !used[owner] && !w.isTemplateInUse(owner, used):
 			w.b.Note(d, result.Needless, "", "no JkMount refers to this worker")
 		case slices.Contains([]string{"host", "port", "lbfactor", "route", "jvm_route", "domain", "redirect", "distance", "activation", "disabled", "stopped", "reply_timeout",
-			"socket_timeout", "method", "balance_workers", "balanced_workers", "type", "reference", "mount", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
+			"socket_timeout", "method", "balance_workers", "balanced_workers", "type", "reference", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
 			w.b.Note(d, result.Converted, "shared.workers", "")
 		case name == "fail_on_status":
 			w.b.Note(d, result.Manual, "", "a response status never marks a worker as failed: configure health checks in upstream.health")
