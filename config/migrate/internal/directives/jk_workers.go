@@ -108,7 +108,8 @@ func (w *jkWorkers) definitionOf(worker string, names ...string) *source.Directi
 		}
 	}
 	for _, d := range w.lines {
-		if strings.HasPrefix(d.Name, "worker."+worker+".") {
+		name, isOwn := strings.CutPrefix(d.Name, "worker."+worker+".")
+		if isOwn && name != "mount" { // a mount needs its own entry in the report
 			w.reported[d] = true
 			return d
 		}
