@@ -188,7 +188,8 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 func (a *Agent) checkConflict(ip *address, peers []peer, peerHolds bool, now time.Time) {
 	byPeer := ip.otherSeen.Sub(ip.otherClaimed) < burstDuration &&
 		slices.ContainsFunc(peers, func(p peer) bool { return claimID(p.status.Name) == ip.otherID })
-		// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
+
+	// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
 	claimedDespiteQuorum := ip.probe == probeClaimed && ip.claim.Quorum
 	foreign := !byPeer && (ip.probe == probeAnswered || claimedDespiteQuorum)
 	// Packets from a previous holder are normal shortly after a move.
