@@ -200,3 +200,24 @@ func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 		t.Errorf("got %p, %v, want a new connection", c, err)
 	}
 }
+
+func TestConnectionStaysOpenOnlyWithinWhatIsProven(t *testing.T) {
+	model := keepAliveModel{safeResponses: 3, safeIdle: 5 * time.Second}
+	longest := model.safeIdle - closeDelay
+	for _, c := range []struct {
+		exchanges    int
+		isAdvertised bool
+		rested       time.Duration
+		want         bool
+	}{
+		{exchanges: 2, rested: longest, want: true},
+		{exchanges: 2, rested: longest + 1},
+		{exchanges: 2, rested: longest + 1, isAdvertised: true, want: true},
+		{exchanges: 3, isAdvertised: true},
+	} {
+		conn := &Conn{Exchanges: c.exchanges, timeoutAdvertised: c.isAdvertised}
+		if got := model.staysOpen(conn, c.rested); got != c.want {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}

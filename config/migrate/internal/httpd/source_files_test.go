@@ -26,6 +26,8 @@ func TestSourceCodeIsNotPublished(t *testing.T) {
 		{name: "an error page in WEB-INF", text: all + "ErrorDocument 503 /WEB-INF/sorry.html", manual: "ErrorDocument", absent: errorPage},
 		{name: "an error page with code", text: all + "ErrorDocument 503 /code.html", manual: "ErrorDocument", absent: errorPage},
 		{name: "an error page with a handler", text: all + "AddHandler php-script .html ; ErrorDocument 503 /sorry.html", manual: "ErrorDocument", absent: errorPage},
+		{name: "an error page with a script's type", text: all + "AddType application/x-httpd-php .html ; ErrorDocument 503 /sorry.html", manual: "ErrorDocument", absent: errorPage},
+		{name: "an error page with another type", text: all + "AddType text/html .html ; ErrorDocument 503 /sorry.html", present: errorPage},
 		{name: "a CGI error page", text: "ScriptAlias /app/ /srv/www/app/ ; ErrorDocument 503 /app/sorry.html", manual: "ScriptAlias ErrorDocument", absent: errorPage},
 		{name: "an image as the fallback", text: app + "FallbackResource /missing.png", present: "fallback"},
 		{name: "a JSP as the fallback", text: app + "FallbackResource /sorry.jsp", manual: "DocumentRoot", absent: "fallback"},
