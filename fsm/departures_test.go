@@ -146,6 +146,8 @@ func TestDeparturesExpireWithoutEntriesOfTheirOwn(t *testing.T) {
 func TestDepartureLastsWhileABalancerOfOtherHostsReplacesIt(t *testing.T) {
 	s := mustAccept(t, undeployedShop(t, 8), configInStaging("s1"), onLocalhost(OpEnable, "s1", "/shop"))
 	wantDepartures(t, hoursLater(t, s, 100), "")
+	s = mustAccept(t, s, setRulesCommand(Rule{PathPrefix: "/other", Action: "route", Balancer: "staging"}))
+	wantDepartures(t, hoursLater(t, s, 100), "")
 	s = mustAccept(t, s, setRulesCommand(Rule{Hosts: []string{"staging.example"}, Action: "route", Balancer: "staging"}))
 	wantDepartures(t, hoursLater(t, s, 100), "w1/shop")
 	s = mustAccept(t, s, configInZone("w2", ""), onLocalhost(OpEnable, "w2", "/shop"))

@@ -77,6 +77,7 @@ func TestAddedHostBypassesTheRestrictionsOfItsSite(t *testing.T) {
 		"an old host was redirected": {list{adminOfA, redirect("b.example")}, nil, first},
 		"old hosts are redirected":   {list{admin}, list{redirect("a.example"), redirect("b.example"), allow("a.example b.example", "", "all"), admin}, "3 allow_clients new.example/admin"},
 		"new host is redirected":     {list{admin}, list{admin, redirect("new.example")}, ""},
+		"new host is routed":         {list{admin}, list{admin, {Hosts: []string{"new.example"}, Action: "route"}}, first},
 		"new host is rejected":       {list{admin}, list{admin, reject("new.example")}, ""},
 		"new host has its own key":   {list{admin}, list{admin, certificate("new.example")}, ""},
 		"all hosts have another key": {list{admin, certificate()}, nil, first},

@@ -18,3 +18,14 @@ func TestDisruptionsBeyondTheLimitShareOneItem(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestSumOfMovesKeepsTheEarliestKnownTime(t *testing.T) {
+	for _, c := range []struct{ first, second, want int64 }{{0, 5, 5}, {5, 0, 5}, {5, 7, 5}, {7, 5, 5}} {
+		var sum Disruptions
+		sum.AddMove(Move{"a", 1, 1, c.first}, 1)
+		sum.AddMove(Move{"a", 1, 1, c.second}, 1)
+		if want := (Disruptions{[]Move{{"a", 2, 2, c.want}}, nil}); !reflect.DeepEqual(sum, want) {
+			t.Errorf("%+v: got %+v", c, sum)
+		}
+	}
+}

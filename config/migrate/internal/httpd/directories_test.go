@@ -117,6 +117,8 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"a file test before the path is a file name", files + "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} !-d\nRewriteRule . /index.html [L]", "RewriteRule RewriteCond"},
 		{"a fallback that precedes ProxyPass", files + "ProxyPass /a http://10.0.0.1/a\nRewriteEngine On\nRewriteCond %{DOCUMENT_ROOT}%{REQUEST_URI} !-f\nRewriteRule . /index.html [L]", "RewriteRule RewriteCond"},
 		{"a rewrite of the built-in DocumentRoot", "ProxyPass /a http://10.0.0.1/a\n<Directory />\nRewriteEngine On\nRewriteRule ^ /a/ [R]\n</Directory>", "RewriteRule"},
+		{"a fallback only for existing files", strings.Replace(fallback, "!-f", "-f", 1), "RewriteRule"},
+		{"a fallback for either of two tests", strings.Replace(fallback, "!-f", "!-f [OR]\nRewriteCond %{REQUEST_FILENAME} !-d", 1), "RewriteRule"},
 		{"a fallback that replaces existing files", strings.Replace(fallback, "!-f", "!-d", 1), "RewriteRule"},
 	} {
 		if r := migratetest.ConvertText(t, "Listen 80\n"+c.text+"\n"); migratetest.ManualSteps(r) != c.manual {
