@@ -46,3 +46,10 @@ func TestContextsShareNoCookieWithoutStickySessions(t *testing.T) {
 		t.Error("the contexts share a cookie")
 	}
 }
+
+func TestAffinityCookieOfAStaticWorkerCoversItsSiblingContexts(t *testing.T) {
+	w := staticFixture(t, func(*fsm.Settings) {}, "s1 mycluster /a,/b")
+	if !w.table.SharesCookie("s1", w.state.Node("s1").VHosts[0].ID, "/a", "/b") {
+		t.Error("the contexts share no cookie")
+	}
+}

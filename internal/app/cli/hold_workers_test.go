@@ -105,3 +105,9 @@ func TestHoldOfOneHostNamesTheOtherHosts(t *testing.T) {
 		wantText(t, output, want)
 	}
 }
+
+func TestPermissionIsCheckedOnceForEachBalancer(t *testing.T) {
+	registered := []admin.Worker{{Route: "a1", Balancer: "a"}, {Route: "a2", Balancer: "a"}, {Route: "b1", Balancer: "b"}}
+	got := oneOfEachBalancer([]string{"a1", "gone1", "a2", "gone2", "b1"}, registered)
+	wantText(t, got, "[a1 gone1 gone2 b1]")
+}

@@ -283,7 +283,7 @@ func isFileFallback(d *source.Directive, conditions []condition) bool {
 
 // handleAddHandler records the extensions of scripts in AddHandler and AddType, whose source code must not be served.
 func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
-	isScriptType := d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-")
+	isScriptType := strings.HasPrefix(d.Arg(0), "application/x-httpd-")
 	isScriptHandler := d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler")
 	for _, extension := range d.Args[min(1, len(d.Args)):] {
 		if isScriptType || isScriptHandler {
