@@ -317,6 +317,7 @@ func TestDescribes(t *testing.T) {
 		{"127.0.0.1:6666", "[::]:6666", true},
 		{"127.0.0.1:6667", "[::]:6666", false},
 		{"203.0.113.77:6666", "0.0.0.0:6666", false},
+		{"127.0.0.1:6666", "10.0.0.1:6666", false},
 	} {
 		if got := Describes(c.advertised, c.listener); got != c.want {
 			t.Errorf("Describes(%s, %s) = %v", c.advertised, c.listener, got)
