@@ -150,3 +150,27 @@ func TestCadenceFollowsTheSenderAndItsMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkerHasMovedOnlyWhileBothClaimsAreRecent(t *testing.T) {
+	const expired = claimTTL + time.Second
+	for name, c := range map[string]struct {
+		ownAge, otherAge time.Duration
+		want             bool
+	}{
+		"both are recent":             {claimTTL, claimTTL, true},
+		"its own claim has expired":   {expired, 0, false},
+		"the other claim has expired": {0, expired, false},
+	} {
+		now := time.Now()
+		h := newLastSeenTracker(now)
+		claim := func(r fsm.JVMRoute, host string, age time.Duration) {
+			h.recordClaim(fsm.Command{Route: r, Source: host, Config: &fsm.NodeConfig{Host: host}}, now.Add(-age))
+		}
+		claim("w1", "192.0.2.2", c.ownAge)
+		claim("w2", "192.0.2.1", c.otherAge)
+		registered := &fsm.Node{Route: "w1", Config: fsm.NodeConfig{Host: "192.0.2.1"}}
+		if got := h.hasMoved(registered, now); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
