@@ -136,6 +136,17 @@ func TestJKDirectivesAreReported(t *testing.T) {
 	}
 }
 
+func TestEachMountPropertyIsAManualStep(t *testing.T) {
+	got := translate(t, migratetest.FakeFiles{
+		"httpd.conf": "JkWorkersFile w\nJkMount /shop/* a\n",
+		"w":          "worker.list=a\nworker.a.host=app1\nworker.a.mount=/x\nworker.a.mount=/y\n",
+	})
+	entries := migratetest.Entries(got.report)
+	if steps := strings.Count(entries, "write a JkMount"); steps != 2 {
+		t.Errorf("got %d manual steps, want one for each of the two lines:\n%s", steps, entries)
+	}
+}
+
 func TestWorkerPropertiesAreTranslated(t *testing.T) {
 	for property, want := range map[string]string{ // a part of the directives or of the report
 		"host=[::1]:8010":          "BalancerMember ajp://[::1]:8010 route=a timeout=3600\n",

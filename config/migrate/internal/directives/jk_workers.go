@@ -29,7 +29,8 @@ type jkWorkers struct {
 }
 
 // repeatableProperties are the properties whose values accumulate when they appear more than once.
-var repeatableProperties = []string{"list", "balance_workers", "balanced_workers", "mount"}
+// So does mount, but each of its lines is a manual step of its own.
+var repeatableProperties = []string{"list", "balance_workers", "balanced_workers"}
 
 // readProperties adds lines of the form NAME=VALUE.
 func (w *jkWorkers) readProperties(file string, all []source.Line) {
