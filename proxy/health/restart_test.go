@@ -62,7 +62,20 @@ func TestRestartedWorkerWaitsForStatus(t *testing.T) {
 			if ok, err := w.Reachable(); ok != tc.want || (!ok && err != ErrAwaitingStatus) {
 				t.Errorf("Reachable() = %t, %v; want %t", ok, err, tc.want)
 			}
+			if awaits := w.node.AwaitsStatus.Load(); awaits == tc.want {
+				t.Errorf("AwaitsStatus = %t, want %t", awaits, !tc.want)
+			}
 		})
+	}
+}
+
+func TestOnlyARefusalMakesTheNodeAwaitStatus(t *testing.T) {
+	for cause, want := range map[syscall.Errno]bool{syscall.ECONNREFUSED: true, syscall.EHOSTUNREACH: false} {
+		w := register(t, newChecker(t, Settings{}), "http", listen(t, func(net.Conn) {}))
+		w.Suspect(&net.OpError{Op: "dial", Err: os.NewSyscallError("connect", cause)})
+		if got := w.node.AwaitsStatus.Load(); got != want {
+			t.Errorf("%v: AwaitsStatus = %t, want %t", cause, got, want)
+		}
 	}
 }
 

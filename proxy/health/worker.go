@@ -110,6 +110,7 @@ func (w *Worker) publishFailure() (changed bool) {
 	if isBarred && w.err == ErrAwaitingStatus {
 		why += "; " + w.describeBar()
 	}
+	w.node.AwaitsStatus.Store(w.restart.IsClosed())
 	return w.node.Doubt(why, isBarred)
 }
 
@@ -145,6 +146,7 @@ func (w *Worker) markReachable() {
 	w.fails, w.err = 0, nil
 	w.badResponse.Store(false)
 	w.isLost.Store(false)
+	w.node.AwaitsStatus.Store(false)
 	changed := w.node.Trust()
 	w.node.Failure.End(time.Now())
 	after := now.Sub(w.since)

@@ -46,6 +46,9 @@ type Node struct {
 
 	// SilentSince is when the worker left a health check or a request unanswered, or nil if it has responded since.
 	SilentSince atomic.Pointer[time.Time]
+	// AwaitsStatus is true from a refused connection until the worker has proven that it runs again.
+	// Its applications are not checked meanwhile.
+	AwaitsStatus atomic.Bool
 }
 
 func (n *Node) class() availability { return n.rank.class() }

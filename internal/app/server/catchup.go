@@ -104,7 +104,7 @@ func (s *Server) awaitFirstChecks(ctx context.Context) {
 
 func awaitsChecks(t *route.Table) bool {
 	for d := range t.Deployments() {
-		if d.Context.AwaitsCheck() {
+		if d.Context.AwaitsCheck() && !d.Node.AwaitsStatus.Load() {
 			return true
 		}
 	}

@@ -6,7 +6,9 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -56,6 +58,22 @@ func TestLocalStopSurvivesCatchUp(t *testing.T) {
 	if got := status(); got != fsm.Stopped {
 		t.Errorf("it is %s, want %s", got, fsm.Stopped)
 	}
+}
+
+// The applications of a dead worker are not checked, so no result would come.
+func TestReadinessAwaitsNoCheckOfADeadWorker(t *testing.T) {
+	settings := *fsm.New().Settings()
+	check := fsm.HealthCheck{Path: "/shop/ready", Interval: 5000, Timeout: 2000, Rise: 2, Fall: 3}
+	settings.Applications = []fsm.Application{{Context: "/shop", HealthCheck: check}}
+	state := statetest.MustApply(t, statetest.Newest(t),
+		fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings},
+		fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 8080}},
+		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
+		fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 50})
+	table := route.Compile(state, route.Options{})
+	wantEqual(t, "awaits the check of a running worker", awaitsChecks(table), true)
+	table.Node("w1").AwaitsStatus.Store(true)
+	wantEqual(t, "awaits the check of a dead worker", awaitsChecks(table), false)
 }
 
 func TestRestartedReplicaAwaitsProvisionalWorkersForAMinute(t *testing.T) {

@@ -91,6 +91,56 @@ func TestNewWorkerWaitsForItsFirstCheck(t *testing.T) {
 	})
 }
 
+func TestRestartedWorkerReturnsAfterOneCheck(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute + time.Millisecond)
+		crashed := r.Table().Node("w2")
+		crashed.AwaitsStatus.Store(true)
+		crashed.Doubt("connection refused", false)
+		r.failing.Store("w2", true)
+		time.Sleep(time.Minute)
+		r.want("")
+
+		r.failing.Delete("w2")
+		crashed.AwaitsStatus.Store(false)
+		crashed.Trust()
+		r.wantSessionOn("w2", "w2")
+		time.Sleep(time.Second)
+		if count := r.traffic(1, "/shop"); count["w2"] != 100 {
+			t.Errorf("new sessions: %v", count)
+		}
+	})
+}
+
+func TestRestartedWorkerThatFailsItsFirstCheckGetsNoSessions(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute + time.Millisecond)
+		crashed := r.Table().Node("w2")
+		crashed.AwaitsStatus.Store(true)
+		r.failing.Store("w2", true)
+		time.Sleep(2 * time.Second)
+		crashed.AwaitsStatus.Store(false)
+		if count := r.traffic(3, "/shop"); count["w2"] != 0 {
+			t.Errorf("new sessions: %v", count)
+		}
+		r.want("w2 /shop failing")
+	})
+}
+
+func TestErrorsOfALastResortAreForgottenAtItsReturn(t *testing.T) {
+	run(t, 2, fsm.Application{}, func(r *rig) {
+		restarted := r.Table().Node("w2")
+		restarted.AwaitsStatus.Store(true)
+		r.traffic(10, "/shop", "w2")
+		time.Sleep(time.Second + time.Millisecond)
+		restarted.AwaitsStatus.Store(false)
+		for range 5 {
+			r.traffic(1, "/shop")
+			r.want("")
+		}
+	})
+}
+
 // portalTraffic is like traffic, but every request has a session of a worker that lacks /shop.
 func (r *rig) portalTraffic(seconds int, broken ...string) map[string]int {
 	config := fsm.NodeConfig{Type: "http", Host: "portal", Port: 8080, Sticky: true, Cookie: "JSESSIONID", PathParam: "jsessionid"}

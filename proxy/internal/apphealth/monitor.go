@@ -72,6 +72,12 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 	defer m.mu.Unlock()
 	table := m.Table()
 	for d := range table.Deployments() {
+		if d.Node.AwaitsStatus.Load() {
+			// The failures of a dead or booting worker say nothing about the application
+			// after its start, so they must not delay its return.
+			d.Context.TakeOutcomes()
+			continue
+		}
 		m.observe(ctx, d, now)
 	}
 	troubled := map[fsm.Path]bool{}

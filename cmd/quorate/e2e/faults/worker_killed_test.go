@@ -96,6 +96,48 @@ func TestOnlyWorkerServesAgainBeforeItRegisters(t *testing.T) {
 	}
 }
 
+// A crash is the worker's fault. If its application's checks failed too, it would raise a second
+// alert, and would need `rise` checks after its STATUS.
+func TestCrashedWorkerDoesNotFailItsApplicationsHealthCheck(t *testing.T) {
+	t.Parallel()
+	const check = "shared.applications[0].health_check."
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{
+		"shared.applications[0].context=/shop", check + "path=/shop/plain", check + "interval=1s", check + "fall=5",
+	}})
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	crashed := c.StartWorker("w2", "/shop")
+	awaitSessionOn := func(want string) {
+		for _, r := range c.Replicas {
+			e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to route the session to "+want, func() error {
+				request := loadgen.Request{Path: "/shop/plain;jsessionid=a.w2"}
+				if got := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(r.Traffic, request); got.Worker != want {
+					return fmt.Errorf("worker %q, status %d, error %v", got.Worker, got.Status, got.Err)
+				}
+				return nil
+			})
+		}
+	}
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the first checks", func() error {
+		if served := crashed.Served.Load(); served < 9 {
+			return fmt.Errorf("%d requests", served)
+		}
+		return nil
+	})
+	crashed.Kill()
+	awaitSessionOn("w1")
+	time.Sleep(7 * time.Second) // more than `fall` intervals
+	e2ekit.NewWorker(t, localcluster.WorkerConfig{
+		Name: "w2", Contexts: []string{"/shop"}, Listen: crashed.Address.String(), Balancers: []string{c.Replicas[0].MCMP},
+	}).Register()
+	awaitSessionOn("w2")
+	for _, r := range c.Replicas {
+		if lines, err := r.LogLines("application unhealthy"); len(lines) > 0 || err != nil {
+			t.Errorf("%s has logged %v, error %v", r.Name, lines, err)
+		}
+	}
+}
+
 // A replica that has just started has not checked any worker yet, which must not make a dead worker
 // appear reachable.
 func TestRestartedReplicaDoesNotReviveDeadWorker(t *testing.T) {
