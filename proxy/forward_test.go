@@ -232,6 +232,9 @@ func TestTruncatedResponseIsDetectable(t *testing.T) {
 	} {
 		for _, version := range []string{"1.1", "1.0"} {
 			t.Run(name+" "+version, func(t *testing.T) {
+				if name == "chunks" && version == "1.0" { // only a reset can mark this body as incomplete
+					testenv.SkipWithoutReset(t)
+				}
 				r := startProxy(t, nil)
 				breakOff := make(chan bool)
 				w := startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
