@@ -239,6 +239,16 @@ func TestChunkedDecodeResumesWhenDestinationIsFull(t *testing.T) {
 	}
 }
 
+func TestEachChunkCanHaveAnExtensionOfTheMaximumLength(t *testing.T) {
+	var c Chunked
+	c.Reset(0)
+	chunk := "1;" + strings.Repeat("e", maxExtension) + "\r\nx\r\n"
+	wrote, _, done, err := c.Decode(make([]byte, 0, 2), []byte(chunk+chunk+"0\r\n\r\n"))
+	if wrote != 2 || !done || err != nil {
+		t.Errorf("wrote %d bytes, done = %t, error %v; want the whole body", wrote, done, err)
+	}
+}
+
 func TestAppendFunctionsFormatOutput(t *testing.T) {
 	b := AppendField(nil, "A", "b")
 	b = AppendField(b, []byte("C"), []byte("d"))
