@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -248,6 +250,38 @@ func TestSnapshotBeforeSchema8CannotHaveDepartures(t *testing.T) {
 		err := s.readRecord(kindDepartures, w.b)
 		if (err == nil) != isValid {
 			t.Errorf("schema %d: the error is %v", schema, err)
+		}
+	}
+}
+
+func decodeDepartures(b []byte) error {
+	return decodeExactly(b, func(r *reader) { readDepartures(new(departureList), r) })
+}
+
+func TestTruncatedDeparturesReportTheEndOfTheInput(t *testing.T) {
+	w := new(writer)
+	departureList(undeployedShop(t, 8).DeparturesOf("w1")).write(w)
+	if err := decodeDepartures(w.b); err != nil {
+		t.Fatal(err)
+	}
+	for n := range len(w.b) {
+		err := decodeDepartures(w.b[:n])
+		if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("%d of %d bytes: got %v, want the end of the input", n, len(w.b), err)
+		}
+	}
+}
+
+func TestIncompleteDeparturesAreNotCanonical(t *testing.T) {
+	for name, list := range map[string]departureList{
+		"no departures": nil,
+		"no contexts":   {{Worker: "w1"}},
+		"no time":       {{Worker: "w1", Contexts: []DepartedContext{{Path: "/shop"}}}},
+	} {
+		w := new(writer)
+		list.write(w)
+		if err := decodeDepartures(w.b); !errors.Is(err, errNotCanonical) {
+			t.Errorf("%s: got %v, want %v", name, err, errNotCanonical)
 		}
 	}
 }

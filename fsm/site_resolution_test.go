@@ -86,6 +86,26 @@ func TestInvalidSitesAreRejected(t *testing.T) {
 	}
 }
 
+func TestSiteNeedsHostsThatAreAllWellFormed(t *testing.T) {
+	s := raisedState(t, declaredSitesSchema)
+	longest := strings.Repeat("a", MaxAlias)
+	mustAccept(t, s, teamSites("x,"+longest+"/"))
+	for name, hosts := range map[string][]string{
+		"no hosts":      nil,
+		"an empty host": {"x", ""},
+		"all hosts":     {"x", "*"},
+		"a long host":   {"x", longest + "a"},
+		"markup":        {"x", "<y>"},
+		"upper case":    {"x", "Y"},
+	} {
+		c := teamSites("x/")
+		c.Settings.Sites[0].Hosts = hosts
+		if _, why := try(t, s, c); !strings.Contains(why, "invalid hosts") {
+			t.Errorf("%s: got %q, want invalid hosts", name, why)
+		}
+	}
+}
+
 func TestChangeOfNamesKeepsTheSlowStartAndTheID(t *testing.T) {
 	withSlowStart := func(urls ...string) Command {
 		c := teamSites(urls...)

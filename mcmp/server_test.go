@@ -188,6 +188,31 @@ func TestUnprotectedListenerIsRefused(t *testing.T) {
 	}
 }
 
+func TestConfigWithoutARequiredFunctionIsRefused(t *testing.T) {
+	complete := newStubReplica(t).cfg
+	if _, err := New(complete); err != nil {
+		t.Fatal(err)
+	}
+	for field, remove := range map[string]func(*Config){
+		"Propose":      func(c *Config) { c.Propose = nil },
+		"State":        func(c *Config) { c.State = nil },
+		"Read":         func(c *Config) { c.Read = nil },
+		"Check":        func(c *Config) { c.Check = nil },
+		"CheckAddress": func(c *Config) { c.CheckAddress = nil },
+		"Gone":         func(c *Config) { c.Gone = nil },
+		"InFlight":     func(c *Config) { c.InFlight = nil },
+		"Counters":     func(c *Config) { c.Counters = nil },
+		"Override":     func(c *Config) { c.Override = nil },
+		"Agreed":       func(c *Config) { c.Agreed = nil },
+	} {
+		c := complete
+		remove(&c)
+		if _, err := New(c); err == nil {
+			t.Errorf("a Config without %s is accepted", field)
+		}
+	}
+}
+
 // nonLoopbackListener reports a non-loopback address.
 type nonLoopbackListener struct{ net.Listener }
 

@@ -55,3 +55,24 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 		})
 	}
 }
+
+func TestUploadIsExemptOnlyIfItMissedJustTheMinimumRate(t *testing.T) {
+	for name, c := range map[string]struct {
+		minRate int64
+		timeout time.Duration
+		want    bool
+	}{
+		"without a body timeout":  {500, 0, true},
+		"before the body timeout": {500, 24 * time.Hour, true},
+		"after the body timeout":  {500, time.Second, false},
+		"without a minimum rate":  {0, 24 * time.Hour, false},
+	} {
+		tuning := &Tuning{BodyMinRate: c.minRate, MaxSlowUploads: 1}
+		tuning.Timeouts.Body = c.timeout
+		x := &exchange{p: new(Proxy), tuning: tuning}
+		b := requestBody{x: x, chunked: true, waitStart: time.Now().Add(-rateGrace)}
+		if got := b.admitSlowUpload(); got != c.want {
+			t.Errorf("%s: the upload is exempt: got %t, want %t", name, got, c.want)
+		}
+	}
+}

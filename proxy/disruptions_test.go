@@ -83,6 +83,18 @@ func TestRefusalNamesItsSettingAndRule(t *testing.T) {
 	}
 }
 
+func TestRefusedLoginNamesItsRule(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	rule := fsm.Rule{PathPrefix: "/login", Auth: r.basicAuth()}
+	r.setRules(rule)
+	r.get("/login", basicLogin("alice:wrong"))
+	want := counters.RefusalCause{Status: 401, Setting: "shared.rules[].auth", Rule: "shared.rules[0]", RuleID: ruleID(&rule)}
+	if got := r.takeDisruptions("/").Refusals; len(got) != 1 || got[0].RefusalCause != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestSessionSetForgetsOnlyAbsentSessions(t *testing.T) {
 	var s sessionSet
 	now := time.Now()

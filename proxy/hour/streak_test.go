@@ -29,3 +29,14 @@ func TestOnlyAServedPrimaryRequestEndsAStreak(t *testing.T) {
 		}
 	}
 }
+
+func TestAbandonedRequestsNeitherExtendNorEndAStreak(t *testing.T) {
+	m := new(Meter)
+	for range 3 {
+		m.Add(outcome.WorkerError, 0, nil)
+		m.Add(outcome.Abandoned, 0, nil)
+	}
+	if got := m.applicationErrors(1).Streak; got != 3 {
+		t.Errorf("the streak is %d, want 3", got)
+	}
+}

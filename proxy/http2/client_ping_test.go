@@ -1,6 +1,7 @@
 package http2
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,38 @@ func TestPingEndsOnlyAConnectionThatStaysSilent(t *testing.T) {
 		p.Ping(time.Second)
 		p.want()
 		if err := afterTimeout(s); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestObsoletePingTimeoutHasNoEffect(t *testing.T) {
+	startPing := func(p testServer) *Stream {
+		s := p.request(true)
+		p.respond(1, false, ":status: 200")
+		s.TakeHeaders(nil)
+		p.Ping(time.Second)
+		p.want("ping quorate")
+		return s
+	}
+	runClient(t, "after another error", func(t *testing.T, p testServer) {
+		s := startPing(p)
+		first := errors.New("the first error")
+		p.Fail(first)
+		time.Sleep(2 * time.Second) // on the fake clock
+		if _, err := s.TakeBody(nil); err != first {
+			t.Errorf("got %v, want %v", err, first)
+		}
+	})
+	runClient(t, "after the response", func(t *testing.T, p testServer) {
+		s := startPing(p)
+		timer := p.client.ping.timer
+		p.frames.WritePing(true, [8]byte([]byte("quorate\n")))
+		p.send()
+		synctest.Wait()
+		timer.Reset(0) // as if it had fired just before it was stopped
+		time.Sleep(2 * time.Second)
+		if _, err := s.TakeBody(nil); err != nil {
 			t.Error(err)
 		}
 	})

@@ -316,3 +316,19 @@ func TestRegisteredBalancerOfASite(t *testing.T) {
 		w.wantDestinations(t, map[string]string{"shop.example/": "410", "a.blog.example/news": "blog1", "localhost/": "plain"})
 	}
 }
+
+// Only a site below / can be served from outside its path, so other sites do not pay for the index.
+func TestSitesWithoutPathsNeedNoIndexOfOuterContexts(t *testing.T) {
+	for path, wantContexts := range map[string]int{"/": 0, "/shop/cart": 1} {
+		w := newFixture()
+		w.apply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+		w.declareSite(t, "shop.example", path, "shop")
+		w.joinBalancer(t, "shop1", "shop", "localhost", "/shop")
+		if got := len(w.table.outerContextsAt(fsm.Path(path))); got != wantContexts {
+			t.Errorf("%s: got %d outer contexts, want %d", path, got, wantContexts)
+		}
+		if isIndexed := w.table.byAlias.outer != nil; isIndexed != (wantContexts > 0) {
+			t.Errorf("%s: the index is built: %t", path, isIndexed)
+		}
+	}
+}

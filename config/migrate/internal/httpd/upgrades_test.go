@@ -61,3 +61,14 @@ func TestOtherRewritesCloseTheirLocation(t *testing.T) {
 		}
 	}
 }
+
+func TestConditionWithTheArgumentsOfARuleForwardsNoWebSockets(t *testing.T) {
+	const text = "ProxyPass / ajp://v/\n<Location /a>\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} =websocket\nRewriteRule .* ws://w%{REQUEST_URI} [P]\n</Location>"
+	for directive, want := range map[string]bool{"RewriteRule": true, "RewriteCond": false} {
+		r := migratetest.ConvertText(t, strings.Replace(text, "RewriteRule", directive, 1))
+		rules := migratetest.ListItems(t, r, "shared.rules")
+		if got := strings.Contains(rules, "balancer: w"); got != want {
+			t.Errorf("%s forwards WebSockets: got %t, want %t\n%s", directive, got, want, rules)
+		}
+	}
+}
