@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A proxyRequest is a request on a new connection.
+// A proxyRequest is a request on a new connection, unless it has a transport.
 type proxyRequest struct {
 	line        string   // the method, and a URL or a path on http://shop.example
 	headers     []string // as "Name: value"
@@ -32,6 +32,7 @@ type proxyRequest struct {
 	from        string   // the client's address; by default 127.0.0.1
 	maxTLS      uint16
 	certificate bool // whether the client has a certificate
+	transport   *http.Transport
 }
 
 func requesting(line string, headers ...string) proxyAction {
@@ -61,8 +62,17 @@ func (r proxyRequest) roundTrip(ctx context.Context, p *comparedProxy, body io.R
 		name, value, _ := strings.Cut(header, ": ")
 		request.Header.Add(name, value)
 	}
+	transport := r.transport
+	if transport == nil {
+		transport = r.newTransport(ctx, p, request.URL.Scheme)
+	}
+	return transport.RoundTrip(request)
+}
+
+// newTransport returns a transport whose connections lead to the proxy, and close when ctx is done.
+func (r proxyRequest) newTransport(ctx context.Context, p *comparedProxy, scheme string) *http.Transport {
 	address := p.plain
-	if request.URL.Scheme == "https" {
+	if scheme == "https" {
 		address = p.secure
 	}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(cmp.Or(r.from, "127.0.0.1"))}}
@@ -82,7 +92,7 @@ func (r proxyRequest) roundTrip(ctx context.Context, p *comparedProxy, body io.R
 	if r.certificate {
 		transport.TLSClientConfig.Certificates = []tls.Certificate{p.client.TLS}
 	}
-	return transport.RoundTrip(request)
+	return transport
 }
 
 func (r proxyRequest) send(p *comparedProxy) proxyFacts {
@@ -199,7 +209,11 @@ func besideBusyWorker(p *comparedProxy) proxyFacts {
 		}
 		return nil
 	})
-	next := repeating(4, "worker", requesting("GET /"))(p)
+	// A proxy counts a request until just after the client has the response. On one connection, the next
+	// request cannot arrive in that moment, and find both workers busy.
+	short := proxyRequest{line: "GET /"}
+	short.transport = short.newTransport(ctx, p, "http")
+	next := repeating(4, "worker", short.send)(p)
 	return proxyFacts{"to the busy worker": strconv.Itoa(strings.Count(next["values"], busy)), "distinct": next["distinct"]}
 }
 
