@@ -105,8 +105,17 @@ func TestCrashedWorkerDoesNotFailItsApplicationsHealthCheck(t *testing.T) {
 		"shared.applications[0].context=/shop", check + "path=/shop/plain", check + "interval=1s", check + "fall=5",
 	}})
 	c.StartAll()
-	c.StartWorker("w1", "/shop")
+	survivor := c.StartWorker("w1", "/shop")
 	crashed := c.StartWorker("w2", "/shop")
+	awaitRoundsOfChecks := func(w *localcluster.Worker, rounds int) {
+		want := int(w.Served.Load()) + rounds*len(c.Replicas)
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the health checks", func() error {
+			if served := int(w.Served.Load()); served < want {
+				return fmt.Errorf("%d of %d requests", served, want)
+			}
+			return nil
+		})
+	}
 	awaitSessionOn := func(want string) {
 		for _, r := range c.Replicas {
 			e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to route the session to "+want, func() error {
@@ -118,15 +127,10 @@ func TestCrashedWorkerDoesNotFailItsApplicationsHealthCheck(t *testing.T) {
 			})
 		}
 	}
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the first checks", func() error {
-		if served := crashed.Served.Load(); served < 9 {
-			return fmt.Errorf("%d requests", served)
-		}
-		return nil
-	})
+	awaitRoundsOfChecks(crashed, 3)
 	crashed.Kill()
 	awaitSessionOn("w1")
-	time.Sleep(7 * time.Second) // more than `fall` intervals
+	awaitRoundsOfChecks(survivor, 7) // more than `fall`
 	e2ekit.NewWorker(t, localcluster.WorkerConfig{
 		Name: "w2", Contexts: []string{"/shop"}, Listen: crashed.Address.String(), Balancers: []string{c.Replicas[0].MCMP},
 	}).Register()
