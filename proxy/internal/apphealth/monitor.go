@@ -73,8 +73,8 @@ func (m *Monitor) tick(ctx context.Context, now time.Time) {
 	table := m.Table()
 	for d := range table.Deployments() {
 		if d.Node.AwaitsStatus.Load() {
-			// The failures of a dead or booting worker say nothing about the application
-			// after its start, so they must not delay its return.
+			// Discard the failures of a dead or booting worker. They would delay its return,
+			// although its application may be healthy once it has started.
 			d.Context.TakeOutcomes()
 			continue
 		}
