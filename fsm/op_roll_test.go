@@ -42,6 +42,20 @@ func TestRollRecordsTheChangesOfItsWorkers(t *testing.T) {
 	}
 }
 
+func TestOnlyAStartCommandStartsARoll(t *testing.T) {
+	r := rollOf(2, "shop.example", "a")
+	start, update := r.StartCommand(1), r.UpdateCommand()
+	if replaces, isStart := start.StartsRoll(); replaces != 1 || !isStart {
+		t.Errorf("start: got %d and %t", replaces, isStart)
+	}
+	if _, isStart := update.StartsRoll(); isStart {
+		t.Error("an update starts a rolling deployment")
+	}
+	if got := update.ChangedRoll(); !reflect.DeepEqual(got, r) {
+		t.Errorf("got %+v, want %+v", got, r)
+	}
+}
+
 func TestOnlyOneRunOwnsTheRollOfAnApplication(t *testing.T) {
 	const unfinished = "another rolling deployment of /shop is unfinished: 0 of 2 workers updated"
 	const takenOver = "another command has taken over or ended the rolling deployment"

@@ -73,6 +73,16 @@ func TestRecordsFollowTheirSite(t *testing.T) {
 	}
 }
 
+func TestChangeOfSitesMustNotOrphanALosingDomain(t *testing.T) {
+	start := startIn("prod")
+	start.Rollout.Alias = "a.example"
+	s := mustAccept(t, withProdSites(t, stages(t, SchemaVersion), "a.example", "b.example"), start)
+	s = actIn(t, s, "prod", RolloutRollBack, RolloutFinish)
+	withProdSites(t, s) // the workers show which application the sites were
+	s = forgetWorker(t, forgetWorker(t, s, "prod-blue"), "prod-green")
+	wantSiteConflict(t, s, prodSites(s), "`quorate release WORKER --context a.example/shop`")
+}
+
 func TestMaintenanceFollowsItsSite(t *testing.T) {
 	s := mustAccept(t, stages(t, SchemaVersion), shopIntent(OpDrain, "", "a.example"), shopIntent(OpHold, "", "b.example"))
 	for _, hosts := range []string{"a.example,b.example", "b.example", "c.example,d.example"} {

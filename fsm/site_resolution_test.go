@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -68,6 +69,47 @@ func TestSitesSelectTheContextsOfAWorker(t *testing.T) {
 		if len(s.Hosts()) > 0 {
 			t.Errorf("%s: %q are remembered", name, s.Hosts())
 		}
+	}
+}
+
+func TestRuleThatSelectsTheBalancerReachesTheTargetOfARewrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		hosts   []string // of the rule that selects the balancer for /old
+		rewrite Rule
+		want    string
+	}{
+		"the same path":    {nil, Rule{PathPrefix: "/old", ReplacePrefix: "/new"}, "x/a x/new"},
+		"another path":     {nil, Rule{PathPrefix: "/other", ReplacePrefix: "/new"}, "x/a"},
+		"one of all hosts": {nil, Rule{Hosts: []string{"z"}, PathPrefix: "/old", ReplacePrefix: "/new"}, "x/a x/new"},
+		"the same host":    {[]string{"y"}, Rule{Hosts: []string{"y"}, PathPrefix: "/old", ReplacePrefix: "/new"}, "x/a x/new"},
+		"a different host": {[]string{"y"}, Rule{Hosts: []string{"z"}, PathPrefix: "/old", ReplacePrefix: "/new"}, "x/a"},
+	} {
+		declare := teamSites("x/a")
+		declare.Settings.Rules = []Rule{c.rewrite, {Hosts: c.hosts, PathPrefix: "/old", Action: "route", Balancer: "team"}}
+		s := mustAccept(t, raisedState(t, declaredSitesSchema), declare, configInBalancer("team"), teamMessage(OpEnable, "localhost", "/a", "/new"))
+		if got := listVHosts(s.Node("w1").VHosts); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWorkerOfABalancerWithoutSitesHasNoUnroutedContexts(t *testing.T) {
+	s := mustAccept(t, raisedState(t, declaredSitesSchema), teamSites("x/a"), configInBalancer("other"), teamMessage(OpEnable, "localhost", "/b"))
+	if unrouted := s.UnroutedContexts(s.Node("w1")); unrouted != nil {
+		t.Errorf("got %v", unrouted)
+	}
+}
+
+func TestNumberOfSitesIsLimited(t *testing.T) {
+	var sites []Site
+	for i := range MaxSites + 1 {
+		sites = append(sites, Site{Hosts: []string{"x" + strconv.Itoa(i)}, Path: "/", Balancer: "team"})
+	}
+	if why := checkSites(sites[:MaxSites]); why != "" {
+		t.Errorf("at the limit: %s", why)
+	}
+	if why := checkSites(sites); why != "too many sites: the limit is "+strconv.Itoa(MaxSites) {
+		t.Errorf("above the limit: got %q", why)
 	}
 }
 

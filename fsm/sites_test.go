@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 )
 
@@ -95,6 +96,25 @@ func TestDistinctAliasesKeepTheDefaultsOfMachines(t *testing.T) {
 	for alias, want := range map[string]int{"shop.example": 1, "*.example": 1, "alpha": 2, "app1.corp.example": 2, "w.corp.example": 2, "10.0.0.1": 2} {
 		if got := DistinctAliases([]string{"localhost", alias}, "w"); len(got) != want {
 			t.Errorf("%s: %v", alias, got)
+		}
+	}
+}
+
+func TestListedHostNamesASiteEvenIfItLooksLikeAMachine(t *testing.T) {
+	s := raisedState(t, SchemaVersion)
+	settings := s.Settings().clone()
+	settings.Applications = []Application{{Context: "/", Hosts: []string{"shop2"}}}
+	s = mustAccept(t, s, Command{Op: OpSettings, Origin: FromOperator, Settings: &settings})
+	for name, isListed := range map[string]bool{"shop2": true, "node2": false} {
+		aliases := []string{"localhost", name}
+		if got := s.DeclaresHost(name); got != isListed {
+			t.Errorf("%s: DeclaresHost returns %t", name, got)
+		}
+		if got := s.SiteNames(aliases, "w", "10.0.0.1"); slices.Contains(got, name) != isListed {
+			t.Errorf("%s: the site names are %q", name, got)
+		}
+		if got := s.DistinctAliases(aliases, "w"); slices.Contains(got, "localhost") == isListed {
+			t.Errorf("%s: the distinct aliases are %q", name, got)
 		}
 	}
 }

@@ -68,3 +68,16 @@ func TestHistoricalViewOmitsCurrentFailures(t *testing.T) {
 	s := admin.Status{Workers: admin.WorkerSums{Failing: []admin.FailingApplication{{Context: "/"}}}}
 	wantEqual(t, "failing", requestFor("/applications?at=7", s, admin.Workers{}).failing(), nil)
 }
+
+func TestDescriptionOfRequestsSaysWhatWasLeftOut(t *testing.T) {
+	var excused application
+	excused.Recent.Excused = 1
+	wantEqual(t, "expected failures", excused.describeRequests(), []string{"a rule declares 1 failure as expected"})
+
+	failing := application{failing: &verdict{}}
+	failing.failing.Requests = 10
+	failing.failing.Errors = 10
+	failing.failing.Primary = true
+	failing.failing.BadMinutes = 1
+	wantEqual(t, "a verdict", failing.describeRequests()[1:], []string{"background traffic is left out", errorrate.DescribeBadMinutes(1)})
+}

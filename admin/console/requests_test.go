@@ -3,12 +3,16 @@ package console
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
 
@@ -33,5 +37,41 @@ func TestRequestsRequireTheDrainRole(t *testing.T) {
 				t.Errorf("%s with the %s role: %d %s", path, token.Role, code, body)
 			}
 		}
+	}
+}
+
+func TestFiltersReachTheSearchTheFormAndTheCommand(t *testing.T) {
+	q := requestFor("/requests?status=+5xx+&worker=&other=1", admin.Status{}, admin.Workers{})
+	q.Requests = func(_ context.Context, query url.Values) (requestlog.Result, error) {
+		wantEqual(t, "query", query.Encode(), "status=5xx")
+		return requestlog.Result{}, admin.InvalidRequestError{Field: "status", Err: errors.New("the reason")}
+	}
+	page := mustLoad[*requestsPage](t, q, q.loadRequests)
+	wantEqual(t, "form", page.Asked, map[string]string{"status": "5xx"})
+	wantEqual(t, "command", page.Command, "quorate requests --status 5xx")
+	wantEqual(t, "field", page.Field, "status")
+	wantEqual(t, "error", page.Wrong, "the reason")
+}
+
+func TestSourceOfFailuresRequiresTheDrainRoleAndAWorkersFault(t *testing.T) {
+	failure := requestlog.Request{Method: "GET", Path: "/shop/poll", Status: 500, Kind: outcome.WorkerError}
+	for name, c := range map[string]struct {
+		role  string
+		cause outcome.Kind
+		err   error
+		want  bool
+	}{
+		"found":            {"drain", outcome.WorkerError, nil, true},
+		"the view role":    {"view", outcome.WorkerError, nil, false},
+		"an unknown cause": {"drain", outcome.Unknown, nil, false},
+		"the search fails": {"drain", outcome.WorkerError, errors.ErrUnsupported, false},
+	} {
+		q := requestFor("/", admin.Status{}, admin.Workers{})
+		q.Role = c.role
+		q.Requests = func(context.Context, url.Values) (requestlog.Result, error) {
+			return requestlog.Result{Requests: slices.Repeat([]requestlog.Request{failure}, errorrate.MinFailures)}, c.err
+		}
+		source := q.findFailureSource(&verdict{FailingApplication: admin.FailingApplication{Context: "/shop", Cause: c.cause}})
+		wantEqual(t, name, source != nil && strings.Contains(source.Finding, "/shop/poll"), c.want)
 	}
 }

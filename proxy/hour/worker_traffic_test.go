@@ -107,3 +107,13 @@ func TestWorkerCountsEachAttemptAtMostOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestServerErrorThatIsNoFailureDoesNotCountAsAnError(t *testing.T) {
+	c := newClock()
+	w := New(1, c.now).Worker("app-1")
+	w.Answered(5, "")
+	w.Add(outcome.Served, 5, time.Millisecond)
+	if requests, errors := w.totals(); requests != 1 || errors != 0 {
+		t.Errorf("%d requests, %d errors", requests, errors)
+	}
+}

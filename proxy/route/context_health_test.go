@@ -3,6 +3,7 @@ package route
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/outcome"
@@ -293,6 +295,24 @@ func TestCandidatesExplainWhyAWorkerThatIsUpIsPassedOver(t *testing.T) {
 		want := []Candidate{{"w1", StatusUp, why, why}, {"w2", StatusUp, "accepts new sessions", "accepts new sessions"}}
 		if got := x.Candidates(w.now); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestFailuresBelongToTheSessionOrElseToTheClient(t *testing.T) {
+	f := pathRequest("/shop")
+	f.Client = netip.MustParseAddr("192.0.2.1")
+	for name, c := range map[string]struct {
+		decision Decision
+		want     uint64
+	}{
+		"a new session":      {Decision{}, outlier.NoSession},
+		"a session ID":       {Decision{hasSession: true, Session: "1.w1"}, xxhash.Sum64String("1.w1")},
+		"only a route":       {Decision{hasSession: true, Session: ".w1", isOnlyRoute: true}, f.clientHash()},
+		"a preferred worker": {Decision{hasSession: true}, f.clientHash()},
+	} {
+		if got := c.decision.sessionOf(f); got != c.want {
+			t.Errorf("%s: got %x, want %x", name, got, c.want)
 		}
 	}
 }

@@ -70,6 +70,16 @@ func TestUnreadyIgnoresDrainsOnlyIfAsked(t *testing.T) {
 	}
 }
 
+func TestUnreadyNamesALosingVersionAndItsWayBack(t *testing.T) {
+	w := startRollout(t, 1)
+	w.act(t, fsm.RolloutRollBack)
+	w.act(t, fsm.RolloutFinish)
+	got := w.describeReadiness("", false)
+	if !strings.HasPrefix(got, "/shop stays out of service (") || !strings.HasSuffix(got, "`quorate release w1 --context /shop`") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestWorkerThatARolloutWithholdsIsUnready(t *testing.T) {
 	w := startRollout(t, 1)
 	got, ifReleased := w.describeReadiness("", false), w.describeReadiness("", true)

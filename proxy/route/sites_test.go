@@ -204,6 +204,14 @@ func TestApplicationAtAPathOfASite(t *testing.T) {
 	}
 }
 
+func TestExplanationNamesTheApplicationOfAnOuterContext(t *testing.T) {
+	w := companyWithOuterContext(t)
+	const step = "the context is outside the site's path, so the application is named api.example/api/v1"
+	if steps := w.explainedSteps(urlRequest("api.example/api/v1/x")); !strings.Contains(steps, step) {
+		t.Errorf("the steps are\n%s", steps)
+	}
+}
+
 func TestDrainOfASiteCountsTheRequestsOfItsOuterContext(t *testing.T) {
 	w := companyWithOuterContext(t)
 	for _, url := range []string{"api.example/api/v1/x", "shop.example/api/v1/x"} {

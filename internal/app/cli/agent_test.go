@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -40,5 +42,30 @@ func TestAgentErrorsNameTheFlag(t *testing.T) {
 	var out bytes.Buffer
 	if code := run([]string{"agent"}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), "QUORATE_AGENT_STOP_TIMEOUT") {
 		t.Errorf("exit %d: %s", code, &out)
+	}
+}
+
+func TestAgentUsesTheFirstTokenOfItsFile(t *testing.T) {
+	const invalid = "--token-file: ...:1: must be a token without spaces, / or ?"
+	for content, want := range map[string]string{
+		"ONE\nTWO\n":               "ONE",
+		"# shop\n!~ balancer=shop": "!~",
+		"":                         "--token-file: ... contains no token",
+		"\nONE balancer=a b":       "--token-file: ...:2: must be TOKEN balancer=NAME, ...",
+		"open sesame":              invalid,
+		"a/b":                      invalid,
+		"a?b":                      invalid,
+		"größe":                    invalid,
+	} {
+		g := &globals{}
+		g.tokenFile = filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(g.tokenFile, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, _, err := g.agentCredentials()
+		if err != nil {
+			got = err.Error()
+		}
+		wantText(t, got, want)
 	}
 }

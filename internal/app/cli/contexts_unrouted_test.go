@@ -19,3 +19,12 @@ func TestUnroutedContextIsListedOncePerBalancer(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 }
+
+func TestJSONHasUnroutedContextsOnlyIfThereAreAny(t *testing.T) {
+	worker := shopWorker("w1")
+	worker.Unrouted = []admin.Unrouted{{Path: "/welcome"}}
+	runStubbed(t, []stubbedCommand{
+		{"contexts -o json", stubs{listing()}, 0, `{"contexts":[],"index":0}` + "\n"},
+		{"contexts -o json", stubs{listing(worker)}, 0, `{"contexts":[..."/shop"...],"index":0,"unrouted":[..."/welcome"...]}` + "\n"},
+	})
+}

@@ -131,3 +131,16 @@ func TestClosedConnectionSuggestsAStoppedReplica(t *testing.T) {
 		t.Errorf("exit %d: %s", code, &stderr)
 	}
 }
+
+func TestInvalidFlagsAreNamed(t *testing.T) {
+	const compare = "compare --old http://127.0.0.1:1 --new http://127.0.0.1:2 --log access.log "
+	for command, want := range map[string]string{
+		"workers roll --context /shop --balancer= -- true":        "--balancer must not be empty",
+		"workers roll --context /shop --to-balancer= -- true":     "--to-balancer must not be empty",
+		"demo worker --name w1 --mcmp 127.0.0.1:1 --balancer a,b": `--balancer: "a,b": must be one word`,
+		compare + "--mcmp ftp://127.0.0.1:3":                      "--mcmp ",
+		compare + "--mcmp http://127.0.0.1:3 --context /shop":     "specify either --mcmp or --context",
+	} {
+		runOffline(command).want(t, 2, want)
+	}
+}

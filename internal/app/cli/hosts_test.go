@@ -19,3 +19,11 @@ func TestHostsAreListedAndForgotten(t *testing.T) {
 			"quorate: warning: not confirmed by lb2: ...\nThe cluster has forgotten c.example.\n"},
 	})
 }
+
+func TestDeclaredHostHasARowForEachSite(t *testing.T) {
+	hosts := admin.Hosts{Replicated: true, Hosts: []admin.Host{{Name: "a.example", Registered: true}},
+		Sites: map[string][]admin.HostSite{"a.example": {{Path: "/", Balancer: "shop", Workers: 2}, {Path: "/wiki", Balancer: "wiki"}}}}
+	runStubbed(t, []stubbedCommand{{"hosts", stubs{on(admin.ListHosts, hosts)}, 0, "HOST ... STATE\n" +
+		"a.example ... declared: / goes to the balancer shop (2 workers)\n" +
+		"a.example ... declared: /wiki goes to the balancer wiki (0 workers)\n"}})
+}

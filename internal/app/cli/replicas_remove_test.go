@@ -7,6 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/admin"
 )
 
 // serveMembers serves a status in which lb3 is down, and counts the removals.
@@ -58,5 +62,31 @@ func TestRemovalWithoutATerminalNeedsNoConfirmation(t *testing.T) {
 	r := runOffline("replicas remove lb2 -o json --addr "+addr).want(t, 0)
 	if removals.Load() != 1 || r.stderr != "" {
 		t.Errorf("%d removals, standard error %q", removals.Load(), r.stderr)
+	}
+}
+
+func TestRemovalWaitsForTheEndOfTheMemberAndForAPromotion(t *testing.T) {
+	statusWith := func(voters int, replicas ...admin.Replica) admin.Status {
+		return admin.Status{Cluster: admin.Cluster{Voters: voters, WantedVoters: 3}, Replicas: replicas}
+	}
+	removed, spare := admin.Replica{ID: "gone", Voter: true}, admin.Replica{ID: "spare", Reachable: true}
+	for name, c := range map[string]struct {
+		responses []any
+		want      time.Duration
+	}{
+		"no spare":            {[]any{statusWith(2)}, 0},
+		"enough voters":       {[]any{statusWith(3, spare)}, 0},
+		"still listed":        {[]any{statusWith(3, removed), statusWith(2)}, 100 * time.Millisecond},
+		"a promotion":         {[]any{statusWith(2, spare), statusWith(3)}, 100 * time.Millisecond},
+		"no promotion occurs": {[]any{statusWith(2, spare)}, 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, _ := stubs{on(admin.GetStatus, c.responses...)}.connect()
+			began := time.Now()
+			status, err := waitForRemoval(t.Context(), g, "gone")
+			if took := time.Since(began); status == nil || err != nil || took != c.want {
+				t.Errorf("%s: got %v and %v after %s, want a status after %s", name, status, err, took, c.want)
+			}
+		})
 	}
 }

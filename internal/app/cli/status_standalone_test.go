@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
@@ -17,4 +20,17 @@ func TestStandaloneReplicaIsDescribedWithoutRaft(t *testing.T) {
 	addWorkers(t, s, "/shop", "", "w1")
 	runAgainst(s, "status").want(t, 0, "Last change", "\nWORKER ", "\nw1 ")
 	runAgainst(s, "why /shop/").want(t, 0, "state    as of ", "\nresult   worker w1\n")
+}
+
+func TestStatusCountsWhatItDoesNotList(t *testing.T) {
+	for more, want := range []string{"", "and 1 more"} {
+		var workers, affected strings.Builder
+		printFirstWorkers(&workers, make([]admin.Worker, maxStatusWorkers+more), false)
+		printAffected(&affected, make([]admin.FailingApplication, maxExplained+more), nil)
+		for _, text := range []string{workers.String(), affected.String()} {
+			if got := regexp.MustCompile(`and \d+ more`).FindString(text); got != want {
+				t.Errorf("got %q, want %q in\n%s", got, want, text)
+			}
+		}
+	}
 }

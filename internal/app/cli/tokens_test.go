@@ -83,3 +83,10 @@ func TestGeneratedTokenGoesToANewFile(t *testing.T) {
 		t.Errorf("the output has the token: %s", output)
 	}
 }
+
+func TestDeployTokenNamesItsBalancer(t *testing.T) {
+	var fields map[string]string
+	runOffline("tokens generate ci --role deploy --balancer Shop -o json").decode(t, &fields)
+	wantText(t, fields["balancer"], "shop")
+	wantText(t, fields["line"], "ci deploy ... balancer=shop")
+}

@@ -83,3 +83,12 @@ func TestDisallowedMethodsOfAllListenersAreCombined(t *testing.T) {
 		migratetest.WantValue(t, r, "traffic.disallowed_methods", want)
 	}
 }
+
+func TestOnlyProtocolsWithoutTLS12NeedASetting(t *testing.T) {
+	for protocols, wantManual := range map[string]bool{"TLSv1.2,TLSv1.3": false, "TLSv1.3": true} {
+		r := convertStandalone(t, `socket-binding="http"/>`, `socket-binding="http" enabled-protocols="`+protocols+`"/>`)
+		if entries := migratetest.Entries(r); strings.Contains(entries, "tls.min_version") != wantManual {
+			t.Errorf("%s:\n%s", protocols, entries)
+		}
+	}
+}

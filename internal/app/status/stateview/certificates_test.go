@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 func TestCertificateExpiresWithItsChain(t *testing.T) {
@@ -17,4 +19,24 @@ func TestCertificateExpiresWithItsChain(t *testing.T) {
 	var got admin.Certificate
 	SetCertificateDetails(&got, certfile.Summary{Leaf: leaf, NotAfter: end})
 	wantEqual(t, "certificate", got, admin.Certificate{Issuer: "CA", Serial: "ff", NotAfter: &end})
+}
+
+func TestCertificateHasTheFailuresOfAnAccountThatIsNotRegistered(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.ACME = fsm.ACMESettings{Hosts: []string{"a.example"}, AcceptTerms: true}
+	initial := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
+	for accountURL, want := range map[string]int{"": 3, "https://ca.test/account": 0} {
+		account := fsm.ACMERecord{AccountURL: accountURL, Failures: 3, Error: "refused", FailingSince: 1000, RetryAt: 2000}
+		s := statetest.MustApply(t, initial, account.WriteCommand(""))
+		got := CertificatesOf(s, time.Now(), func(fsm.ACMERecord) certfile.Summary { return certfile.Summary{} })[0]
+		wantEqual(t, "failures", got.Failures, want)
+		if want == 0 {
+			wantEqual(t, "state", got.State, admin.CertificatePending)
+			continue
+		}
+		wantEqual(t, "state", got.State, admin.CertificateFailing)
+		wantEqual(t, "error", got.Error, "account registration failed: refused")
+		wantEqual(t, "failing since", got.FailingSince, optionalTime(1000))
+		wantEqual(t, "retry", got.RetryAt, optionalTime(2000))
+	}
 }

@@ -52,6 +52,22 @@ func TestAffectedApplicationIsExportedWithoutAProblem(t *testing.T) {
 	wantEqual(t, got, []string{"quorate_application_affected /shop a 1"})
 }
 
+// A pedantic registry refuses a metric that the collector has not described.
+func TestEveryMetricIsDescribed(t *testing.T) {
+	var status admin.Status
+	status.Problems = []admin.Problem{{Code: "example"}, {Code: "example"}}
+	status.Rollouts = []admin.Rollout{{Context: "/shop"}}
+	status.Workers.Affected = []admin.FailingApplication{{Context: "/shop"}}
+	status.Workers.Outages = []admin.Outage{{Context: "/api"}}
+	collector := Collector(func() (admin.Status, *fsm.State) { return status, fsm.New() })
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(collector)
+	if _, err := registry.Gather(); err != nil {
+		t.Error(err)
+	}
+	wantEqual(t, slices.Contains(metrictest.Series(t, collector.Collect), "quorate_problems example 2"), true)
+}
+
 func wantEqual[T any](t *testing.T, got, want T) {
 	t.Helper()
 	if !reflect.DeepEqual(got, want) {

@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func TestPreviewOfAReleaseOmitsTheHoldsThatStay(t *testing.T) {
+	holds := []admin.Intent{
+		{Route: "w1", Context: "/shop", Alias: "a.example", Hold: admin.Hold{Mode: "drain"}},
+		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: admin.Hold{Mode: "drain"}},
+	}
+	kept := keptHolds{losing: []admin.LosingVersion{{Context: "/shop", Alias: "a.example"}}}
+	r := &releaser{holdTarget: holdTarget{worker: "w1"}}
+	wantText(t, r.describeEnding(holds, kept), "It would end:\n- b.example/shop of w1: drain...")
+	r.ForZone = true
+	wantText(t, r.describeEnding(holds, kept), "It would end this, but only if it was set with --zone:\n- b.example/shop of w1: drain...")
+}
+
+func TestPreviewOfAReleaseNeedsTheReadinessOnlyForAWholeWorker(t *testing.T) {
+	status := admin.Status{Cluster: admin.Cluster{Schema: dryRunSchema}}
+	replica := stubs{on(admin.GetStatus, status), on(admin.ReleaseWorker, "{}"), listing(shopWorker("w1"))}
+	runStubbed(t, []stubbedCommand{
+		{"release w1 --dry-run", replica, 1, "quorate: release: lb1: refused\n"},
+		{"release w1 --dry-run --context /shop", replica, 0, "Dry run of the release of /shop of w1. The status lists no drain or hold that it would end.\n"},
+	})
+}
