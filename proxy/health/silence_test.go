@@ -77,6 +77,29 @@ func TestFinishedOrUnconnectedProbeStartsNoSilence(t *testing.T) {
 	})
 }
 
+func TestDialIsSlowFromAThirdOfItsTimeoutUntilTheEnd(t *testing.T) {
+	address := listen(t, staySilent)
+	for _, c := range []struct {
+		probe  string
+		waited time.Duration
+		want   bool
+	}{
+		{"", testTimeout/3 - 1, false},
+		{"", testTimeout / 3, true},
+		{"", testTimeout - 1, true},
+		{"", testTimeout, false},
+		{"none", testTimeout / 2, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := register(t, newChecker(t, Settings{Probe: c.probe}), "http", address)
+			w.SlowDial(time.Now().Add(-c.waited))
+			if probed := w.slowDialProbed.Load() != 0; probed != c.want {
+				t.Errorf("%+v: probed %t", c, probed)
+			}
+		})
+	}
+}
+
 func TestSilenceCountsFromTheEarliestWaitAfterTheLastResponse(t *testing.T) {
 	address := listen(t, staySilent)
 	synctest.Test(t, func(t *testing.T) {

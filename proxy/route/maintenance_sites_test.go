@@ -49,6 +49,12 @@ func TestHoldOfAnEnclosingPathSparesOtherSites(t *testing.T) {
 	w.wantDestinations(t, map[string]string{"p.example/api": "503", "p.example/api/v1": "v1", "p.example/wiki/api": "wiki"})
 }
 
+func TestHoldWithinASiteClosesOnlyItsPath(t *testing.T) {
+	w := portalWithOuterContexts(t)
+	w.apply(t, fsm.Command{Op: fsm.OpHold, Alias: "p.example", Context: "/wiki/edit"})
+	w.wantDestinations(t, map[string]string{"p.example/wiki/edit/a": "503", "p.example/wiki/a": "wiki"})
+}
+
 func TestItemAppliesToAnOuterContextOnlyWithItsBalancer(t *testing.T) {
 	for balancer, want := range map[string]string{"": "home", "wiki": "wiki"} {
 		w := portalWithOuterContexts(t)

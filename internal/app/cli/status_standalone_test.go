@@ -34,3 +34,9 @@ func TestStatusCountsWhatItDoesNotList(t *testing.T) {
 		}
 	}
 }
+
+func TestAffectedApplicationHasACommandThatListsItsFailures(t *testing.T) {
+	var output strings.Builder
+	printAffected(&output, []admin.FailingApplication{{Host: "a.example", Context: "/shop"}}, nil)
+	wantPart(t, output.String(), "To list them: quorate requests --context a.example/shop --outcome failed --judged\n")
+}

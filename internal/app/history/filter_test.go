@@ -28,6 +28,17 @@ func TestFilterForASiteMatchesItsWorkersAndEvents(t *testing.T) {
 	}
 }
 
+func TestFilterForADeclaredSiteOmitsTheWorkersOfOtherBalancers(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.Sites = []fsm.Site{{Hosts: []string{"a.example"}, Path: "/", Balancer: "shop"}}
+	member := historytest.Config("member", "", "http://10.0.0.1:80")
+	member.Config.Balancer = "shop"
+	s := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings},
+		member, historytest.Config("stray", "", "http://10.0.0.2:80"))
+	events := []admin.Event{{Route: "member", Alias: "a.example", Context: "/"}, {Route: "stray", Alias: "a.example", Context: "/"}}
+	wantEqual(t, "events", Wanted{About: "a.example/"}.Of(events, s), events[:1])
+}
+
 func TestFilterWithASlashCanBeAPathOrAWorker(t *testing.T) {
 	s := statetest.MustApply(t, statetest.Newest(t), historytest.Config("dc/w1", "", "http://10.0.0.1:80"), historytest.Enable("dc/w1", "/api/v1"))
 	events := []admin.Event{{Route: "dc/w1"}}

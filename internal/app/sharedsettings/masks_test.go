@@ -74,6 +74,16 @@ func TestAsteriskIsRefusedOnlyInPlaceOfASecret(t *testing.T) {
 	}
 }
 
+func TestOneOfSeveralLiteralAsterisksCanBeRemoved(t *testing.T) {
+	rule := func(path string) string {
+		return "{path_prefix: " + path + `, when: [{query: sig, equals: "*"}], action: reject}`
+	}
+	now := replaceSettings(t, emptyNewestState(), "shared: {rules: ["+rule("/a")+", "+rule("/b")+"]}").Settings()
+	if _, _, err := new(Bodies).Merge([]byte("shared: {rules: ["+rule("/c")+"]}"), now, false); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestPrintedMaskInAPrefixIsRefused(t *testing.T) {
 	s := replaceSettings(t, emptyNewestState(), `shared: {rules: [{path_prefix: /a, replace_prefix: "/b;pwd=hush"}]}`)
 	_, _, err := new(Bodies).Merge(textWithoutVoters(s.Settings().Redacted(), s), s.Settings(), false)

@@ -59,6 +59,17 @@ func TestAdviceBesideModCluster(t *testing.T) {
 	}
 }
 
+func TestOnlyABalancerWithoutMembersServesRegisteredApplications(t *testing.T) {
+	const site = "UseAlias On ; <VirtualHost *:80> ; ServerName a.example ; UseCanonicalName On ; ProxyPass / balancer://a/ ; </VirtualHost> ; "
+	const members = "<Proxy balancer://a> ; BalancerMember http://10.0.0.1 ; </Proxy>"
+	for _, c := range []scopeCase{
+		{name: "registered workers", text: receiver("6666", "") + site, manual: "UseAlias"},
+		{name: "static workers", text: receiver("6666", "") + site + members},
+	} {
+		t.Run(c.name, c.run)
+	}
+}
+
 func TestProxySectionOfAnMCMPHostGrantsNoFiles(t *testing.T) {
 	const text = `Listen 80
 Listen 6666
