@@ -51,10 +51,10 @@ type statusTimes struct {
 	period time.Duration // moving average of the STATUS interval; 0 if unknown
 
 	isConfig  bool // the last message was a CONFIG
-	hasHungUp bool // the connection of the last message has ended
 	hasLoad   bool // a STATUS has succeeded since the last CONFIG
 	cadence   restartgate.Cadence
 	process   process // the sender of the last message, if that was a successful STATUS
+	endedConn uint64  // the number of the worker's connection, if that has ended since the last message
 }
 
 // An addressClaim is the address in a worker's latest CONFIG. It lasts until the worker's next
@@ -78,7 +78,7 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 	s := h.routes[r]
 	s.last = now
 	s.isConfig = !status
-	s.hasHungUp = false
+	s.endedConn = 0
 	s.process = process{}
 	if !status {
 		s.hasLoad = false
@@ -114,19 +114,19 @@ func (h *lastSeenTracker) recordCadence(r fsm.JVMRoute, isWorker bool) {
 	h.routes[r] = s
 }
 
-func (h *lastSeenTracker) recordHangUp(r fsm.JVMRoute) {
+func (h *lastSeenTracker) recordHangUp(r fsm.JVMRoute, number uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s, ok := h.routes[r]; ok {
-		s.hasHungUp = true
+		s.endedConn = number
 		h.routes[r] = s
 	}
 }
 
-func (h *lastSeenTracker) hasHungUp(r fsm.JVMRoute) bool {
+func (h *lastSeenTracker) endedConn(r fsm.JVMRoute) uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.routes[r].hasHungUp
+	return h.routes[r].endedConn
 }
 
 // forget deletes the times of a worker that is not registered, so that its downtime does not count as a

@@ -36,7 +36,7 @@ func TestOnlyAnAcknowledgmentConfirmsThatAWorkerRuns(t *testing.T) {
 		}
 		<-tick
 	}
-	if r.server.lastSeen.hasHungUp("crashed") {
+	if r.server.hasHungUp(r.State().Node("crashed")) {
 		t.Error("the lost probes have ended the connection")
 	}
 }

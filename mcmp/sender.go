@@ -146,11 +146,19 @@ func (s *Server) isGoneFor(source string, holder *fsm.Node) bool {
 	if !wasReplaced || !localstate.SameInstance(holder, localstate.Live(s.cfg.Local(), holder.Route)) {
 		return true
 	}
-	if s.lastSeen.hasHungUp(holder.Route) {
+	if s.hasHungUp(holder) {
 		return true
 	}
 	heard := s.lastSeen.forRoute(holder.Route, time.Now())
 	return heard.Ago > registrationPeriods*max(heard.Period, defaultPeriod) || !s.checkWorker(context.Background(), holder)
+}
+
+// hasHungUp reports whether the connection of a holder's last message has ended. An older connection can
+// end while the first message on the next one is being handled.
+func (s *Server) hasHungUp(holder *fsm.Node) bool {
+	ended := s.lastSeen.endedConn(holder.Route)
+	latest := s.registrations.lastBelief(holder.Route, holder.Source).conn
+	return ended != 0 && ended >= latest
 }
 
 // recordHangUp notes the end of a connection for the holders that have last used it.
@@ -158,7 +166,7 @@ func (s *Server) recordHangUp(c *conn) {
 	for r, e := range c.engines {
 		holder := localstate.Live(s.cfg.Local(), r)
 		if holder != nil && localstate.SameInstance(e.node, holder) && s.registrations.lastBelief(r, holder.Source).conn == c.number {
-			s.lastSeen.recordHangUp(r)
+			s.lastSeen.recordHangUp(r, c.number)
 		}
 	}
 }

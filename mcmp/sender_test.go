@@ -350,3 +350,22 @@ func TestFormerInstanceDoesNotWaitForAHolderThatHasHungUp(t *testing.T) {
 		}
 	}
 }
+
+func TestEndOfAnOldConnectionDuringAStatusIsNoHangUp(t *testing.T) {
+	r := newStubReplica(t, configB)
+	r.isGone = true
+	holder, e := r.stored.Node("w1"), senderAfter(t, configB).engine
+	e.conn = 1
+	r.registrations.setBelief("w1", hostA, senderAfter(t, configA).belief)
+	r.registrations.setBelief("w1", holder.Source, e.belief)
+	old := &conn{number: 1}
+	old.engines = map[fsm.JVMRoute]engine{"w1": e}
+
+	r.lastSeen.recordMessage("w1", true, time.Now()) // a STATUS arrives on the next connection
+	r.recordHangUp(old)
+	e.conn = 2
+	r.registrations.setBelief("w1", holder.Source, e.belief) // it succeeds
+	if r.isGoneFor(hostA, holder) {
+		t.Error("a holder with an open connection is gone")
+	}
+}
