@@ -194,6 +194,7 @@ func (r *testServer) dial(t testing.TB) *workerConn {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { c.Close() }) // also keeps the garbage collector from closing it during the test
 	c.SetDeadline(time.Now().Add(20 * time.Second))
 	return &workerConn{Conn: c, t: t, r: bufio.NewReader(c)}
 }
