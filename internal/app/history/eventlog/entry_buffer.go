@@ -227,8 +227,9 @@ func (e *entryBuffer) streamStart(since admin.Since, newest uint64) (index uint6
 		return m.Index, 0, nil
 	}
 	r, err := archive.OpenReader(e.dir)
-	if errors.Is(err, archive.ErrNone) {
-		return 0, 0, nil // there is no archive yet, so start at the first entry in memory
+	isEmpty := err == nil && r.Info()[0].Entries == 0
+	if isEmpty || errors.Is(err, archive.ErrNone) {
+		return 0, 0, nil // no entry has been archived yet, so start at the first entry in memory
 	}
 	if err != nil {
 		return 0, 0, err

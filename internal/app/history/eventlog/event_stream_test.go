@@ -1,13 +1,16 @@
 package eventlog
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/history/observation"
+	"github.com/quorate/quorate/raftnode/archive"
 )
 
 func TestStreamStartsAtAnIndexAndStopsAnywhere(t *testing.T) {
@@ -53,4 +56,27 @@ func TestStreamIncludesTheObservationsBeforeItsFirstEntry(t *testing.T) {
 		}
 		wantEqual(t, since, strings.Join(got, " "), want)
 	}
+}
+
+// A new replica has entries in memory before it has written the first one to its archive.
+func TestStreamStartsInMemoryWhileTheArchiveHasNoEntry(t *testing.T) {
+	dir := t.TempDir()
+	writer := archive.New(archive.Config{Dir: dir, Replica: "lb1"})
+	writer.Jump(1, 1, fsm.New())
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	if err := writer.Run(stopped); err != nil {
+		t.Fatal(err)
+	}
+	l := New(dir, "lb1", slog.New(slog.DiscardHandler))
+	l.Append(historytest.New(t).Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80")))
+	events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-01-01"}, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for e := range events {
+		got = append(got, e.Op)
+	}
+	wantEqual(t, "events", got, []string{"CONFIG"})
 }
