@@ -44,12 +44,31 @@ type sockDiagRequest struct {
 	Cookie                          [2]uint32
 }
 
-// socketInode queries the kernel for the inode of a TCP socket. /proc/net/tcp also lists it, but is
-// slow to read with thousands of connections.
-func socketInode(local, remote *net.TCPAddr) (inode uint32, err error) {
+// IsPeerConnected reports whether the other end of a local IPv4 connection has yet to receive a FIN or a reset.
+func IsPeerConnected(c net.Conn) bool {
+	const established = 1 // TCP_ESTABLISHED
+	peer, err := querySocket(c.RemoteAddr().(*net.TCPAddr), c.LocalAddr().(*net.TCPAddr))
+	return err == nil && peer.state == established
+}
+
+func socketInode(local, remote *net.TCPAddr) (uint32, error) {
+	s, err := querySocket(local, remote)
+	return s.inode, err
+}
+
+// socketInfo is a part of inet_diag_msg.
+type socketInfo struct {
+	state uint8
+	inode uint32
+}
+
+// querySocket queries the kernel for a TCP socket. /proc/net/tcp also lists it, but is slow to read
+// with thousands of connections.
+func querySocket(local, remote *net.TCPAddr) (socketInfo, error) {
 	const (
 		inetDiag     = 4  // NETLINK_INET_DIAG
 		byFamily     = 20 // SOCK_DIAG_BY_FAMILY
+		stateAt      = syscall.SizeofNlMsghdr + 1
 		inodeAt      = syscall.SizeofNlMsghdr + 68
 		answerLength = inodeAt + 4
 	)
@@ -61,23 +80,23 @@ func socketInode(local, remote *net.TCPAddr) (inode uint32, err error) {
 	copy(q.Peer[:], remote.IP.To4())
 	text, err := binary.Append(nil, binary.NativeEndian, q)
 	if err != nil {
-		return 0, err
+		return socketInfo{}, err
 	}
 	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, inetDiag)
 	if err != nil {
-		return 0, err
+		return socketInfo{}, err
 	}
 	defer syscall.Close(fd)
 	if err := syscall.Sendto(fd, text, 0, &syscall.SockaddrNetlink{Family: syscall.AF_NETLINK}); err != nil {
-		return 0, err
+		return socketInfo{}, err
 	}
 	answer := make([]byte, 4096)
 	size, _, err := syscall.Recvfrom(fd, answer, 0)
 	if err != nil {
-		return 0, err
+		return socketInfo{}, err
 	}
 	if size < answerLength || binary.NativeEndian.Uint16(answer[4:]) != byFamily {
-		return 0, errors.New("no such socket")
+		return socketInfo{}, errors.New("no such socket")
 	}
-	return binary.NativeEndian.Uint32(answer[inodeAt:]), nil
+	return socketInfo{state: answer[stateAt], inode: binary.NativeEndian.Uint32(answer[inodeAt:])}, nil
 }

@@ -4,6 +4,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestSocketInodeIdentifiesPeer(t *testing.T) {
@@ -28,5 +30,21 @@ func TestSocketInodeIdentifiesPeer(t *testing.T) {
 	}
 	if got, err := socketInode(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}); err == nil {
 		t.Errorf("a socket that does not exist has the inode %d", got)
+	}
+}
+
+func TestPeerIsConnectedUntilItReceivesTheEnd(t *testing.T) {
+	for _, linger := range []int{-1, 0} { // a FIN, and a reset
+		a, b, err := connPair()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.Close()
+		if !IsPeerConnected(a) {
+			t.Error("an open connection has no peer")
+		}
+		a.SetLinger(linger)
+		a.Close()
+		testenv.Eventually(t, "the peer has received the end", func() bool { return !IsPeerConnected(a) })
 	}
 }

@@ -5,6 +5,7 @@ package load
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -136,6 +137,13 @@ func (o *origin) resetOnClose() {
 	for c := range o.conns {
 		c.(*net.TCPConn).SetLinger(0)
 	}
+}
+
+// openConns returns the connections that are open now.
+func (o *origin) openConns() []net.Conn {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Collect(maps.Keys(o.conns))
 }
 
 // stop closes the listener and all connections immediately. It is idempotent.

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package localcluster
+
+import "net"
+
+// IsPeerConnected returns false, because only Linux can be queried for the other end of a connection.
+func IsPeerConnected(net.Conn) bool { return false }
