@@ -89,6 +89,7 @@ func (c *teamCluster) addToken(t *testing.T, name, balancer string) tokenUser {
 }
 
 // operatorState returns the parts of the replicated state that a request to the admin port can change.
+// It omits what the leader changes when it deletes the record of a removed worker, which can happen at any time.
 func (c *teamCluster) operatorState(t *testing.T) string {
 	t.Helper()
 	backup, err := raftnode.ReadApplied(strings.NewReader(c.Call(t, "GET /api/v1/backup", "").Body))
@@ -96,7 +97,12 @@ func (c *teamCluster) operatorState(t *testing.T) string {
 		t.Fatal(err)
 	}
 	s := backup.State
-	text, err := json.Marshal([]any{s.Settings(), s.Nodes(), s.Intents(), s.AppHolds(), s.Rollouts(), s.Rolls(), s.Tokens(), s.Hosts()})
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes()), func(n *fsm.Node) bool { return n.Removed != 0 })
+	var intents [][]any
+	for _, intent := range s.Intents() {
+		intents = append(intents, []any{intent.Route, intent.Hold, intent.Contexts, intent.Weight})
+	}
+	text, err := json.Marshal([]any{s.Settings(), nodes, intents, s.AppHolds(), s.Rollouts(), s.Rolls(), s.Tokens(), s.Hosts()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -430,7 +436,8 @@ func TestDeployTokenStaysInItsBalancer(t *testing.T) {
 	legacy := c.addToken(t, "legacy-ci", "legacy")
 	legacy.run("rollout start /legacy --to-workers unknown --no-wait").want(t, 1, "the balancer legacy", "unknown is not registered")
 	legacy.run("hold --context localhost/legacy").want(t, 1, "the balancer legacy", "declare a site")
-	legacy.run("rollout start /legacy --to-workers legacy-2 --no-wait").want(t, 0)
+	// Without --manual, the leader would start the first step during one of the comparisons below.
+	legacy.run("rollout start /legacy --to-workers legacy-2 --manual --no-wait").want(t, 0)
 
 	// A roll cannot take on another balancer's worker, or one that is unknown.
 	const key = `"context": "/", "alias": "portal.example", "run": 7`
