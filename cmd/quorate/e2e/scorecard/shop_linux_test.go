@@ -94,6 +94,9 @@ func (s *shop) must(errs ...error) {
 func (s *shop) run() scoring.Run {
 	s.start()
 	for _, c := range s.columns {
+		c.openWebSockets(s)
+	}
+	for _, c := range s.columns {
 		c.startTraffic(s)
 	}
 	time.Sleep(leadIn)

@@ -101,6 +101,18 @@ func (s *shop) probeSession(u shopper) loadgen.Record {
 	return r
 }
 
+// openWebSockets connects to the last worker through each address. Most events concern the first
+// worker, so these are the connections of bystanders.
+func (c *column) openWebSockets(s *shop) {
+	if s.hasOnlyVisitors {
+		return
+	}
+	for _, u := range c.shoppers[len(c.shoppers)-len(c.addresses):] {
+		c.webSockets = append(c.webSockets, s.openWebSocket(u))
+	}
+}
+
+// startTraffic starts the arrivals. It must not block, or the next column's would lag behind.
 func (c *column) startTraffic(s *shop) {
 	cfg := loadgen.Config{Targets: c.addresses, Sessions: true, Fresh: true, Failover: true, MayFail: true, Timeout: patience, TLS: s.clientTLS()}
 	get := s.sessionRequest()
@@ -129,10 +141,6 @@ func (c *column) startTraffic(s *shop) {
 		client.Send(get)
 	}
 	c.shopperLoad = loadgen.Start(s.t, shoppers)
-	// Most events concern the first worker, so WebSockets to the last are those of bystanders.
-	for _, u := range c.shoppers[len(c.shoppers)-len(c.addresses):] {
-		c.webSockets = append(c.webSockets, s.openWebSocket(u))
-	}
 }
 
 // stopTraffic ends the arrivals, and waits for the last response.
