@@ -52,8 +52,8 @@ func (s *shop) addCluster(v version) {
 // candidate returns the cluster that is being judged.
 func (s *shop) candidate() *cluster { return s.clusters[0] }
 
-// proxyList returns the MCMP addresses of all clusters. A worker goes through them in this order, so
-// the clusters alternate, and none always gets a message first.
+// proxyList returns the MCMP addresses of all clusters. The clusters alternate, so that none has all its
+// replicas at the end. Tomcat's client keeps the addresses in a hash set, and goes through them in its order.
 func (s *shop) proxyList() (addresses []string) {
 	for i := range s.listedReplicas {
 		for k := range s.clusters {

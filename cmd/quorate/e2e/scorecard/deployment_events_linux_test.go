@@ -3,6 +3,7 @@
 package scorecard
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,10 +17,17 @@ const (
 	missingPath = 2*sitetest.JavaStatusInterval + time.Second
 	// rollbackTime is ample time for a rollout to notice that a version fails all its users.
 	rollbackTime = 30 * time.Second
+	// reloadTime is how long the application needs to start again. Tomcat holds its requests until then, so
+	// a load balancer that keeps sending them has slow ones.
+	reloadTime = 2 * slowResponse
+	// reloadPhase is the time from the start of the traffic to a reload. Tomcat pauses the application before it
+	// sends STOP-APP, and no load balancer can save a session's request in between. The reload therefore begins
+	// early in the half second in which the first of two workers receives none.
+	reloadPhase = 2600 * time.Millisecond
 )
 
 var deploymentEvents = []event{
-	{name: "redeploy", title: "One of two Tomcats reloads the application", prepare: withTwoWorkers, happen: (*shop).redeploy, goals: unnoticed},
+	{name: "redeploy", title: "One of two Tomcats reloads the application", prepare: withSlowReload, happen: (*shop).redeploy, goals: unnoticed},
 	{name: "undeploy", title: "One of two Tomcats undeploys it", prepare: withTwoWorkers, happen: (*shop).undeploy, goals: unnoticed},
 	{name: "parallel-version", title: "The only Tomcat deploys a parallel version, and undeploys the old one",
 		prepare: withOnlyWorker, happen: (*shop).replaceVersion, goals: unnoticed},
@@ -39,7 +47,14 @@ var deploymentEvents = []event{
 		isOnlyQuorate: true, prepare: withShortSessions, happen: (*shop).roll, goals: unnoticed},
 }
 
+func withSlowReload(s *shop) {
+	withTwoWorkers(s)
+	s.workers[0].options = []string{fmt.Sprint("-DreloadTime=", reloadTime.Milliseconds())}
+}
+
 func (s *shop) redeploy() {
+	time.Sleep(reloadPhase - leadIn)
+	s.markRepaired()
 	w := s.workers[0]
 	w.endSessions(func() { w.tomcat.Do("reload /shop") })
 	s.awaitReturn(w)

@@ -47,6 +47,7 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * The property brokenPage names a page of each application, such as /session, that responds with 500.
  * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
+ * The property reloadTime is the time in ms that an application needs to start during a reload.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
@@ -256,6 +257,11 @@ public final class Worker {
                 case Lifecycle.CONFIGURE_START_EVENT -> {
                     addApp(context.tomcat, route); // a reload forgets all servlets
                     context.tomcat.setConfigured(succeeds);
+                    try {
+                        TimeUnit.MILLISECONDS.sleep(Long.getLong("reloadTime", 0));
+                    } catch (InterruptedException e) {
+                        throw new IllegalStateException(e);
+                    }
                 }
                 case Lifecycle.AFTER_START_EVENT -> service.start(context);
                 default -> { }
