@@ -369,3 +369,40 @@ func TestEndOfAnOldConnectionDuringAStatusIsNoHangUp(t *testing.T) {
 		t.Error("a holder with an open connection is gone")
 	}
 }
+
+func TestHangUpLastsUntilTheHolderUsesANewerConnectionOrRegisters(t *testing.T) {
+	const source = "127.0.0.3" // not the host that the holder has registered
+	statusSucceedsOn := func(number uint64) func(*stubReplica) {
+		return func(r *stubReplica) {
+			b := senderAfter(t, configB).belief
+			b.conn = number
+			r.registrations.setBelief("w1", source, b)
+		}
+	}
+	for name, c := range map[string]struct {
+		next func(*stubReplica)
+		want bool
+	}{
+		"a pending STATUS succeeds on an older connection": {statusSucceedsOn(1), true},
+		"a pending STATUS succeeds on a newer connection":  {statusSucceedsOn(3), false},
+		"a script sends CONFIG":                            {func(r *stubReplica) { r.recordRegistration(t.Context(), commandOf(t, configB)) }, false},
+	} {
+		r := newStubReplica(t)
+		config := commandOf(t, configB)
+		config.Source = source
+		r.stored, _ = fsm.Preview(r.stored, config)
+		r.lastSeen.recordMessage("w1", true, time.Now())
+		statusSucceedsOn(2)(r)
+		ended := &conn{number: 2}
+		ended.engines = map[fsm.JVMRoute]engine{"w1": senderAfter(t, configB).engine}
+		r.recordHangUp(ended)
+		holder := r.stored.Node("w1")
+		if !r.hasHungUp(holder) {
+			t.Fatal("the end of the holder's connection is no hang-up")
+		}
+		c.next(r)
+		if got := r.hasHungUp(holder); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

@@ -80,3 +80,17 @@ func TestStreamStartsInMemoryWhileTheArchiveHasNoEntry(t *testing.T) {
 	}
 	wantEqual(t, "events", got, []string{"CONFIG"})
 }
+
+func TestStreamSkipsTheOnlyArchivedEntryIfItPrecedesTheStartTime(t *testing.T) {
+	w := historytest.New(t)
+	w.Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"))
+	l := New(w.Close(), "lb1", slog.New(slog.DiscardHandler))
+	l.Reset(1)
+	events, err := l.Stream(t.Context(), admin.Since{Moment: "2026-11-24T20:00:01Z"}, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for e := range events {
+		t.Errorf("got %s from before the start time", e.Op)
+	}
+}
