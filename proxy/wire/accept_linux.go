@@ -26,6 +26,7 @@ type Acceptor struct {
 	raw          syscall.RawConn
 	acceptFunc   func(uintptr) bool
 	local        netip.AddrPort // the listener's address; invalid if it is bound to a wildcard address
+	isInheriting bool           // a connection has inherited the listener's options, so all later ones have too
 
 	acceptedConn *lazyConn // result of acceptFunc
 	err          error     // error of acceptFunc
@@ -176,6 +177,9 @@ func (a *Acceptor) accept4(listener uintptr) bool {
 		a.err = e
 		return true
 	}
+	if !a.isInheriting {
+		a.ensureOptions(int(fd))
+	}
 	a.acceptedConn = &lazyConn{fd: fd, remote: a.decodeAddress(), local: a.local}
 	if !a.local.IsValid() {
 		a.size = unix.SizeofSockaddrAny
@@ -183,6 +187,15 @@ func (a *Acceptor) accept4(listener uintptr) bool {
 		a.acceptedConn.local = a.decodeAddress()
 	}
 	return true
+}
+
+// ensureOptions sets the listener's options on a connection that was established before the listener had them.
+func (a *Acceptor) ensureOptions(conn int) {
+	noDelay, err := unix.GetsockoptInt(conn, unix.IPPROTO_TCP, unix.TCP_NODELAY)
+	a.isInheriting = err == nil && noDelay != 0
+	if !a.isInheriting {
+		_ = setInheritedOptions(conn) // the connection also works without them
+	}
 }
 
 // decodeAddress converts the socket address that the kernel has written to a.addr.

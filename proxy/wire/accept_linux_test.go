@@ -145,3 +145,26 @@ func TestCloseWhileUsed(t *testing.T) {
 		}
 	}
 }
+
+// A replica binds its ports before it starts the proxy, and clients connect in between.
+func TestConnectionsThatPrecedeTheAcceptorGetItsOptions(t *testing.T) {
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	const clients = 3
+	for range clients {
+		client := must(net.Dial("tcp", l.Addr().String()))
+		defer client.Close()
+		must(client.Write([]byte("x")))
+	}
+	q := must(NewAcceptor(l))
+	defer q.Close()
+	for i := range clients {
+		c := must(q.AcceptTCP()).(*lazyConn)
+		defer c.Close()
+		if must(unix.GetsockoptInt(int(c.fd), unix.IPPROTO_TCP, unix.TCP_NODELAY)) == 0 {
+			t.Errorf("connection %d lacks TCP_NODELAY", i)
+		}
+		if got := must(unix.GetsockoptInt(int(c.fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)); got != 15 {
+			t.Errorf("connection %d has TCP_KEEPIDLE %d, want 15", i, got)
+		}
+	}
+}
