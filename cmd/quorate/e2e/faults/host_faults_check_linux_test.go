@@ -44,7 +44,8 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 		w.Balancers = append(w.Balancers, r.Name+":6666")
 	}
 	e2ekit.NewWorker(t, w).Register()
-	m.AwaitWorkersUp("w1")
+	registerProbeWorker(m)
+	m.AwaitWorkersUp("w1", probeWorker)
 
 	for i := range m.Replicas {
 		m.KillReplica(i)
@@ -105,6 +106,20 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	m.AwaitHealthy(all...)
 }
 
+// probeWorker is the route for which waitRecovered enables contexts.
+const probeWorker = "probe"
+
+// registerProbeWorker registers a worker as a script would. One with its own MCMP client registers again
+// after a fault, and then removes the contexts that it does not have.
+func registerProbeWorker(m *e2ekit.Machines) {
+	m.T.Helper()
+	address := m.Replicas[0].MCMP
+	w := e2ekit.NewWorker(m.T, localcluster.WorkerConfig{Name: probeWorker, Listen: "192.0.2.254:0", Balancers: []string{address}})
+	config := fmt.Sprintf("JVMRoute=%s&Host=%s&Port=%d&StickySessionForce=No&Type=http", probeWorker, w.Address.IP, w.Address.Port)
+	e2ekit.MustSendMCMP(m.T, address, "CONFIG", "/", config)
+	e2ekit.MustSendMCMP(m.T, address, "STATUS", "/", e2ekit.StatusBody(probeWorker, 100))
+}
+
 // injectFault calls begin() to cause a fault while clients send requests. No request may fail. The
 // asked argument lists the replicas that receive the requests; the whole argument lists the
 // replicas that must recover before injectFault returns.
@@ -131,14 +146,14 @@ func waitRecovered(m *e2ekit.Machines, replicas []int) {
 	for _, i := range replicas {
 		r := m.Replicas[i]
 		path := fmt.Sprintf("/told-%s-%d", r.Name, time.Now().UnixNano())
-		m.Must(e2ekit.SendMCMPUntilAccepted(r.MCMP, "ENABLE-APP", e2ekit.AppBody("w1", path)))
+		m.Must(e2ekit.SendMCMPUntilAccepted(r.MCMP, "ENABLE-APP", e2ekit.AppBody(probeWorker, path)))
 		for _, other := range replicas {
 			at := m.Replicas[other]
 			e2ekit.WaitFor(m.T, e2ekit.Timeout, at.Name+" to route by it", func() error {
 				// The worker has no application at this path, so ignore the status and check only
 				// which worker responded.
 				status, worker, err := e2ekit.Get(at.Traffic, path+"/", "")
-				if err == nil && worker != "w1" {
+				if err == nil && worker != probeWorker {
 					err = fmt.Errorf("%d", status)
 				}
 				return err
