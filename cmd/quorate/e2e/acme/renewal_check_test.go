@@ -20,6 +20,9 @@ import (
 
 // The leader is killed at random times, and at random requests of its orders. Clients verify every
 // certificate, so an expired one fails the handshake.
+//
+// Each order is interrupted at most once. A kill can fail the CA's validation, and the backoff after two
+// such failures is longer than the 20 seconds that remain of a one-minute certificate.
 func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	ca := acmetest.Start(t, acmetest.Options{Validity: time.Minute})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
@@ -55,7 +58,7 @@ func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 			select {
 			case duringOrder <- struct{}{}:
 				hasInterrupted.Store(true)
-			default: // the previous victim is still restarting
+			default: // the previous victim is still restarting, or this order has been interrupted
 			}
 		}
 		return false
@@ -63,10 +66,12 @@ func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 	kills, killsDuringOrders := 0, 0
 	for ctx.Err() == nil {
 		i := c.LeaderIndex()
+		isDuringOrder := false
 		select {
 		case <-ctx.Done():
 			continue
 		case <-duringOrder:
+			isDuringOrder = true
 			killsDuringOrders++
 		case <-time.After(5*time.Second + rand.N(35*time.Second)):
 		}
@@ -74,8 +79,13 @@ func TestCheckACMERenewsWhileLeadersAreKilled(t *testing.T) {
 		c.KillReplica(i)
 		killings[i].Add(1)
 		kills++
+		current, err := c.served((i + 1) % len(c.Replicas))
+		c.Must(err)
 		c.StartReplica(i)
 		c.AwaitHealthy(0, 1, 2)
+		if isDuringOrder {
+			c.awaitCertificate(current)
+		}
 	}
 	clients.Wait()
 	certificates := 0
