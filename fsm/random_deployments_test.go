@@ -72,6 +72,10 @@ func (g *deploymentGenerator) add(origin fsm.Origin, commands ...fsm.Command) {
 }
 
 func (g *deploymentGenerator) addSequence() {
+	if g.maxSchema >= 9 && g.oneIn(10) {
+		choose(g, g.setCookieDomain, g.addDeployToken, g.useDNSChallenge)()
+		return
+	}
 	if g.maxSchema >= 8 && g.oneIn(8) {
 		g.addSchema8Sequence()
 		return
@@ -160,6 +164,35 @@ func (g *deploymentGenerator) declareSites() {
 		setField(&s.Rules[0], "Judge", new(false))
 	}
 	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
+func (g *deploymentGenerator) setCookieDomain() {
+	s := fsm.DefaultSettings()
+	s.Applications = []fsm.Application{{Context: "/x"}}
+	setField(&s.Applications[0], "CookieDomain", choose(g, "a.example", "example", "not a domain"))
+	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
+// addDeployToken adds a token that has the deploy role, a balancer, or both. Only the last is valid.
+func (g *deploymentGenerator) addDeployToken() {
+	token := g.token()
+	token.Role = choose(g, "deploy", "deploy", "view")
+	setField(token, "Balancer", choose(g, "mycluster", "two", ""))
+	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpToken, Token: token})
+}
+
+// useDNSChallenge adds ACME settings, and the record of a pending DNS-01 challenge for their host.
+func (g *deploymentGenerator) useDNSChallenge() {
+	host := choose(g, "a.example", "*.a.example")
+	s := fsm.DefaultSettings()
+	s.ACME = fsm.ACMESettings{Hosts: []string{host}, AcceptTerms: true}
+	s.ACME.Challenges = choose(g, nil, []string{"dns-01"}, []string{"http-01", "tls-alpn-01", "dns-01"})
+	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+
+	record := g.state.ACMERecord(host)
+	setField(&record, "TXTName", "_acme-challenge.a.example")
+	setField(&record, "TXTValue", choose(g, "", "digest"))
+	g.add(fsm.FromSystem, record.WriteCommand(""))
 }
 
 func (g *deploymentGenerator) hostName() string {

@@ -36,6 +36,7 @@ var recordings = []recording{
 	{"0.5.0", 6, 27, map[uint16]uint64{1: 4, 2: 4, 3: 4, 4: 8, 5: 40, 6: 80}},
 	{"0.6.0", 7, 27, map[uint16]uint64{7: 80}},
 	{"0.7.0", 8, 27, map[uint16]uint64{8: 80}},
+	{"0.8.0", 9, 27, map[uint16]uint64{9: 80}},
 }
 
 // hasDeployments reports whether the commands come from a deploymentGenerator.

@@ -77,7 +77,7 @@ func logToRecord() []Entry {
 	for _, commands := range slices.Concat(featureCommands(), schema4Commands()) {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
-	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands, schema8Commands} {
+	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands, schema8Commands, schema9Commands} {
 		for _, commands := range features(now + 1) {
 			add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 		}
@@ -253,12 +253,18 @@ func schema7Commands(start int64) [][]Command {
 	}
 }
 
-// schema8Commands is like schema5Commands, for the features of schema version 8.
-func schema8Commands(start int64) [][]Command {
+// schema8Settings returns a command that sets the settings of schema version 8 and earlier.
+func schema8Settings(start int64) Command {
 	settings := schema6Commands(start)[0][0]
 	s := settings.Settings
 	s.Sites = []Site{{Hosts: []string{"docs.example", "*.docs.example"}, Path: "/docs", Balancer: "docs"}}
 	s.Rules = append(s.Rules, Rule{PathPrefix: "/poll", Judge: new(false)})
+	return settings
+}
+
+// schema8Commands is like schema5Commands, for the features of schema version 8.
+func schema8Commands(start int64) [][]Command {
+	settings := schema8Settings(start)
 	up := func(route JVMRoute, balancer, domain string, contexts ...Path) []Command {
 		config := NodeConfig{Balancer: balancer, Domain: domain, Type: "http", Host: string(route), Port: 8080, Zone: "east"}
 		return []Command{
@@ -294,6 +300,21 @@ func schema8Commands(start int64) [][]Command {
 		{roll.StartCommand(0)},
 		{resumed.StartCommand(roll.Run)},
 		{{Op: OpRemove, Origin: FromWorker, Route: "prod1", Aliases: []string{"localhost"}, Contexts: []Path{"/left"}}},
+	}
+}
+
+// schema9Commands is like schema5Commands, for the features of schema version 9.
+func schema9Commands(start int64) [][]Command {
+	settings := schema8Settings(start)
+	s := settings.Settings
+	s.Applications[0].CookieDomain = "shop.example"
+	s.ACME.Hosts = append(s.ACME.Hosts, "*.docs.example")
+	s.ACME.Challenges = []string{"http-01", "tls-alpn-01", "dns-01"}
+	challenge := ACMERecord{Host: "*.docs.example", Challenge: "dns-01", TXTName: "_acme-challenge.docs.example", TXTValue: "digest"}
+	return [][]Command{
+		{settings},
+		{challenge.WriteCommand("")},
+		{AddToken(Token{Name: "docs-pipeline", Role: "deploy", Balancer: "docs", Hash: "cd34"})},
 	}
 }
 
@@ -347,6 +368,11 @@ func TestRecordedSnapshots(t *testing.T) {
 			hasHolds := s.Intent("stage1").Hold.owner == ownerZone && s.Intent("prod2").Contexts[0].Hold.hidden != loss{}
 			return hasDeployments && hasHolds && len(s.SitesOf("docs")) == 1 && s.Node("docs1").hasUnconfirmedStop() &&
 				len(s.DeparturesOf("prod1")) == 1
+		},
+		9: func(s *State) bool {
+			hasDeployToken := slices.ContainsFunc(s.Tokens(), func(token *Token) bool { return token.Balancer == "docs" })
+			hasChallenge := s.Settings().ACME.UsesDNS() && s.ACMERecord("*.docs.example").TXTValue == "digest"
+			return hasDeployToken && hasChallenge && s.Settings().Applications[0].CookieDomain == "shop.example"
 		},
 	} {
 		recorded, err := os.ReadFile(fmt.Sprintf("testdata/schema%d.snapshot", version))
