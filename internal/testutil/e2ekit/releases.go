@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/buildcache"
 )
 
-// The commits of the releases with log schemas 3 to 8.
+// The commits of the releases with log schemas 3 to 9.
 const (
 	Schema3Release = "f7d874a"
 	Schema4Release = "aae61c32"
@@ -15,6 +15,7 @@ const (
 	Schema6Release = "8dcfc431"
 	Schema7Release = "4aabe41d"
 	Schema8Release = "335a40dc"
+	Schema9Release = "967acdf1"
 )
 
 // A Release is a released version, which tests build from the Git history.
@@ -26,6 +27,7 @@ var Releases = []Release{
 	{"0.5.0", Schema6Release},
 	{"0.6.0", Schema7Release},
 	{"0.7.0", Schema8Release},
+	{"0.8.0", Schema9Release},
 }
 
 // BuildCommit builds quorate from the Git history, once on each host, and returns the path of the

@@ -22,6 +22,7 @@ var finalizeOutput = map[string]string{
 	e2ekit.Schema6Release: "from log schema 6 to 9",
 	e2ekit.Schema7Release: "from log schema 7 to 9",
 	e2ekit.Schema8Release: "from log schema 8 to 9",
+	e2ekit.Schema9Release: "Nothing to finalize",
 }
 
 // forRecentReleases runs a test in parallel for each of e2ekit.Releases, or under -short for the last.
