@@ -19,7 +19,7 @@ var (
 )
 
 // development is the version of the work in progress. .ci/version reads it from this line.
-const development = "0.8.0-dev"
+const development = "0.9.0-dev"
 
 // versionFromBuildInfo returns the module version, and the commit if the binary was built in a Git
 // checkout. `go install …@v1.2.3` records v1.2.3, and a checkout without tags a version that starts with v0.0.0.
