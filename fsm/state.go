@@ -8,7 +8,7 @@ import (
 // SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
 // A state's own version, State.Schema, stays lower until all replicas support this one. Any change
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
-const SchemaVersion uint16 = 9
+const SchemaVersion uint16 = 10
 
 // AutomaticSchema is the newest version to which an existing cluster moves automatically. Later versions need an
 // operator's command, because that step rules out a return to the previous release.

@@ -18,11 +18,11 @@ import (
 
 // finalizeOutput has a part of what `upgrade finalize` prints after an upgrade from each recent release.
 var finalizeOutput = map[string]string{
-	e2ekit.Schema5Release: "from log schema 5 to 9",
-	e2ekit.Schema6Release: "from log schema 6 to 9",
-	e2ekit.Schema7Release: "from log schema 7 to 9",
-	e2ekit.Schema8Release: "from log schema 8 to 9",
-	e2ekit.Schema9Release: "Nothing to finalize",
+	e2ekit.Schema5Release: "from log schema 5 to 10",
+	e2ekit.Schema6Release: "from log schema 6 to 10",
+	e2ekit.Schema7Release: "from log schema 7 to 10",
+	e2ekit.Schema8Release: "from log schema 8 to 10",
+	e2ekit.Schema9Release: "from log schema 9 to 10",
 }
 
 // forRecentReleases runs a test in parallel for each of e2ekit.Releases, or under -short for the last.
@@ -173,7 +173,7 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 	for i := range c.Replicas {
 		c.UpgradeReplica(i)
 	}
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 9")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 10")
 	c.WantOutput("config apply "+file, 0)
 	checkKept()
 	checkUpgraded(t, c, clients, e2ekit.Schema4Release)
@@ -219,7 +219,7 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 	c.UpgradeReplica(2)
 
 	c.RestartWith(0, nil) // the replica that finalizes has to learn the name from another one
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 9")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 10")
 	c.RestartWith(0, nil)
 	e2ekit.CheckHostStatus(t, c, "sso.example", 404)
 	c.WantOutput("hosts forget sso.example", 0)
@@ -254,7 +254,7 @@ func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	e2ekit.AwaitCLI(t, c, "rollout promote /shop", 0, "at 50%")
 	c.UpgradeReplica(1)
 	c.UpgradeReplica(2)
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 9")
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 10")
 	c.WantOutput("rollout promote /shop", 0, "at 100%")
 	c.WantOutput("rollout finish /shop", 0, "out of service on w1")
 	checkUpgraded(t, c, clients, e2ekit.Schema5Release)
