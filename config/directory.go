@@ -35,7 +35,8 @@ type team struct {
 
 // LoadDirectory is like LoadShared, but merges the operator's shared.yaml in dir with a file
 // teams/BALANCER.yaml for each balancer that has a site. A team's file has only rules and applications, which
-// must stay within its sites. They follow the operator's, in the order of the file names.
+// must stay within its sites. They follow the operator's, in the order of the file names. Any other YAML
+// file in or below dir is an error, unless it is hidden.
 func LoadDirectory(dir string) (*Config, error) {
 	l := newLoader(dir)
 	l.onlyShared = true
@@ -51,23 +52,25 @@ func LoadDirectory(dir string) (*Config, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("configuration %s: %w", teamsDir, unwrapPathError(err))
 	}
+	readFiles := []string{filepath.Join(dir, operatorFile)}
 	for _, entry := range entries {
-		if err := l.decodeTeamFile(filepath.Join(teamsDir, entry.Name())); err != nil {
+		if isHidden(entry.Name()) || !hasYAMLExtension(entry.Name()) {
+			continue
+		}
+		file := filepath.Join(teamsDir, entry.Name())
+		if err := l.decodeTeamFile(file); err != nil {
 			return nil, err
 		}
+		readFiles = append(readFiles, file)
 	}
 	l.requireTeamFiles(teamsDir)
+	l.refuseIgnoredFiles(dir, readFiles)
 	return l.finish(root)
 }
 
-// decodeTeamFile adds the items of a team's file. It skips hidden files and those that are not YAML, such as a
-// README. It returns an error only if the file cannot be read.
+// decodeTeamFile adds the items of a team's file. It returns an error only if the file cannot be read.
 func (l *loader) decodeTeamFile(file string) error {
 	name, extension := filepath.Base(file), filepath.Ext(file)
-	isYAML := strings.EqualFold(extension, teamExtension) || strings.EqualFold(extension, ".yml")
-	if !isYAML || strings.HasPrefix(name, ".") {
-		return nil
-	}
 	l.file = file
 	l.fileNumber++
 	t := team{balancer: strings.TrimSuffix(name, extension), file: file}

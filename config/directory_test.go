@@ -35,6 +35,9 @@ func loadCompany(t *testing.T, changes map[string]string) (c *Config, errText st
 		if text == "-" {
 			continue
 		}
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -31,6 +31,7 @@ Other settings need a reload or restart. Exits with 0 even if nothing changed.
 
 A directory has the operator's shared.yaml, and for each balancer with a site, a
 file teams/BALANCER.yaml with its applications and rules. They are merged.
+Any other YAML file in the directory is refused, unless it is hidden.
 
 Warning: changes affect all replicas immediately. If FILE sets shared.workers,
 static workers that it does not list are removed.`,
