@@ -22,9 +22,17 @@ func (l *loader) checkForwardingKeys(path string, r *Rule) {
 	l.checkAJPAttributes(path+".ajp_attributes", r.AJPAttributes)
 }
 
+// coversHeader reports whether a header name or pattern includes the given name.
+func coversHeader(nameOrPattern, name string) bool {
+	if ruletext.IsHeaderPattern(nameOrPattern) {
+		return ruletext.HeaderPattern(nameOrPattern).Matches(name)
+	}
+	return strings.EqualFold(nameOrPattern, name)
+}
+
 func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderChanges, checkName func(change, name string) error) {
-	sameName := func(name string) bool { return strings.EqualFold(name, edit.Name) }
-	if err := checkName(ruletext.Edit, edit.Name); err != nil {
+	sameName := func(name string) bool { return coversHeader(name, edit.Name) }
+	if err := checkHeaderName(ruletext.Edit, edit.Name, checkName); err != nil {
 		l.addError(path+".name", err.Error(), "")
 	} else if slices.ContainsFunc(slices.AppendSeq(slices.Clone(changes.Remove), maps.Keys(changes.Set)), sameName) {
 		l.addError(path+".name", "is also listed under set or remove, which leaves nothing to edit", "")

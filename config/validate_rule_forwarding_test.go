@@ -5,6 +5,39 @@ import (
 	"testing"
 )
 
+func TestHeaderPatternsAreValidated(t *testing.T) {
+	for rules, want := range map[string]string{
+		`{request_headers: {remove: [X-B3-*], set: {X-B3-Sampled: "0"}}}`:         "",
+		`{request_headers: {remove: [X-*]}, response_headers: {remove: [Ho*]}}`:   "",
+		`{request_headers: {remove: [Ho*]}}`:                                      "also matches Host, which rules cannot remove; use a longer prefix",
+		`{response_headers: {remove: ["*"]}}`:                                     "which rules cannot remove",
+		`{response_headers: {remove: [content_*]}}`:                               "also matches Content-Length",
+		`{request_headers: {remove: [Upgrade*]}}`:                                 "also matches Upgrade",
+		`{request_headers: {remove: [Q*]}}`:                                       "also matches Quorate-*",
+		`{request_headers: {remove: [Quorate_P*]}}`:                               "are reserved",
+		`{request_headers: {remove: [X-*-Id]}}`:                                   "* can only be the last character",
+		`{request_headers: {remove: [X-**]}}`:                                     "* can only be the last character",
+		`{request_headers: {set: {X-*: a}}}`:                                      "only remove accepts a pattern",
+		`{response_headers: {add: {X-*: a}}}`:                                     "only remove accepts a pattern",
+		`{response_headers: {edit: [{name: X-*, regex: a}]}}`:                     "only remove accepts a pattern",
+		`{request_header_files: {X-*: /etc/a}}`:                                   "only remove accepts a pattern",
+		`{response_headers: {remove: [X-*], edit: [{name: X-A, regex: a}]}}`:      "leaves nothing to edit",
+		`{request_headers: {remove: [X-*]}}, {request_headers: {set: {X-A: b}}}`:  "has no effect: shared.rules[0] matches",
+		`{request_headers: {remove: [X-*]}}, {response_headers: {set: {X-A: b}}}`: "",
+		`{request_headers: {set: {X-A: b}}}, {request_headers: {remove: [X-*]}}`:  "",
+	} {
+		var got string
+		if cfg, err := LoadShared("q.yaml", []byte("shared: {rules: ["+rules+"]}")); err != nil {
+			got = err.Error()
+		} else {
+			got = strings.Join(cfg.Warnings, "\n")
+		}
+		if !strings.Contains(got, want) || (want == "" && got != "") {
+			t.Errorf("%s: %q, want %q", rules, got, want)
+		}
+	}
+}
+
 func TestForwardingKeysAreValidated(t *testing.T) {
 	edit := func(item string) string { return "response_headers: {edit: [{" + item + "}]}" }
 	for rule, want := range map[string]string{

@@ -119,13 +119,22 @@ func (l *loader) checkAction(path string, r *Rule) {
 	}
 }
 
+// checkHeaderName applies check, which is ruletext.CheckRequestHeader or ruletext.CheckResponseHeader, and
+// also validates any asterisk in the name.
+func checkHeaderName(change, name string, check func(change, name string) error) error {
+	if err := check(change, name); err != nil {
+		return err
+	}
+	return ruletext.CheckHeaderWildcard(change, name, check)
+}
+
 // checkHeaders rejects headers that rules must not change, and headers that are listed twice,
 // ignoring case.
 func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, name string) error) {
 	set := map[string]bool{}
 	check := func(at, change, name string) {
 		again := set[strings.ToLower(name)]
-		if err := wrong(change, name); err != nil {
+		if err := checkHeaderName(change, name, wrong); err != nil {
 			l.addError(at, err.Error(), "")
 		} else if again && change == ruletext.Set {
 			l.addError(at, "is set twice (header names are case-insensitive)", "")
@@ -156,7 +165,7 @@ func (l *loader) checkHeaderFiles(path string, r *Rule) {
 	}
 	for _, name := range sortedNames(r.RequestHeaderFiles) {
 		at, key := path+".request_header_files."+name, " "+strings.ToLower(name)
-		if err := ruletext.CheckRequestHeader(ruletext.Add, name); err != nil {
+		if err := checkHeaderName(ruletext.Add, name, ruletext.CheckRequestHeader); err != nil {
 			l.addError(at, err.Error(), "")
 		} else if taken[key] {
 			l.addError(at, "is also changed by another key of this rule", "")

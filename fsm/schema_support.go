@@ -74,6 +74,9 @@ func (s *State) NotYet(c *Command) string {
 			return why
 		}
 	}
+	if why := s.headerPatternNotYet(c.Settings); why != "" {
+		return why
+	}
 	if why := c.unsupportedField(max(s.Schema(), AutomaticSchema)); why != "" {
 		return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 	}

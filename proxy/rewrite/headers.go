@@ -12,14 +12,23 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Header describes the changes to all headers with one name.
+// Header describes the changes to all headers with one name, or the removal of those that match a pattern.
 type Header struct {
 	Name  string
 	Drop  bool            // remove the existing lines
 	Lines []ruletext.Text // values to add
 	File  string          // the file that holds the value, or ""
 
-	edits []*ruletext.HeaderEdit // changes to the existing lines
+	edits     []*ruletext.HeaderEdit // changes to the existing lines
+	isPattern bool                   // Name is a ruletext.HeaderPattern
+}
+
+// Covers reports whether the changes are for the named header.
+func (h *Header) Covers(name string) bool {
+	if h.isPattern {
+		return ruletext.HeaderPattern(h.Name).Matches(name)
+	}
+	return bytesconv.EqualFold(h.Name, name)
 }
 
 // Headers lists the changes to one header section. Each name occurs at most once.
@@ -58,6 +67,9 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 			all = append(all, at)
 		}
 		at.Drop = at.Drop || how != ruletext.Add
+		// An earlier release can have stored a pattern that is not allowed, or one outside remove. It
+		// remains a literal name.
+		at.isPattern = ruletext.IsHeaderPattern(name) && ruletext.CheckHeaderWildcard(how, name, check) == nil
 		for _, v := range values {
 			if text, err := ruletext.ParseValue(v.Value); err == nil {
 				at.Lines = append(at.Lines, text)
@@ -76,6 +88,13 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 	return all.withEdits(c.Edit, check)
 }
 
+// DisablePatterns makes each pattern a literal name. It modifies the headers.
+func (all Headers) DisablePatterns() {
+	for _, h := range all {
+		h.isPattern = false
+	}
+}
+
 func (all Headers) find(name string) *Header {
 	for _, h := range all {
 		if bytesconv.EqualFold(h.Name, name) {
@@ -90,17 +109,31 @@ func (all Headers) find(name string) *Header {
 func (all Headers) With(later Headers) Headers {
 	earlier := all
 	for _, h := range later {
-		if earlier.find(h.Name) == nil {
+		if !earlier.covers(h.Name) {
 			all = append(all, h)
 		}
 	}
 	return all
 }
 
+func (all Headers) covers(name string) bool {
+	for _, h := range all {
+		if h.Covers(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // Drops reports whether headers with this name are removed.
 func (all Headers) Drops(name string) bool {
-	for _, h := range all {
-		if h.Drop && len(h.Name) == len(name) && sameHeaderName(h.Name, name) {
+	for i, h := range all {
+		if h.isPattern {
+			// A rule lists its removals first, so only an earlier rule can exempt a header from the pattern.
+			if h.Covers(name) && all[:i].find(name) == nil {
+				return true
+			}
+		} else if h.Drop && len(h.Name) == len(name) && ruletext.SameHeaderName(h.Name, name) {
 			return true
 		}
 	}
@@ -114,6 +147,9 @@ func (s lengthSet) has(length int) bool { return s>>(length&63)&1 != 0 }
 
 func (all Headers) nameLengths() (s lengthSet) {
 	for _, h := range all {
+		if h.isPattern {
+			return ^lengthSet(0)
+		}
 		s |= 1 << (len(h.Name) & 63)
 	}
 	return s
@@ -129,38 +165,6 @@ func (all Headers) Alters(fields []http1.Field, b []byte) bool {
 		}
 	}
 	return lengths.has(len("Host")) && alters("Host")
-}
-
-// dropsLine is like Drops, for a complete header line.
-func (all Headers) dropsLine(line []byte) bool {
-	for _, h := range all {
-		if n := len(h.Name); h.Drop && len(line) > n && line[n] == ':' && sameHeaderName(h.Name, bytesconv.UnsafeString(line[:n])) {
-			return true
-		}
-	}
-	return false
-}
-
-// sameHeaderName compares two names of equal length, ignoring case and treating "_" as "-". Many
-// applications read Remote_User as Remote-User, so a client could otherwise use the former to
-// bypass a rule that removes the latter.
-func sameHeaderName(a, b string) bool {
-	for i := range len(a) {
-		if a[i] != b[i] && normalizeNameByte(a[i]) != normalizeNameByte(b[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-func normalizeNameByte(c byte) byte {
-	switch {
-	case 'A' <= c && c <= 'Z':
-		return c + 'a' - 'A'
-	case c == '_':
-		return '-'
-	}
-	return c
 }
 
 // Value returns the value to which the rules set a header, or "" if they do not set it.
@@ -194,7 +198,7 @@ func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]
 		line := head[next:]
 		line = line[:bytes.IndexByte(line, '\n')+1]
 		switch {
-		case all.dropsLine(line):
+		case all.Drops(lineName(line)):
 			lines--
 		case next < end && end < len(head) && all.Edits(lineName(line)):
 		case to == next:

@@ -43,6 +43,15 @@ func TestRequestHeadersAreRewritten(t *testing.T) {
 		{[][]string{{"remove X-A", "add X-A: b"}}, "Host: a\r\nX-Aa: 4\r\nContent-Length: 5\r\nX-A: b\r\n"},
 		{[][]string{{"set Host: b"}}, head[len("Host: a\r\n"):] + "Host: b\r\n"},
 		{[][]string{{"add X-B: 1"}, {"set x-b: 2", "remove X-Aa"}, {"set X-Aa: 3"}}, "Host: a\r\nX-A: 1\r\nx-a: 2\r\nX_A: 3\r\nContent-Length: 5\r\nX-B: 1\r\n"},
+		{[][]string{{"remove x-*"}}, "Host: a\r\nContent-Length: 5\r\n"},
+		{[][]string{{"remove X-AA*", "remove X-Aaa*"}}, "Host: a\r\nX-A: 1\r\nx-a: 2\r\nX_A: 3\r\nContent-Length: 5\r\n"},
+		{[][]string{{"remove X-*", "add X-A: b"}}, "Host: a\r\nContent-Length: 5\r\nX-A: b\r\n"},
+		// For each name, the earlier rule applies, whether or not it has the pattern.
+		{[][]string{{"remove X-*"}, {"set X-A: b"}}, "Host: a\r\nContent-Length: 5\r\n"},
+		{[][]string{{"add X-A: b"}, {"remove X-*"}}, "Host: a\r\nX-A: 1\r\nx-a: 2\r\nContent-Length: 5\r\nX-A: b\r\n"},
+		// A pattern that validation refuses is a literal name.
+		{[][]string{{"remove *", "remove Content_*", "remove H*", "remove *-A"}}, head},
+		{[][]string{{"set X-*: b"}}, head + "X-*: b\r\n"},
 		// Changes to invalid or reserved headers have no effect.
 		{[][]string{{"remove Content-Length", "set Transfer-Encoding: chunked", "remove Host", "set X: a\r\nB: c", "set Y: $no", "add a b: c"}}, head},
 	} {
@@ -86,6 +95,7 @@ func TestResponseHeadersAreRewritten(t *testing.T) {
 		want string
 	}{
 		{[]string{"remove server"}, "Date: b\r\nSet-Cookie: c\r\nSet-Cookie: d; Path=/v2\r\n"},
+		{[]string{"remove se*"}, "Date: b\r\n"},
 		{[]string{"add Set-Cookie: id=$request_id"}, head + "Set-Cookie: id=01A\r\n"},
 		{[]string{"set Set-Cookie: none", "set Strict-Transport-Security: max-age=1"}, "Server: a\r\nDate: b\r\nSet-Cookie: none\r\nStrict-Transport-Security: max-age=1\r\n"},
 		{[]string{"remove Connection", "set Content-Length: 7"}, head},
@@ -208,14 +218,14 @@ func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 }
 
 func TestRewritingDoesNotAllocate(t *testing.T) {
-	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B")), ForAnswers(parseChanges("set X-A: a $host", "remove Server"))
+	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B", "remove X-B3-*")), ForAnswers(parseChanges("set X-A: a $host", "remove Server", "remove X-B3-*"))
 	a := &Answer{Headers: answers, Back: Back{Public: "/api", Worker: "/v2", Host: "a", Sent: "b", Scheme: "https", Asked: "a"}}
 	head := []byte("HTTP/1.1 200 OK\r\nServer: x\r\nLocation: http://b/v2\r\nSet-Cookie: a=b; Path=/v2\r\n\r\n")
 	out, to := make([]byte, 0, 1024), make([]byte, 0, 1024)
 	var r http1.Response
 	if n := testing.AllocsPerRun(100, func() {
-		out = append(out[:0], "Host: a\r\nB: c\r\n"...)
-		if _, lines := request.Request(out, 0, 2, &values); lines != 2 {
+		out = append(out[:0], "Host: a\r\nB: c\r\nX-B3-Flags: 1\r\n"...)
+		if _, lines := request.Request(out, 0, 3, &values); lines != 2 {
 			t.Fatal(lines)
 		}
 		r.Reset()

@@ -33,6 +33,7 @@ const (
 	ExpectedFailures    = "expected-failures"
 	Staging             = "staging"
 	DeclaredSites       = "declared-sites"
+	HeaderPatterns      = "header-patterns"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -121,6 +122,10 @@ var All = []Feature{
 		s.rule(`path_prefix: %s, when: [{cookie: staging, equals: "1"}], action: route, balancer: %s`, Billing, StagingBalancer)
 	}},
 	{Name: DeclaredSites, Text: "declared sites gain and lose a name, while a worker of another balancer registers their host", configure: addDeclaredSites},
+	{Name: HeaderPatterns, Text: "a rule removes headers by a pattern", configure: func(s *Settings) {
+		pattern := s.oneOf("X-B3-*", "x_b3_*")
+		s.rule(`request_headers: {remove: ["%s"]}, response_headers: {remove: ["%[1]s"]}`, pattern)
+	}},
 }
 
 // HasChecks reports whether any application has a health check.

@@ -92,7 +92,7 @@ func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
 	for text, manual := range map[string]bool{
 		"SetEnvIf Host (.*) AJP_portal=$1": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
 		"AddDefaultCharset UTF-8": true, "ForceType text/plain": true, "AddHandler jakarta-servlet .jsp": true, "SetOutputFilter INCLUDES": true,
-		"AuthBasicFake a b": true, "IndexAnything On": true, "SSLOptions +FakeBasicAuth": true,
+		"Header unset X-B3-*": true, "AuthBasicFake a b": true, "IndexAnything On": true, "SSLOptions +FakeBasicAuth": true,
 		"HttpProtocolOptions RegisteredMethods": true, "RequestHeader unset Upgrade": true, "RemoteIPHeader X-Forwarded-For": true,
 		"JkRemoteAddrIndicator X": true, "JkWorkerProperty worker.app.unheard_of=1": true, "ProxyPass /a http://10.0.0.1/a noquery": true,
 		"RewriteEngine On\nRewriteRule ^ - [CO=a:b:a.example]": true, "<Location /a>\nSetHandler cgi-script\n</Location>": true,

@@ -131,6 +131,9 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 		return invalid("an action followed by a header name")
 	}
 	how, name := strings.ToLower(args[0]), strings.TrimSuffix(args[1], ":")
+	if strings.Contains(name, "*") {
+		return manual(key, "httpd takes * in a header name literally, whereas it is a wildcard in quorate")
+	}
 	value, options := "", args[2:]
 	if how != "unset" && len(options) > 0 {
 		value, options = options[0], options[1:]

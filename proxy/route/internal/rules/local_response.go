@@ -2,7 +2,6 @@ package rules
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/proxy/rewrite"
 )
@@ -40,5 +39,5 @@ func (m *Matched) DropLifetimeChanges() {
 }
 
 func isAnyHeader(h *rewrite.Header, names []string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(h.Name, name) })
+	return slices.ContainsFunc(names, h.Covers)
 }

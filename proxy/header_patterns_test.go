@@ -1,0 +1,56 @@
+package proxy
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestHeadersAreRemovedByPatternInEveryProtocol(t *testing.T) {
+	r := startRules(t, []string{"X-Debug-Sql: 1", "X-Debugger: kept"}, fsm.Rule{
+		RequestHeaders:  fsm.HeaderChanges{Remove: []string{"X-B3-*"}, Set: headerPairs("X-B3-Sampled", "0")},
+		ResponseHeaders: fsm.HeaderChanges{Remove: []string{"x-debug-*"}},
+	})
+	for _, s := range r.requestAllWays("GET", "/", "", "x-b3-traceid: 1", "x_b3_spanid: 2", "x-b3-sampled: 1", "x-b3: kept") {
+		for name, want := range map[string]string{"X-B3-Traceid": "", "X_b3_spanid": "", "X-B3-Sampled": "0", "X-B3": "kept"} {
+			if got := s.header(name); got != want {
+				t.Errorf("%s: the request has %s: %q, want %q", s.way, name, got, want)
+			}
+		}
+		if s.responseHeader("X-Debug-Sql") != "" || s.responseHeader("X-Debugger") != "kept" {
+			t.Errorf("%s: the response has %q and %q", s.way, s.responseHeader("X-Debug-Sql"), s.responseHeader("X-Debugger"))
+		}
+	}
+}
+
+// Replicas of release 0.8.0 take a pattern literally, so this one must too until none of them can return.
+func TestStoredHeaderPatternStartsWithSchema10(t *testing.T) {
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\nX-B3-Flags: 1\r\nContent-Length: 0\r\n\r\n"))
+	r.register("w1", w)
+	settings := *r.state.Settings()
+	changes := fsm.HeaderChanges{Remove: []string{"X-B3-*"}}
+	settings.Rules = []fsm.Rule{{RequestHeaders: changes, ResponseHeaders: changes}}
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: 9}, fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
+	check := func(want string) {
+		t.Helper()
+		response := r.do("GET / HTTP/1.1\r\nHost: localhost\r\nX-B3-Flags: 1\r\n\r\n")
+		requests := w.requests()
+		sent, received := requests[len(requests)-1].header("X-B3-Flags"), response.Header.Get("X-B3-Flags")
+		if sent != want || received != want {
+			t.Errorf("schema %d: the request has %q and the response %q, want %q", r.state.Schema(), sent, received, want)
+		}
+	}
+	check("1")
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: 10})
+	check("")
+}
+
+func TestHeaderPatternLeavesOwnErrorsUncacheable(t *testing.T) {
+	r := startProxy(t, nil)
+	want := r.get("/").Header.Get("Cache-Control")
+	r.setRules(fsm.Rule{ResponseHeaders: fsm.HeaderChanges{Remove: []string{"Cache-*"}}})
+	if got := r.get("/").Header.Get("Cache-Control"); got != want || got == "" {
+		t.Errorf("Cache-Control: %q, want %q", got, want)
+	}
+}
