@@ -217,6 +217,29 @@ func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 	}
 }
 
+// neighborAt is a Router with another application at one path, which is also served below /api.
+type neighborAt string
+
+func (n neighborAt) LeadToSameNeighbor(prefixed, unchanged string) bool {
+	return unchanged == string(n) && prefixed == "/api"+unchanged
+}
+
+func TestOnlyAnApplicationThatMayKnowItsPrefixCanNameANeighbor(t *testing.T) {
+	for _, c := range []struct{ forwardedPrefix, location, want string }{
+		{"/api", "/auth", "/auth"},
+		{"/api", "https://shop.example/auth", "https://shop.example/auth"},
+		{"/api", "/login", "/api/login"},
+		{"/api", "http://10.0.0.5:9000/auth", "https://shop.example/api/auth"},
+		{"", "/auth", "/api/auth"},
+	} {
+		back := Back{Public: "/api", Host: "shop.example", Sent: "10.0.0.5:9000", Scheme: "https", Asked: "shop.example",
+			ForwardedPrefix: c.forwardedPrefix, Router: neighborAt("/auth")}
+		if got := rewriteResponse(t, &Answer{Back: back}, "Location: "+c.location+"\r\n"); got != "Location: "+c.want+"\r\n" {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
 func TestRewritingDoesNotAllocate(t *testing.T) {
 	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B", "remove X-B3-*")), ForAnswers(parseChanges("set X-A: a $host", "remove Server", "remove X-B3-*"))
 	a := &Answer{Headers: answers, Back: Back{Public: "/api", Worker: "/v2", Host: "a", Sent: "b", Scheme: "https", Asked: "a"}}

@@ -1,6 +1,10 @@
 package rewrite
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // Back rewrites the URLs and cookie paths of a response from the worker's view to the client's view.
 type Back struct {
@@ -15,10 +19,18 @@ type Back struct {
 
 	RequestPath     string // path of the request to the worker
 	ForwardedPrefix string // X-Forwarded-Prefix value that the worker receives; empty if none
+	Router          Router // optional; consulted only if ForwardedPrefix is set
 
 	// HTTPSHost and HTTPSPort are the site's HTTPS address, used when a worker redirects a plain
 	// HTTP client to https. HTTPSPort is "" for the default port.
 	HTTPSHost, HTTPSPort string
+}
+
+// A Router knows which applications serve the paths of the client's host.
+type Router interface {
+	// LeadToSameNeighbor reports whether requests for both paths would reach the same path of the same
+	// application, and that application is not the one that has responded.
+	LeadToSameNeighbor(prefixed, unchanged string) bool
 }
 
 // Needed reports whether a URL can differ between the worker's view and the client's view.
@@ -70,6 +82,20 @@ func (b *Back) appendPath(to []byte, path string, internalHost bool) []byte {
 	if b.Public == b.Worker || !hasPathPrefix(path, b.Worker) || b.isPublic(path, internalHost) {
 		return append(to, path...)
 	}
+	start := len(to)
+	to = b.appendPrefixed(to, path)
+	// An application that knows its prefix omits it from the URLs of its neighbors, such as a login
+	// service. Many applications ignore X-Forwarded-Prefix, however, and a response does not show which
+	// kind has sent it. The path is therefore kept only if the prefix makes no difference to where it leads.
+	mayKnowPrefix := b.ForwardedPrefix != "" && !internalHost
+	if mayKnowPrefix && b.Router != nil && b.Router.LeadToSameNeighbor(bytesconv.UnsafeString(to[start:]), path) {
+		return append(to[:start], path...)
+	}
+	return to
+}
+
+// appendPrefixed appends a path that starts with the worker's prefix, with the public prefix in its place.
+func (b *Back) appendPrefixed(to []byte, path string) []byte {
 	rest := path[len(b.Worker):]
 	if b.Public == "" {
 		// Collapse the leading slashes, because browsers read //host as another site. They also
