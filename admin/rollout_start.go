@@ -163,19 +163,25 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 // limitToSite restricts r to the site of the deployments, so that other sites at its path take no part,
 // even if they register later. It leaves r alone if no restriction covers all deployments.
 func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) {
-	ignoresHosts := st.Settings().UseAlias == "false" && len(st.SitesOf(r.Balancer)) == 0
-	if appid.IsSiteName(r.Alias) || ignoresHosts {
+	if appid.IsSiteName(r.Alias) || ignoresHosts(st, r) {
 		return
 	}
-	tried := map[string]bool{}
+	var hosts []string
 	for _, d := range deployments {
-		limited := *r
-		limited.Alias = d.MainHost()
-		if tried[limited.Alias] {
+		hosts = append(hosts, d.MainHost())
+	}
+	if st.RoutesExplicitly() && len(hosts) > 0 && hosts[0] == "" {
+		// A rollout takes the stock alias "example.com" of JBoss AS 7 for a site name, so Unnamed would omit such workers.
+		hosts = append(hosts, appid.MainOf(deployments[0].Aliases...))
+	}
+	tried := map[string]bool{}
+	for _, host := range hosts {
+		if tried[host] {
 			continue
 		}
-		tried[limited.Alias] = true
-		limited.Unnamed = limited.Alias == ""
+		tried[host] = true
+		limited := *r
+		limited.Alias, limited.Unnamed = host, host == ""
 		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
 		if !slices.ContainsFunc(deployments, isLeftOut) && st.NotYet(new(limited.Command(fsm.RolloutStart, fsm.Figures{}))) == "" {
 			*r = limited
@@ -184,22 +190,35 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 	}
 }
 
-// checkListedSites returns an error if r is for the application without a site name, but would include a site
-// of shared.applications. A stored rollout takes a name such as "shop2" beside "localhost" for that of a machine.
+// checkListedSites returns an error if r is for the application without a site name, but would include a site.
+// A stored rollout takes a name such as "shop2" beside "localhost" for that of a machine, and no restriction
+// covers both JBoss AS 7 and other stock servers.
 func checkListedSites(st *fsm.State, r *fsm.Rollout, selected []appid.Deployment) error {
-	if !r.Unnamed {
+	isOfSite := func(d appid.Deployment) bool { return d.Site != "" }
+	isExplicit := st.RoutesExplicitly() && !ignoresHosts(st, r) && !slices.ContainsFunc(selected, isOfSite)
+	if !r.Unnamed && !isExplicit {
 		return nil
 	}
 	for _, n := range st.Nodes() {
 		for _, d := range appid.SitesOf(st, n, r.Path) {
+			isListed := st.DeclaresHost(d.Site) || (isExplicit && isOfSite(d))
 			isSameSite := func(own appid.Deployment) bool { return own.Site == d.Site }
-			if st.DeclaresHost(d.Site) && r.Covers(n.Config.Balancer, d.Aliases) && !slices.ContainsFunc(selected, isSameSite) {
-				return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; give that site's workers their own balancer, or an alias such as %s.example",
-					n.Route, d.Site, d.Site).In("context")
+			if !isListed || !r.Covers(n.Config.Balancer, d.Aliases) || slices.ContainsFunc(selected, isSameSite) {
+				continue
 			}
+			remedy := "give that site's workers their own balancer"
+			if r.Unnamed {
+				remedy += ", or an alias such as " + d.Site + ".example"
+			}
+			return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; %s", n.Route, d.Site, remedy).In("context")
 		}
 	}
 	return nil
+}
+
+// ignoresHosts reports whether every host name reaches all workers in the balancer of r.
+func ignoresHosts(st *fsm.State, r *fsm.Rollout) bool {
+	return st.Settings().UseAlias == "false" && len(st.SitesOf(r.Balancer)) == 0
 }
 
 // checkNewWorkers returns an error if r names a worker of another application at its path.

@@ -234,16 +234,18 @@ func TestEarlierSchemaNeedsConsentToReuseWorkersThatHaveLost(t *testing.T) {
 
 func TestRolloutWithoutASiteNameMustNotIncludeAListedSite(t *testing.T) {
 	for name, c := range map[string]struct {
+		schema                      uint16
 		selector, balancer, aliases string
 		want                        endpoint.Code
 	}{
-		"a listed name":      {"localhost", "wiki", "localhost shop2", endpoint.Refused},
-		"a machine name":     {"localhost", "wiki", "localhost node2", ""},
-		"its own balancer":   {"localhost", "other", "localhost shop2", ""},
-		"a full name":        {"localhost", "wiki", "localhost shop2 shop2.example", ""},
-		"the site's rollout": {"shop2", "wiki", "localhost shop2", ""},
+		"a listed name":              {9, "localhost", "wiki", "localhost shop2", endpoint.Refused},
+		"a machine name":             {9, "localhost", "wiki", "localhost node2", ""},
+		"any name from schema 10 on": {10, "localhost", "wiki", "localhost node2", endpoint.Refused},
+		"its own balancer":           {10, "localhost", "other", "localhost shop2", ""},
+		"a full name":                {10, "localhost", "wiki", "localhost shop2 shop2.example", ""},
+		"the site's rollout":         {10, "shop2", "wiki", "localhost shop2", ""},
 	} {
-		f := newClusterAt(t, fsm.SchemaVersion)
+		f := newClusterAt(t, c.schema)
 		f.editSettings(t, func(s *fsm.Settings) {
 			s.Applications = []fsm.Application{{Context: "/wiki", Hosts: []string{"shop2"}}}
 		})
@@ -253,5 +255,42 @@ func TestRolloutWithoutASiteNameMustNotIncludeAListedSite(t *testing.T) {
 		q := RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
 		_, err := q.rollout(st)
 		wantEqual(t, name, endpoint.CodeOf(err), c.want)
+	}
+}
+
+func TestRolloutCoversExactlyTheWorkersOfItsApplication(t *testing.T) {
+	const jboss = "default-host,localhost,example.com"
+	for name, c := range map[string]struct{ useAlias, selector, workers, want string }{
+		"JBoss AS 7":                  {"auto", "", jboss + " " + jboss, "w0 w1"},
+		"JBoss AS 7 beside a site":    {"auto", "localhost", jboss + " localhost,a.example", "w0"},
+		"all stock servers":           {"auto", "", jboss + " localhost default-host", "w0 w1 w2"},
+		"all stock servers, and site": {"auto", "localhost", jboss + " localhost localhost,a.example", "refused"},
+		"a site and machine names":    {"auto", "a.example", "localhost,a.example,n1 localhost,a.example,n2 localhost,n3", "w0 w1"},
+		"only machine names":          {"false", "", "localhost,node7 localhost,node8", "w0 w1"},
+	} {
+		f := newClusterAt(t, fsm.SchemaVersion)
+		f.editSettings(t, func(s *fsm.Settings) { s.UseAlias = c.useAlias })
+		workers := strings.Fields(c.workers)
+		for i, aliases := range workers {
+			first, _, _ := strings.Cut(aliases, ",")
+			f.addWorker(t, fsm.JVMRoute(fmt.Sprint("w", i)), "wiki", first, "/wiki")
+		}
+		st := f.state()
+		for i, aliases := range workers {
+			st, _ = fsm.Preview(st, fsm.Command{Op: fsm.OpEnable, Route: fsm.JVMRoute(fmt.Sprint("w", i)), Aliases: strings.Split(aliases, ","), Contexts: []fsm.Path{"/wiki"}})
+		}
+		q := RolloutRequest{Context: "/wiki", Alias: c.selector, To: "green"}
+		r, err := q.rollout(st)
+		if err != nil {
+			wantEqual(t, name, string(endpoint.CodeOf(err)), c.want)
+			continue
+		}
+		var covered []string
+		for _, n := range st.Nodes() {
+			if r.ContextOn(n) != nil {
+				covered = append(covered, string(n.Route))
+			}
+		}
+		wantEqual(t, name, strings.Join(covered, " "), c.want)
 	}
 }

@@ -57,6 +57,7 @@
 //	schema_support.go        commands that need a later schema version
 //	over_limit.go            aliases and contexts that exceed a limit
 //	applications.go          the settings of individual applications
+//	hosts.go, *_names.go     remembered host names; the names that a worker lists
 //	outages.go               applications that lost their last worker
 //	outage_list.go           the list that holds them
 //	departure*.go            contexts that have left their workers

@@ -36,8 +36,7 @@ func TestSiteNames(t *testing.T) {
 		"app-1,app-1.example,shop2":                   "app-1 app-1.example shop2",
 		"[2001:db8::1]:443,2001:db8::2":               "[2001:db8::1] 2001:db8::2",
 	} {
-		n := Node{Route: "App-1", Config: NodeConfig{Host: "10.0.0.7"}, VHosts: []VHost{{Aliases: splitList(aliases)}}}
-		if got := strings.Join(n.SiteNames(), " "); got != want {
+		if got := strings.Join(raisedState(t, 9).SiteNames(splitList(aliases), "App-1", "10.0.0.7"), " "); got != want {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
 		}
 	}

@@ -85,34 +85,22 @@ func (s *State) siteMatcher(n *Node, aliases []string) func(*Node, *VHost) bool 
 			return other.Config.Balancer == n.Config.Balancer && slices.Equal(v.Aliases, aliases)
 		}
 	}
-	hosts := s.hostsToKeep(n, s.claimedAliases(n, aliases))
-	return func(_ *Node, v *VHost) bool {
-		if s.Settings().UseAlias == "false" {
-			return true
-		}
-		hasWildcard := slices.Contains(v.Aliases, "*") || slices.Contains(hosts, "*")
-		return hasWildcard || shareAlias(v.Aliases, hosts)
+	if s.Settings().UseAlias == "false" {
+		return func(*Node, *VHost) bool { return true }
 	}
-}
-
-// hostsToKeep returns the aliases of a virtual host of n, one of which a substitute must have. A numbered
-// name such as "shop2.example" could be a machine's, but is a site's if another worker has it too.
-func (s *State) hostsToKeep(n *Node, aliases []string) []string {
-	hosts := s.distinctAliases(aliases, n.Route)
-	if s.Schema() < sitesSchema {
-		return hosts
+	if !s.RoutesExplicitly() {
+		return s.legacySiteMatcher(n, aliases)
 	}
-	names := s.siteNames(aliases, n.Route, n.Config.Host)
-	isShared := func(other *Node) bool { return other != n && shareAlias(s.siteNamesOf(other), names) }
-	if len(names) == 0 || !slices.ContainsFunc(s.Nodes(), isShared) {
-		return hosts
-	}
-	return slices.DeleteFunc(slices.Clone(hosts), func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) })
+	names := newHostSet(servedNames(aliases))
+	return func(_ *Node, v *VHost) bool { return names.has("*") || names.isServedBy(v.Aliases) }
 }
 
 // describeApplication returns the path of a context of n, from schema version 6 on with a name of its site.
 func (s *State) describeApplication(n *Node, aliases []string, p Path) string {
-	names := s.siteNames(aliases, n.Route, n.Config.Host)
+	names := s.legacySiteNames(aliases, n.Route, n.Config.Host)
+	if s.RoutesExplicitly() {
+		names = s.SiteNames(aliases, n.Route, n.Config.Host)
+	}
 	if s.Schema() < sitesSchema || len(names) == 0 {
 		return string(p)
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+// This file has an effect only up to schema version 9.
+//
 // Clients often reach a site under a name that no worker has, because an unknown host matches all
 // workers. Remembering a name claims it for the workers that have it. From schema version 7 on, adding such
 // a name to one worker after another does not interrupt the site: the claim waits until the first of them
@@ -14,8 +16,11 @@ import (
 // which a listed name is always that of a site.
 const claimsSchema = 7
 
-// rememberHostsOf records the site names of n, which is about to be stored.
-func (t applier) rememberHostsOf(n *Node) {
+// guessesHosts reports whether the schema version of s has claims and kept hosts.
+func (s *State) guessesHosts() bool { return s.Schema() >= claimsSchema && !s.RoutesExplicitly() }
+
+// claimChangedHosts records the site names of n, which is about to be stored.
+func (t applier) claimChangedHosts(n *Node) {
 	if !t.RemembersHosts() || n.registered != nil {
 		return
 	}
@@ -35,9 +40,19 @@ func (t applier) rememberHostsOf(n *Node) {
 	}
 }
 
+// claimAllHosts is like claimChangedHosts, but does not compare n with the stored node.
+func (t applier) claimAllHosts(n *Node) {
+	if !t.RemembersHosts() || n.registered != nil {
+		return
+	}
+	for i := range n.VHosts {
+		t.claimHosts(n, &n.VHosts[i])
+	}
+}
+
 // claimListedHosts remembers the names that a change of the settings or the schema version has settled.
 func (t applier) claimListedHosts() {
-	if t.Schema() < claimsSchema {
+	if !t.guessesHosts() {
 		return
 	}
 	for _, n := range t.Nodes() {
@@ -48,10 +63,6 @@ func (t applier) claimListedHosts() {
 // claimSettledHosts remembers those site names of n that leave nothing to guess.
 func (t applier) claimSettledHosts(n *Node, names []string) {
 	t.rememberHosts(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.mayGuess(n, name) }))
-}
-
-func (n *Node) startsSessionsOn(v *VHost) bool {
-	return n.Load >= 0 && slices.ContainsFunc(v.Contexts, func(c Context) bool { return n.Effective(&c) == EffEnabled })
 }
 
 // claimHosts remembers the site names of the virtual host v of n, unless they must wait.
@@ -89,16 +100,16 @@ func (s *State) mayGuess(n *Node, name string) bool {
 
 // unclaimed returns those of the site names that are not remembered, although they could be.
 func (s *State) unclaimed(names []string) []string {
-	if s.Schema() < claimsSchema || s.hostBytes >= MaxHostBytes {
+	if !s.guessesHosts() || s.hostBytes >= MaxHostBytes {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(names), s.HasHost)
 }
 
 // UnclaimedHosts returns those of a worker's aliases that still count as unknown hosts, in the form of
-// CanonicalHost.
+// CanonicalHost. It returns nil from schema version 10 on.
 func (s *State) UnclaimedHosts(n *Node, aliases []string) []string {
-	if n.registered != nil {
+	if n.registered != nil || !s.guessesHosts() {
 		return nil
 	}
 	return s.unclaimed(s.siteNames(aliases, n.Route, n.Config.Host))
@@ -160,7 +171,11 @@ func (s *State) SessionHosts(n *Node) []string {
 	if len(n.sessionHosts) == 0 {
 		return nil
 	}
-	isListedSite := len(s.siteNamesOf(n)) > len(n.SiteNames()) // under a name that was taken for its machine's
+	guessed := 0
+	for i := range n.VHosts {
+		guessed += len(guessSiteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, nil))
+	}
+	isListedSite := len(s.siteNamesOf(n)) > guessed // under a name that was taken for its machine's
 	return slices.DeleteFunc(slices.Clone(n.sessionHosts), func(name string) bool {
 		return isListedSite || !s.mayGuess(n, name) || restrictsOtherHosts(s.Settings().Rules, name)
 	})

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+// This file has an effect only up to schema version 9, and in the upgrade from it.
+//
 // From schema version 7 on, removing a site's names from one worker after another does not interrupt the
 // site. A worker that returns with the same applications and no site name keeps its former names as
 // aliases. The names are given up once no worker registers them, unless another site would receive their
@@ -22,7 +24,7 @@ type formerSite struct {
 
 // formerSiteOf returns the record for n, which is about to lose contexts, or nil.
 func (s *State) formerSiteOf(n *Node) *formerSite {
-	if s.Schema() < claimsSchema || n.Config.Fixed || s.hasSites(n.Config.Balancer) {
+	if !s.guessesHosts() || n.Config.Fixed || s.hasSites(n.Config.Balancer) {
 		return nil
 	}
 	// An undeployment long ago was not part of this shutdown.
@@ -140,6 +142,39 @@ func (n *Node) dropKeptHosts(names hostSet) {
 	n.former = &former
 	if len(former.names) == 0 {
 		n.former = nil
+	}
+}
+
+// endGuesses removes the host names that n, which must be a copy, serves without having registered them.
+func (n *Node) endGuesses() {
+	if n.former != nil {
+		n.dropKeptHosts(n.former.names)
+	}
+	n.former, n.sessionHosts = nil, nil
+}
+
+// startExplicitRouting deletes what claims and kept hosts have stored, and brings the remembered names and the
+// outages up to date with the rules of schema version 10.
+func (t applier) startExplicitRouting() {
+	for _, n := range t.Nodes() {
+		if n.former != nil || len(n.sessionHosts) > 0 {
+			n = n.clone()
+			n.endGuesses()
+			t.imposeHolds(n)
+			t.putNode(n)
+			t.r.nodeChanged(n.Route)
+		}
+		for i := range n.VHosts {
+			t.rememberPublishedNames(n, &n.VHosts[i])
+		}
+		t.endServedOutages(n)
+	}
+	for _, m := range slices.Collect(t.tombstones.all()) {
+		if m.value.former != nil {
+			tombstone := *m.value
+			tombstone.former = nil
+			t.putTombstone(&tombstone)
+		}
 	}
 }
 

@@ -53,10 +53,12 @@ func (t applier) adoptNode(original *Node) {
 	t.recordDepartures(n)
 	t.putNode(n)
 	t.r.nodeChanged(n.Route)
-	if t.RemembersHosts() && n.registered == nil {
+	if t.RoutesExplicitly() {
 		for i := range n.VHosts {
-			t.claimHosts(n, &n.VHosts[i])
+			t.rememberPublishedNames(n, &n.VHosts[i])
 		}
+	} else {
+		t.claimAllHosts(n)
 	}
 	t.endServedOutages(n)
 }

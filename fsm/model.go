@@ -63,8 +63,8 @@ type Node struct {
 	Since    int64     // leader time of the registration
 	Modified int64     // leader time of the last change
 
-	sessionHosts []string      // see State.SessionHosts
-	former       *formerSite   // nil if the worker has not left a site
+	sessionHosts []string      // nil from schema version 10 on; see State.SessionHosts
+	former       *formerSite   // nil if the worker has not left a site, and from schema version 10 on
 	registered   *registration // nil unless the balancer has declared sites; see AsRegistered
 }
 

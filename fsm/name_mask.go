@@ -35,7 +35,11 @@ func maskOfAliases(aliases []string) (mask nameMask) {
 		return allNames
 	}
 	for i := 0; i < len(aliases) && mask != allNames; i++ {
-		mask |= maskOf(aliases[i])
+		name := CanonicalHost(aliases[i])
+		if namesNoSite(name) {
+			name = unlistedNames // stock servers substitute for each other
+		}
+		mask |= maskOf(name)
 	}
 	return mask
 }

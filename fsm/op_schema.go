@@ -48,6 +48,9 @@ func (t applier) applySchema() {
 		return
 	}
 	was, hadHosts := c.Schema, t.RemembersHosts()
+	if !hadHosts && t.c.Version >= explicitSchema {
+		t.rememberHosts(t.hostsInUse()) // the names that have been protected so far
+	}
 	c.Schema = t.c.Version
 	t.putCluster(c)
 	if was < departuresSchema && c.Schema >= departuresSchema {
@@ -57,7 +60,9 @@ func (t applier) applySchema() {
 		t.putNode(n) // store the node again to update its digest: version 2 encodes lingering contexts differently
 	}
 	if !hadHosts && t.RemembersHosts() {
-		t.rememberHosts(t.hostsInUse())
+		if !t.RoutesExplicitly() {
+			t.rememberHosts(t.hostsInUse())
+		}
 		t.rememberHosts(t.c.initialHosts())
 	}
 	t.claimListedHosts()
@@ -69,6 +74,9 @@ func (t applier) applySchema() {
 	}
 	if was < balancersSchema && c.Schema >= balancersSchema {
 		t.convertRolls()
+	}
+	if was < explicitSchema && c.Schema >= explicitSchema {
+		t.startExplicitRouting()
 	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)

@@ -63,7 +63,13 @@ func (s *State) overlaps(o *Outage, aliases []string) bool {
 	if s.hasSites(o.Balancer) {
 		return shareAlias(o.Aliases, aliases)
 	}
-	return s.Settings().UseAlias == "false" || slices.Contains(aliases, "*") || shareAlias(s.distinctAliases(o.Aliases, o.Worker), aliases)
+	if s.Settings().UseAlias == "false" {
+		return true
+	}
+	if s.RoutesExplicitly() {
+		return newHostSet(servedNames(o.Aliases)).isServedBy(aliases)
+	}
+	return slices.Contains(aliases, "*") || shareAlias(s.distinctAliases(o.Aliases, o.Worker), aliases)
 }
 
 // concerns reports whether n belongs to the outage's balancer, or is its last worker, which may have
@@ -119,7 +125,7 @@ func (t applier) removeFailed(n *Node, cause string) {
 			lost = append(lost, &Outage{Path: c.Path, Balancer: n.Config.Balancer, Aliases: aliases, Worker: n.Route, Status: c.Status, Cause: cause, Since: t.timestamp()})
 		}
 	}
-	t.startOutages(lost)
+	t.startOutages(slices.DeleteFunc(lost, t.isCoveredByUnlisted))
 }
 
 // startOutages records the outages in list, except those that a worker or an earlier outage covers.

@@ -72,6 +72,10 @@ func (g *deploymentGenerator) add(origin fsm.Origin, commands ...fsm.Command) {
 }
 
 func (g *deploymentGenerator) addSequence() {
+	if g.maxSchema >= 10 && g.oneIn(20) {
+		g.replaceVHost()
+		return
+	}
 	if g.maxSchema >= 9 && g.oneIn(10) {
 		choose(g, g.setCookieDomain, g.addDeployToken, g.useDNSChallenge)()
 		return
@@ -164,6 +168,12 @@ func (g *deploymentGenerator) declareSites() {
 		setField(&s.Rules[0], "Judge", new(false))
 	}
 	g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
+// replaceVHost makes later workers register aliases that schema version 10 treats differently.
+func (g *deploymentGenerator) replaceVHost() {
+	g.vhosts[g.below(len(g.vhosts))] = choose(g, []string{"default-host"}, []string{"default-host", "localhost", "example.com"},
+		[]string{"localhost", "node7"}, []string{"localhost", "A.example:80", "node8"}, []string{"tools.internal"}, []string{"localhost"})
 }
 
 func (g *deploymentGenerator) setCookieDomain() {

@@ -13,7 +13,7 @@ type Rollout struct {
 	Path     Path
 	Alias    string // only virtual hosts with this alias take part; "" means all
 	Balancer string
-	Unnamed  bool // only virtual hosts whose aliases name no site take part; requires schema version 6
+	Unnamed  bool // only virtual hosts without site names, by guessSiteNames, take part; requires schema version 6
 
 	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. With a domain,
 	// NewWorkers and OldWorkers record who had the application at any transition, so that the losing

@@ -23,7 +23,7 @@ func (a scope) mayHaveName(p Path, alias string) bool {
 
 // covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
 func (a scope) covers(balancer string, aliases []string) bool {
-	if a.unnamed && len(siteNames(aliases, "", "", nil)) > 0 {
+	if a.unnamed && len(guessSiteNames(aliases, "", "", nil)) > 0 {
 		return false
 	}
 	isAlias := func(alias string) bool { return alias == "*" || sameAlias(alias, a.alias) }

@@ -8,37 +8,42 @@ import (
 // This file tells the names of a site from the aliases that a server has by default. Apply depends on
 // the result, so a change requires a new schema version.
 
-// SiteNames returns the aliases of n that belong to a site, in the form of CanonicalHost. The list
-// can contain duplicates.
-func (n *Node) SiteNames() []string { return n.siteNames(nil) }
-
-func (n *Node) siteNames(listed hostSet) (names []string) {
-	for i := range n.VHosts {
-		names = append(names, siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, listed)...)
+// SiteNames returns the names by which operators know the site of a worker's virtual host, in the form of
+// CanonicalHost. The address is the worker's host.
+//
+// They are the listed names without the machine's own. A machine's name remains only if the virtual host lists
+// no other and aliases select workers, because its requests then reach no other worker. Routing depends on
+// ListedNames instead.
+func (s *State) SiteNames(aliases []string, route JVMRoute, address string) []string {
+	guessed := guessSiteNames(aliases, route, address, s.listed)
+	if !s.RoutesExplicitly() {
+		return guessed
+	}
+	listed := ListedNames(aliases)
+	names := filtered(listed, newHostSet(guessed).has)
+	if len(names) == 0 && s.Settings().UseAlias != "false" {
+		return listed
 	}
 	return names
 }
 
-// SiteNames is like Node.SiteNames, for the virtual host of an outage.
-func (o *Outage) SiteNames() []string { return siteNames(o.Aliases, o.Worker, "", nil) }
-
-// SiteNames returns those of a worker's aliases that belong to a site. Unlike Node.SiteNames, it includes
-// the hosts of shared.applications, whatever their spelling. The address is the worker's host.
-func (s *State) SiteNames(aliases []string, route JVMRoute, address string) []string {
-	return siteNames(aliases, route, address, s.listed)
-}
-
-// siteNames is SiteNames for Apply.
+// siteNames returns the aliases of a worker that the cluster can remember.
 func (s *State) siteNames(aliases []string, route JVMRoute, address string) []string {
-	return siteNames(aliases, route, address, s.listedInSchema())
+	if s.RoutesExplicitly() {
+		return ListedNames(aliases)
+	}
+	return s.legacySiteNames(aliases, route, address)
 }
 
 // siteNamesOf returns the names by which n has a site. The worker of a declared site has none.
-func (s *State) siteNamesOf(n *Node) []string {
+func (s *State) siteNamesOf(n *Node) (names []string) {
 	if s.hasSites(n.Config.Balancer) {
 		return nil
 	}
-	return n.siteNames(s.listedInSchema())
+	for i := range n.VHosts {
+		names = append(names, s.siteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host)...)
+	}
+	return names
 }
 
 // siteNamesOfOutage is like siteNamesOf.
@@ -49,14 +54,6 @@ func (s *State) siteNamesOfOutage(o *Outage) []string {
 	return s.siteNames(o.Aliases, o.Worker, "")
 }
 
-// listedInSchema returns the listed hosts that Apply honors.
-func (s *State) listedInSchema() hostSet {
-	if s.Schema() < claimsSchema {
-		return nil
-	}
-	return s.listed
-}
-
 func listedHosts(list []Application) hostSet {
 	var names []string
 	for i := range list {
@@ -65,76 +62,17 @@ func listedHosts(list []Application) hostSet {
 	return newHostSet(slices.DeleteFunc(names, namesNoSite))
 }
 
-// siteNames omits "*" and the default aliases. It omits unlisted machine names only from a server's
-// default virtual host, because elsewhere a name such as "shop2" is as likely to be that of a site.
-func siteNames(aliases []string, route JVMRoute, address string, listed hostSet) []string {
-	names := mapSlice(aliases, CanonicalHost)
-	isDefaultVHost := slices.ContainsFunc(names, isDefaultAlias)
-	address = CanonicalHost(address)
-	return slices.DeleteFunc(names, func(name string) bool {
-		if namesNoSite(name) {
-			return true
-		}
-		return isDefaultVHost && IsMachineName(name, route, address) && !listed.has(name)
-	})
-}
-
 func namesNoSite(name string) bool { return name == "" || name == "*" || isDefaultAlias(name) }
 
 func isDefaultAlias(name string) bool { return name == "localhost" || name == "default-host" }
 
-// IsMachineName reports whether a host name appears to name a worker's machine rather than a site: it
-// is the worker's address or route, or a numbered name that has no domain or starts with the route.
-// The name and the address must be in lower case.
-func IsMachineName(name string, route JVMRoute, address string) bool {
-	worker := Lower(string(route))
-	if name == address || name == worker {
-		return true
-	}
-	label, _, qualified := strings.Cut(name, ".")
-	isNumbered := strings.ContainsAny(label, "0123456789")
-	return isNumbered && (!qualified || label == worker)
-}
-
-// DistinctAliases returns the aliases by which to compare a worker's virtual host with others. For a site,
-// it omits the default aliases, because the servers of other sites have them too. Only a name that is
-// hardly a machine's makes a site: it has a domain, and its first label is neither numbered nor the route.
-func DistinctAliases(aliases []string, route JVMRoute) []string {
-	return distinctAliases(aliases, route, nil)
-}
-
-// DistinctAliases is like the function of that name, but a host of shared.applications always makes a site.
+// DistinctAliases returns the names by which to compare a worker's virtual host with others. Two virtual
+// hosts serve the same requests if their results have a name in common.
 func (s *State) DistinctAliases(aliases []string, route JVMRoute) []string {
+	if s.RoutesExplicitly() {
+		return servedNames(aliases)
+	}
 	return distinctAliases(aliases, route, s.listed)
-}
-
-func distinctAliases(aliases []string, route JVMRoute, listed hostSet) []string {
-	isSite := func(alias string) bool {
-		name := CanonicalHost(alias)
-		label, _, qualified := strings.Cut(name, ".")
-		if listed.has(name) {
-			return true
-		}
-		if !qualified {
-			return false
-		}
-		isNumbered := strings.ContainsAny(label, "0123456789")
-		namesMachine := isNumbered || label == Lower(string(route)) || label == "localhost"
-		return !namesMachine
-	}
-	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
-	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {
-		return aliases
-	}
-	return slices.DeleteFunc(slices.Clone(aliases), isDefault)
-}
-
-// distinctAliases is DistinctAliases from schema version 6 on. Earlier versions compare all aliases.
-func (s *State) distinctAliases(aliases []string, route JVMRoute) []string {
-	if s.Schema() < sitesSchema {
-		return aliases
-	}
-	return distinctAliases(aliases, route, s.listedInSchema())
 }
 
 // CanonicalHost returns an alias in lower case, without a port or trailing dots.

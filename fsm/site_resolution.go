@@ -76,14 +76,6 @@ func (s *State) resolveSites(n, previous *Node) {
 	s.imposeHolds(n)
 }
 
-// endGuesses removes the host names that n, which must be a copy, serves without having registered them.
-func (n *Node) endGuesses() {
-	if n.former != nil {
-		n.dropKeptHosts(n.former.names)
-	}
-	n.former, n.sessionHosts = nil, nil
-}
-
 // newRegistration takes ownership of vhosts. The previous registration can be nil.
 func newRegistration(vhosts []VHost, previous *registration) *registration {
 	for _, v := range vhosts {
@@ -172,7 +164,11 @@ func (t applier) resolveAllSites(before *siteIndex) {
 		if (n.registered == nil) == (old.registered == nil) && sameApps(&n, old) {
 			continue
 		}
-		t.rememberHosts(t.siteNamesOf(&n))
+		if t.RoutesExplicitly() {
+			t.rememberHostsOf(&n)
+		} else {
+			t.rememberHosts(t.siteNamesOf(&n))
+		}
 		t.putNode(&n)
 		t.r.nodeChanged(n.Route)
 	}

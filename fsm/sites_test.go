@@ -101,7 +101,7 @@ func TestDistinctAliasesKeepTheDefaultsOfMachines(t *testing.T) {
 }
 
 func TestListedHostNamesASiteEvenIfItLooksLikeAMachine(t *testing.T) {
-	s := raisedState(t, SchemaVersion)
+	s := raisedState(t, explicitSchema-1)
 	settings := s.Settings().clone()
 	settings.Applications = []Application{{Context: "/", Hosts: []string{"shop2"}}}
 	s = mustAccept(t, s, Command{Op: OpSettings, Origin: FromOperator, Settings: &settings})

@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"context"
+	"slices"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -14,7 +15,7 @@ import (
 func (s *Server) endFalseOutages(ctx context.Context, n *fsm.Node) error {
 	st := s.cfg.State()
 	for _, o := range st.Outages() {
-		alias := st.DistinctAliases(o.Aliases, o.Worker)[0]
+		alias := identifyingAlias(st, o)
 		if o.Worker != n.Route || n.Context(alias, o.Path) != nil {
 			continue
 		}
@@ -25,4 +26,11 @@ func (s *Server) endFalseOutages(ctx context.Context, n *fsm.Node) error {
 		}
 	}
 	return nil
+}
+
+// identifyingAlias returns an alias of the outage, preferably one that other sites do not have.
+func identifyingAlias(st *fsm.State, o *fsm.Outage) string {
+	name := fsm.CanonicalHost(st.DistinctAliases(o.Aliases, o.Worker)[0])
+	at := slices.IndexFunc(o.Aliases, func(alias string) bool { return fsm.CanonicalHost(alias) == name })
+	return o.Aliases[max(at, 0)]
 }

@@ -67,7 +67,9 @@ type Proxy struct {
 
 	undeployed demandCounters
 	displaced  demandCounters
-	exhaustion exhaustion
+
+	refusedHosts hostDemand
+	exhaustion   exhaustion
 }
 
 // New returns a Proxy with an empty routing table, which Reset and Apply fill. It starts no
@@ -203,6 +205,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		p.workers.sweepTargets(now)
 		p.displaced.sweep(now, p.Table().State())
 		p.undeployed.sweep(now, p.Table().State())
+		p.refusedHosts.sweep(now)
 		if now.Sub(pruned) >= pruneInterval {
 			pruned = now
 			p.pruneCounters(now)

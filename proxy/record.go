@@ -154,6 +154,9 @@ func (r *record) describeResult(x *exchange) {
 			r.Outcome, r.application = outcome.Vanished, id
 		}
 	}
+	if d.Why == route.NoContext {
+		x.p.refusedHosts.note(table, x.req.host(), t.ended)
+	}
 	r.class = x.class()
 	r.RouteWanted = res.sessionRoute
 	r.RouteChanged = res.failedOver

@@ -23,9 +23,11 @@ type fataler interface {
 	Fatal(args ...any)
 }
 
-func newFixture() *fixture {
+func newFixture() *fixture { return newFixtureAt(fsm.SchemaVersion) }
+
+func newFixtureAt(schema uint16) *fixture {
 	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
-	raise := fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}
+	raise := fsm.Command{Op: fsm.OpSchema, Version: schema}
 	s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{raise, form}})
 	return &fixture{state: s, table: Compile(s, Options{Carries: supportsProtocol}), now: 1_000_000}
 }

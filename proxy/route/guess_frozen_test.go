@@ -63,7 +63,7 @@ func newAliasCluster(t *testing.T, seed int) aliasCluster {
 		c.names = append(c.names, c.oneOf("a.example", "a.example www.a.example", "www.a.example", "a.example b.example",
 			"b.example", "*.example", "*.a.example", "shop2", "intranet", "w1.example"))
 	}
-	c.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"})
+	c.apply(fsm.Command{Op: fsm.OpSchema, Version: 9}, fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"})
 	c.configure()
 	for i := range c.workers - 1 {
 		c.register(i)

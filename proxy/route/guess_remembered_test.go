@@ -67,7 +67,7 @@ func TestOperatorCanOpenRememberedHost(t *testing.T) {
 }
 
 func TestDefaultAliasesAreNotRemembered(t *testing.T) {
-	w := newFixture()
+	w := newFixtureAt(9)
 	w.start(t, 1, "default-host,localhost,node1,w1.corp.example,10.0.0.1", 100, "/")
 	w.start(t, 2, "node2", 100, "/")
 	w.apply(t, leaveCommand("w1"))

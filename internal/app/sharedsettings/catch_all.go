@@ -13,9 +13,6 @@ import (
 // CatchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands
 // have registered it. That is intended for a shared login service, so it is no reason for a refusal.
 func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
-	if len(s.Hosts()) == 0 {
-		return nil
-	}
 	isChecked, hasSites := map[fsm.Path]bool{}, map[fsm.JVMRoute]bool{}
 	for _, c := range commands {
 		if c.Op == fsm.OpConfig {

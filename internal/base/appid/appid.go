@@ -84,6 +84,7 @@ func MainHost(s *fsm.State, aliases []string, worker fsm.JVMRoute, address strin
 }
 
 // IsMachineName reports whether a name in lower case seems to be that of a worker's machine, and is not listed.
+// It serves only to name applications and to omit warnings, and must not affect routing.
 func IsMachineName(s *fsm.State, name string, worker fsm.JVMRoute, address string) bool {
 	return fsm.IsMachineName(name, worker, fsm.CanonicalHost(address)) && !s.DeclaresHost(name)
 }

@@ -41,12 +41,14 @@ func hasAlias(aliases []string, name string) bool {
 // Includes reports whether a virtual host of n has the held name, and no site name that is not listed with it.
 // Such a name can be another tenant's.
 func (l ListedSite) Includes(s *fsm.State, n *fsm.Node, aliases []string) bool {
+	// With explicit routing, the cluster also remembers the machine names of a default virtual host.
+	remembersMachines := s.RoutesExplicitly() && (hasAlias(aliases, "localhost") || hasAlias(aliases, "default-host"))
 	isForeign := func(alias string) bool {
 		name := fsm.CanonicalHost(alias)
 		if l.hosts[name] || name == "localhost" || name == "default-host" {
 			return false
 		}
-		return s.HasHost(name) || !IsMachineName(s, name, n.Route, n.Config.Host)
+		return (s.HasHost(name) && !remembersMachines) || !IsMachineName(s, name, n.Route, n.Config.Host)
 	}
 	return len(l.hosts) > 0 && !slices.ContainsFunc(aliases, isForeign) && hasAlias(aliases, l.held.Host)
 }

@@ -18,7 +18,7 @@ func listShop(s *fsm.Settings) {
 var shopHold = &fsm.AppHold{Alias: "Shop.example", Path: "/"}
 
 func TestListedSiteIncludesVirtualHostsWithoutForeignNames(t *testing.T) {
-	s := withWorker(t, stateWith(t, listShop), "w2", "", "shop2", "/")
+	s, _ := fsm.Preview(stateWith(t, listShop), fsm.RememberHosts("shop2", "node8"))
 	site := ListedSiteOf(s, shopHold)
 	worker := &fsm.Node{Route: "w1"}
 	for aliases, want := range map[string]bool{
@@ -26,6 +26,7 @@ func TestListedSiteIncludesVirtualHostsWithoutForeignNames(t *testing.T) {
 		"SHOP.example:80 www.shop.example":    true,
 		"shop.example localhost default-host": true,
 		"shop.example node7":                  true,
+		"shop.example localhost node8":        true,
 		"shop.example shop2":                  false, // looks like a machine, but is a known site
 		"shop.example tenant.example":         false,
 		"shop.example api.example":            false, // listed for another path

@@ -9,6 +9,16 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
+// withoutMachines is a state in which neither a stock alias nor a machine's name is a site name. It finds no
+// name in aliases that name no site in the actual state, so an empty Deployment.Site needs no distinction
+// between "none" and "not provided".
+var withoutMachines = func() *fsm.State {
+	settings := fsm.DefaultSettings()
+	settings.UseAlias = "false"
+	s, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion, Settings: &settings})
+	return s
+}()
+
 // A Deployment is one virtual host of a worker that has the context path in question.
 type Deployment struct {
 	Worker  fsm.JVMRoute
@@ -22,12 +32,12 @@ func (d Deployment) MainHost() string {
 	if d.Site != "" {
 		return d.Site
 	}
-	return MainHost(unlisted, d.Aliases, d.Worker, d.Address)
+	return MainHost(withoutMachines, d.Aliases, d.Worker, d.Address)
 }
 
 // SiteNames returns the aliases that name a site.
 func (d Deployment) SiteNames() []string {
-	names := unlisted.SiteNames(d.Aliases, d.Worker, d.Address)
+	names := withoutMachines.SiteNames(d.Aliases, d.Worker, d.Address)
 	if d.Site != "" && !slices.Contains(names, d.Site) {
 		names = append(names, d.Site)
 	}

@@ -55,9 +55,17 @@ func (s scenario) rules(rules ...fsm.Rule) scenario {
 	return s.settings(func(x *fsm.Settings) { x.Rules = rules })
 }
 
+// atSchema makes the scenario run with a schema version other than the newest.
+func (s scenario) atSchema(version uint16) scenario {
+	return append(scenario{{Op: fsm.OpSchema, Version: version}}, s...)
+}
+
 func (s scenario) state(t testing.TB) *fsm.State {
 	t.Helper()
-	commands := append(scenario{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}, s...)
+	commands := slices.Clone(s)
+	if len(s) == 0 || s[0].Op != fsm.OpSchema {
+		commands = s.atSchema(fsm.SchemaVersion)
+	}
 	if !slices.ContainsFunc(s, func(c fsm.Command) bool { return c.Op == fsm.OpForm }) {
 		commands = slices.Insert(commands, 1, fsm.Command{Op: fsm.OpForm, ClusterID: "ours"})
 	}
@@ -125,7 +133,7 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"only it serves a vacant host":    {standbyDown.worker("w3", "blue", "b.example", "/api").app(fsm.OpRemove, "w3", "b.example", "/api"), "no_usable_worker: /shop on b.example: w2 down"},
 		"each known host is served":       {standbyDown.worker("w3", "blue", "b.example", "/shop"), ""},
 		"the known host is rejected":      {standbyDown.worker("w3", "blue", "b.example", "/api").rules(fsm.Rule{Hosts: []string{"b.example"}, PathPrefix: "/shop", Action: "reject"}), ""},
-		"only it serves a machine name":   {standbyDown.worker("w3", "blue", "localhost,w3", "/api"), ""},
+		"only it serves a machine name":   {standbyDown.worker("w3", "blue", "localhost,w3", "/api").atSchema(9), ""},
 		"a wildcard is down":              {one.worker("w2", "blue", "*.b.example", "/shop").down("w2"), "no_usable_worker: *.b.example/shop: w2 down"},
 		"another site":                    {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2"), "no_usable_worker: b.example/: w2 down"},
 		"aliases are ignored":             {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2").settings(func(s *fsm.Settings) { s.UseAlias = "false" }), ""},

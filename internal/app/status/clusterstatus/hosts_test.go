@@ -13,6 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
+func anyName(string) bool { return true }
+
 func TestFullHostListIsAProblem(t *testing.T) {
 	var names []string
 	for i := range fsm.MaxHostBytes / fsm.MaxAlias {
@@ -42,7 +44,8 @@ func TestHostNameWithoutAWorkerIsAProblem(t *testing.T) {
 	}{
 		"running":          {running, ""},
 		"stopped":          {stopped, "its requests are refused"},
-		"kept":             {stopped.app(fsm.OpEnable, "w1", "localhost", "/"), "its requests reach only w1"},
+		"kept":             {stopped.app(fsm.OpEnable, "w1", "localhost", "/").atSchema(9), "its requests reach only w1"},
+		"not kept":         {stopped.app(fsm.OpEnable, "w1", "localhost", "/"), "its requests are refused"},
 		"still registered": {stopped.app(fsm.OpEnable, "w1", "localhost", "/").worker("w3", "blue", "a.example", "/"), ""},
 		"an outage":        {running.then(fsm.Command{Op: fsm.OpExpire, Route: "w1"}), ""},
 		"retired":          {stopped.rules(fsm.Rule{Hosts: []string{"a.example"}, Action: "reject"}), ""},
@@ -66,7 +69,9 @@ func TestRefusedNameOfTheOnlySiteHarmsClients(t *testing.T) {
 	plain := scenario{}.worker("w1", "blue", "localhost", "/shop")
 	refused := plain.then(fsm.RememberHosts("a.example"))
 	for want, s := range map[string]scenario{problem.CauseOnlySite: refused, "": refused.worker("w2", "blue", "b.example", "/wiki")} {
-		if got := unregisteredHostProblems(&analysis{Input: inputOf(s.state(t))}); len(got) != 1 || got[0].Cause != want {
+		in := inputOf(s.state(t))
+		in.RefusedHosts = []string{"a.example"}
+		if got := unregisteredHostProblems(&analysis{Input: in}); len(got) != 1 || got[0].Cause != want {
 			t.Errorf("got %+v, want the cause %q", got, want)
 		}
 	}
@@ -75,10 +80,11 @@ func TestRefusedNameOfTheOnlySiteHarmsClients(t *testing.T) {
 		before, after scenario
 		want          string
 	}{
-		"restored":              {plain, refused, "[a.example/shop]"},
-		"aliases count again":   {refused.settings(func(s *fsm.Settings) { s.UseAlias = "false" }), refused, "[a.example/shop]"},
-		"already refused":       {refused, refused, "[]"},
-		"the last to add alias": {adding, adding.operator(fsm.OpDrain, "w1", ""), "[]"},
+		"restored":                    {plain, refused, "[a.example/shop]"},
+		"aliases count again":         {refused.settings(func(s *fsm.Settings) { s.UseAlias = "false" }), refused, "[a.example/shop]"},
+		"already refused":             {refused, refused, "[]"},
+		"the last to add alias":       {adding.atSchema(9), adding.operator(fsm.OpDrain, "w1", "").atSchema(9), "[]"},
+		"the last for unlisted names": {adding, adding.operator(fsm.OpDrain, "w1", ""), "[/shop]"},
 	} {
 		before := c.before.state(t)
 		if got := fmt.Sprint(inputOf(before).Impact(before, c.after.state(t))); got != c.want {
@@ -94,24 +100,24 @@ func TestRememberedHostsDoNotMatterIfAliasesAreIgnored(t *testing.T) {
 	}
 	in := inputOf(scenario{fsm.RememberHosts(names...)}.settings(ignoreAliases).state(t))
 	wantEqual(t, "problems", hostLimitProblems(analyze(in)), nil)
-	wantEqual(t, "refused hosts", refusedHosts(in.Table, 1), nil)
+	wantEqual(t, "refused hosts", refusedHosts(in.Table, 1, anyName), nil)
 }
 
 func TestRestrictedHostWithoutAWorkerIsRefused(t *testing.T) {
 	s := shop.then(fsm.RememberHosts("old.example")).rules(fsm.Rule{Hosts: []string{"old.example"}, AllowClients: []string{"10.0.0.0/8"}})
-	wantEqual(t, "refused hosts", refusedHosts(inputOf(s.state(t)).Table, 1), []string{"old.example"})
+	wantEqual(t, "refused hosts", refusedHosts(inputOf(s.state(t)).Table, 1, anyName), []string{"old.example"})
 }
 
 func TestListOfRefusedHostsIsLimited(t *testing.T) {
 	s := shop.then(fsm.RememberHosts("old1.example", "old2.example", "old3.example"))
 	table := inputOf(s.state(t)).Table
 	for limit, want := range map[int]int{2: 2, 4: 3} {
-		wantEqual(t, "refused hosts", len(refusedHosts(table, limit)), want)
+		wantEqual(t, "refused hosts", len(refusedHosts(table, limit, anyName)), want)
 	}
 }
 
 func TestLastHostProblemPointsToFurtherNames(t *testing.T) {
-	s := shop
+	s := shop.atSchema(9)
 	for i := range maxHostProblems + 1 {
 		s = s.then(fsm.RememberHosts(fmt.Sprintf("old%d.example", i)))
 	}
@@ -122,7 +128,7 @@ func TestLastHostProblemPointsToFurtherNames(t *testing.T) {
 }
 
 func TestKeptHostIsNoProblemIfAliasesAreIgnored(t *testing.T) {
-	s := tomcatSites.app(fsm.OpRemove, "w1", "localhost,a.example", "/").app(fsm.OpEnable, "w1", "localhost", "/").settings(ignoreAliases)
+	s := tomcatSites.app(fsm.OpRemove, "w1", "localhost,a.example", "/").app(fsm.OpEnable, "w1", "localhost", "/").settings(ignoreAliases).atSchema(9)
 	wantEqual(t, "problems", unregisteredHostProblems(analyze(inputOf(s.state(t)))), nil)
 }
 
@@ -162,5 +168,46 @@ func TestMaintenanceOfOneNameExcusesItsWholeSite(t *testing.T) {
 		wantEqual(t, name+", in the API", stateview.ApplicationsOf(s)[0].ListedNames, name == "listed")
 		wantEqual(t, name, isHeldOnAllWorkers(s, "/", hosts), true)
 		wantEqual(t, name+", another site", isHeldOnAllWorkers(s, "/", []string{"b.example"}), false)
+	}
+}
+
+func TestNameOfARetiredMachineIsReportedOnlyOnDemand(t *testing.T) {
+	leave := func(r fsm.JVMRoute) fsm.Command { return fsm.Command{Op: fsm.OpRemove, Route: r, Whole: true} }
+	retired := scenario{}.worker("w1", "blue", "localhost,shop.example,node1", "/").
+		worker("w2", "blue", "localhost,shop.example,w2.corp", "/").then(leave("w2"))
+	for name, c := range map[string]struct {
+		scenario
+		demand, want []string
+	}{
+		"one worker is retired":  {retired, nil, nil},
+		"clients use its name":   {retired, []string{"w2.corp"}, []string{"host_unregistered w2.corp"}},
+		"the site has no worker": {retired.then(leave("w1")), nil, []string{"host_unregistered shop.example"}},
+	} {
+		in := inputOf(c.state(t))
+		in.RefusedHosts = c.demand
+		var got []string
+		for _, p := range unregisteredHostProblems(analyze(in)) {
+			got = append(got, p.Code+" "+p.Host)
+		}
+		wantEqual(t, name, got, c.want)
+	}
+}
+
+func TestWorkersWithMachineNamesRemainOneApplication(t *testing.T) {
+	for name, c := range map[string]struct{ useAlias, aliases, want string }{
+		"beside a site":                      {"auto", "localhost,shop.example,", "shop.example/shop"},
+		"beside a site, aliases are ignored": {"false", "localhost,shop.example,", "shop.example/shop"},
+		"alone, aliases are ignored":         {"false", "localhost,", "/shop"},
+	} {
+		s := scenario{}.worker("w1", "blue", c.aliases+"node7", "/shop").worker("w2", "blue", c.aliases+"w2.corp", "/shop").
+			settings(func(s *fsm.Settings) { s.UseAlias = c.useAlias })
+		in := inputOf(s.state(t))
+		var ids []string
+		for d := range in.Table.Deployments() {
+			ids = append(ids, d.Context.ID().String())
+		}
+		wantEqual(t, name, ids, []string{c.want, c.want})
+		wantEqual(t, name+", the impact of a drain", fmt.Sprint(in.Impact(in.State, s.operator(fsm.OpDrain, "w2", "").state(t))), "[]")
+		wantEqual(t, name+", the problems of a failure", summarize(s.down("w2").availability(t, nil).problems(new(admin.WorkerSums))), "")
 	}
 }

@@ -33,6 +33,7 @@ type Input struct {
 
 	Deployed     *DeployCounts
 	Undeployed   []appid.ID // see proxy.Proxy.Undeployed
+	RefusedHosts []string   // see proxy.Proxy.RefusedHosts
 	LastChange   *admin.Change
 	Rollouts     []admin.Rollout
 	Rolls        []admin.Roll

@@ -10,7 +10,7 @@ import (
 )
 
 func TestHostIsKeptOnlyWhileNoWorkerRegistersIt(t *testing.T) {
-	s := statetest.MustApply(t, statetest.Newest(t), fsm.RememberHosts("old.example"))
+	s := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 9}, fsm.RememberHosts("old.example"))
 	check := func(want admin.Host, keepers ...string) {
 		t.Helper()
 		wantEqual(t, "hosts", HostsOf(route.Compile(s, route.Options{})), admin.Hosts{Hosts: []admin.Host{want, {Name: "old.example"}}, Replicated: true})
