@@ -113,7 +113,10 @@ func (r reply) wantStatus(status int) reply {
 }
 
 // errorBody is the body of an error response.
-type errorBody struct{ Error, Detail, Field, Hint, Earliest string }
+type errorBody struct {
+	Error, Detail, Field, Hint, Earliest string
+	Notes                                []string
+}
 
 // wantError checks the status and the invalid field of an error response, and returns its body.
 func (r reply) wantError(status int, field string) errorBody {

@@ -22,7 +22,7 @@ import (
 func withOptionalEndpoints(t *testing.T, c *Config) {
 	c.Versions = &SettingsVersions{}
 	c.Hosts = func() Hosts { return Hosts{} }
-	c.Finalize = func(context.Context, string, string, bool) (Finalized, error) {
+	c.Finalize = func(context.Context, string, string, FinalizeRequest) (Finalized, error) {
 		t.Error("the upgrade was finalized")
 		return Finalized{}, nil
 	}

@@ -108,7 +108,7 @@ type Config struct {
 	Hosts func() Hosts
 
 	// Finalize raises the log schema, and can be nil. It returns a *Refused while a replica lacks support.
-	Finalize func(ctx context.Context, by, source string, dry bool) (Finalized, error)
+	Finalize func(ctx context.Context, by, source string, q FinalizeRequest) (Finalized, error)
 	// ReplicatedTokens returns the tokens in the current state, which are accepted in addition to Tokens, and
 	// TokenUses their last uses on all replicas. Both can be nil. After a change, call Server.TokensChanged.
 	ReplicatedTokens func() []*fsm.Token

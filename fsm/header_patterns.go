@@ -26,15 +26,15 @@ func (s *State) headerPatternNotYet(settings *Settings) string {
 	if settings == nil || s.RemovesHeadersByPattern() {
 		return ""
 	}
-	isStored := map[string]bool{}
+	stored := newTree[bool]()
 	for _, r := range s.Settings().Rules {
 		for _, pattern := range r.HeaderPatterns() {
-			isStored[pattern] = true
+			stored.put(pattern, true)
 		}
 	}
 	for i, r := range settings.Rules {
 		for _, pattern := range r.HeaderPatterns() {
-			if !isStored[pattern] {
+			if _, isStored := stored.get(pattern); !isStored {
 				why := ruleNeedsUpgrade(i, "remove with the pattern "+pattern)
 				return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 			}

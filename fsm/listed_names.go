@@ -18,9 +18,17 @@ func (s *State) RoutesExplicitly() bool { return s.Schema() >= explicitSchema }
 func ListedNames(aliases []string) []string {
 	names := mapSlice(aliases, CanonicalHost)
 	hasDefaultHost := slices.Contains(names, "default-host")
-	return slices.DeleteFunc(names, func(name string) bool {
-		return namesNoSite(name) || (hasDefaultHost && name == "example.com")
-	})
+	return slices.DeleteFunc(names, func(name string) bool { return isStockAlias(name, hasDefaultHost) })
+}
+
+// ListsNames reports whether the result of ListedNames is not empty. It allocates nothing for aliases in lower case.
+func ListsNames(aliases []string) bool {
+	hasDefaultHost := slices.ContainsFunc(aliases, func(alias string) bool { return CanonicalHost(alias) == "default-host" })
+	return slices.ContainsFunc(aliases, func(alias string) bool { return !isStockAlias(CanonicalHost(alias), hasDefaultHost) })
+}
+
+func isStockAlias(name string, hasDefaultHost bool) bool {
+	return namesNoSite(name) || (hasDefaultHost && name == "example.com")
 }
 
 // unlistedNames stands for all names that nobody has listed. It is a stock alias, so no worker lists it.

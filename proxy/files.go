@@ -26,6 +26,7 @@ func checkFiles(x *exchange) (r *local.Response) {
 	}
 	l := findFile(x)
 	if l.Status == 0 {
+		x.matched.FallBack()
 		return nil
 	}
 	defer func() {

@@ -299,7 +299,8 @@ func TestContentHeadersOfRulesDoNotApplyToLocalResponses(t *testing.T) {
 		fsm.Rule{Path: "/api", AllowClients: []string{"none"}, ErrorPages: []fsm.ErrorPage{{Status: 403, Text: "{}"}}, ResponseHeaders: json},
 		fsm.Rule{Path: "/private", Auth: login},
 		fsm.Rule{Path: "/worker", Action: "route", ReplaceWorkerErrors: []string{"all"}},
-		assets)
+		assets,
+		fsm.Rule{ResponseHeaders: assets.ResponseHeaders})
 	for path, want := range map[string]string{
 		"/a.js":    "200 max-age=60 br text/javascript",
 		"/b.js":    "404 no-store  text/plain",

@@ -65,10 +65,11 @@ type Proxy struct {
 	goroutines *goroutines.Pool
 	parking    *parking.Lot
 
-	undeployed demandCounters
-	displaced  demandCounters
-
+	undeployed   demandCounters
+	displaced    demandCounters
+	unpublished  requestCounts
 	refusedHosts hostDemand
+	transition   transition
 	exhaustion   exhaustion
 }
 

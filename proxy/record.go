@@ -69,6 +69,9 @@ func (x *exchange) finishRequest() {
 	x.matched.Count()
 	x.l.requests.Add(1)
 	x.report(x.body.total, x.p.observers...)
+	if t := x.p.table.Load(); t.MayChange() {
+		x.countIfAffected(t)
+	}
 	if x.result.failedOver || x.result.outcome == outcome.Refused {
 		x.countDisruption(&x.buffers.record)
 	}
@@ -152,6 +155,8 @@ func (r *record) describeResult(x *exchange) {
 		}
 		if ok {
 			r.Outcome, r.application = outcome.Vanished, id
+		} else if d.UnpublishedCause() != "" {
+			x.countUnpublished(table)
 		}
 	}
 	if d.Why == route.NoContext {
@@ -200,6 +205,9 @@ func (r *record) summarize(x *exchange) {
 	s.GRPCStatus = r.GRPCStatus
 	s.Duration = requestlog.Seconds(r.Duration)
 	s.ClosedBy, s.Error = r.ClosedBy, r.Error
+	if d.Why == route.NoContext && s.Error == "" {
+		s.Error = d.UnpublishedCause() // not in r.Error, which would bypass the sampling of the access log
+	}
 	s.BytesIn = r.BytesIn
 	s.BytesOut = r.BytesOut
 	s.Stream = x.result.streamed

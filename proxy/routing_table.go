@@ -94,6 +94,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.displaced.followClaims(p.Table(), t, p.stats)
+	p.followTransition(t)
 	p.auth.SetRules(t.State().Settings())
 	p.cfg.Concurrency.Update(t.State().Settings())
 	p.table.Store(t)

@@ -53,6 +53,9 @@ type Report struct {
 	// Release 0.4.0 does not report them.
 	Applications []errorrate.Application `json:"applications,omitempty"`
 
+	Unpublished []Unpublished `json:"unpublished,omitempty"` // applications that this replica's clients keep asking for in vain
+	Unused      []string      `json:"unused,omitempty"`      // the applications in any replica's Unpublished that have had no users on this one
+
 	TokensUsed map[string]time.Time `json:"tokens_used,omitempty"` // when each admin token was last used, by name
 
 	Rollouts []errorrate.Step `json:"rollouts,omitempty"` // the outcomes of this replica's requests in each rollout
@@ -264,4 +267,12 @@ type Member struct {
 // requests, so its view of the workers does not matter.
 func (m *Member) IsWitness() bool {
 	return m.Report.Name != "" && len(m.Report.Addresses.Traffic) == 0
+}
+
+// Unpublished is an application whose clients get 404, because it is not published for their requests.
+type Unpublished struct {
+	Application string `json:"application"` // its identity, such as shop.example/cart
+	Host        string `json:"host"`        // the name that the clients use
+	Cause       string `json:"cause"`
+	Remedy      string `json:"remedy"`
 }

@@ -32,7 +32,7 @@ func TestApplicationIsKnownWithoutAWorker(t *testing.T) {
 
 func TestApplicationFollowsTheDecision(t *testing.T) {
 	w := twoSites(t, nil)
-	f := siteRequest("other", "JSESSIONID=x.b1")
+	f := siteRequest("b", "JSESSIONID=x.b1")
 	for name, c := range map[string]struct {
 		request  *Request
 		decision Decision

@@ -78,7 +78,7 @@ func (s *survey) checkDoubtfulPaths(r *rules.Rule, hosts []string) {
 // aliases of the application that the path belongs to.
 func (s *survey) checkRulePath(o origin, hosts []string, path string) {
 	if len(hosts) > 0 {
-		s.checkSite(o, site{public: hosts}, path)
+		s.checkSite(o, hosts, path)
 		return
 	}
 	if _, deployed := s.table.paths.get(path); deployed || s.expected[path] != nil {

@@ -44,14 +44,15 @@ func TestUnservedSamplesTheNamesThatClientsUse(t *testing.T) {
 		want    string
 	}{
 		{[]string{"down1 a default-host,localhost,down1,a.example,b.example /shop"}, "/shop [a.example] down1"},
-		{[]string{"down1 a default-host,down1,localhost /shop"}, "/shop [localhost] down1"},
+		{[]string{"down1 a default-host,down1,localhost /shop"}, "/shop [down1] down1"},
+		{[]string{"down1 a default-host,example.com,localhost /shop"}, "/shop [localhost] down1"},
 		{[]string{"down1 a default-host,down1 /shop"}, "/shop [down1] down1"},
 		{[]string{"down1 a default-host /shop"}, "/shop [default-host] down1"},
 		{[]string{"down1 a * /shop"}, "/shop [] down1"},
 		{[]string{"down1 a a.example /b,/a", "down2 a a.example /a"}, "/a [a.example] down1 down2; /b [a.example] down1"},
 		{[]string{"down1 a a.example /shop", "up a a.example /shop"}, ""},
-		{[]string{"down1 a down1 /shop", "up2 a up2 /shop"}, "/shop [down1] down1 partial secondary"},
-		{[]string{"down1 a down1 /shop", "down2 a down1 /other", "up2 a up2 /shop", "up3 a down1 /other"}, "/shop [down1] down1 partial secondary"},
+		{[]string{"down1 a down1 /shop", "up2 a up2 /shop"}, "/shop [down1] down1 partial"},
+		{[]string{"down1 a down1 /shop", "down2 a down1 /other", "up2 a up2 /shop", "up3 a down1 /other"}, "/shop [down1] down1 partial"},
 		{[]string{"down1 a a.example /shop", "up a b.example /shop"}, "/shop [a.example] down1 partial"},
 		{[]string{"down1 a a.example,b.example /shop", "up a b.example /shop"}, "/shop [a.example] down1 partial secondary"},
 		{[]string{"down1 a a.example,b.example /shop", "down2 a a.example,b.example /shop", "up a b.example /shop"}, "/shop [a.example] down1 down2 partial"},
@@ -80,7 +81,7 @@ func TestUnservedOmitsWhatRulesHideFromAllClients(t *testing.T) {
 		{"open to a network", []fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route"}, reject}, unserved},
 		{"open to a cookie", []fsm.Rule{{When: when(fsm.Condition{Cookie: "beta"}), Action: "route"}, reject}, unserved},
 		{"closed without a cookie", []fsm.Rule{{When: when(fsm.Condition{Cookie: "beta", Not: true}), Action: "reject"}, {Action: "route"}}, unserved},
-		{"a rule lists another host", []fsm.Rule{{Hosts: []string{"c.example"}, Compress: new(true)}}, "/shop [a.example c.example] down"},
+		{"a rule lists another host", []fsm.Rule{{Hosts: []string{"c.example"}, Compress: new(true)}}, unserved},
 		{"open to one path", []fsm.Rule{{Path: "/shop/x", Action: "route"}, reject}, unserved},
 		{"open to another path", []fsm.Rule{{PathPrefix: "/sho", Action: "route"}, reject}, ""},
 		{"opened too late", []fsm.Rule{reject, {Methods: []string{"POST"}, Action: "route"}}, ""},
@@ -90,7 +91,7 @@ func TestUnservedOmitsWhatRulesHideFromAllClients(t *testing.T) {
 		{"network rejected first", []fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "reject"}, {Clients: []string{"10.0.0.0/8"}, Action: "route"}, reject}, ""},
 		{"published under another prefix", []fsm.Rule{{PathPrefix: "/store", ReplacePrefix: "/shop"}, reject}, unserved},
 		{"published with all others", []fsm.Rule{{PathPrefix: "/all", ReplacePrefix: "/"}, reject}, unserved},
-		{"published under another host", []fsm.Rule{{Hosts: []string{"c.example"}, Action: "route"}, reject}, "/shop [c.example] down"},
+		{"published under another host", []fsm.Rule{{Hosts: []string{"c.example"}, Action: "route", Balancer: "a"}, reject}, "/shop [c.example] down to=a"},
 	} {
 		if got := describeUnserved(t, []string{"down a a.example,b.example /shop"}, c.rules...); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
@@ -157,7 +158,7 @@ func TestUnservedListsALimitedNumberOfHosts(t *testing.T) {
 		rules = append(rules, fsm.Rule{Hosts: []string{hosts[i]}, Action: "route"})
 	}
 	want := fmt.Sprintf("/shop %v down", hosts[:maxSampleHosts])
-	if got := describeUnserved(t, []string{"down a a.example /shop"}, rules...); got != want {
+	if got := describeUnserved(t, []string{"down a " + strings.Join(hosts, ",") + " /shop"}, rules...); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -25,7 +25,7 @@ func (s *survey) checkVacantSites() {
 	}
 	slices.SortFunc(vacant, func(a, b *declaredSite) int { return cmp.Compare(a.position, b.position) })
 	for _, x := range vacant {
-		s.checkSite(origin{}, site{public: s.representatives(x.vhost.inDeclaredOrder())}, x.Path)
+		s.checkSite(origin{}, s.representatives(x.vhost.inDeclaredOrder()), x.Path)
 	}
 }
 

@@ -25,9 +25,12 @@ type fataler interface {
 
 func newFixture() *fixture { return newFixtureAt(fsm.SchemaVersion) }
 
-func newFixtureAt(schema uint16) *fixture {
+// newTransitionFixture returns a cluster that has not finalized its upgrade from 0.8.0.
+func newTransitionFixture() *fixture { return newFixtureAt(9) }
+
+func newFixtureAt(version uint16) *fixture {
 	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
-	raise := fsm.Command{Op: fsm.OpSchema, Version: schema}
+	raise := fsm.Command{Op: fsm.OpSchema, Version: version}
 	s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{raise, form}})
 	return &fixture{state: s, table: Compile(s, Options{Carries: supportsProtocol}), now: 1_000_000}
 }
@@ -134,7 +137,8 @@ func dumpTable(t *Table) string {
 			lines = append(lines, fmt.Sprintf("%s in %q of %d vhosts", name, key, vhosts))
 		})
 	})
-	sorted("aliases")
+	t.unnamedSets.each(func(key string, _ struct{}) { lines = append(lines, fmt.Sprintf("%q lists no name", key)) })
+	sorted(fmt.Sprintf("aliases, %d vhosts that list names", t.listingCount))
 	fmt.Fprintln(&b, "remembered", t.RememberedHosts(), t.remembered.vacant, t.remembered.wildcards, t.remembered.bytes)
 	for _, x := range t.balancers {
 		lines = append(lines, fmt.Sprintf("%d %s %+v", x.Number, x.Name, *x.Policy()))
@@ -145,4 +149,14 @@ func dumpTable(t *Table) string {
 	}
 	fmt.Fprintln(&b, t.depths, t.customNameCount)
 	return b.String()
+}
+
+// startIn registers a worker in a balancer.
+func (w *fixture) startIn(t fataler, route, balancer, aliases string, paths ...string) {
+	config := nodeConfig(7000 + len(w.state.Nodes()))
+	config.Balancer = balancer
+	w.apply(t,
+		fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route), Config: config},
+		appCommand(fsm.OpEnable, route, aliases, paths...),
+		statusCommand(route, 100))
 }

@@ -43,7 +43,7 @@ func TestLeastRequests(t *testing.T) {
 			w.table.Node("w3").inFlight.Add(1000)
 		}, 13, 16},
 	} {
-		for _, aliases := range []string{"localhost", "localhost,second"} { // one host group, or two
+		for _, aliases := range []string{"localhost", "localhost,default-host"} { // one host group, or two
 			t.Run(c.name+"/"+aliases, func(t *testing.T) {
 				w := newFixture()
 				w.configureShop(t, fsm.Application{LeastRequests: true})

@@ -51,9 +51,9 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 	elsewhere := testers
 	elsewhere.PathPrefix = "/other"
 	for name, c := range map[string]struct {
-		rules     []fsm.Rule
-		betaFirst bool
-		meanwhile string
+		rules        []fsm.Rule
+		betaFirst    bool
+		inTransition string
 	}{
 		"no rule":               {nil, false, "test"},
 		"cookie":                {[]fsm.Rule{testers}, true, "503"},
@@ -63,8 +63,7 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 		"cookie and path":       {[]fsm.Rule{testers, {PathPrefix: "/other", Action: "route", Balancer: "beta"}}, true, "test"},
 		"cookie for other path": {[]fsm.Rule{elsewhere}, true, "test"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w := newFixture()
+		check := func(w *fixture, meanwhile string) {
 			w.change(t, func(s *fsm.Settings) { s.Rules = c.rules })
 			if c.betaFirst {
 				w.join(t, "test", "beta")
@@ -76,10 +75,16 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 			got = append(got, w.outcome("/app"), w.outcome("/app", "JSESSIONID=1.test"))
 			w.join(t, "next", "production")
 			got = append(got, w.outcome("/app"))
-			if got, want := strings.Join(got, " "), "app "+c.meanwhile+" test next"; got != want {
-				t.Errorf("before, during (without and with a session) and after the restart: %s, want %s", got, want)
+			if got, want := strings.Join(got, " "), "app "+meanwhile+" next"; got != want {
+				t.Errorf("%s, schema %d: before, during (without and with a session) and after the restart: %s, want %s", name, w.state.Schema(), got, want)
 			}
-		})
+		}
+		check(newTransitionFixture(), c.inTransition+" test")
+		if c.rules == nil {
+			check(newFixture(), "test test")
+		} else {
+			check(newFixture(), "404 404")
+		}
 	}
 }
 
@@ -96,7 +101,7 @@ func TestRestoredBalancerDoesNotTakeOver(t *testing.T) {
 
 func TestRewrittenRequestDoesNotReachReservedBalancer(t *testing.T) {
 	for _, covered := range []string{"/public", "/app"} {
-		w := newFixture()
+		w := newTransitionFixture()
 		w.join(t, "test", "beta")
 		w.change(t, func(s *fsm.Settings) {
 			s.Rules = []fsm.Rule{
@@ -111,7 +116,7 @@ func TestRewrittenRequestDoesNotReachReservedBalancer(t *testing.T) {
 }
 
 func TestReservedBalancer(t *testing.T) {
-	w := newFixture()
+	w := newTransitionFixture()
 	w.join(t, "test", "beta")
 	w.change(t, func(s *fsm.Settings) {
 		s.Rules = []fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"}}

@@ -618,7 +618,7 @@ func TestOutdatedFlowHasNoSupply(t *testing.T) {
 	if _, ok := startRollout(t, 1).table.WeighZones(key, a); ok {
 		t.Error("the flow outlasts the start of a rollout")
 	}
-	w.start(t, 2, "shop.example", 100, "/shop")
+	w.start(t, 2, "default-host", 100, "/shop")
 	if _, ok := w.table.WeighZones(key, a); ok {
 		t.Error("the flow outlasts a change of its virtual hosts")
 	}

@@ -51,7 +51,7 @@ func TestOutageTakesPrecedenceOverShorterContext(t *testing.T) {
 	w.start(t, 2, "a", 100, "/", "/shop/api")
 	w.start(t, 3, "b", 100, "/")
 	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
-	w.checkOutcomes(t, map[string]string{"a/shop": "503", "a/shop/": "503", "A:80/wiki/x/y": "503", "unknown/shop/x": "503",
+	w.checkOutcomes(t, map[string]string{"a/shop": "503", "a/shop/": "503", "A:80/wiki/x/y": "503", "unknown/shop/x": "404", "localhost/shop": "404",
 		"a/shopping": "w2", "a/shop/api/x": "w2", "b/shop": "w3", "a/shop/" + strings.Repeat("x/", 2000): "503"})
 	if x := Explain(w.table, hostRequest("a/shop/x")); !strings.Contains(fmt.Sprint(x.Steps), "its last worker, w1, expired") || len(x.Candidates(w.now)) > 0 {
 		t.Errorf("explanation: %v, candidates %v", x.Steps, x.Candidates(w.now))
@@ -63,12 +63,30 @@ func TestOutageTakesPrecedenceOverShorterContext(t *testing.T) {
 	w.checkOutcomes(t, map[string]string{"a/wiki": "w4"})
 }
 
+func TestOutageConcernsOnlyTheRequestsThatItsWorkerWouldServe(t *testing.T) {
+	w := newFixture()
+	w.changeSettings(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{Hosts: []string{"staging.example"}, Action: "route", Balancer: "staging"}}
+	})
+	w.start(t, 1, "localhost", 100, "/", "/unnamed")
+	w.start(t, 2, "localhost,shop.example", 100, "/named")
+	w.start(t, 3, "localhost", 100, "/wiki", "/wiki/api")
+	w.start(t, 4, "localhost", 100, "/wiki/api")
+	w.startIn(t, "stage", "staging", "localhost,copy.example", "/app")
+	for _, r := range []fsm.JVMRoute{"w2", "w3", "stage"} {
+		w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: r})
+	}
+	w.wantReceivers(t, map[string]string{"shop.example/named": "503", "localhost/named": "w1", "other/named": "w1",
+		"other/wiki": "503", "localhost/wiki": "503", "localhost/wiki/api": "w4", "shop.example/wiki": "404",
+		"staging.example/app": "503", "other/app": "w1", "copy.example/app": "404"})
+}
+
 func TestOutageOfVirtualHost(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "a,*.a", 100, "/")
 	w.start(t, 2, "b", 100, "/", "/shop")
 	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
-	w.checkOutcomes(t, map[string]string{"a/": "503", "www.a/x": "503", "a/shop": "503", "b/": "w2", "unknown/": "w2"})
+	w.checkOutcomes(t, map[string]string{"a/": "503", "www.a/x": "503", "a/shop": "503", "b/": "w2", "unknown/": "404"})
 	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "true" })
 	w.checkOutcomes(t, map[string]string{"a/": "503", "b/": "w2", "unknown/": "404"})
 	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
@@ -178,7 +196,8 @@ func TestAbsentApplicationWouldBeSelectedByPathAndHost(t *testing.T) {
 		{"auto", "b.example/shop", "/", "b.example", true},
 		{"auto", "b.example/assets", "/", "b.example", false},
 		{"auto", "c.example/shop", "/", "b.example", false},
-		{"auto", "c.example/shop/api", "/shop/api", "b.example", true},
+		{"auto", "c.example/shop/api", "/shop/api", "b.example", false},
+		{"auto", "c.example/shop/api", "/shop/api", "localhost", true},
 		{"true", "c.example/shop/api", "/shop/api", "b.example", false},
 		{"false", "a.example/shop/api", "/shop/api", "b.example", true},
 		{"false", "b.example/shop", "/", "b.example", false},

@@ -59,6 +59,9 @@ func (f *Request) Reuse(host string, cookies []string, scratch []byte) []byte {
 	return scratch
 }
 
+// Host returns the request's host in lower case, without a port.
+func (f *Request) Host() string { return f.host }
+
 // Avoid excludes n from later decisions for this request, even if n is the session's worker.
 func (f *Request) Avoid(n *Node) {
 	f.tried = append(f.tried, n)

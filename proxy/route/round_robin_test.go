@@ -138,9 +138,10 @@ func TestAlternatingSitesStarveNoWorker(t *testing.T) {
 	wantEvenShares(t, w.table, rounds/2)
 }
 
-// An unknown host name reaches both virtual hosts of each worker, whose hashes must not cancel out.
+// Without use_alias, a request reaches both virtual hosts of each worker, whose hashes must not cancel out.
 func TestTwoVirtualHostsAtOnePathStarveNoWorker(t *testing.T) {
 	w, paths := newFixture(), []string{"/shop", "/api"}
+	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
 	for i := range 4 {
 		route := w.start(t, i, "a.example", 100, paths[i/2])
 		w.apply(t, appCommand(fsm.OpEnable, route, "b.example", paths[i/2]))

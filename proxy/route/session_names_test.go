@@ -67,6 +67,9 @@ func TestDecisionHasTheCookieOfTheSelectedWorker(t *testing.T) {
 // another application has a custom cookie.
 func fixtureWithAliasPerWorker(t fataler, workers int) *fixture {
 	w := newFixture()
+	settings := fsm.DefaultSettings()
+	settings.UseAlias = "false"
+	w.apply(t, fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 	w.startWithNames(t, 0, "/wiki", "WIKI")
 	for i := 1; i <= workers; i++ {
 		w.start(t, i, "localhost,host"+strconv.Itoa(i), 100, "/shop")

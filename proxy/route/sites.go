@@ -167,6 +167,7 @@ func (t *Table) findSiteGroup(s *contextFilter, own *declaredSite, host, path, b
 		return g
 	}
 	s.byHost = false
+	s.unlisted = t.withholdsUnlisted(s, host)
 	return t.longestMatch(path, s)
 }
 

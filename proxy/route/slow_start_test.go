@@ -54,7 +54,7 @@ func TestSlowStartRampsUp(t *testing.T) {
 				w.advance(0)
 				w.start(t, 1, "localhost", load, "/shop", "/other")
 				w.configureShop(t, fsm.Application{SlowStart: 40_000, LeastRequests: leastRequests})
-				w.start(t, 2, "localhost,second", load, "/shop", "/other")
+				w.start(t, 2, "localhost,default-host", load, "/shop", "/other")
 				checkShare(t, w.table, "/shop", 0.01/1.01)
 				checkShare(t, w.table, "/other", 0.5)
 				if !Decide(w.table, pathRequest("/shop", "JSESSIONID=a.w2")).Sticky {
@@ -62,7 +62,7 @@ func TestSlowStartRampsUp(t *testing.T) {
 				}
 
 				w.advance(10 * time.Second)
-				w.apply(t, statusCommand("w2", 50), statusCommand("w2", load), appCommand(fsm.OpEnable, "w2", "localhost,second", "/shop"))
+				w.apply(t, statusCommand("w2", 50), statusCommand("w2", load), appCommand(fsm.OpEnable, "w2", "localhost,default-host", "/shop"))
 				checkShare(t, w.table, "/shop", 0.25/1.25)
 				checkShare(t, w.fromSnapshot(t).table, "/shop", 0.25/1.25)
 				x := Explain(w.table, pathRequest("/shop"))

@@ -260,7 +260,7 @@ func TestLingeringContextsShareAliases(t *testing.T) {
 	if len(now.vhosts) != 1 || len(now.entries) != 3 {
 		t.Errorf("%d times for %d contexts", len(now.vhosts), len(now.entries))
 	}
-	if d := Decide(w.table, pathRequest("/2", "JSESSIONID=1.w1")); d.Node == nil || d.Path != "/2" {
+	if d := Decide(w.table, hostRequest("a.example/2;jsessionid=1.w1")); d.Node == nil || d.Path != "/2" {
 		t.Errorf("%+v", d)
 	}
 }

@@ -570,7 +570,7 @@ func TestEachRollCountsOnlyItsOwnWorkers(t *testing.T) {
 		r := fsm.Roll{Path: path, Run: int64(7 + i), Workers: []fsm.RollWorker{worker}}
 		w.apply(t, r.StartCommand(0))
 	}
-	w.complete(pathRequest("/shop", "JSESSIONID=a.w2"), true)
+	w.complete(hostRequest("a.example/shop;jsessionid=a.w2"), true)
 	var got []string
 	for _, step := range w.table.RolloutOutcomes() {
 		for _, other := range step.Others {

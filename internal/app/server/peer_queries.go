@@ -44,6 +44,8 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return s.proxy.Table().Locality().Report(time.Now()), nil
 	case topicVacantHosts:
 		return stateview.VacantHostsOf(s.proxy.Table()), nil
+	case topicAffected:
+		return s.affectedRequests(), nil
 	case topicObservations:
 		return decodeAndCall(body, s.supplyObservations)
 	case topicCounters:

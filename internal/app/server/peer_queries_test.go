@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/base/requestlog"
@@ -29,12 +30,14 @@ func TestPeerThatFailsQueriesIsNotIgnored(t *testing.T) {
 		o.read = func(context.Context) (*fsm.State, time.Duration, error) {
 			return stateWithSchema(fsm.AutomaticSchema), 0, nil
 		}
-		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", true)
+		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: true})
 		wantError(t, err, "lb2 did not report its remembered host names (busy)")
+		_, err = o.collectRoutingChanges(t.Context(), stateWithSchema(9))
+		wantError(t, err, "lb2 did not report its recent requests (busy)")
 
 		peer.stop()
 		testenv.Eventually(t, "lb2 is unreachable", func() bool { return !f.replica.Peers()[0].Reachable })
-		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", true)
+		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: true})
 		wantError(t, err, "lb2 is not running or not reachable")
 	})
 }

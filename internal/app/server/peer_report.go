@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -65,6 +66,7 @@ func (s *Server) peerReport() raftnode.Report {
 	r.Provisional, r.Doubts = wiring.ProvisionalWorkers(table), s.mcmp.Doubts()
 	r.Obstacles = clusterstatus.ObstaclesToReport(table)
 	r.Draining = s.drainingReport(s.proxy.Draining())
+	r.Unpublished, r.Unused = s.unpublishedReport()
 	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))
 	return r
 }
@@ -105,6 +107,24 @@ func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
 			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
 	}
 	return list
+}
+
+// unpublishedReport lists the applications that this replica's clients keep asking for in vain. Of those and the
+// ones in its peers' reports, it also returns those that have had no users here.
+func (s *Server) unpublishedReport() (own []raftnode.Unpublished, unused []string) {
+	for _, x := range s.proxy.Unpublished() {
+		own = append(own, raftnode.Unpublished{Application: x.Application.String(), Host: textfmt.Plain(x.Host), Cause: x.Cause, Remedy: x.Remedy})
+	}
+	all := slices.Clone(own)
+	for _, m := range s.replica.Peers() {
+		all = append(all, m.Report.Unpublished...)
+	}
+	for _, x := range all {
+		if !s.proxy.HasHadUsers(appid.Parse(x.Application)) && !slices.Contains(unused, x.Application) {
+			unused = append(unused, x.Application)
+		}
+	}
+	return own, unused
 }
 
 // maxReportedSessions limits the session hashes in one report, however many workers are draining.

@@ -26,7 +26,7 @@ func (o operator) awaitAutomaticSchema(ctx context.Context, now *fsm.State) *fsm
 }
 
 // finalizeUpgrade raises the log schema to the newest version.
-func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bool) (out admin.Finalized, err error) {
+func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admin.FinalizeRequest) (out admin.Finalized, err error) {
 	o.replica.AskPresent(ctx) // a replica may have been downgraded since its last report
 	now, _, err := o.read(ctx)
 	if err != nil {
@@ -51,7 +51,14 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bo
 		}
 		raise.SetInitialHosts(names)
 	}
-	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, dry)
+	out.Routing, err = o.collectRoutingChanges(ctx, now)
+	if err != nil {
+		return out, err
+	}
+	if refusal := out.Routing.Refusal(); refusal != nil && !q.Force {
+		return out, refusal
+	}
+	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)
 	return out, err
 }
 

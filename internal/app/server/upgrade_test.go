@@ -22,7 +22,7 @@ func TestFinalizationProposesTheNewestSchema(t *testing.T) {
 	s := startBlockingServer(t, "replica.drain_timeout=0s")
 	finalize := func(state *fsm.State, readErr error, dry bool) (admin.Finalized, error) {
 		read := func(context.Context) (*fsm.State, time.Duration, error) { return state, 0, readErr }
-		return operator{replica: s.replica, name: "lb1", read: read}.finalizeUpgrade(t.Context(), "ops", "cli:ops", dry)
+		return operator{replica: s.replica, name: "lb1", read: read}.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: dry})
 	}
 	for _, c := range []struct {
 		from          uint16

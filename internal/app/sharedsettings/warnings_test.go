@@ -13,7 +13,7 @@ import (
 func TestRuleWarningsDependOnWorkers(t *testing.T) {
 	s := statetest.MustApply(t, statetest.Newest(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
-		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost", "www.example"}, Contexts: []fsm.Path{"/manager"}})
+		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/manager"}})
 	next := *s.Settings()
 	next.Rules = []fsm.Rule{
 		{Hosts: []string{"admin.example"}, PathPrefix: "/manager", AllowClients: []string{"10.0.0.0/8"}},

@@ -55,7 +55,7 @@ func TestImpact(t *testing.T) {
 		"a new site below another":      {workers: shop, before: shop, after: shop + ";" + billing, warning: "requests for a.example/billing"},
 		"a new site within a wildcard":  {workers: "blog localhost /", before: "blog *.example /", after: "blog *.example /;" + shop, warning: "requests for a.example/"},
 		"a new name":                    {workers: shop, before: shop, after: bothNames},
-		"a new name beside a stray":     {workers: shop + "; stray a.example /", before: shop, after: bothNames, warning: "requests for www.a.example/"},
+		"a new name beside a stray":     {workers: shop + "; stray localhost /", before: shop, after: bothNames, warning: "requests for www.a.example/"},
 		"another first name":            {workers: shop, before: bothNames, after: "shop www.a.example,a.example /"},
 		"a retired name":                {workers: bothNames, before: bothNames, after: shop, warning: "requests for www.a.example/"},
 		"a harmless removal":            {workers: shop, before: shop, warning: "no longer declares a.example/ (shop)"},

@@ -16,7 +16,7 @@ type Error struct {
 	Hint    string `json:"hint"`   // a suggested remedy, if any
 
 	Earliest string   `json:"earliest,omitempty"` // for the code `before_history`: the start of the history
-	Notes    []string `json:"notes,omitempty"`    // for an unknown request ID: where each replica has looked
+	Notes    []string `json:"notes,omitempty"`    // further lines for people, such as where each replica has looked for a request ID
 }
 
 func (e *Error) Error() string { return e.Detail }

@@ -1,49 +1,63 @@
 package rules
 
 import (
-	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestBalancerIsReservedUnlessItIsMeantForEveryone(t *testing.T) {
-	office := []string{"10.0.0.0/8"}
+func TestBalancerThatARuleNamesIsHiddenFromOtherRequests(t *testing.T) {
+	registered := func(c fsm.Condition) fsm.Rule {
+		c.Field = "registered_balancer"
+		return fsm.Rule{Action: "route", When: when(c)}
+	}
 	set := Compile(&fsm.Settings{DefaultBalancer: "Main", Rules: []fsm.Rule{
-		{Balancer: "Beta", Clients: office},
-		{Balancer: "beta", When: when(fsm.Condition{Cookie: "beta"})},
-		{Balancer: "beta", Hosts: []string{"beta.example"}},
-		{Balancer: "main", Clients: office},
-		{Balancer: "api", Clients: office},
-		{Balancer: "api", PathPrefix: "/api"},
-		{Action: "reject", Clients: office},
+		registered(fsm.Condition{}),
+		registered(fsm.Condition{Equals: "api"}),
+		{Action: "route", Balancer: "Beta", Clients: []string{"10.0.0.0/8"}},
+		{Action: "route", Balancer: "beta", When: when(fsm.Condition{Cookie: "beta"})},
+		{Action: "route", Balancer: "main", Clients: []string{"10.0.0.0/8"}},
+		{Action: "route", Balancer: "api", PathPrefix: "/api"},
+		{Action: "route", Balancer: "staging", Hosts: []string{"staging.example"}},
 	}}, nil)
-	want := ruleBalancers{"beta": {&set.List[0], &set.List[1]}, "main": nil, "api": nil}
-	if !reflect.DeepEqual(set.Balancers, want) {
-		t.Errorf("got %v, want %v", set.Balancers, want)
+	for name, c := range map[string]struct {
+		route *Rule
+		want  []string
+	}{
+		"no route":                       {nil, []string{"beta", "api", "staging"}},
+		"all registered applications":    {&set.List[0], []string{"beta"}},
+		"the applications of a balancer": {&set.List[1], []string{"beta", "staging"}},
+	} {
+		hidden := slices.DeleteFunc([]string{"main", "unnamed", "beta", "api", "staging"}, func(b string) bool { return !set.Balancers.Hides(b, c.route) })
+		if !slices.Equal(hidden, c.want) {
+			t.Errorf("%s: got %v, want %v", name, hidden, c.want)
+		}
 	}
 }
 
-func TestCoversComparesOnlyTheHostAndThePath(t *testing.T) {
+func TestRulePublishesItsBalancerUnderTheHostsThatItLists(t *testing.T) {
+	set := Compile(&fsm.Settings{DefaultBalancer: "main", Rules: []fsm.Rule{
+		{Action: "route", Balancer: "staging", Hosts: []string{"staging.example", "*.preview.example", "test-?.example", "*"}},
+		{Action: "route", Balancer: "main", Hosts: []string{"shop.example"}},
+		{Action: "route", Balancer: "api", PathPrefix: "/api"},
+		{Hosts: []string{"a.preview.example"}, Compress: new(true)},
+	}}, nil)
 	for _, c := range []struct {
-		rule fsm.Rule
-		want bool
+		balancer, host string
+		want           bool
 	}{
-		{fsm.Rule{Methods: []string{"POST"}}, true},
-		{fsm.Rule{PathPrefix: "/shop"}, true},
-		{fsm.Rule{PathPrefix: "/sho"}, false},
-		{fsm.Rule{Path: "/shop/cart"}, true},
-		{fsm.Rule{Path: "/shop"}, false},
-		{fsm.Rule{PathRegex: "cart$"}, true},
-		{fsm.Rule{PathRegex: "shop$"}, false},
-		{fsm.Rule{Hosts: []string{"a.example"}}, true},
-		{fsm.Rule{Hosts: []string{"a.*"}}, true},
-		{fsm.Rule{Hosts: []string{"b.example", "*"}}, true},
-		{fsm.Rule{Hosts: []string{"b.example", "b.*"}}, false},
+		{"staging", "staging.example", true},
+		{"staging", "a.preview.example", true},
+		{"staging", "test-1.example", true},
+		{"", "test-1.example", true},
+		{"staging", "other.example", false},
+		{"api", "staging.example", false},
+		{"main", "shop.example", false},
+		{"", "shop.example", false},
 	} {
-		r := newRule(0, c.rule)
-		if got := r.Covers("a.example", "/shop/cart"); got != c.want {
-			t.Errorf("%s: got %t", r.describeMatchers(), got)
+		if got := set.PublishesHost(c.balancer, c.host); got != c.want {
+			t.Errorf("%q under %s: got %t", c.balancer, c.host, got)
 		}
 	}
 }

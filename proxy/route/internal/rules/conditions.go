@@ -95,7 +95,12 @@ func (r *Rule) testConditions(f *Request, path string) (holds, disputed bool) {
 // test reports whether the condition holds for some and for all values of its subject.
 func (c *condition) test(f *Request, path string) (some, all bool) {
 	if c.testsRegistry() {
-		holds := c.testRegistry(f.registry, f.Host, path)
+		var holds bool
+		if f.destination != nil {
+			holds = f.destination.hasApplication(c) != c.Not
+		} else {
+			holds = c.testRegistry(f.registry, f.Host, path)
+		}
 		return holds, holds
 	}
 	present := false

@@ -20,13 +20,13 @@ func (s *Set) parseWithBackslashes(f *Request, m *Matched, target string, o urlp
 		return scratch, why
 	}
 	defer m.Reset()
-	m.effective = s.matchingRules(f, f.Path.Match, m.effective[:0])
+	m.effective = s.applyingRules(f, f.Path.Match, m.effective[:0])
 	first := slices.IndexFunc(m.effective, func(r *Rule) bool { return r.EncodedBackslash != "" })
 	if first < 0 || m.effective[first].EncodedBackslash != "keep" {
 		return scratch, reason.Backslash
 	}
 	matchesSameRules := func(path string) bool {
-		m.other = s.matchingRules(f, path, m.other[:0])
+		m.other = s.applyingRules(f, path, m.other[:0])
 		return slices.Equal(m.effective, m.other)
 	}
 	if !m.AllSlashReadings(&f.Path, matchesSameRules) {
@@ -39,15 +39,13 @@ func (s *Set) parseWithBackslashes(f *Request, m *Matched, target string, o urlp
 // derive from p if it takes %5C for a slash. Such a worker may also decode %2F and drop empty
 // segments. The result is false if one of these paths has a dot segment.
 func (m *Matched) AllSlashReadings(p *urlpath.Path, accept func(path string) bool) bool {
-	if m.readings == nil {
-		m.readings = new([]byte)
-	}
-	*m.readings = urlpath.AppendWithSlashes((*m.readings)[:0], p.Sent())
-	target := bytesconv.UnsafeString(*m.readings)
+	memory := m.scratch()
+	memory.readings = urlpath.AppendWithSlashes(memory.readings[:0], p.Sent())
+	target := bytesconv.UnsafeString(memory.readings)
 	for _, policy := range [...]urlpath.EncodedSlash{urlpath.SlashKeep, urlpath.SlashDecode} {
 		var reading urlpath.Path
 		var why reason.Reason
-		*m.readings, why = reading.Parse(target, urlpath.Options{EncodedSlash: policy}, *m.readings)
+		memory.readings, why = reading.Parse(target, urlpath.Options{EncodedSlash: policy}, memory.readings)
 		if why != reason.None || !accept(reading.Match) {
 			return false
 		}

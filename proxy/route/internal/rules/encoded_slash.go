@@ -41,7 +41,7 @@ func (s *Set) parseWithSlashRules(f *Request, m *Matched, target string, o urlpa
 		if scratch, why = f.Path.Parse(target, o, scratch); why != reason.None {
 			return list[:0], why
 		}
-		return dropShadowed(s.matchingRules(f, f.Path.Match, list[:0])), reason.None
+		return dropShadowed(s.applyingRules(f, f.Path.Match, list[:0])), reason.None
 	}
 	var why reason.Reason
 	if m.effective, why = read(target, o, urlpath.SlashKeep, m.effective); why != reason.None {
@@ -58,7 +58,7 @@ func (s *Set) parseWithSlashRules(f *Request, m *Matched, target string, o urlpa
 		m.other, why = read(kept.Target, o, urlpath.SlashDecode, m.other)
 		same := why == reason.None && slices.Equal(m.effective, m.other)
 		if same && f.Path.Collapsed != "" {
-			m.other = dropShadowed(s.matchingRules(f, f.Path.Collapsed, m.other[:0]))
+			m.other = dropShadowed(s.applyingRules(f, f.Path.Collapsed, m.other[:0]))
 			same = slices.Equal(m.effective, m.other)
 		}
 		if f.Path = kept; !same {

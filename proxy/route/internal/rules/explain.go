@@ -40,6 +40,9 @@ func (tr *trace) addRules(m *Matched) {
 			tr.addCaptures(r)
 		}
 	}
+	if r := m.ruleForKey[keyAction]; m.ServesFiles() && r.Forwards() && len(r.response) > 0 && !m.set.InTransition {
+		tr.add("the response_headers of %s apply to its files, but not to a worker's response", r.Name())
+	}
 }
 
 // appliedKeys describes the keys of r that take effect. If the request is rejected or redirected,

@@ -73,7 +73,9 @@ func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 			}
 		}
 		because := "the rewritten request"
-		if !m.rewrites() {
+		if g.destination != nil {
+			because = "the balancer " + g.destination.Balancer + ", which can serve the request"
+		} else if !m.rewrites() {
 			because = "another value of a repeated header, cookie or parameter"
 		}
 		if len(does) > 0 {

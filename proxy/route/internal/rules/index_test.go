@@ -28,7 +28,7 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 				Path:       rapid.OneOf(rapid.Just(""), rapid.Just(""), paths).Draw(rt, "path"),
 			}))
 		}
-		set := &Set{List: rules, index: newRuleHosts(rules)}
+		set := &Set{List: rules, index: newRuleHosts(rules, nil)}
 		for range 20 {
 			f := &Request{Host: rapid.SampledFrom(hosts).Draw(rt, "host"), Port: rapid.SampledFrom([]int{80, 81}).Draw(rt, "port")}
 			path := paths.Draw(rt, "request")

@@ -40,10 +40,14 @@ func (r *Rule) AcceptsRegistry(registry Registry, host, path string) bool {
 	return !slices.ContainsFunc(r.conditions, func(c condition) bool { return c.testsRegistry() && !c.testRegistry(registry, host, path) })
 }
 
-// RequiresRegistered reports whether the action applies because a registered application has the
-// path. The context of a static worker must not take such a request.
-func (m *Matched) RequiresRegistered() bool {
-	return m != nil && m.ruleForKey[keyAction] != nil && m.ruleForKey[keyAction].routesToRegistered
+// RegisteredRoute returns the rule of the action if it names no balancer, and applies because a registered
+// application has the path. Otherwise it returns nil. Such a route also reaches the balancers that other rules
+// name, but no static worker.
+func (m *Matched) RegisteredRoute() *Rule {
+	if m == nil || m.ruleForKey[keyAction] == nil || !m.ruleForKey[keyAction].routesToRegistered {
+		return nil
+	}
+	return m.ruleForKey[keyAction]
 }
 
 // describeRegistered describes the state in which a condition on registered_balancer finds an application or none.

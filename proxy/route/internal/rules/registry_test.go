@@ -89,11 +89,11 @@ func TestActionRequiresARegisteredApplicationOnlyIfItsConditionDoes(t *testing.T
 		f, _ := requestWithHeaders("/shop")
 		var m Matched
 		s.Match(f, &m)
-		if !m.Any() || m.RequiresRegistered() != c.want {
-			t.Errorf("%s: matches = %t, requires = %t", name, m.Any(), m.RequiresRegistered())
+		if !m.Any() || (m.RegisteredRoute() != nil) != c.want {
+			t.Errorf("%s: matches = %t, requires = %t", name, m.Any(), m.RegisteredRoute() != nil)
 		}
 	}
-	if (*Matched)(nil).RequiresRegistered() {
+	if (*Matched)(nil).RegisteredRoute() != nil {
 		t.Error("a request without rules requires a registered application")
 	}
 }

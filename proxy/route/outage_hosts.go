@@ -2,7 +2,6 @@ package route
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
@@ -23,15 +22,24 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 	case t.useAlias == aliasNever:
 		return longer
 	}
-	if !hostname.Matches(a.hosts, host) {
-		_, known := t.aliasForHost(host)
-		return longer && (t.ignoresHost(known) || slices.Contains(a.hosts, "*"))
+	if !t.hasName(a, host) {
+		_, isListed := t.aliasForHost(host)
+		return longer && (slices.Contains(a.hosts, "*") || t.wouldServe(a.listsNone, a.balancer, host, isListed))
 	}
 	if longer {
 		return g == nil || !t.hasCloserSite(a, host)
 	}
 	// If the host is neither registered nor remembered, g may be another host's application.
 	return !t.belongsToHost(host, g)
+}
+
+// hasName reports whether host is one of the names of a. The aliases of a stock server do not count.
+func (t *Table) hasName(a *expectedApp, host string) bool {
+	if !hostname.Matches(a.hosts, host) {
+		return false
+	}
+	countsAllAliases := a.outage == nil || t.useAlias != aliasAuto || t.InTransition()
+	return countsAllAliases || (!isStockName(host) && !a.listsNone)
 }
 
 // hasCloserSite reports whether host resolves to a listed alias that is more specific than the wildcard by
@@ -41,16 +49,15 @@ func (t *Table) hasCloserSite(a *expectedApp, host string) bool {
 		return false
 	}
 	for name := host; name != "" && !slices.Contains(a.hosts, name); name = parentWildcard(name) {
-		if t.isKnownAlias(name) {
+		if t.isListed(name) {
 			return t.expected.byHost[name] != nil
 		}
 	}
 	return false
 }
 
-// missingSite returns an item that names host, if no worker has that name and g belongs to another site.
-// The item then protects the name at every path, unless a rule requires another balancer. Workers without a
-// site name count as another site only with min_workers, because they usually are the site.
+// missingSite returns an item with min_workers that names host, if no worker lists that name. The item then
+// protects the name at every path, unless a rule requires another balancer.
 func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expectedApp {
 	if g == nil || t.useAlias != aliasAuto {
 		return nil
@@ -59,7 +66,7 @@ func (t *Table) missingSite(host string, g *pathGroup, balancer string) *expecte
 	if a == nil || !a.isIn(balancer) || t.belongsToHost(host, g) {
 		return nil
 	}
-	if a.required == 0 && !t.hasRival(a, g, balancer) {
+	if a.required == 0 && !t.wouldReachOtherSite(a, g, balancer) {
 		return nil
 	}
 	return a
@@ -79,25 +86,10 @@ func (e *expectedApps) itemListing(host string) *expectedApp {
 	return a
 }
 
-// hasRival reports whether g has a site that unknown hosts can reach, and that has none of the hosts of a,
-// with or without "www".
-func (t *Table) hasRival(a *expectedApp, g *pathGroup, balancer string) bool {
-	filter := contextFilter{checkExclusive: true, balancer: balancer}
-	isOwn := func(name string) bool {
-		isVariant := func(host string) bool { return strings.TrimPrefix(host, "www.") == strings.TrimPrefix(name, "www.") }
-		return hostname.Matches(a.hosts, name) || slices.ContainsFunc(a.hosts, isVariant)
-	}
-	return slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool {
-		site := p.anyContext().ID().Host
-		isReachableSite := filter.admits(&p) && site != "" && !t.isUnclaimed(site)
-		return isReachableSite && !slices.ContainsFunc(p.aliases.names, isOwn)
-	})
-}
-
-// belongsToHost reports whether g, which has matched a request, is meant for host: the name is a known
-// alias, or g serves all hosts.
+// belongsToHost reports whether g, which has matched a request, is meant for host: the name is listed or
+// is a stock server's, or g serves all hosts.
 func (t *Table) belongsToHost(host string, g *pathGroup) bool {
-	if _, known := t.aliasForHost(host); known {
+	if _, isListed := t.aliasForHost(host); isListed || (isStockName(host) && t.hasAlias(host)) {
 		return true
 	}
 	_, hasCatchAll := t.aliases.get("*")

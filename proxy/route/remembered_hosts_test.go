@@ -40,7 +40,8 @@ func TestHostOfStoppedSiteReachesNoOtherSite(t *testing.T) {
 				w.apply(t, c.command)
 				w.checkOutcomes(t, map[string]string{"sso.example/login": c.status, "sso.example/": "404", "eu.sso.example/": "404",
 					"sso.example./": "404", "sso.example../": "404",
-					"xn--bcher-kva.example/": "404", "unclaimed.example/": "w2", "192.0.2.1/": "w2"})
+					"xn--bcher-kva.example/": "404"})
+				w.checkOutcomes(t, map[string]string{"git.example/": "w2"})
 				w.start(t, 3, aliases, 100, "/login")
 				w.checkOutcomes(t, map[string]string{"sso.example/login": "w3"})
 				if vacant, _ := w.table.HostUsage(); vacant != 0 {
@@ -66,17 +67,18 @@ func TestOperatorCanOpenRememberedHost(t *testing.T) {
 	w.checkOutcomes(t, map[string]string{"b/": "w2"})
 }
 
-func TestDefaultAliasesAreNotRemembered(t *testing.T) {
-	w := newFixtureAt(9)
-	w.start(t, 1, "default-host,localhost,node1,w1.corp.example,10.0.0.1", 100, "/")
-	w.start(t, 2, "node2", 100, "/")
-	w.apply(t, leaveCommand("w1"))
-	w.checkOutcomes(t, map[string]string{"default-host/": "w2", "localhost/": "w2", "node1/": "w2", "w1.corp.example/": "w2", "10.0.0.1/": "w2"})
+func TestOnlyStockAliasesAreNotRemembered(t *testing.T) {
+	for w, machine := range map[*fixture]string{newFixture(): "404", newTransitionFixture(): "w2"} {
+		w.start(t, 1, "default-host,localhost,node1,w1.corp.example,10.0.0.1", 100, "/")
+		w.start(t, 2, "localhost", 100, "/")
+		w.apply(t, leaveCommand("w1"))
+		w.checkOutcomes(t, map[string]string{"default-host/": "w2", "localhost/": "w2", "node1/": machine, "w1.corp.example/": machine, "10.0.0.1/": machine})
+	}
 }
 
 func TestMinWorkersProtectsHostThatWasNeverRegistered(t *testing.T) {
 	w := newFixture()
-	w.start(t, 1, "git.example", 100, "/", "/login")
+	w.start(t, 1, "localhost", 100, "/", "/login")
 	w.changeSettings(t, func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{{Context: "/", Hosts: []string{"sso.example"}, MinWorkers: 1}}
 	})
@@ -87,8 +89,9 @@ func TestMinWorkersProtectsHostThatWasNeverRegistered(t *testing.T) {
 
 func TestMinWorkersProtectsEveryPathOfItsHosts(t *testing.T) {
 	w := newFixture()
-	w.start(t, 1, "git.example", 100, "/")
+	w.start(t, 1, "localhost", 100, "/")
 	w.start(t, 2, "*", 100, "/assets")
+	w.start(t, 4, "git.example", 100, "/")
 	w.changeSettings(t, func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{
 			{Context: "/login", Hosts: []string{"sso.example", "*.login.example", "git.example"}, MinWorkers: 1},
@@ -96,9 +99,10 @@ func TestMinWorkersProtectsEveryPathOfItsHosts(t *testing.T) {
 		}
 	})
 	w.checkOutcomes(t, map[string]string{"sso.example/login": "503", "sso.example/": "503", "sso.example/other": "503", "eu.login.example/": "503",
-		"sso.example/assets": "w2", "git.example/": "w1", "login.example/": "w1", "unclaimed/": "w1"})
+		"sso.example/assets": "w2", "git.example/": "w4", "login.example/": "w1", "unclaimed/": "w1"})
 	w.start(t, 3, "sso.example", 100, "/login")
 	w.checkOutcomes(t, map[string]string{"sso.example/login": "w3", "sso.example/": "404"})
+	w.apply(t, leaveCommand("w4"))
 	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
 	w.checkOutcomes(t, map[string]string{"eu.login.example/": "w1"})
 }
@@ -119,7 +123,7 @@ func TestRuleCanSendProtectedHostToAnotherBalancer(t *testing.T) {
 func TestHostIsRememberedWithoutLeader(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "a", 100, "/")
-	w.start(t, 2, "b", 100, "/")
+	w.start(t, 2, "localhost", 100, "/")
 	var u Updater
 	w.table, _ = u.Override(w.table, appCommand(fsm.OpEnable, "w1", "a,uncommitted", "/"))
 	w.table, _ = u.Override(w.table, leaveCommand("w1"))

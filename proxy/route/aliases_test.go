@@ -1,10 +1,51 @@
 package route
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
 )
+
+func TestWorkerServesTheNamesThatItLists(t *testing.T) {
+	for _, others := range []int{0, 2 * maxScannedGroups} { // the path has a list of virtual hosts, or an index
+		w := newFixture()
+		w.start(t, 1, "localhost,shop.example", 100, "/")
+		for i := range others {
+			w.start(t, 10+i, fmt.Sprintf("localhost,site%d.example", i), 100, "/")
+		}
+		unlisted := func(want string) map[string]string {
+			return map[string]string{"shop.example/": "w1", "www.shop.example/": want, "192.0.2.1/": want, "localhost/": want, "default-host/": want, "/": want}
+		}
+		w.checkOutcomes(t, unlisted("404"))
+		for _, stock := range []string{"localhost", "default-host,localhost", "default-host,localhost,example.com"} {
+			w.start(t, 2, stock, 100, "/")
+			w.checkOutcomes(t, unlisted("w2"))
+			w.apply(t, leaveCommand("w2"))
+		}
+		w.start(t, 3, "*", 100, "/assets")
+		w.checkOutcomes(t, map[string]string{"shop.example/assets": "w3", "other/assets": "w3"})
+	}
+}
+
+func TestRuleForAHostPublishesAllWorkersOfItsBalancer(t *testing.T) {
+	w := newFixture()
+	w.changeSettings(t, func(s *fsm.Settings) {
+		s.Sites = []fsm.Site{{Hosts: []string{"portal.example"}, Path: "/", Balancer: "portal"}, {Hosts: []string{"hr.example"}, Path: "/", Balancer: "hr"}}
+		s.Rules = []fsm.Rule{
+			{Hosts: []string{"staging.example", "hr.example"}, Action: "route", Balancer: "staging"},
+			{PathPrefix: "/crm", Action: "route", Balancer: "crm"},
+			{Hosts: []string{"other.example"}, Action: "route", Balancer: "mycluster"},
+		}
+	})
+	w.start(t, 1, "localhost,shop.example", 100, "/shop")
+	w.startIn(t, "stage", "staging", "localhost,shop.example", "/shop")
+	w.startIn(t, "tenant", "crm", "localhost,a.example", "/crm")
+	w.wantReceivers(t, map[string]string{
+		"staging.example/shop": "stage", "hr.example/shop": "stage", "shop.example/shop": "w1", "other.example/shop": "404",
+		"a.example/crm": "tenant", "b.example/crm": "404", "portal.example/crm": "404",
+	})
+}
 
 func TestWildcardApplicationDoesNotBlockACloserListedSite(t *testing.T) {
 	w := newFixture()

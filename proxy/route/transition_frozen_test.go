@@ -19,13 +19,13 @@ import (
 // The digest of the decisions in the first frozenClusters clusters.
 const (
 	frozenClusters = 1000
-	frozenDigest   = "0e4f4d97891c9569ea0b10b3990bd45ad59b45c593c9afbfc984e03bf52ae5a2"
+	frozenDigest   = "e5101786d22f35de53c8354e1b98027c94f49b6ee3299e55b29868a57387b595"
 )
 
-// TestGuessesAreFrozen pins which workers can receive a request without shared.sites. Installations depend on
-// these guesses, and the remedy for a wrong one is to declare the site. To see what has changed, use
+// TestRoutingInTransitionIsFrozen pins which workers can receive a request until an upgrade is finalized. The
+// decisions are those of 0.8.0, except for sessions on a worker without names (see keepSession). To see what has changed, use
 // -decisions and -clusters as for TestRandomDecisions.
-func TestGuessesAreFrozen(t *testing.T) {
+func TestRoutingInTransitionIsFrozen(t *testing.T) {
 	var out bytes.Buffer
 	for seed := range max(frozenClusters, *clusterCount) {
 		synctest.Test(t, func(t *testing.T) {

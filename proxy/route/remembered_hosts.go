@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 
-// A remembered host name counts as a known alias even if no worker has it, so that its requests do
+// A remembered host name is listed even if no worker has it, so that its requests do
 // not reach another site. The table mirrors the names of the state. While the state cannot record
 // names, because an upgrade is not finalized, the table adds those that it sees.
 
@@ -88,7 +88,7 @@ func (b *builder) rememberHost(spelling string) {
 	}
 	b.remembered.names.put(b.cow, name, spelling)
 	if b.state.HasHost(spelling) {
-		b.claims.unclaimed.remove(b.cow, name)
+		b.unclaimed.remove(b.cow, name)
 	}
 	if _, registered := b.aliases.get(name); !registered {
 		b.remembered.vacant++
