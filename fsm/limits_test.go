@@ -132,3 +132,18 @@ func TestSettingsAreCopied(t *testing.T) {
 		t.Fatal("the state changed with them")
 	}
 }
+
+func TestWorkerReturnsWhileAnEvictionDeletesItsRecord(t *testing.T) {
+	at := func(route JVMRoute, host, domain string) Command {
+		return Command{Op: OpConfig, Route: route, Gone: []JVMRoute{"w2"}, Config: &NodeConfig{Type: "http", Host: host, Port: 8080, Domain: domain}}
+	}
+	settings := DefaultSettings()
+	settings.MaxWorkers = 1
+	s := mustAccept(t, raisedState(t, SchemaVersion), Command{Op: OpSettings, Settings: &settings},
+		at("w1", "10.0.0.1", "blue"), Command{Op: OpRemove, Route: "w1", Whole: true}, at("w2", "10.0.0.2", "blue"))
+	s = mustAccept(t, s, at("w1", "10.0.0.2", "green"))
+	checkState(t, s)
+	if n := s.Node("w1"); n == nil || n.Removed != 0 || n.Config.Domain != "green" {
+		t.Errorf("the worker is %+v", n)
+	}
+}

@@ -82,8 +82,9 @@ func (t applier) configureNode() {
 		t.evictNode(owner)
 	}
 	rewritten := t.updateBalancer(cfg)
-	if old != nil && old.Config.Domain != cfg.Domain {
-		t.leaveDomain(t.Node(old.Route), t.r)
+	// The eviction can have deleted the record of a removed worker, which has then left its domain.
+	if stored := t.Node(t.c.Route); stored != nil && stored.Config.Domain != cfg.Domain {
+		t.leaveDomain(stored, t.r)
 	}
 	var n *Node
 	what := cfg.URL()
