@@ -17,6 +17,28 @@ type registration struct {
 	// hasSeveral is set once the worker has had several virtual hosts. During its shutdown, the last one
 	// must not receive the requests of the others.
 	hasSeveral bool
+
+	// usesDefault is set if the worker has had several virtual hosts, but none of them has been meant for a site.
+	// The default one then continues to serve all sites, as it does in Tomcat and WildFly. Once the worker has
+	// had a virtual host for a site, a site without one may have lost it or may not have it yet, and must not
+	// reach the applications of the default one, such as /manager. It requires schema version 10.
+	usesDefault bool
+}
+
+// selectsByAlias reports whether each site needs a virtual host that has one of its hosts as an alias.
+func (r *registration) selectsByAlias() bool { return r.hasSeveral && !r.usesDefault }
+
+// isDefault reports whether v is the virtual host that Tomcat or WildFly has by default.
+func (v VHost) isDefault() bool {
+	return slices.ContainsFunc(v.Aliases, func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) })
+}
+
+// isMeantFor reports whether an alias of v and a host of a site match a common name.
+func (v VHost) isMeantFor(site *siteVHost) bool {
+	return slices.ContainsFunc(v.Aliases, func(alias string) bool {
+		alias = CanonicalHost(alias)
+		return alias == "*" || slices.ContainsFunc(site.hosts, func(host string) bool { return coversHost(alias, host) || coversHost(host, alias) })
+	})
 }
 
 // AsRegistered returns n with the virtual hosts that the worker has sent, instead of those of its declared
@@ -48,6 +70,11 @@ func (r *registration) vhostFor(hosts []string) *VHost {
 			}
 		}
 	}
+	if byWildcard == nil && r.usesDefault {
+		if at := slices.IndexFunc(r.vhosts, VHost.isDefault); at >= 0 {
+			return &r.vhosts[at]
+		}
+	}
 	return byWildcard
 }
 
@@ -70,6 +97,7 @@ func (s *State) resolveSites(n, previous *Node) {
 	if hasSites {
 		n.endGuesses()
 		n.registered = newRegistration(n.VHosts, previous.registered)
+		n.registered.usesDefault = s.usesDefaultVHost(n.registered, previous.registered, planned)
 		n.VHosts = s.sites.resolve(planned, n.registered)
 		n.continueVHosts(previous)
 	}
@@ -86,6 +114,20 @@ func newRegistration(vhosts []VHost, previous *registration) *registration {
 	hadSeveral := previous != nil && previous.hasSeveral
 	return &registration{vhosts: vhosts, hasSeveral: len(vhosts) > 1 || (hadSeveral && len(vhosts) > 0)}
 }
+
+// usesDefaultVHost returns the value of r.usesDefault for the sites of its balancer. The previous registration
+// can be nil.
+func (s *State) usesDefaultVHost(r, previous *registration, planned []*siteVHost) bool {
+	hasSelectedByAlias := previous != nil && previous.selectsByAlias()
+	if !s.RoutesExplicitly() || !r.hasSeveral || hasSelectedByAlias {
+		return false
+	}
+	return !slices.ContainsFunc(r.vhosts, func(v VHost) bool { return !v.isDefault() && slices.ContainsFunc(planned, v.isMeantFor) })
+}
+
+// ServesSitesAlike reports whether one virtual host of n serves all declared sites of its balancer, whatever
+// its aliases.
+func (n *Node) ServesSitesAlike() bool { return n.registered != nil && !n.registered.selectsByAlias() }
 
 // resolve returns the virtual hosts of a worker for the sites of its balancer, without IDs.
 func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHost) {
@@ -161,7 +203,8 @@ func (t applier) resolveAllSites(before *siteIndex) {
 		}
 		n := *old.AsRegistered()
 		t.resolveSites(&n, old)
-		if (n.registered == nil) == (old.registered == nil) && sameApps(&n, old) {
+		isSameForm := (n.registered == nil) == (old.registered == nil)
+		if isSameForm && n.ServesSitesAlike() == old.ServesSitesAlike() && sameApps(&n, old) {
 			continue
 		}
 		if t.RoutesExplicitly() {
@@ -218,15 +261,23 @@ func (s *State) UnroutedContexts(n *Node) []VHost {
 }
 
 func (r *registration) write(w *writer) {
-	w.array(2)
+	if r.usesDefault {
+		w.array(3)
+	} else {
+		w.array(2)
+	}
 	w.array(len(r.vhosts))
 	for i := range r.vhosts {
 		r.vhosts[i].write(w)
 	}
 	w.bool(r.hasSeveral)
+	if r.usesDefault {
+		w.bool(true)
+	}
 }
 
 func readRegistration(r *reader) *registration {
-	r.array(2)
-	return &registration{vhosts: readList(r, func() (v VHost) { v.read(r); return }), hasSeveral: r.bool()}
+	hasOptional := r.arrayWithOptional(2)
+	vhosts := readList(r, func() (v VHost) { v.read(r); return })
+	return &registration{vhosts: vhosts, hasSeveral: r.bool(), usesDefault: hasOptional && r.bool()}
 }

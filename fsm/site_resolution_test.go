@@ -72,6 +72,50 @@ func TestSitesSelectTheContextsOfAWorker(t *testing.T) {
 	}
 }
 
+func TestDefaultVHostServesTheSitesUnlessAnotherIsMeantForOne(t *testing.T) {
+	up := func(alias string) Command { return teamMessage(OpEnable, alias, Path("/"+alias)) }
+	down := func(alias string) Command { return teamMessage(OpRemove, alias, Path("/"+alias)) }
+	const both = "*.y/localhost x/localhost"
+	for name, c := range map[string]struct {
+		messages     []Command
+		before, want string // before schema version 10, and from it on
+	}{
+		"a second virtual host":         {[]Command{up("localhost"), up("tools")}, "", both},
+		"the second registers first":    {[]Command{up("tools"), up("default-host")}, "", "*.y/default-host x/default-host"},
+		"the second is undeployed":      {[]Command{up("localhost"), up("tools"), down("tools")}, "", both},
+		"the default one is undeployed": {[]Command{up("localhost"), up("tools"), down("localhost")}, "", ""},
+		"the default one returns":       {[]Command{up("localhost"), up("tools"), down("localhost"), up("localhost")}, "", both},
+		"none is the default one":       {[]Command{up("app"), up("tools")}, "", ""},
+		"one site has registered":       {[]Command{up("localhost"), up("tools"), up("x")}, "x/x", "x/x"},
+		"a site is undeployed":          {[]Command{up("localhost"), up("x"), up("tools"), down("x")}, "", ""},
+		"only the default one is left":  {[]Command{up("localhost"), up("x"), down("x")}, "", ""},
+		"a name below a site's domain":  {[]Command{up("localhost"), up("a.y")}, "", ""},
+	} {
+		for schema, want := range map[uint16]string{explicitSchema - 1: c.before, explicitSchema: c.want} {
+			s := mustAccept(t, raisedState(t, schema), teamSites("x/", "*.y/"), configInBalancer("team"))
+			for _, message := range c.messages { // each step starts from a snapshot
+				var err error
+				s, err = ReadSnapshot(bytes.NewReader(snapshotBytes(t, mustAccept(t, s, message))))
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got := listVHosts(s.Node("w1").VHosts); got != want {
+				t.Errorf("%s, schema %d: got %q, want %q", name, schema, got, want)
+			}
+		}
+	}
+}
+
+func TestHoldFollowsTheDefaultVHostIntoItsFirstSite(t *testing.T) {
+	drain := Command{Op: OpDrain, Origin: FromOperator, By: "ops", Route: "w1", Alias: "localhost", Context: "/"}
+	s := mustAccept(t, raisedState(t, explicitSchema), configInBalancer("team"),
+		teamMessage(OpEnable, "localhost", "/"), teamMessage(OpEnable, "tools", "/"), drain, teamSites("x/"))
+	if c := s.Node("w1").Context("x", "/"); c == nil || c.Hold.Mode == HoldNone {
+		t.Errorf("the site's context is %+v", c)
+	}
+}
+
 func TestRuleThatSelectsTheBalancerReachesTheTargetOfARewrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		hosts   []string // of the rule that selects the balancer for /old

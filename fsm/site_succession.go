@@ -58,7 +58,7 @@ func (s succession) added() []*siteVHost {
 
 // sharesContext reports whether each worker serves all sites with the same context.
 func (s succession) sharesContext() bool {
-	return !slices.ContainsFunc(s.workers, func(r *registration) bool { return r.hasSeveral })
+	return !slices.ContainsFunc(s.workers, (*registration).selectsByAlias)
 }
 
 // successorsOf returns what has become of a site: the sites that have one of its hosts, or else its only replacement.

@@ -225,3 +225,15 @@ func TestConditionOnTheBalancerIsNotSuggestedBesideARewrite(t *testing.T) {
 		}
 	}
 }
+
+func TestUnrelatedVirtualHostChangesNoHazard(t *testing.T) {
+	for workers, want := range map[string]int{
+		"shop localhost tools.example":                           0,
+		"shop localhost,a.example tools.example; shop b.example": 2, // each receives the other's requests
+	} {
+		s := withSites(t, withServers(t, statetest.Newest(t), workers), "shop a.example /; shop b.example /", nil)
+		if got := Mismatches(proxy.TableOf(s)); len(got) != want {
+			t.Errorf("%s: got %+v, want %d mismatches", workers, got, want)
+		}
+	}
+}

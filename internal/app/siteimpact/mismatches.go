@@ -110,7 +110,7 @@ func findUnknownHosts(t *route.Table, sites siteIndex, workers []*fsm.Node) (lis
 	isChecked := map[string]bool{}
 	for _, n := range workers {
 		registered := n.AsRegistered().VHosts
-		if len(registered) < 2 {
+		if len(registered) < 2 || n.ServesSitesAlike() {
 			continue
 		}
 		aliases := indexAliases(registered)
@@ -225,7 +225,7 @@ func findMixedWorkers(s *fsm.State, sites siteIndex, workers []*fsm.Node) (list 
 	if len(sites.byName) < 2 {
 		return nil
 	}
-	ownClaims := map[*fsm.Node]claim{} // of the workers with one virtual host, which serves all sites
+	ownClaims := map[*fsm.Node]claim{} // of the workers on which one virtual host serves all sites
 	claimsBySite := map[string][]claim{}
 	isKnown := map[string]bool{}
 	for _, n := range workers {
@@ -235,7 +235,7 @@ func findMixedWorkers(s *fsm.State, sites siteIndex, workers []*fsm.Node) (list 
 			if len(c) == 0 {
 				continue
 			}
-			if len(registered) == 1 {
+			if len(registered) == 1 || n.ServesSitesAlike() {
 				ownClaims[n] = c
 			}
 			names := slices.Sorted(maps.Keys(c))
