@@ -191,7 +191,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 		return out, nil
 	}
 	// The refusal for the impact comes second, because the operator may force that without knowing the hazards.
-	if err := s.checkHazards(st, commands, q, &out); err != nil {
+	if err := s.checkHazards(st, text, commands, q, &out); err != nil {
 		return out, err
 	}
 	out.Impact = s.impactOf(st, commands...)

@@ -35,7 +35,7 @@ func TestHazardsRequireForce(t *testing.T) {
 			}
 		})
 		var got Settings
-		err := a.checkHazards(a.cluster.state(), []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}}, &c.request, &got)
+		err := a.checkHazards(a.cluster.state(), nil, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}}, &c.request, &got)
 		var refusal error
 		if c.hint != "" {
 			refusal = &endpoint.Error{Code: endpoint.Refused, Detail: "after this change, a is open", Hint: c.hint}

@@ -121,6 +121,9 @@ func checkText(rule, s string) string {
 	case "rule_host":
 		ok = isRuleHost(s)
 		must = "must be a host name or *.DOMAIN, without a port"
+	case "worker_host":
+		ok = s == "*" || isRuleHost(s)
+		must = "must be a host name, *.DOMAIN or *, without a port"
 	case "any_host":
 		ok = s == "*" || isRuleHost(s) || isHostPattern(s)
 		must = "must be a host name, *.DOMAIN, a pattern such as www.*, or *, without a port"

@@ -130,6 +130,7 @@ func TestStringFormatsAreValidated(t *testing.T) {
 		"delimiter":    {[]string{".", ":"}, []string{"", "..", ";", " ", "ä"}},
 		"balancer":     {[]string{"mycluster", "a", "prod:1", "x-y_z.0", "@[]{}"}, []string{"", "A", "a b", "a,b", `a"b`, "a<b", `a\b`, "a'b", "1234567890123456789012345678901234567890"}},
 		"rule_host":    {[]string{"example.org", "*.example.org", "10.0.0.1", "::1", "[::1]", "*.bücher.example", "my_host"}, []string{"", "[::1", "[::1]:80", "[10.0.0.1]", "*", "*.", "a.*.b", "example.org:80", "http://x"}},
+		"worker_host":  {[]string{"*", "*.example.org", "example.org"}, []string{"", "www.*", "example.org:80"}},
 		"any_host":     {[]string{"*", "*.example.org", "example.org", "a.*.b", "www.*", "w?.example"}, []string{"", "**", "a..*", "www.*:80", "[a].*"}},
 		"allowed":      {[]string{"10.0.0.0/8", "::1", "all", "none"}, []string{"", "example.org", "All", "10.0.0.0/33"}},
 		"method":       {[]string{"POST", "M-SEARCH"}, []string{"", "post", "A B"}},

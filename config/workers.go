@@ -19,7 +19,7 @@ type Worker struct {
 	Name            string        `key:"name" rule:"name" doc:"Worker name, which is also its route (the suffix of its session IDs)"`
 	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
 	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Context paths that the worker serves"`
-	Hosts           []string      `key:"hosts" rule:"rule_host" doc:"The only hosts that the worker serves. Omit to serve all. Ignored if its balancer has sites in shared.sites: it then serves exactly those"`
+	Hosts           []string      `key:"hosts" rule:"worker_host" doc:"The only hosts that the worker serves. *: all hosts. Omitting it also serves all, but is refused if the worker would share the requests of a named site. Ignored if its balancer has sites in shared.sites: it then serves exactly those"`
 	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Balancer that the worker belongs to. Defaults to shared.default_balancer"`
 	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
 	Zone            string        `key:"zone" rule:"zone_or_none" doc:"Zone of the worker, one of shared.zones. Omit to find it from the IP address in url"`
@@ -49,8 +49,8 @@ func (w *Worker) Address() (scheme, host string, port int) {
 	return u.Scheme, host, port
 }
 
-// Canonical returns w normalized for comparison: the URL has a port, lists are sorted, and the
-// balancer is omitted if it is the default.
+// Canonical returns w normalized for comparison: the URL has a port, lists are sorted, the hosts are
+// omitted if they include "*", and the balancer is omitted if it is the default.
 func (w Worker) Canonical(defaultBalancer string) Worker {
 	scheme, host, port := w.Address()
 	w.URL = scheme + "://" + net.JoinHostPort(strings.ToLower(strings.Trim(host, "[]")), strconv.Itoa(port))
@@ -63,6 +63,9 @@ func (w Worker) Canonical(defaultBalancer string) Worker {
 	}
 	for _, h := range w.Hosts {
 		hosts = append(hosts, strings.ToLower(h))
+	}
+	if slices.Contains(hosts, "*") {
+		hosts = nil
 	}
 	w.Contexts, w.Hosts = sortedUnique(contexts), sortedUnique(hosts)
 	if w.Balancer == defaultBalancer {

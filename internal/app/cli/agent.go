@@ -190,8 +190,10 @@ func normalizeAgentWorker(a *agent.Config) error {
 	} else if err != nil {
 		return withFlagName(err)
 	}
-	w.Hosts = a.Aliases
 	w = w.Canonical("")
+	if len(hosts) < len(a.Aliases) {
+		w.Hosts = slices.Insert(w.Hosts, 0, "*") // unlike a static worker, an agent also registers the other aliases
+	}
 	a.Contexts, a.Aliases = w.Contexts, w.Hosts
 	return nil
 }

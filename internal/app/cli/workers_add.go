@@ -57,7 +57,7 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f := c.Flags()
 	f.StringVar(&w.URL, "url", "", "`URL` of the backend (http, https or ajp)")
 	f.StringSliceVar(&w.Contexts, "context", nil, "context `PATH` to serve; repeatable (default /)")
-	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` name to serve; repeatable (default all)")
+	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` name to serve; repeatable. '*' shares the requests of all sites (default all, unless that affects a named site)")
 	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
 	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.StringVar(&w.Zone, "zone", "", "`NAME` of the zone, if the address does not show it")

@@ -28,6 +28,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		return admin.Added{}, err
 	}
 	balancer := now.Settings().DefaultBalancer
+	omitsHosts := len(w.Hosts) == 0
 	w = w.Canonical(balancer)
 	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
 	all := sharedsettings.StaticWorkersOf(sharedsettings.RelatedNodes(now, w), balancer)
@@ -56,6 +57,11 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 			return out, err
 		}
 		commands := sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))
+		if omitsHosts {
+			if err := sharedsettings.CheckCatchAll(now, w, commands); err != nil {
+				return out, err
+			}
+		}
 		out.Index, err = o.proposeAtomically(ctx, now, commands, by, source, false)
 		if err != nil {
 			return out, err

@@ -70,6 +70,16 @@ func TestAddingStaticWorkers(t *testing.T) {
 		wantError(t, err, c.want)
 	}
 
+	_, _, err = s.replica.Propose(t.Context(), fsm.Command{Op: fsm.OpEnable, Route: "registered", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/shop"}})
+	must(t, err)
+	_, err = add("login", second, `"contexts": ["/shop/login"]`, false)
+	wantError(t, err, "for /shop/login of shop.example. Add --alias HOST for each host that it serves, or --alias '*'")
+	for _, isRepeated := range []bool{false, true} {
+		got, err := add("login", second, `"contexts": ["/shop/login"], "hosts": ["*"]`, false)
+		must(t, err)
+		wantEqual(t, "the worker for all hosts is unchanged", got.Index == 0, isRepeated)
+	}
+
 	got, err := add("plain", secure, "", false)
 	must(t, err)
 	wantEqual(t, "trouble", got.Trouble, secure+" expects TLS: its URL must start with https://")

@@ -11,8 +11,9 @@ import (
 )
 
 // CatchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands
-// have registered it. That is intended for a shared login service, so it is no reason for a refusal.
+// have registered it. It covers the cases that are not refused, such as a site that the same change adds.
 func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
+	listers := slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool { return !listsName(n) })
 	isChecked, hasSites := map[fsm.Path]bool{}, map[fsm.JVMRoute]bool{}
 	for _, c := range commands {
 		if c.Op == fsm.OpConfig {
@@ -26,8 +27,8 @@ func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
 				continue
 			}
 			isChecked[path] = true
-			if hosts := hostsServing(s, path); len(hosts) > 0 {
-				list = append(list, fmt.Sprintf("%s has no hosts, so it can receive the requests and cookies for %s of %s. To prevent that, set its hosts (--alias), "+
+			if hosts := hostsServing(s, listers, path); len(hosts) > 0 {
+				list = append(list, fmt.Sprintf("%s serves all hosts, so it can receive the requests and cookies for %s of %s. To prevent that, set its hosts (--alias), "+
 					"or declare each site in shared.sites with its own balancer: {hosts: [%q], balancer: NAME}", c.Route, path, textfmt.Some(hosts, 10), hosts[0]))
 			}
 		}
@@ -35,9 +36,14 @@ func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
 	return list
 }
 
-// hostsServing returns the main names of the sites by alias that have an application at or above path, sorted.
-func hostsServing(s *fsm.State, path fsm.Path) (hosts []string) {
-	for _, n := range s.Nodes() {
+func listsName(n *fsm.Node) bool {
+	return slices.ContainsFunc(n.VHosts, func(v fsm.VHost) bool { return len(fsm.ListedNames(v.Aliases)) > 0 })
+}
+
+// hostsServing returns the main names of the sites by alias for which one of the nodes has an application at
+// or above path, sorted.
+func hostsServing(s *fsm.State, nodes []*fsm.Node, path fsm.Path) (hosts []string) {
+	for _, n := range nodes {
 		if len(s.SitesOf(n.Config.Balancer)) > 0 {
 			continue
 		}
