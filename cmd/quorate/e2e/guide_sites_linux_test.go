@@ -186,6 +186,7 @@ func (g *sitesGuide) routeByAlias() {
 	g.start("quorate demo worker --name unregistered --mcmp 127.0.0.1:1 --listen 127.0.0.1:9000 --context /docs")
 	agent := g.start("quorate agent --mcmp 127.0.0.1 --name docs-1 --port 9000 --context /docs --alias docs.example")
 	g.awaitAsShown("quorate why http://docs.example/docs/", 0)
+	g.runAsShown("quorate why http://www.docs.example/docs/", 0)
 	agent.interrupt(0)
 	g.awaitAsShown("quorate hosts", 0)
 	g.expectStatus("docs.example/crm/", "404")

@@ -73,9 +73,9 @@ func hostsForgetCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "forget HOST...",
 		Short: "Forget host names that no worker has",
-		Long: `A forgotten name is treated like any unknown host name: by default, its
-requests can reach the workers of every site. Forget a name if clients no longer
-use it, or if workers with only default aliases should serve it.`,
+		Long: `A forgotten name is treated like any name that nobody has listed: by default,
+its requests reach the workers that list no name. Forget a name if clients no
+longer use it, or if those workers should serve it.`,
 		Example: `  quorate hosts forget old.example.org --reason "decommissioned"
   quorate hosts forget a.example.org "*.a.example.org"`,
 		Args: cobra.MinimumNArgs(1),

@@ -30,7 +30,7 @@ const (
 	// See docs/limitations.md#deployments.
 	untracedRollout exception = "a restore after a rollout that has left no new loser"
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
-	// See docs/sites.md#how-host-names-are-matched.
+	// See docs/sites.md#sites-by-alias.
 	maintenanceOfOneName exception = "the maintenance of one of several host names"
 	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
 	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
