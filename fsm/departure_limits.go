@@ -122,44 +122,8 @@ func (s *State) expireDepartures(previous int64) {
 	for i := range s.Settings().Applications {
 		retention = max(retention, s.Settings().Applications[i].SessionTimeout)
 	}
-	contested := s.pathsOfRuleBalancers()
+	isContested := s.contestedDepartures()
 	s.editDepartures(func(d *Departure, c DepartedContext) (DepartedContext, bool) {
-		// Only the departure shows that another balancer receives the requests in place of this one.
-		balancers, isContested := contested.get(string(c.Path))
-		isReplaced := isContested && !slices.Contains(balancers, d.Balancer)
-		return c, isReplaced || s.Time()-c.Since < retention
+		return c, s.Time()-c.Since < retention || isContested(d, c)
 	})
-}
-
-// pathsOfRuleBalancers returns the context paths of the balancers that rules name for certain hosts. The
-// values list all balancers that have the path.
-func (s *State) pathsOfRuleBalancers() *tree[[]string] {
-	named, paths := newTree[bool](), newTree[[]string]()
-	for i := range s.Settings().Rules {
-		if r := &s.Settings().Rules[i]; r.Balancer != "" && len(r.Hosts) > 0 {
-			named.put(Lower(r.Balancer), true)
-		}
-	}
-	if named.size == 0 {
-		return &paths
-	}
-	add := func(n *Node, addsPaths bool) {
-		for _, v := range n.VHosts {
-			for _, c := range v.Contexts {
-				balancers, isListed := paths.get(string(c.Path))
-				if (isListed || addsPaths) && !slices.Contains(balancers, n.Config.Balancer) {
-					paths.put(string(c.Path), append(balancers, n.Config.Balancer))
-				}
-			}
-		}
-	}
-	for r := range s.nodes.all() {
-		if _, isNamed := named.get(r.value.Config.Balancer); isNamed {
-			add(r.value, true)
-		}
-	}
-	for r := range s.nodes.all() {
-		add(r.value, false)
-	}
-	return &paths
 }

@@ -152,6 +152,8 @@ func TestDepartureLastsWhileABalancerOfOtherHostsReplacesIt(t *testing.T) {
 	wantDepartures(t, hoursLater(t, s, 100), "")
 	s = mustAccept(t, s, setRulesCommand(Rule{Hosts: []string{"staging.example"}, Action: "route", Balancer: "staging"}))
 	wantDepartures(t, hoursLater(t, s, 100), "w1/shop")
+	wantDepartures(t, hoursLater(t, mustAccept(t, s, Command{Op: OpSchema, Version: 9}), 100), "w1/shop")
+	wantDepartures(t, hoursLater(t, mustAccept(t, s, Command{Op: OpSchema, Version: explicitSchema}), 100), "")
 	s = mustAccept(t, s, configInZone("w2", ""), onLocalhost(OpEnable, "w2", "/shop"))
 	wantDepartures(t, hoursLater(t, s, 100), "")
 }
