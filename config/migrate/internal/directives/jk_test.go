@@ -143,7 +143,7 @@ func TestJKMountsBecomeRules(t *testing.T) {
 		{"a refusal by a pattern", "JkMount /* lb\nRedirectMatch 404 ^/a/.*/b", "{path_prefix: /a/, path_regex: ^/a/.*/b, action: reject}\n" + all, ""},
 		{"wildcards", "JkMount /*.jsp lb\nJkMount /a/* lb\nJkUnMount /*.css lb",
 			`{path_regex: ^/.*\.css$, action: reject}` + "\n{path_prefix: /a/, action: route, balancer: lb}\n" + `{path_regex: ^/.*\.jsp$, action: route, balancer: lb}` + "\n" + none, ""},
-		{"attributes", "JkMount /* lb\nJkEnvVar ZONE eu\nJkEnvVar REMOTE_ADDR\nJkEnvVar SSL_CLIENT_S_DN", "{action: route, balancer: lb, ajp_attributes: {ZONE: eu, REMOTE_ADDR: $client_ip}}", "JkEnvVar"},
+		{"attributes", "JkMount /* lb\nJkEnvVar ZONE eu\nJkEnvVar REMOTE_ADDR\nJkEnvVar SSL_CLIENT_S_DN", "{action: route, balancer: lb}\n{ajp_attributes: {ZONE: eu, REMOTE_ADDR: $client_ip}}", "JkEnvVar"},
 		{"mod_proxy leaves an exclusion to mod_jk", "ProxyPass /a !\nJkMount /* lb", "{path_prefix: /a, action: route, balancer: lb}\n" + all, ""},
 		{"the handler of mod_jk", "JkMount /* lb\n<Location /a>\nSetHandler jakarta-servlet\n</Location>", "{path_prefix: /a, action: reject}\n" + all, "SetHandler"},
 		{"an undefined worker", "JkMount /* other", "{action: route, balancer: other}", "JkMount"},

@@ -107,6 +107,9 @@ func routingTable(t *testing.T, r *migrate.Result, workers []recordedWorker) *ro
 	if err != nil || slices.ContainsFunc(results, func(r fsm.Result) bool { return r.Code != fsm.OK }) {
 		t.Fatalf("%v: %+v", err, results)
 	}
+	if state.Schema() != fsm.SchemaVersion {
+		t.Fatalf("the state has schema %d, which routes differently", state.Schema())
+	}
 	return route.Compile(state, route.Options{})
 }
 

@@ -188,31 +188,3 @@ func isUnused(all []rule, r *rule) bool {
 	})
 	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }
-
-// keepPaths makes a route or files rule state the defaults for the path, the query and rewrite_response
-// if it overlaps a later rule that changes them. It would otherwise inherit the later values.
-func keepPaths(all []rule) {
-	var paths, queries, unrewritten []match
-	for i, r := range slices.Backward(all) {
-		if !r.act.forwards() {
-			continue
-		}
-		same := *r.act
-		if same.replace+same.path != "" {
-			paths = append(paths, r.match)
-		} else if slices.ContainsFunc(paths, r.overlaps) {
-			all[i].match, same.replace = r.inWholeSegments(), r.base()
-		}
-		if same.query != "" {
-			queries = append(queries, r.match)
-		} else if slices.ContainsFunc(queries, r.overlaps) {
-			same.query = "?$query"
-		}
-		if same.rewrite == "false" {
-			unrewritten = append(unrewritten, r.match)
-		} else if same.balancer != "" && slices.ContainsFunc(unrewritten, r.overlaps) {
-			same.rewrite = "true"
-		}
-		all[i].act = &same
-	}
-}

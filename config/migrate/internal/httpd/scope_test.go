@@ -135,12 +135,13 @@ func TestBalancersBelongToTheirHost(t *testing.T) {
 
 func TestTimeoutsKeepTheirScope(t *testing.T) {
 	const export, shop = "ProxyPass /export ajp://10.0.0.1/export timeout=600 ; ", "ProxyPass /shop ajp://10.0.0.1/shop"
-	const routes = "{path_prefix: /export, action: route, balancer: 10.0.0.1, response_timeout: 600s}\n{path_prefix: /shop, action: route, balancer: 10.0.0.1}\n{action: reject}"
+	const routes = "{path_prefix: /export, action: route, balancer: 10.0.0.1}\n{path_prefix: /shop, action: route, balancer: 10.0.0.1}\n{action: reject}\n" +
+		"{path_prefix: /export, response_timeout: 600s}"
 	runScopeCases(t, []scopeCase{
 		{name: "one host", text: virtualHost("a", "ProxyTimeout 600 ; ProxyPass / balancer://one/"), want: map[string]string{"upstream.response_timeout_default": "600s"}},
 		{name: "one of two hosts with registered workers", text: virtualHost("a", "ProxyPass / balancer://one/") + virtualHost("b", "Timeout 60 ; ProxyTimeout 600 ; ProxyPass / balancer://one/"),
 			want: map[string]string{"upstream.response_timeout_default": "",
-				"shared.rules": "{hosts: [a *], action: route, balancer: one}\n{hosts: [b], action: route, balancer: one, response_timeout: 600s}"}},
+				"shared.rules": "{hosts: [a *], action: route, balancer: one}\n{hosts: [b], action: route, balancer: one}\n{hosts: [b], response_timeout: 600s}"}},
 		{name: "a worker keeps the ProxyTimeout before it", text: "ProxyTimeout 1 ; " + shop + " ; " + virtualHost("a", "ProxyTimeout 30"),
 			want: map[string]string{"upstream.response_timeout_default": "1s"}},
 		{name: "a member keeps the ProxyTimeout before it", want: map[string]string{"upstream.response_timeout_default": "1s"},
@@ -156,8 +157,8 @@ func TestTimeoutsKeepTheirScope(t *testing.T) {
 		{name: "a shared worker ignores parameters", text: "ProxyPass /a/ ajp://10.0.0.1/ timeout=5 ; " + export, want: map[string]string{
 			"shared.workers": "{name: 10.0.0.1, url: ajp://10.0.0.1, contexts: [/], balancer: 10.0.0.1, response_timeout: 5s}"}},
 		{name: "an earlier route does not inherit a rule", text: shop + " ; ProxyPass / ajp://10.0.0.1/app/ timeout=5", want: map[string]string{
-			"shared.rules": "{path_prefix: /shop, action: route, balancer: 10.0.0.1, replace_prefix: /shop, rewrite_response: true, response_timeout: 60s}\n" +
-				"{action: route, balancer: 10.0.0.1, replace_prefix: /app/, rewrite_response: false, response_timeout: 5s}"}},
+			"shared.rules": "{path_prefix: /shop, action: route, balancer: 10.0.0.1}\n" +
+				"{action: route, balancer: 10.0.0.1, replace_prefix: /app/, rewrite_response: false}\n{path_prefix: /shop, response_timeout: 60s}\n{response_timeout: 5s}"}},
 		{name: "one worker's connection timeout", text: shop + " connectiontimeout=9 ; ProxyPass / ajp://10.0.0.2/", manual: "ProxyPass", want: map[string]string{"upstream.connect_timeout": ""}},
 		{name: "members that one rule cannot tell apart", manual: "ProxyTimeout",
 			text: balancerSection("b", "ajp://10.0.0.1 timeout=5", "ajp://10.0.0.2") + virtualHost("a", "ProxyPass / balancer://b/") +
@@ -268,7 +269,7 @@ func TestWebSocketsKeepTheirRoutes(t *testing.T) {
 		{name: "on other servers", text: pages + balancerSection("push", "ws://10.0.0.3 route=a", "ws://10.0.0.4 route=b") + routes, warning: "same routes",
 			want: map[string]string{"upstream.upgrade.connectors": ""}},
 		{name: "on one path", text: "ProxyPass /ws ws://10.0.0.1/ws ; ProxyPass / http://10.0.0.1/", want: map[string]string{
-			"shared.rules": "{path_prefix: /ws, action: route, balancer: 10.0.0.1, rewrite_response: false, upgrade_protocols: [websocket]}\n{action: route, balancer: 10.0.0.1, rewrite_response: false}"}},
+			"shared.rules": "{path_prefix: /ws, action: route, balancer: 10.0.0.1, rewrite_response: false}\n{action: route, balancer: 10.0.0.1, rewrite_response: false}\n{path_prefix: /ws, upgrade_protocols: [websocket]}"}},
 		{name: "any protocol", text: "ProxyPass / http://10.0.0.1/ upgrade=ANY", want: map[string]string{"upstream.upgrade.protocols": "*"}},
 		{name: "a protocol whose name contains any", text: "ProxyPass / http://10.0.0.1/ upgrade=company-x", want: map[string]string{"upstream.upgrade.protocols": "company-x"}},
 		{name: "rewritten in a Location", text: rewrite(".* ws://10.0.0.2%{REQUEST_URI} [P]"), want: map[string]string{
@@ -312,7 +313,7 @@ func TestNoBehaviorIsDroppedSilently(t *testing.T) {
 		{name: "scheme of ServerName", text: "ServerName https://a.example ; RewriteEngine On ; RewriteRule ^/$ %{REQUEST_SCHEME}://b.example/ [R,L] ; " + all,
 			want: map[string]string{"shared.rules": "{path: /, path_regex: ^/$, action: redirect, to: https://b.example/, keep_path: true}\n" + route}},
 		{name: "unparsed URI of mod_jk", text: "AllowEncodedSlashes On ; JkOptions +ForwardURICompatUnparsed ; JkWorkerProperty worker.a.host=10.0.0.1 ; JkMount /* a",
-			want: map[string]string{"shared.rules": "{action: route, balancer: a, encoded_slash: keep}"}},
+			want: map[string]string{"shared.rules": "{action: route, balancer: a}\n{encoded_slash: keep}"}},
 		{name: "nocanon", text: all + " nocanon", warning: "nocanon: quorate merges //"},
 		{name: "an appended duplicate", text: "Header set X-A one ; Header append X-A one ; Header merge X-A two ; " + all,
 			want: map[string]string{"shared.rules": route + "\n{response_headers: {set: {X-A: one}, add: {X-A: one, two}}}"}},

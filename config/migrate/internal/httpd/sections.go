@@ -193,7 +193,6 @@ func (s *server) rulesOf(h *host) []rule {
 	}
 	h.rules = pruneRules(all)
 	reportDeniedRewrites(h.rules)
-	keepPaths(h.rules)
 	return h.rules
 }
 

@@ -33,7 +33,7 @@ func TestOnlyMatchingMembersBecomeConnectors(t *testing.T) {
 		{name: "the first connector stays", text: virtualHost("a", pair) + virtualHost("b", strings.Replace(pair, ":81", ":82", 1)),
 			want: map[string]string{"upstream.upgrade.connectors.a": "http://w:81"}, warning: "same routes"},
 		{name: "pages cannot upgrade", text: pair, want: map[string]string{
-			"shared.rules": "{path_prefix: /push, action: route, balancer: pages, rewrite_response: false, upgrade_protocols: [websocket]}\n{path_prefix: /app, action: route, balancer: pages}\n{action: reject}"}},
+			"shared.rules": "{path_prefix: /push, action: route, balancer: pages, rewrite_response: false}\n{path_prefix: /app, action: route, balancer: pages}\n{action: reject}\n{path_prefix: /push, upgrade_protocols: [websocket]}"}},
 	})
 }
 

@@ -270,6 +270,7 @@ func (c *converter) writeRules(s *server) {
 			c.Warn("a path from rewrite_path must pass the access and reject rules for both the original and the new path, so quorate can deny requests that httpd allowed")
 		}
 	}
+	c.warnOfConditionalBalancers(s, list)
 	c.writeAllowedDirectories(list)
 	w.write()
 	if w.ports {
@@ -364,7 +365,7 @@ func (s *server) restrictToPorts(r *rule, ports []string) bool {
 }
 
 // ruleWriter writes shared.rules. It merges a rule into an earlier list item that matches the same
-// requests, unless that item or a later item already has the rule's setting.
+// requests and is of the same kind, unless that item or a later item already has the rule's setting.
 type ruleWriter struct {
 	c     *converter
 	items []*ruleItem
@@ -381,8 +382,7 @@ type ruleItem struct {
 
 func (w *ruleWriter) add(r rule) {
 	w.ports = w.ports || len(r.ports) > 0
-	// Headers and temporary rejections get items of their own, so that deleting another rule leaves them.
-	key := fmt.Sprint(r.match, strings.HasSuffix(strings.Fields(r.key)[0], "_headers"), r.key == "closed")
+	key := fmt.Sprint(r.match, r.itemKind())
 	i, again := w.at[key]
 	last, has := w.last[r.key]
 	wouldReorder := has && last >= i
@@ -397,6 +397,22 @@ func (w *ruleWriter) add(r rule) {
 		in.from = appendNew(in.from, r.from)
 	}
 	r.addTo(in.node)
+}
+
+// itemKind returns a value that is equal for the rules that can share a list item.
+func (r *rule) itemKind() string {
+	switch key := strings.Fields(r.key)[0]; key {
+	case keyAction, "allow_clients", "client_certificate", keyAuth, "redirect_to_https":
+		// Only protections can stand beside an action. Any other setting would be lost for the requests
+		// that an earlier action handles.
+		return keyAction
+	case "request_headers", "response_headers":
+		return "headers" // on their own, so that deleting another rule leaves them
+	case "closed":
+		return key // likewise
+	default:
+		return "settings"
+	}
 }
 
 func (w *ruleWriter) write() {
@@ -437,13 +453,9 @@ func (r *rule) matchNode() *yaml.Node {
 	if r.clients != nil {
 		clients = r.clients.Strings()
 	}
-	var pathRegex string
+	pathRegex, conditions := r.splitPredicates()
 	var when *yaml.Node
-	for _, p := range r.when {
-		if p.isPath() && !p.not && pathRegex == "" {
-			pathRegex = p.regex
-			continue
-		}
+	for _, p := range conditions {
 		item := result.Object(p.kind, p.name, "equals", p.equals, "regex", p.regex, "not", trueOrOmitted(p.not))
 		item.Style = yaml.FlowStyle
 		when = cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
@@ -451,6 +463,18 @@ func (r *rule) matchNode() *yaml.Node {
 	}
 	return result.Object("hosts", r.hosts, "ports", r.ports, "scheme", r.scheme, "path", r.path, "path_prefix", prefix, "path_regex", pathRegex,
 		"methods", r.methods, "clients", clients, "when", when)
+}
+
+// splitPredicates returns the predicates of r as they are written: one as path_regex, and the others in when.
+func (r *rule) splitPredicates() (pathRegex string, conditions []predicate) {
+	for _, p := range r.when {
+		if p.isPath() && !p.not && pathRegex == "" {
+			pathRegex = p.regex
+		} else {
+			conditions = append(conditions, p)
+		}
+	}
+	return pathRegex, conditions
 }
 
 // ruleValues returns the YAML values that express the action.

@@ -85,7 +85,6 @@ shared:
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '\.(gif|png)$'
       action: files
-      replace_prefix: /
       root: /var/www/a
     # httpd.conf:18: ProxyPass /shop balancer://ClusterA/shop stickysession=JSESSIONID|jsessionid nofailover=On lbmethod=
     - hosts: [a.example.com, www.a.example.com, "*"]
