@@ -14,22 +14,32 @@ type destination struct {
 	path        string // as the worker receives it
 }
 
-// LeadToSameNeighbor implements rewrite.Router.
-func (w *responseWriter) LeadToSameNeighbor(prefixed, unchanged string) bool {
-	x := w.x
-	t := x.p.table.Load()
-	withPrefix, ok := x.destinationOf(t, prefixed)
-	if !ok || withPrefix.application == t.ApplicationOf(&x.facts, &x.attempt.decision) {
-		return false
-	}
-	withoutPrefix, ok := x.destinationOf(t, unchanged)
-	return ok && withoutPrefix == withPrefix
+// A pathLookup is the result of routing a path from a response.
+type pathLookup struct {
+	destination
+	isPublishedByPath bool // see route.Table.PublishesByPath
 }
 
-// destinationOf returns where the client's GET request for another path of the same host would be
+// LeadsToNeighbor implements rewrite.Router.
+func (w *responseWriter) LeadsToNeighbor(prefixed, unchanged string) bool {
+	x := w.x
+	t := x.p.table.Load()
+	own := t.ApplicationOf(&x.facts, &x.attempt.decision)
+	withoutPrefix, ok := x.lookUpPath(t, unchanged)
+	if !ok {
+		return false
+	}
+	if withoutPrefix.isPublishedByPath {
+		return withoutPrefix.application != own || withoutPrefix.balancer != x.attempt.decision.Balancer
+	}
+	withPrefix, ok := x.lookUpPath(t, prefixed)
+	return ok && withPrefix.destination == withoutPrefix.destination && withPrefix.application != own
+}
+
+// lookUpPath returns where the client's GET request for another path of the same host would be
 // forwarded. The path can have a query and a fragment. ok is false if the request would reach no
 // application, for example because a rule rejects it.
-func (x *exchange) destinationOf(t *route.Table, path string) (to destination, ok bool) {
+func (x *exchange) lookUpPath(t *route.Table, path string) (found pathLookup, ok bool) {
 	f := route.NewFacts(x.req.host(), route.Path{}, x.facts.Cookies)
 	f.Method = "GET"
 	f.Client = x.facts.Client
@@ -42,13 +52,14 @@ func (x *exchange) destinationOf(t *route.Table, path string) (to destination, o
 	var m route.Matched
 	target, _, _ := strings.Cut(path, "#")
 	if _, why := t.ParseTarget(&f, &m, target, x.p.cfg.Path, nil); why != route.None {
-		return destination{}, false
+		return pathLookup{}, false
 	}
 	t.Match(&f, &m)
 	var d route.Decision
 	if d.ByRules(&f) || m.ServesFiles() {
-		return destination{}, false
+		return pathLookup{}, false
 	}
 	d.Decide(t, &f)
-	return destination{t.ApplicationOf(&f, &d), d.Balancer, f.Path.Match}, d.Path != ""
+	to := destination{t.ApplicationOf(&f, &d), d.Balancer, f.Path.Match}
+	return pathLookup{to, t.PublishesByPath(&f)}, d.Path != ""
 }

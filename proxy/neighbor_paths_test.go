@@ -17,8 +17,15 @@ func TestPathOfANeighborGetsNoPrefix(t *testing.T) {
 		r.PathPrefix = "/auth"
 		return []fsm.Rule{r, told}
 	}
+	toLogin := fsm.Rule{PathPrefix: "/auth", Action: "route", Balancer: "login"}
+	allToLogin := fsm.Rule{Action: "route", Balancer: "login"}
+	routedUntold := untold
+	routedUntold.Action, routedUntold.Balancer = "route", "mycluster"
+	toSelf := fsm.Rule{PathPrefix: "/old", Action: "route", Balancer: "mycluster"}
+	loginSite := []fsm.Site{{Hosts: []string{"localhost"}, Path: "/auth", Balancer: "login"}}
 	for name, c := range map[string]struct {
 		rules         []fsm.Rule
+		sites         []fsm.Site
 		loginBalancer string
 		path, want    string
 	}{
@@ -31,6 +38,13 @@ func TestPathOfANeighborGetsNoPrefix(t *testing.T) {
 		"the path alone is rejected":    {rules: before(fsm.Rule{Action: "reject", Status: 404}), path: "/auth/x", want: "/app/auth/x"},
 		"the path alone is rewritten":   {rules: before(fsm.Rule{ReplacePrefix: "/auth/v2"}), path: "/auth/x", want: "/app/auth/x"},
 		"the application has that path": {rules: []fsm.Rule{routed}, loginBalancer: "login", path: "/auth/x", want: "/app/auth/x"},
+
+		"a rule publishes the path":        {rules: []fsm.Rule{routed, toLogin}, loginBalancer: "login", path: "/auth/x", want: "/auth/x"},
+		"a site publishes the path":        {rules: []fsm.Rule{routed}, sites: loginSite, loginBalancer: "login", path: "/auth/x", want: "/auth/x"},
+		"a rule publishes another path":    {rules: []fsm.Rule{routed, toLogin}, loginBalancer: "login", path: "/login", want: "/app/login"},
+		"a rule publishes all paths":       {rules: []fsm.Rule{routed, allToLogin}, loginBalancer: "login", path: "/auth/x", want: "/app/auth/x"},
+		"a rule publishes the application": {rules: []fsm.Rule{routed, toSelf}, loginBalancer: "login", path: "/old/x", want: "/app/old/x"},
+		"a routed application is not told": {rules: []fsm.Rule{routedUntold, toLogin}, loginBalancer: "login", path: "/auth/x", want: "/app/auth/x"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := startProxy(t, nil)
@@ -42,6 +56,9 @@ func TestPathOfANeighborGetsNoPrefix(t *testing.T) {
 				fsm.Command{Op: fsm.OpRemove, Route: "login", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}},
 			)
 			r.setRules(c.rules...)
+			settings := *r.state.Settings()
+			settings.Sites = c.sites
+			r.apply(fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 			header := r.get("/app/orders").Header
 			if got := header.Get("Location"); got != "http://localhost"+c.want {
 				t.Errorf("Location: %s, want the path %s", got, c.want)

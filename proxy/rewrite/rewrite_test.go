@@ -220,7 +220,7 @@ func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 // neighborAt is a Router with another application at one path, which is also served below /api.
 type neighborAt string
 
-func (n neighborAt) LeadToSameNeighbor(prefixed, unchanged string) bool {
+func (n neighborAt) LeadsToNeighbor(prefixed, unchanged string) bool {
 	return unchanged == string(n) && prefixed == "/api"+unchanged
 }
 

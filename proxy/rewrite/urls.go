@@ -28,9 +28,9 @@ type Back struct {
 
 // A Router knows which applications serve the paths of the client's host.
 type Router interface {
-	// LeadToSameNeighbor reports whether requests for both paths would reach the same path of the same
-	// application, and that application is not the one that has responded.
-	LeadToSameNeighbor(prefixed, unchanged string) bool
+	// LeadsToNeighbor reports whether the unchanged path belongs to another application than the one that has
+	// responded: either a rule or a site publishes that path for it, or both paths lead to the same place in it.
+	LeadsToNeighbor(prefixed, unchanged string) bool
 }
 
 // Needed reports whether a URL can differ between the worker's view and the client's view.
@@ -86,9 +86,9 @@ func (b *Back) appendPath(to []byte, path string, internalHost bool) []byte {
 	to = b.appendPrefixed(to, path)
 	// An application that knows its prefix omits it from the URLs of its neighbors, such as a login
 	// service. Many applications ignore X-Forwarded-Prefix, however, and a response does not show which
-	// kind has sent it. The path is therefore kept only if the prefix makes no difference to where it leads.
+	// kind has sent it. The path is therefore kept only if the configuration shows whose it is.
 	mayKnowPrefix := b.ForwardedPrefix != "" && !internalHost
-	if mayKnowPrefix && b.Router != nil && b.Router.LeadToSameNeighbor(bytesconv.UnsafeString(to[start:]), path) {
+	if mayKnowPrefix && b.Router != nil && b.Router.LeadsToNeighbor(bytesconv.UnsafeString(to[start:]), path) {
 		return append(to[:start], path...)
 	}
 	return to
