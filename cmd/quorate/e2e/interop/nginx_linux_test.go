@@ -85,10 +85,7 @@ func TestCheckNginxPairsBehaveAsDocumented(t *testing.T) {
 			t.Errorf("the pair %q has no probes: add them to nginxProbes", pair.heading)
 			continue
 		}
-		// Commas would reach the examples in the names of temporary directories.
-		t.Run(strings.ReplaceAll(pair.heading, ",", ""), func(t *testing.T) {
-			t.Parallel()
-			site := newNginxSite(t)
+		runWithAndWithoutSite(t, pair.heading, func(t *testing.T, site *nginxSite) {
 			nginx := site.startNginx(pair.nginx)
 			quorate := site.startQuorate(pair.quorate)
 			for i, probe := range probes {

@@ -157,12 +157,8 @@ var nginxProbes = map[string][]nginxProbe{
 		{do: requesting("GET /docs/start"), both: proxyFacts{"Location": "/exact"}},
 		{do: requesting("GET /docs/start/a"), both: proxyFacts{"Location": "/prefix"}},
 		{do: requesting("GET /docs/api/a.PDF"), both: proxyFacts{"Location": "/pattern"}},
-		{
-			do:      requesting("GET /docs2"),
-			nginx:   proxyFacts{"status": "302"},
-			quorate: proxyFacts{"status": "200"},
-			stated:  "`/docs` does not match `/docs2`",
-		},
+		{do: requesting("GET /docs2"), both: proxyFacts{"Location": "/prefix"}},
+		{do: requesting("GET /docs/api2"), both: proxyFacts{"Location": "/longer"}},
 		{
 			do:      requesting("GET /docs/start;a=1"),
 			nginx:   proxyFacts{"Location": "/prefix"},
@@ -173,6 +169,7 @@ var nginxProbes = map[string][]nginxProbe{
 	"return": {
 		{do: requesting("GET /sale?a=1"), both: proxyFacts{"status": "301", "Location": "https://shop.example/offers"}},
 		{do: requesting("GET /internal/a"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET /internal.jsp"), both: proxyFacts{"status": "403"}},
 		{do: requesting("GET /ping"), both: proxyFacts{"status": "200", "body": "pong\n"}},
 	},
 	"rewrite": {
@@ -183,6 +180,7 @@ var nginxProbes = map[string][]nginxProbe{
 	"if, map": {
 		{do: repeating(2, "worker", requesting("GET /")), both: proxyFacts{"values": "app-1 app-1"}},
 		{do: repeating(2, "worker", requesting("GET /", "Cookie: beta=1")), both: proxyFacts{"values": "app-2 app-2"}},
+		{do: requesting("GET /", "Cookie: JSESSIONID=A.app-2"), both: proxyFacts{"worker": "app-1"}},
 		{do: requesting("GET /", "User-Agent: BadBot/1"), both: proxyFacts{"status": "403"}},
 	},
 	"proxy_pass": {
@@ -194,6 +192,41 @@ var nginxProbes = map[string][]nginxProbe{
 			quorate: proxyFacts{"status": "200", "worker": "app-1"},
 			stated:  "nginx redirects `/api` to `/api/`",
 		},
+		{do: requesting("GET /cart", "Cookie: JSESSIONID=A.app-2"), both: proxyFacts{"worker": "app-1"}},
+		{do: requesting("GET /v2/a"), both: proxyFacts{"worker": "app-1"}},
+		{
+			do:      afterStopping(requesting("GET /cart"), "10.0.0.11:8080"),
+			both:    proxyFacts{"worker": ""},
+			nginx:   proxyFacts{"status": "502"},
+			quorate: proxyFacts{"status": "503"},
+			stated:  "only the requests that its rules send to it",
+		},
+	},
+	"proxy_pass with stripped prefixes": {
+		{do: requestingFrom("127.1.0.8", "GET /admin/users"), both: proxyFacts{"worker": "app-1", "target": "GET /users"}},
+		{do: requesting("GET /admin/users"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET /users"), both: proxyFacts{"status": "404", "worker": ""}},
+		{
+			do:      requesting("GET /admin"),
+			nginx:   proxyFacts{"status": "301"},
+			quorate: proxyFacts{"status": "403"},
+			stated:  "also covers `/admin` itself",
+		},
+		{do: requesting("GET /users", "Cookie: JSESSIONID=A.app-1"), both: proxyFacts{"status": "404", "worker": ""}},
+		{do: requesting("GET http://other.example/users"), both: proxyFacts{"status": "404", "worker": ""}},
+		{
+			do:   requesting("GET /app/users", "Cookie: JSESSIONID=A.app-1"),
+			both: proxyFacts{"worker": "app-2", "target": "GET /users", "worker X-Forwarded-Prefix": "/app"},
+		},
+		{do: requesting("GET /app/redirect?to=/auth/login"), both: proxyFacts{"Location": "/auth/login"}},
+		{do: requesting("GET /app/redirect?to=/app/orders"), both: proxyFacts{"Location": "/app/orders"}},
+		{
+			do:      requesting("GET /app/redirect?to=/orders"),
+			nginx:   proxyFacts{"Location": "/orders"},
+			quorate: proxyFacts{"Location": "/app/orders"},
+			stated:  "adds `/app` to the application's own redirects",
+		},
+		{do: requesting("GET /auth/login"), both: proxyFacts{"worker": "app-3", "target": "GET /auth/login"}},
 	},
 	"proxy_set_header": {
 		{
@@ -216,10 +249,12 @@ var nginxProbes = map[string][]nginxProbe{
 	"add_header, expires, proxy_hide_header": {
 		{do: requesting("GET /"), both: proxyFacts{"X-Frame-Options": "DENY", "Cache-Control": "", "X-Powered-By": ""}},
 		{do: requesting("GET /images/a"), both: proxyFacts{"X-Frame-Options": "DENY", "Cache-Control": "max-age=3600", "X-Powered-By": ""}},
+		{do: requesting("GET /images/missing"), both: proxyFacts{"status": "404"}},
 		{
-			do:      requesting("GET /images/missing"),
-			nginx:   proxyFacts{"X-Frame-Options": "", "Cache-Control": ""},
-			quorate: proxyFacts{"X-Frame-Options": "DENY", "Cache-Control": "max-age=3600"},
+			do:      requesting("GET /missing"),
+			both:    proxyFacts{"Cache-Control": ""},
+			nginx:   proxyFacts{"X-Frame-Options": ""},
+			quorate: proxyFacts{"X-Frame-Options": "DENY"},
 			stated:  "also changes a worker's error responses",
 		},
 		{
@@ -369,10 +404,18 @@ var nginxProbes = map[string][]nginxProbe{
 		{do: requestingFrom("127.1.0.8", "GET /admin/"), both: proxyFacts{"status": "200"}},
 		{do: requestingFrom("127.1.0.7", "GET /admin/"), both: proxyFacts{"status": "403"}},
 		{do: requesting("GET /admin/"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET /admin.jsp"), both: proxyFacts{"status": "403"}},
+		{do: requestingFrom("127.1.0.7", "GET /admin-api/users"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET /%61dmin;a=1/"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET http://other.example/admin/"), both: proxyFacts{"status": "403"}},
+		{do: requesting("GET /admin/", "X-Forwarded-For: 127.1.0.8"), both: proxyFacts{"status": "403"}},
 		{do: requesting("GET /"), both: proxyFacts{"status": "200"}},
 	},
 	"auth_basic, auth_basic_user_file, satisfy": {
 		{do: requesting("GET /admin/"), both: proxyFacts{"status": "401"}},
+		{do: requesting("GET /admin.jsp"), both: proxyFacts{"status": "401"}},
+		{do: requesting("GET /admin-api/users"), both: proxyFacts{"status": "401"}},
+		{do: requesting("GET http://other.example/admin/"), both: proxyFacts{"status": "401"}},
 		{do: requesting("GET /admin/", basicLogin("alice:wrong")), both: proxyFacts{"status": "401"}},
 		{do: requestingFrom("127.1.0.8", "GET /admin/"), both: proxyFacts{"status": "200"}},
 		{
@@ -385,6 +428,7 @@ var nginxProbes = map[string][]nginxProbe{
 	},
 	"auth_request, auth_request_set": {
 		{do: requesting("GET /"), both: proxyFacts{"status": "401"}},
+		{do: requesting("GET http://other.example/", "X-User: root"), both: proxyFacts{"status": "401"}},
 		{
 			do:   requesting("GET /", "Cookie: login=alice", "X-User: root"),
 			both: proxyFacts{"status": "200", "worker X-User": "alice"},

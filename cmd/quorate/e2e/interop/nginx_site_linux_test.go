@@ -39,6 +39,9 @@ type nginxSite struct {
 	servers map[string]*httptest.Server // by the address on the page
 	uploads chan struct{}               // receives a value when a POST to …/stream reaches a worker
 
+	// If isDeclared is set, the application's workers belong to the declared site shop.example.
+	isDeclared bool
+
 	mu       sync.Mutex
 	received proxyFacts // since the start of the current request
 }
@@ -61,6 +64,10 @@ func newNginxSite(t *testing.T) *nginxSite {
 		"etc/ssl/workers.pem":      string(s.cert.CertPEM()),
 		"etc/ssl/clients.pem":      string(clientCA.CertPEM()),
 		"etc/auth/users":           "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
+		"etc/quorate/auth/users":   "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\nbob:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
+		"var/www/assets/site.css":  "p {}",
+		"var/www/assets/.env":      "hidden",
+		"var/www/images/a":         "image",
 		"var/www/ping":             "pong\n",
 		"var/www/sorry.html":       "<p>Sorry",
 		"var/www/static/site.css":  "p {}",
@@ -76,6 +83,10 @@ func newNginxSite(t *testing.T) *nginxSite {
 	s.servers["10.0.0.12:8080"] = httptest.NewServer(s.worker("app-2"))
 	s.servers["10.0.0.13:8080"] = httptest.NewServer(s.worker("app-3"))
 	s.servers["10.0.0.20:4180"] = httptest.NewServer(http.HandlerFunc(verifyLogin))
+	signIn := http.NewServeMux()
+	signIn.HandleFunc("/oauth2/auth", verifyLogin)
+	signIn.Handle("/", s.worker("oauth2-proxy"))
+	s.servers["127.0.0.1:4180"] = httptest.NewServer(signIn)
 	secure := httptest.NewUnstartedServer(s.worker("app-3"))
 	secure.TLS = &tls.Config{Certificates: []tls.Certificate{s.cert.TLS}}
 	secure.Config.ErrorLog = log.New(io.Discard, "", 0) // one test makes handshakes fail
@@ -104,6 +115,7 @@ func verifyLogin(w http.ResponseWriter, r *http.Request) {
 	switch r.Header.Get("Cookie") {
 	case "login=alice":
 		w.Header().Set("X-User", "alice")
+		w.Header().Set("X-Auth-Request-User", "alice")
 	case "login=expired":
 		http.Redirect(w, r, "https://login.example/", http.StatusFound)
 	case "login=crash":
@@ -141,6 +153,11 @@ func (s *nginxSite) worker(name string) http.HandlerFunc {
 			header.Set("Set-Cookie", "cart=1; Path=/shop/; Domain=shop.internal")
 			header.Set("Location", "/shop/pay")
 			w.WriteHeader(http.StatusFound)
+		case behavior == "redirect":
+			header.Set("Location", r.FormValue("to"))
+			w.WriteHeader(http.StatusFound)
+		case behavior == "private":
+			header.Set("Cache-Control", "private, no-store")
 		case behavior == "document":
 			length, _ := strconv.Atoi(r.FormValue("length"))
 			header.Set("Content-Type", r.FormValue("type"))
@@ -292,11 +309,16 @@ func (s *nginxSite) startNginx(example string) *comparedProxy {
 	return p
 }
 
-// startQuorate starts a replica with an example, and waits until its workers are available.
-func (s *nginxSite) startQuorate(example string) *comparedProxy {
-	p, cluster := s.launchQuorate(example)
+// startQuorate starts a replica with an example, and waits until its workers are available. The settings of
+// further examples are added.
+func (s *nginxSite) startQuorate(examples ...string) *comparedProxy {
+	p, cluster := s.launchQuorate(examples...)
 	if output := cluster.Replicas[0].Said(100); strings.Contains(output, "quorate: warning:") {
 		s.t.Errorf("the example causes a warning:\n%s", output)
+	}
+	// The file that forms a cluster is not compared with the workers, as a later change is.
+	if code, out, errs := cluster.RunCLI(0, "config", "apply", cluster.Replicas[0].File); code != 0 || strings.Contains(out+errs, "warning") {
+		s.t.Errorf("config apply exits with %d:\n%s%s", code, out, errs)
 	}
 	e2ekit.WaitFor(s.t, e2ekit.Timeout, "the workers", func() error {
 		for _, w := range cluster.Workers(0) {
@@ -310,7 +332,7 @@ func (s *nginxSite) startQuorate(example string) *comparedProxy {
 }
 
 // launchQuorate is like startQuorate, but accepts warnings and unreachable workers.
-func (s *nginxSite) launchQuorate(example string) (*comparedProxy, *e2ekit.Cluster) {
+func (s *nginxSite) launchQuorate(examples ...string) (*comparedProxy, *e2ekit.Cluster) {
 	p := s.newProxy()
 	cluster := e2ekit.NewCluster(s.t, localcluster.Config{Replicas: 1})
 	file := cluster.Replicas[0].File
@@ -320,7 +342,11 @@ func (s *nginxSite) launchQuorate(example string) (*comparedProxy, *e2ekit.Clust
 
 	// Each layer replaces the settings of the earlier ones, but not their whole sections.
 	sections := map[string]map[string]any{}
-	for _, text := range []string{string(base), p.localize(omitted), p.localize(example)} {
+	layers := []string{string(base), p.localize(omitted)}
+	for _, example := range examples {
+		layers = append(layers, p.localize(example))
+	}
+	for _, text := range layers {
 		var layer map[string]map[string]any
 		s.must(yaml.Unmarshal([]byte(text), &layer))
 		for section, settings := range layer {
@@ -329,6 +355,9 @@ func (s *nginxSite) launchQuorate(example string) (*comparedProxy, *e2ekit.Clust
 			}
 			maps.Copy(sections[section], settings)
 		}
+	}
+	if s.isDeclared {
+		declareSite(sections["shared"])
 	}
 	merged, err := yaml.Marshal(sections)
 	s.must(err)
@@ -341,4 +370,28 @@ func (s *nginxSite) launchQuorate(example string) (*comparedProxy, *e2ekit.Clust
 		return nil
 	})
 	return p, cluster
+}
+
+// declareSite moves the application's workers, unless they have a balancer, into the site shop.example.
+func declareSite(shared map[string]any) {
+	for _, item := range shared["workers"].([]any) {
+		worker := item.(map[string]any)
+		if worker["balancer"] == nil && strings.HasPrefix(worker["name"].(string), "app-") {
+			worker["balancer"] = "shop"
+			shared["sites"] = []any{map[string]any{"hosts": []string{"shop.example"}, "balancer": "shop"}}
+		}
+	}
+}
+
+// runWithAndWithoutSite runs a parallel subtest for an example as it is printed, and one for a declared site.
+func runWithAndWithoutSite(t *testing.T, heading string, test func(*testing.T, *nginxSite)) {
+	for name, isDeclared := range map[string]bool{"as printed": false, "declared site": true} {
+		// Commas would reach the examples in the names of temporary directories.
+		t.Run(strings.ReplaceAll(heading, ",", "")+"/"+name, func(t *testing.T) {
+			t.Parallel()
+			site := newNginxSite(t)
+			site.isDeclared = isDeclared
+			test(t, site)
+		})
+	}
 }

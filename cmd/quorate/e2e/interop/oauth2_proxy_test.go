@@ -58,10 +58,10 @@ func TestCheckOAuth2Proxy(t *testing.T) {
 	file := filepath.Join(dir, "shared.yaml")
 	c.WriteFile(file, fmt.Sprintf(`shared:
   workers:
-    - {name: oauth2-proxy, url: "http://%[1]s", contexts: [/oauth2]}
-    - {name: app, url: "%[2]s", contexts: [/]}
+    - {name: app, url: "%[2]s"}
+    - {name: oauth2-proxy, url: "http://%[1]s", contexts: [/oauth2], balancer: login}
   rules:
-    - {path_prefix: /oauth2, auth: {type: none}}
+    - {path_prefix: /oauth2, action: route, balancer: login, auth: {type: none}}
     - {path_prefix: /public, auth: {type: none}}
     - auth:
         type: forward

@@ -1,0 +1,132 @@
+//go:build check
+
+package interop
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// A recipeProbe is a request and its expected result. An empty "worker" means that no worker receives it.
+type recipeProbe struct {
+	do   proxyAction
+	want proxyFacts
+}
+
+// bothListeners are the listeners that the recipes leave to the reader.
+const bothListeners = `traffic: {listeners: [":80", {address: ":443", tls: {cert_file: /etc/ssl/shop.pem, key_file: /etc/ssl/shop-key.pem}}]}`
+
+func refused(status string) proxyFacts { return proxyFacts{"status": status, "worker": ""} }
+
+// recipeProbes has the probes for each YAML block of some pages, by page and heading. They run in order.
+var recipeProbes = map[string]map[string][]recipeProbe{
+	"static-files.md": {
+		"Static files and compression": {
+			{requesting("GET /static/site.css"), proxyFacts{"body": "p {}", "worker": ""}},
+			{requesting("GET /cart"), proxyFacts{"worker": "app-1", "target": "GET /cart"}},
+			{requesting("GET /static/.env"), refused("404")},
+			{requesting("GET /static/../sorry.html"), refused("400")},
+			{requesting("GET /static/..%2Fsorry.html"), refused("400")},
+			{requesting("GET /static../sorry.html"), proxyFacts{"body": "<p>Page"}},
+		},
+		"Directories and fallbacks": {
+			{requesting("GET /api/orders"), proxyFacts{"worker": "app-1"}},
+			{requesting("GET /api/missing"), proxyFacts{"status": "404", "worker": "app-1"}},
+			{requesting("GET /orders/7"), proxyFacts{"body": "<p>App", "worker": ""}},
+			{requesting("GET /sorry.html"), proxyFacts{"body": "<p>App"}},
+			{requesting("POST /manager/html"), refused("405")},
+		},
+		"Cache lifetimes": {
+			{requesting("GET /static/site.css"), proxyFacts{"body": "p {}", "Cache-Control": "max-age=86400"}},
+			{requesting("GET /orders/7"), proxyFacts{"body": "<p>App", "Cache-Control": "no-cache"}},
+			{requesting("GET /api/private"), proxyFacts{"worker": "app-1", "Cache-Control": "private, no-store"}},
+			{requesting("GET /api/orders"), proxyFacts{"worker": "app-1", "Cache-Control": ""}},
+			{requesting("GET /static/private"), proxyFacts{"worker": "app-1", "Cache-Control": "private, no-store"}},
+			{requesting("GET /static/missing"), proxyFacts{"status": "404", "Cache-Control": ""}},
+		},
+	},
+	"authentication.md": {
+		"Basic authentication": {
+			{requesting("GET https://shop.example/admin/", basicLogin("alice:secret")), proxyFacts{"worker X-Forwarded-User": "alice"}},
+			{requesting("GET https://shop.example/admin/health"), proxyFacts{"worker": "app-1"}},
+			{requesting("GET /", "X-Forwarded-User: alice"), proxyFacts{"worker": "app-1", "worker X-Forwarded-User": ""}},
+			{requesting("GET /admin/", basicLogin("alice:secret")), refused("308")},
+			{requesting("GET https://shop.example/admin/"), refused("401")},
+			{requesting("GET https://shop.example/admin/", basicLogin("alice:wrong")), refused("401")},
+			{requesting("GET https://shop.example/admin/", basicLogin("bob:secret")), proxyFacts{"worker": ""}},
+			{requesting("GET https://shop.example/admin.jsp"), refused("401")},
+			{requesting("GET https://shop.example/%61dmin;a=1/users"), refused("401")},
+			{requesting("GET https://shop.example/admin/health/details"), refused("401")},
+			{requesting("GET https://shop.example/admin/health/..;/users"), refused("400")},
+			{requesting("GET https://app.internal/admin/"), refused("401")},
+		},
+		"oauth2-proxy": {
+			{requesting("GET /cart", "Accept: text/html"), proxyFacts{"Location": "/oauth2/start?rd=%2Fcart", "worker": ""}},
+			{requesting("GET /oauth2/start?rd=%2Fcart"), proxyFacts{"status": "200", "worker": "oauth2-proxy"}},
+			{
+				requesting("GET /cart", "Cookie: login=alice", "X-Auth-Request-User: root", "X-Auth-Request-Email: root@example.org"),
+				proxyFacts{"worker": "app-1", "worker X-Auth-Request-User": "alice", "worker X-Auth-Request-Email": ""},
+			},
+			{requesting("POST /cart", "X-Auth-Request-User: root"), refused("401")},
+			{requesting("POST http://other.example/cart"), refused("401")},
+			{requesting("POST /oauth2.jsp"), refused("401")},
+			{requesting("GET /oauth2/..;/cart"), refused("400")},
+			{requesting("GET /oauth2/cart", "Cookie: JSESSIONID=A.app-1"), proxyFacts{"worker": "oauth2-proxy"}},
+			{afterStopping(requesting("GET /oauth2/cart"), "127.0.0.1:4180"), refused("503")},
+			{requesting("GET /cart", "Cookie: login=alice"), refused("503")},
+		},
+	},
+}
+
+// readRecipes returns the YAML blocks of a page of the manual, by heading.
+func readRecipes(t *testing.T, name string) map[string]string {
+	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipes := map[string]string{}
+	for _, section := range markdownHeading.Split(string(page), -1) {
+		heading, _, _ := strings.Cut(section, "\n")
+		for _, block := range fencedBlock.FindAllStringSubmatch(section, -1) {
+			if block[1] != "yaml" {
+				continue
+			}
+			if recipes[heading] != "" {
+				t.Fatalf("%s: %s has several recipes: give each a heading", name, heading)
+			}
+			recipes[heading] = block[2]
+		}
+	}
+	return recipes
+}
+
+// The recipes serve what they should, and nothing else, as they are printed and on a declared site.
+func TestCheckRecipesAreSafeAsPrinted(t *testing.T) {
+	for page, probesOf := range recipeProbes {
+		recipes := readRecipes(t, page)
+		if len(recipes) != len(probesOf) {
+			t.Errorf("%s has %d recipes, but recipeProbes has %d", page, len(recipes), len(probesOf))
+		}
+		for heading, probes := range probesOf {
+			if recipes[heading] == "" {
+				t.Errorf("%s has no recipe %q: rename or remove its probes", page, heading)
+				continue
+			}
+			runWithAndWithoutSite(t, heading, func(t *testing.T, site *nginxSite) {
+				quorate := site.startQuorate(bothListeners, recipes[heading])
+				for i, probe := range probes {
+					got := probe.do(quorate)
+					for name, value := range probe.want {
+						if got[name] != value {
+							t.Errorf("probe %d: %s is %.200q, want %q", i+1, name, got[name], value)
+						}
+					}
+				}
+			})
+		}
+	}
+}
