@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // ruleKeySpecs lists the keys of a Rule that a request takes from the first matching rule that sets
@@ -47,6 +49,21 @@ func (r *Rule) redirectsToHTTPS() bool { return r.RedirectToHTTPS.Value }
 type ruleKey struct {
 	key  string // identifies the key across rules; the first rule that sets it takes precedence
 	path string // configuration path relative to the rule
+}
+
+// includes reports whether a rule that sets k also sets the other key.
+func (k ruleKey) includes(other ruleKey) bool {
+	// The key of a header ends with its name, so the key of a header pattern is itself a pattern.
+	return k.key == other.key || (ruletext.IsHeaderPattern(k.key) && coversHeader(k.key, other.key))
+}
+
+// isProtection reports whether the key also applies to the requests that another rule's action handles.
+func (k ruleKey) isProtection() bool {
+	switch k.key {
+	case "allow_clients", "client_certificate", "auth", "rate_limit", "redirect_to_https":
+		return true
+	}
+	return strings.HasPrefix(k.path, "request_headers.remove")
 }
 
 // precedenceKey returns the key under which a setting competes with those of other rules. A path is

@@ -226,15 +226,16 @@ func TestShadowedKeysCauseWarning(t *testing.T) {
 // A reject or redirect action makes the forwarding keys of the same and later rules ineffective.
 func TestKeysAfterLocalResponseCauseWarning(t *testing.T) {
 	for rules, want := range map[string]string{
-		"[{scheme: http, redirect_to_https: true, action: reject}]":                              "shared.rules[0].redirect_to_https: true: has no effect: the reject action of the same rule responds first",
-		"[{path_prefix: /a, allow_clients: [10.0.0.0/8], action: redirect, to: /b}]":             "shared.rules[0].allow_clients: [10.0.0.0/8]: has no effect: the redirect action of the same rule responds first",
-		"[{action: reject, request_headers: {remove: [X-A]}}]":                                   "shared.rules[0].request_headers.remove[0]: X-A: has no effect: the reject action of the same rule responds first",
-		"[{path_prefix: /a, action: reject}, {path_prefix: /a/b, allow_clients: [none]}]":        "shared.rules[1].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
-		"[{action: reject, redirect_to_https: false, error_pages: {404: a}}]":                    "",
-		"[{action: reject, response_headers: {set: {X-A: a}}}]":                                  "",
-		"[{action: route, allow_clients: [none]}]":                                               "",
-		"[{path_prefix: /a/b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]": "",
-		"[{path_prefix: /b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":   "shared.rules[1].body_bytes: 1: has no effect: the reject action of the same rule responds first",
+		"[{scheme: http, redirect_to_https: true, action: reject}]":                                      "shared.rules[0].redirect_to_https: true: has no effect: the reject action of the same rule responds first",
+		"[{path_prefix: /a, allow_clients: [10.0.0.0/8], action: redirect, to: /b}]":                     "shared.rules[0].allow_clients: [10.0.0.0/8]: has no effect: the redirect action of the same rule responds first",
+		"[{action: reject, request_headers: {remove: [X-A]}}]":                                           "shared.rules[0].request_headers.remove[0]: X-A: has no effect: the reject action of the same rule responds first",
+		"[{path_prefix: /a, action: reject}, {path_prefix: /a/b, allow_clients: [none]}]":                "shared.rules[1].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
+		"[{action: reject, redirect_to_https: false, error_pages: {404: a}}]":                            "",
+		"[{action: reject, response_headers: {set: {X-A: a}}}]":                                          "",
+		"[{action: route, allow_clients: [none]}]":                                                       "",
+		"[{path_prefix: /a/b, action: route}, {path_prefix: /a, action: reject, allow_clients: [none]}]": "",
+		"[{path_prefix: /a/b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":         "shared.rules[1].body_bytes: 1: has no effect: the reject action of the same rule responds first",
+		"[{path_prefix: /b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":           "shared.rules[1].body_bytes: 1: has no effect: the reject action of the same rule responds first",
 		// A later route action does not override an earlier reject.
 		"[{hosts: [a.example], action: reject}, {hosts: [b.example], path_prefix: /x, action: route}, {hosts: [a.example], path_prefix: /y, allow_clients: [none]}]": "shared.rules[2].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
 	} {

@@ -12,11 +12,6 @@ type Facts = Request
 // Deprecated: Use [Updater].
 type Follower = Updater
 
-// Opening is the former name of [RuleBypass].
-//
-// Deprecated: Use [RuleBypass].
-type Opening = RuleBypass
-
 // Recalculate does nothing.
 //
 // Deprecated: Weighted round-robin needs no periodic recalculation. Remove the call.

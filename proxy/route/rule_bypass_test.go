@@ -17,7 +17,7 @@ func TestBypassIsAConcreteHostThatNoRuleBlocks(t *testing.T) {
 		w.start(t, 1, aliases, 100, "/shop")
 		w.change(t, func(s *fsm.Settings) { s.UseAlias, s.Rules = "true", []fsm.Rule{reject} })
 		var got []string
-		for _, bypass := range w.table.Openings() {
+		for _, bypass := range NewBypassSearch(w.table).All() {
 			got = append(got, bypass.Host)
 		}
 		if !slices.Equal(got, want) {
@@ -32,7 +32,7 @@ func TestBypassIsSoughtOnAPortThatTheRulesList(t *testing.T) {
 	w.change(t, func(s *fsm.Settings) {
 		s.Rules = []fsm.Rule{{Hosts: []string{"a.example"}, PathPrefix: "/shop", Action: "reject"}, {Ports: []int{8443}, Action: "reject"}}
 	})
-	if got := w.table.Openings(); got != nil {
+	if got := NewBypassSearch(w.table).All(); got != nil {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -60,7 +60,7 @@ func TestAnotherSiteOfTheBalancerIsABypassIfItHasTheSameApplication(t *testing.T
 		}
 		w.change(t, func(s *fsm.Settings) { s.Rules = c.rules })
 		var got []string
-		for _, bypass := range w.table.Openings() {
+		for _, bypass := range NewBypassSearch(w.table).All() {
 			got = append(got, bypass.Host)
 		}
 		if !slices.Equal(got, c.want) {

@@ -392,7 +392,7 @@ func TestRuleBypassesAreFound(t *testing.T) {
 		s.UseAlias, s.Rules = c.use, c.rules
 		w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &s})
 		got := ""
-		for _, o := range w.table.Openings() {
+		for _, o := range NewBypassSearch(w.table).All() {
 			got += fmt.Sprintf("%d %s %s by %s", o.Rule, o.Key, o.Path, o.Host)
 		}
 		if got != c.want {

@@ -56,6 +56,9 @@ A directory has the files of several teams, as for config apply.`,
 				fmt.Fprintln(g.stdout, "note: "+note)
 			}
 			would := g.previewApply(cmd.Context(), g.file, conf)
+			if would.Doubts == nil { // no replica has responded
+				would.Doubts = describeOpenRules(conf)
+			}
 			for _, what := range would.Doubts {
 				g.printWarning(what)
 			}
@@ -115,6 +118,20 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")
 	c.AddCommand(check, show, configApplyCommand(g), configHistoryCommand(g), configRevertCommand(g))
 	return c
+}
+
+// describeOpenRules returns a warning for each access rule that would not protect in a cluster that is formed from conf.
+func describeOpenRules(conf *config.Config) (warnings []string) {
+	const maxWarnings = 10
+	list := sharedsettings.OpenRulesOfFile(conf)
+	source := settingsSource{Config: conf}
+	for _, x := range list[:min(len(list), maxWarnings)] {
+		warnings = append(warnings, source.placeOf(fmt.Sprintf("shared.rules[%d]", x.Rule))+x.String())
+	}
+	if more := len(list) - maxWarnings; more > 0 {
+		warnings = append(warnings, "shared.rules: clients can also avoid "+textfmt.Plural(more, "more rule", "more rules"))
+	}
+	return warnings
 }
 
 // applyMemoryLimit sets the default that a replica derives from its memory limit, which is 0 if there is none.

@@ -71,6 +71,7 @@ type Server struct {
 	localDigests  localconfig.Digests
 	drift         sharedsettings.Drift
 	deployCounts  atomic.Pointer[clusterstatus.DeployCounts]
+	openRules     atomic.Pointer[clusterstatus.OpenRules]
 	lastStatus    atomic.Pointer[clusterstatus.Memory]
 	settingsCache sharedsettings.Descriptions
 	log           *slog.Logger

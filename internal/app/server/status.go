@@ -64,6 +64,8 @@ func (s *Server) statusInput() *clusterstatus.Input {
 	}
 	in.Deployed = clusterstatus.CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
 	s.deployCounts.Store(in.Deployed)
+	in.OpenRules = clusterstatus.FindOpenRules(in.Table, in.Now, s.openRules.Load())
+	s.openRules.Store(in.OpenRules)
 	in.Undeployed = s.proxy.Undeployed() // after the table, so that it has every undeployment that the table shows
 	in.RefusedHosts = s.proxy.RefusedHosts()
 	for _, r := range in.State.Rolls() {

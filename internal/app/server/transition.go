@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -42,7 +43,18 @@ func (o operator) collectRoutingChanges(ctx context.Context, now *fsm.State) (*a
 		m := missing[0]
 		return nil, &admin.Refused{Detail: fmt.Sprintf("%s did not report its recent requests (%s): try again", m.Replica, m.Error)}
 	}
-	return mergeRoutingChanges(reports, proxy.TableOf(now).PossibleChanges()), nil
+	return mergeRoutingChanges(reports, append(proxy.TableOf(now).PossibleChanges(), openRuleChanges(now)...)), nil
+}
+
+// openRuleChanges lists the stored access rules that will not protect after the finalization either. No request changes,
+// but these settings can no longer be applied everywhere.
+func openRuleChanges(now *fsm.State) (list []route.Change) {
+	for _, x := range sharedsettings.OpenRulesAfterUpgrade(now) {
+		list = append(list, route.Change{Host: x.DeniedHost, Path: cmp.Or(x.Path, now.Settings().Rules[x.Rule].PathPrefix), ByRule: true,
+			Effect: x.Effect + ". Such a rule is refused if its hosts or paths are replaced, or if it is applied to a new cluster",
+			Remedy: x.Remedy() + "."})
+	}
+	return list
 }
 
 // mergeRoutingChanges sums the requests of all replicas, and adds the possible changes that none has observed.

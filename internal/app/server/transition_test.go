@@ -3,10 +3,13 @@ package server
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -40,5 +43,19 @@ func TestManyHostNamesDoNotDisplaceThePossibleChanges(t *testing.T) {
 	got := mergeRoutingChanges([]affectedRequests{report}, []route.Change{{Effect: "rule"}})
 	if len(got.List) != maxRoutingChanges+1 || got.List[maxRoutingChanges].Effect != "rule" || got.Omitted != 3 {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestOpenRulesAreListedWithoutRefusingTheFinalization(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.Rules = []fsm.Rule{{Action: "route"}, {PathPrefix: "/manager", Action: "reject"}}
+	state := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: 9},
+		fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+	got := mergeRoutingChanges(nil, openRuleChanges(state))
+	if len(got.List) != 1 || got.List[0].Path != "/manager" || !strings.Contains(got.List[0].Effect, "shared.rules[1].action never takes effect") {
+		t.Errorf("got %+v", got.List)
+	}
+	if err := got.Refusal(); err != nil {
+		t.Error(err)
 	}
 }

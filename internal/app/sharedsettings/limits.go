@@ -122,14 +122,20 @@ func FirstRefusal(s *fsm.State, cmds []fsm.Command) error {
 // them for a different reason. If not, there is no point in waiting for a schema upgrade before
 // returning the refusal.
 func DependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
-	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
-	later := FirstRefusal(upgraded, cmds)
+	later := FirstRefusal(withNewestSchema(now), cmds)
 	return later == nil || later.Error() != refusal.Error()
+}
+
+func withNewestSchema(s *fsm.State) *fsm.State {
+	upgraded, _ := fsm.Preview(s, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	return upgraded
 }
 
 // PreviewTable returns the routing table of a cluster that is formed from c, without any workers.
 // c must have passed CheckShared.
-func PreviewTable(c *config.Config) *route.Table {
+func PreviewTable(c *config.Config) *route.Table { return proxy.TableOf(previewState(c)) }
+
+func previewState(c *config.Config) *fsm.State {
 	state, _ := fsm.Preview(emptyNewestState(), formCommand(c, len(c.Shared.Rules)))
-	return proxy.TableOf(state)
+	return state
 }

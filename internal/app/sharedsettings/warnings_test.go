@@ -13,16 +13,18 @@ import (
 func TestRuleWarningsDependOnWorkers(t *testing.T) {
 	s := statetest.MustApply(t, statetest.Newest(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
-		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/manager"}})
+		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"admin.example", "www.example"}, Contexts: []fsm.Path{"/manager"}})
 	next := *s.Settings()
 	next.Rules = []fsm.Rule{
 		{Hosts: []string{"admin.example"}, PathPrefix: "/manager", AllowClients: []string{"10.0.0.0/8"}},
 		{Hosts: []string{"*"}, Action: "reject"},
 		{Hosts: []string{"www.example"}, PathPrefix: "/a", Action: "route", Balancer: "Nix"},
 		{PathPrefix: "/b", Action: "route", Balancer: "nix"},
+		{Hosts: []string{"www.example"}, Action: "route"},
 	}
 	want := []string{
-		"shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through www.example",
+		"shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through www.example. " +
+			`Restrict that name too, or redirect it. To leave it open on purpose, append the rule {hosts: ["www.example"], path_prefix: "/manager", allow_clients: [all]}`,
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
@@ -32,20 +34,6 @@ func TestRuleWarningsDependOnWorkers(t *testing.T) {
 	worker := fsm.Command{Op: fsm.OpConfig, Route: "x", Config: &fsm.NodeConfig{Fixed: true, Balancer: "nix", Type: "http", Host: "10.0.0.2", Port: 80}}
 	if got := Warnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
-	}
-	next.Rules = next.Rules[:1]
-	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
-	if got := Warnings(statetest.MustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
-		t.Errorf("%q, want %q", got, want[:1])
-	}
-	login := fsm.Auth{Type: "basic", File: "/users"}
-	next.Rules = []fsm.Rule{{Hosts: []string{"admin.example"}, PathPrefix: "/manager", Auth: login}}
-	if got := Warnings(s, []fsm.Command{change}); len(got) != 1 || !strings.HasPrefix(got[0], "shared.rules[0].auth restricts /manager") {
-		t.Errorf("with auth for one host: %q", got)
-	}
-	next.Rules = append(next.Rules, fsm.Rule{Auth: login})
-	if got := Warnings(s, []fsm.Command{change}); len(got) != 0 {
-		t.Errorf("with auth for all hosts: %q", got)
 	}
 }
 

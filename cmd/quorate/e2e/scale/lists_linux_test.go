@@ -12,9 +12,15 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
+// The worker serves all names, so the rules of the sites protect it only together with the one for other hosts.
+const (
+	ruleOfSite       = "{hosts: [site%05d.example.org], path_prefix: /admin, allow_clients: [10.0.0.0/8]}"
+	ruleOfOtherHosts = `{hosts: ["*"], path_prefix: /admin, allow_clients: [none]}`
+)
+
 func TestCheckScaleRules(t *testing.T) {
 	kinds := []struct{ name, rule string }{
-		{"own host", "{hosts: [site%05d.example.org], path_prefix: /admin, allow_clients: [10.0.0.0/8]}"},
+		{"own host", ruleOfSite},
 		{"own path", "{path: /old/page%05[1]d, action: redirect, to: /new/page%05[1]d}"},
 		{"own header", "{when: [{header: X-Tenant, equals: t%05d}], action: reject}"},
 		{"all shadowed", "{path_prefix: /shop, response_headers: {set: {X-Rule: r%05d}}}"},
@@ -59,6 +65,9 @@ func compareSharedLists(t *testing.T, lists ...sharedList) {
 			fmt.Fprintf(&text, "  %s:\n", list.key)
 			for i := range c.size {
 				fmt.Fprintf(&text, "    - "+strings.ReplaceAll(list.format, "WORKER", address)+"\n", i)
+			}
+			if list.format == ruleOfSite {
+				text.WriteString("    - " + ruleOfOtherHosts + "\n")
 			}
 		}
 		c.WriteFile(full(c), "shared:\n  limits: {workers: 0}\n"+text.String())

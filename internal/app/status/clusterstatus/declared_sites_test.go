@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // withBillingSite declares /billing of two hosts, and makes further changes to the settings.
@@ -85,7 +86,7 @@ func TestRuleOfASiteIsBypassedOnlyThroughItsBalancer(t *testing.T) {
 			s.Rules = []fsm.Rule{{Hosts: s.Sites[0].Hosts, PathPrefix: "/billing", Action: "reject", Status: 403}}
 			s.Sites = append(s.Sites, fsm.Site{Hosts: []string{"b.example"}, Path: "/", Balancer: balancer})
 		})
-		wantEqual(t, balancer, len(proxy.TableOf(s.state(t)).Openings()), want)
+		wantEqual(t, balancer, len(route.NewBypassSearch(proxy.TableOf(s.state(t))).All()), want)
 	}
 }
 

@@ -32,6 +32,7 @@ type Input struct {
 	SilentSeeds  []gossip.SilentSeed
 
 	Deployed     *DeployCounts
+	OpenRules    *OpenRules
 	Undeployed   []appid.ID // see proxy.Proxy.Undeployed
 	RefusedHosts []string   // see proxy.Proxy.RefusedHosts
 	LastChange   *admin.Change

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -59,20 +60,15 @@ func (r *Rule) BlockingKey() (key string, stranger netip.Addr) {
 	return "", stranger
 }
 
-// CoveredPaths yields the rule's own path and the context paths below it.
-func (r *Rule) CoveredPaths(contexts []string) func(yield func(string) bool) {
-	return func(yield func(string) bool) {
-		begin := r.commonPrefix()
-		if !yield(cmp.Or(begin, "/")) || r.Path != "" {
-			return
-		}
-		at, _ := slices.BinarySearch(contexts, begin)
-		for ; at < len(contexts) && strings.HasPrefix(contexts[at], begin); at++ {
-			if ruletext.Within(contexts[at], r.pathPrefix) && !yield(contexts[at]) {
-				return
-			}
-		}
+// ContextsBelow returns those of the sorted context paths that start like the paths of r.
+func (r *Rule) ContextsBelow(contexts []string) []string {
+	if r.Path != "" {
+		return nil
 	}
+	begin := r.commonPrefix()
+	first, _ := slices.BinarySearch(contexts, begin)
+	contexts = contexts[first:]
+	return contexts[:sort.Search(len(contexts), func(i int) bool { return !strings.HasPrefix(contexts[i], begin) })]
 }
 
 // SamplePath returns the path that a client of r requests to reach the given path on a worker.

@@ -69,27 +69,20 @@ func TestBlockingKeyComesWithABlockedClient(t *testing.T) {
 	}
 }
 
-func TestCoveredPathsListTheContextsBelowTheRule(t *testing.T) {
+func TestContextsBelowARuleStartLikeItsPaths(t *testing.T) {
 	contexts := []string{"/a", "/shop/api", "/shop2", "/z"}
 	for _, c := range []struct {
 		rule fsm.Rule
 		want []string
 	}{
-		{fsm.Rule{}, []string{"/", "/a", "/shop/api", "/shop2", "/z"}},
-		{fsm.Rule{Path: "/shop"}, []string{"/shop"}},
-		{fsm.Rule{PathPrefix: "/shop"}, []string{"/shop", "/shop/api"}},
-		{fsm.Rule{PathRegex: "^/shop.*"}, []string{"/shop", "/shop/api", "/shop2"}},
+		{fsm.Rule{}, contexts},
+		{fsm.Rule{Path: "/shop"}, nil},
+		{fsm.Rule{PathPrefix: "/shop/"}, []string{"/shop/api"}},
+		{fsm.Rule{PathRegex: "^/shop.*"}, []string{"/shop/api", "/shop2"}},
 	} {
 		r := newRule(0, c.rule)
-		if got := slices.Collect(r.CoveredPaths(contexts)); !slices.Equal(got, c.want) {
+		if got := r.ContextsBelow(contexts); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", r.describeMatchers(), got, c.want)
-		}
-		for _, last := range c.want {
-			for path := range r.CoveredPaths(contexts) {
-				if path == last {
-					break // panics if the iterator continues
-				}
-			}
 		}
 	}
 }
