@@ -92,7 +92,20 @@ func (s *State) siteMatcher(n *Node, aliases []string) func(*Node, *VHost) bool 
 		return s.legacySiteMatcher(n, aliases)
 	}
 	names := newHostSet(servedNames(aliases))
-	return func(_ *Node, v *VHost) bool { return names.has("*") || names.isServedBy(v.Aliases) }
+	listsNoName := names.has(unlistedNames)
+	return func(other *Node, v *VHost) bool {
+		return names.has("*") || names.isServedBy(v.Aliases) || (listsNoName && s.isUpdatedPeer(n, other, v))
+	}
+}
+
+// isUpdatedPeer reports whether an unfinished rolling deployment includes n, and has already updated the virtual
+// host v of another worker. A deployment that adds the first alias could otherwise never drain its last worker.
+func (s *State) isUpdatedPeer(n, other *Node, v *VHost) bool {
+	return v.isDefault() && slices.ContainsFunc(s.rolls, func(r *Roll) bool {
+		peer := r.Worker(other.Route)
+		isUpdated := peer != nil && peer.Stage == RollUpdated
+		return isUpdated && r.Worker(n.Route) != nil && v.contextStatus(r.Path) != 0
+	})
 }
 
 // describeApplication returns the path of a context of n, from schema version 6 on with a name of its site.

@@ -129,3 +129,15 @@ func TestNamesAreRememberedOnEveryWayIntoAState(t *testing.T) {
 	checkHosts(t, declared, "")
 	checkHosts(t, mustAccept(t, declared, Command{Op: OpSettings, Settings: new(DefaultSettings())}), "node7")
 }
+
+func TestRollThatAddsTheFirstAliasCanDrainItsLastWorker(t *testing.T) {
+	s := runOutageScript(t, raisedState(t, explicitSchema), "UP w1 localhost /; LOAD w1; UP w2 localhost,a.x /; LOAD w2")
+	drain := Command{Op: OpDrain, Origin: FromOperator, By: "ops", Route: "w1"}
+	drain.SetKeep(1, nil)
+	for stage, want := range map[RollStage]bool{RollPending: false, RollUpdated: true} {
+		r := &Roll{Path: "/", Run: 1, Script: "ab12", Workers: []RollWorker{{Route: "w1", Host: "w1", Port: 8080}, {Route: "w2", Host: "w2", Port: 8080, Stage: stage}}}
+		if _, why := try(t, mustAccept(t, s, r.StartCommand(0)), drain); (why == "") != want {
+			t.Errorf("with w2 %s, the drain has the result %q", stage, why)
+		}
+	}
+}
