@@ -109,11 +109,11 @@ func TestCheckNginxAcceptsUnknownWorkerCertificate(t *testing.T) {
 	get := requesting("GET /")
 
 	verifying := nginxProbe{nginx: proxyFacts{"status": "200"}, quorate: proxyFacts{"status": "503"}, stated: "accepts any certificate"}
-	quorate, _ := site.launchQuorate(workers + "upstream: {tls: {server_name: app.internal}}")
+	quorate, _, _ := site.launchQuorate(workers + "upstream: {tls: {server_name: app.internal}}")
 	verifying.check(t, 1, get(nginx), get(quorate))
 
 	trusting := nginxProbe{both: proxyFacts{"status": "200"}}
-	quorate, cluster := site.launchQuorate(workers + "upstream: {tls: {verify: none}}")
+	quorate, cluster, _ := site.launchQuorate(workers + "upstream: {tls: {verify: none}}")
 	cluster.AwaitWorkersUp("app-3")
 	trusting.check(t, 2, get(nginx), get(quorate))
 }

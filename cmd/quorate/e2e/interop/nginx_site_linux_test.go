@@ -312,13 +312,9 @@ func (s *nginxSite) startNginx(example string) *comparedProxy {
 // startQuorate starts a replica with an example, and waits until its workers are available. The settings of
 // further examples are added.
 func (s *nginxSite) startQuorate(examples ...string) *comparedProxy {
-	p, cluster := s.launchQuorate(examples...)
-	if output := cluster.Replicas[0].Said(100); strings.Contains(output, "quorate: warning:") {
+	p, cluster, output := s.launchQuorate(examples...)
+	if output += cluster.Replicas[0].Said(100); strings.Contains(output, "warning:") {
 		s.t.Errorf("the example causes a warning:\n%s", output)
-	}
-	// The file that forms a cluster is not compared with the workers, as a later change is.
-	if code, out, errs := cluster.RunCLI(0, "config", "apply", cluster.Replicas[0].File); code != 0 || strings.Contains(out+errs, "warning") {
-		s.t.Errorf("config apply exits with %d:\n%s%s", code, out, errs)
 	}
 	e2ekit.WaitFor(s.t, e2ekit.Timeout, "the workers", func() error {
 		for _, w := range cluster.Workers(0) {
@@ -331,8 +327,9 @@ func (s *nginxSite) startQuorate(examples ...string) *comparedProxy {
 	return p
 }
 
-// launchQuorate is like startQuorate, but accepts warnings and unreachable workers.
-func (s *nginxSite) launchQuorate(examples ...string) (*comparedProxy, *e2ekit.Cluster) {
+// launchQuorate is like startQuorate, but accepts warnings and unreachable workers. It also returns the
+// output of `config apply`.
+func (s *nginxSite) launchQuorate(examples ...string) (*comparedProxy, *e2ekit.Cluster, string) {
 	p := s.newProxy()
 	cluster := e2ekit.NewCluster(s.t, localcluster.Config{Replicas: 1})
 	file := cluster.Replicas[0].File
@@ -359,17 +356,30 @@ func (s *nginxSite) launchQuorate(examples ...string) (*comparedProxy, *e2ekit.C
 	if s.isDeclared {
 		declareSite(sections["shared"])
 	}
-	merged, err := yaml.Marshal(sections)
-	s.must(err)
-	cluster.WriteFile(file, string(merged))
+	write := func() {
+		merged, err := yaml.Marshal(sections)
+		s.must(err)
+		cluster.WriteFile(file, string(merged))
+	}
+
+	// The shared settings arrive as a change, which has more checks than the file that forms a cluster.
+	shared := sections["shared"]
+	delete(sections, "shared")
+	write()
 	cluster.StartAll()
+	sections["shared"] = shared
+	write()
+	code, out, errs := cluster.RunCLI(0, "config", "apply", file)
+	if code != 0 {
+		s.t.Fatalf("config apply exits with %d:\n%s%s", code, out, errs)
+	}
 	e2ekit.WaitFor(s.t, e2ekit.Timeout, "the shared settings", func() error {
 		if len(cluster.Workers(0)) == 0 {
 			return fmt.Errorf("%s has no workers", cluster.Replicas[0].Name)
 		}
 		return nil
 	})
-	return p, cluster
+	return p, cluster, out + errs
 }
 
 // declareSite moves the application's workers, unless they have a balancer, into the site shop.example.
