@@ -164,43 +164,6 @@ func (v *VHost) sharesPathWith(other VHost) bool {
 	return slices.ContainsFunc(other.Contexts, func(c Context) bool { return v.contextStatus(c.Path) != 0 })
 }
 
-// SessionHosts returns the host names that other workers have claimed during this registration of n, and
-// under which n keeps its sessions. A client chooses its session ID, so the list omits a name under which
-// it could evade a rule for other hosts.
-func (s *State) SessionHosts(n *Node) []string {
-	if len(n.sessionHosts) == 0 {
-		return nil
-	}
-	guessed := 0
-	for i := range n.VHosts {
-		guessed += len(guessSiteNames(n.VHosts[i].Aliases, n.Route, n.Config.Host, nil))
-	}
-	isListedSite := len(s.siteNamesOf(n)) > guessed // under a name that was taken for its machine's
-	return slices.DeleteFunc(slices.Clone(n.sessionHosts), func(name string) bool {
-		return isListedSite || !s.mayGuess(n, name) || restrictsOtherHosts(s.Settings().Rules, name)
-	})
-}
-
-// restrictsOtherHosts reports whether the rules can deny a request that they admit for the given host.
-func restrictsOtherHosts(rules []Rule, name string) bool {
-	isExempt := false // an earlier rule for some hosts takes precedence
-	for i := range rules {
-		r := &rules[i]
-		setsAccess := len(r.AllowClients) > 0 || r.ClientCertificate != "" || r.Auth.Type != ""
-		canDeny := setsAccess || r.Action == "reject"
-		hasHosts := len(r.Hosts) > 0
-		dependsOnHost := hasHosts || isExempt
-		if canDeny && dependsOnHost && !shareAlias(r.Hosts, []string{name}) {
-			return true
-		}
-		canAdmit := setsAccess || r.Action == "route" || r.Action == "files"
-		if hasHosts && canAdmit {
-			isExempt = true
-		}
-	}
-	return false
-}
-
 // claimedAliases returns the aliases of a virtual host of n without its unclaimed names.
 func (s *State) claimedAliases(n *Node, aliases []string) []string {
 	unclaimed := s.UnclaimedHosts(n, aliases)

@@ -21,7 +21,7 @@ func describeHostNames(s *State) string {
 				}
 			}
 		}
-		for _, name := range s.SessionHosts(n) {
+		for _, name := range n.sessionHosts {
 			words = append(words, string(n.Route)+":sessions:"+name)
 		}
 	}
@@ -56,7 +56,6 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"a static worker":          {plain + "STATIC w1 localhost,a.x /", "a.x"},
 		"listed":                   {"LIST a.x; " + plain + adds, "a.x"},
 		"listed while unclaimed":   {plain + adds + "; LIST a.x", "a.x"},
-		"listed after the claim":   {claimed + "; LIST a.x", "a.x"},
 		"use_alias":                {"USE-ALIAS true; " + plain + adds, "a.x"},
 		"a later worker":           {claimed + "; UP w3 localhost /", "a.x w2:sessions:a.x"},
 		"the peer restarts":        {claimed + "; LEAVE w2; UP w2 localhost /", "a.x"},
@@ -83,7 +82,6 @@ func TestHostNamesAreClaimedKeptAndGivenUp(t *testing.T) {
 		"undeployed one long ago":   {"UP w1 localhost,a.x /,/b; REMOVE w1 a.x /b" + strings.Repeat("; LOAD w1", 5) + "; " + returns, ""},
 		"the peer deploys more":     {claimed + "; UP w2 localhost /admin", "a.x"},
 		"the peer changes balancer": {claimed + "; UP w2 localhost / green", "a.x"},
-		"the peer is listed":        {"UP w2 localhost,shop2 /; " + adds + "; LOAD w1; LIST shop2", "a.x shop2"},
 		"several peers":             {"UP w3 localhost /; UP w4 localhost / green; " + claimed, "a.x w3:sessions:a.x w2:sessions:a.x"},
 		"two virtual hosts":         {"UP w1 localhost /; UP w1 a.x /; REMOVE w1 localhost /; " + returns, "a.x"},
 		"a listed name stays":       {"LIST a.x; " + adds + "; " + returns, "a.x"},
@@ -131,28 +129,6 @@ func TestPseudonymsCoverFormerHostNames(t *testing.T) {
 	}
 }
 
-func TestEveryRestrictionOfAnotherHostEndsSessionHosts(t *testing.T) {
-	claimed := runOutageScript(t, raisedState(t, claimsSchema), "UP w2 localhost /; UP w1 localhost,a.x /; LOAD w1")
-	for name, c := range map[string]struct {
-		rule Rule
-		want string
-	}{
-		"reject":             {Rule{Action: "reject"}, "a.x"},
-		"allow_clients":      {Rule{AllowClients: []string{"10.0.0.0/8"}}, "a.x"},
-		"client_certificate": {Rule{ClientCertificate: "required"}, "a.x"},
-		"auth":               {Rule{Auth: Auth{Type: "basic"}}, "a.x"},
-		"no restriction":     {Rule{ResponseTimeout: 1000}, "a.x w2:sessions:a.x"},
-	} {
-		s, settings := *claimed, *claimed.Settings()
-		c.rule.Hosts = []string{"intranet"}
-		settings.Rules = []Rule{c.rule}
-		s.putSettings(settings)
-		if got := describeHostNames(&s); got != c.want {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-	}
-}
-
 func TestKeptHostRespectsTheAliasLimit(t *testing.T) {
 	for aliases, want := range map[string]string{"localhost": "a.x w1:kept:a.x", "localhost,w1": "a.x"} {
 		s := raisedState(t, claimsSchema)
@@ -162,28 +138,6 @@ func TestKeptHostRespectsTheAliasLimit(t *testing.T) {
 		s = runOutageScript(t, s, "LIST b.x; UP w1 localhost,a.x /; LEAVE w1; UP w1 "+aliases+" /")
 		if got := describeHostNames(s); got != want {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
-		}
-	}
-}
-
-func TestExemptionOfAHostRestrictsTheOthers(t *testing.T) {
-	own, other := []string{"a.x"}, []string{"b.x"}
-	reject := Rule{Action: "reject"}
-	for name, c := range map[string]struct {
-		rules []Rule
-		want  bool
-	}{
-		"all hosts are rejected":      {[]Rule{reject}, false},
-		"the host itself is rejected": {[]Rule{{Hosts: own, Action: "reject"}}, false},
-		"after a route for all hosts": {[]Rule{{Action: "route"}, reject}, false},
-		"after a timeout":             {[]Rule{{Hosts: other, ResponseTimeout: 1000}, reject}, false},
-		"after a route":               {[]Rule{{Hosts: own, Action: "route"}, reject}, true},
-		"after files":                 {[]Rule{{Hosts: own, Action: "files"}, reject}, true},
-		"after allowed clients":       {[]Rule{{Hosts: own, AllowClients: []string{"all"}}, {AllowClients: []string{"none"}}}, true},
-		"with a rule in between":      {[]Rule{{Hosts: own, Action: "route"}, {ResponseTimeout: 1000}, reject}, true},
-	} {
-		if got := restrictsOtherHosts(c.rules, "a.x"); got != c.want {
-			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

@@ -63,7 +63,7 @@ type Node struct {
 	Since    int64     // leader time of the registration
 	Modified int64     // leader time of the last change
 
-	sessionHosts []string      // nil from schema version 10 on; see State.SessionHosts
+	sessionHosts []string      // the names that peers have claimed; only hashed, and nil from schema version 10 on
 	former       *formerSite   // nil if the worker has not left a site, and from schema version 10 on
 	registered   *registration // nil unless the balancer has declared sites; see AsRegistered
 }

@@ -83,7 +83,6 @@ func TestRefusedNameOfTheOnlySiteHarmsClients(t *testing.T) {
 		"restored":                    {plain, refused, "[a.example/shop]"},
 		"aliases count again":         {refused.settings(func(s *fsm.Settings) { s.UseAlias = "false" }), refused, "[a.example/shop]"},
 		"already refused":             {refused, refused, "[]"},
-		"the last to add alias":       {adding.atSchema(9), adding.operator(fsm.OpDrain, "w1", "").atSchema(9), "[]"},
 		"the last for unlisted names": {adding, adding.operator(fsm.OpDrain, "w1", ""), "[/shop]"},
 	} {
 		before := c.before.state(t)

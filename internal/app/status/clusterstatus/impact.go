@@ -173,14 +173,6 @@ func (x service) isHeld(id appid.ID) bool {
 	return isHeldOnAllWorkers(x.state, string(id.Path), []string{id.Host})
 }
 
-// claimedName returns the identity that an application has on the workers that have already added a name to it.
-func (x service) claimedName(id appid.ID) appid.ID {
-	if names := x.state.SessionHosts(x.available[id][0].Node.Record()); id.Host == "" && len(names) > 0 {
-		id.Host = names[0]
-	}
-	return id
-}
-
 // continues reports whether x still serves the clients of an application of an earlier service. Only its own
 // balancer can serve a declared site.
 func (x service) continues(was service, id appid.ID) bool {
@@ -189,7 +181,7 @@ func (x service) continues(was service, id appid.ID) bool {
 		return slices.ContainsFunc(x.available[id], x.isOfSite)
 	}
 	hadNoClients := stateview.SiteThatTakes(was.state, earlier[0].Balancer(), id.Host, id.Path) != nil
-	return hadNoClients || x.hasReplacement(id) || x.hasReplacement(was.claimedName(id))
+	return hadNoClients || x.hasReplacement(id)
 }
 
 func (x service) isOfSite(d route.Deployment) bool { return len(x.state.SitesOf(d.Balancer())) > 0 }
