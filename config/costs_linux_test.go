@@ -5,12 +5,13 @@ import (
 	"io"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testenv"
+	"golang.org/x/sys/unix"
 )
 
 // rulesFile returns a configuration with n rules. If the wrong argument is true, the rules lack
@@ -90,16 +91,17 @@ func TestLoadTimeIsLinearInRules(t *testing.T) {
 	}
 }
 
-// threadCPUTime returns the lowest CPU time of this thread over three calls of run.
+// threadCPUTime returns the lowest CPU time of this thread over three calls of run. It turns off the
+// garbage collector, which only large inputs start, and which does more of its work in this thread on a busy host.
 func threadCPUTime(t *testing.T, run func()) time.Duration {
 	t.Helper()
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	used := func() time.Duration {
-		const thread = 1 // RUSAGE_THREAD
-		var u syscall.Rusage
-		if err := syscall.Getrusage(thread, &u); err != nil {
+		var now unix.Timespec
+		if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now); err != nil {
 			t.Fatal(err)
 		}
-		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+		return time.Duration(now.Nano())
 	}
 	least := time.Hour
 	for range 3 {
