@@ -350,6 +350,12 @@ func TestModelRejectsTheRoutingBeforeFinalization(t *testing.T) {
 	}
 }
 
+// routesPartOf reports whether the route of q has only some of the paths of an access rule.
+func (s modelSetUp) routesPartOf(rule fsm.Rule, q modelRequest) bool {
+	i := s.routeOf(q)
+	return i >= 0 && len(s.rules[i].PathPrefix) > len(rule.PathPrefix)
+}
+
 // A change is refused, or causes a warning, if the search reports a rule.
 func TestSearchReportsEachAllowlistThatAnotherHostPasses(t *testing.T) {
 	var bypasses int
@@ -371,7 +377,7 @@ func TestSearchReportsEachAllowlistThatAnotherHostPasses(t *testing.T) {
 			if reached, _ := outside.send(w.table); protected == "" || reached != protected || !inside.matches(allowlist, "") {
 				continue
 			}
-			if i := s.routeOf(outside); i >= 0 && len(s.rules[i].PathPrefix) > len(allowlist.PathPrefix) {
+			if s.routesPartOf(allowlist, inside) || s.routesPartOf(allowlist, outside) {
 				continue // the route publishes a shared application, such as a login service
 			}
 			if bypasses++; !isReported {

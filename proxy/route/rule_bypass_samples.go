@@ -241,7 +241,7 @@ func (s *BypassSearch) deniedPaths(c *bypassTrial, host string) (paths []string)
 	for _, key := range sets[:min(len(sets), maxBypassContexts)] {
 		add(samples.contextsOf[key])
 	}
-	if len(paths) == 0 {
+	if len(paths) == 0 || s.selectsBalancer(c, host) {
 		add(samples.contexts) // a rule can send the host to workers with other names
 	}
 	for _, path := range c.paths {
@@ -250,6 +250,15 @@ func (s *BypassSearch) deniedPaths(c *bypassTrial, host string) (paths []string)
 		}
 	}
 	return paths
+}
+
+// selectsBalancer reports whether a rule names a balancer for the start of the trial's paths under a host.
+func (s *BypassSearch) selectsBalancer(c *bypassTrial, host string) bool {
+	if s.table.rules.Balancers == nil {
+		return false
+	}
+	p := s.probe(s.table, c, host, c.Rule.PathStart()+"/")
+	return p != nil && p.matched.RequiredBalancer() != ""
 }
 
 // otherURLs yields the hosts and paths under which the resource of a denied request might also be available.

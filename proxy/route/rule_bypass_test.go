@@ -68,3 +68,16 @@ func TestAnotherSiteOfTheBalancerIsABypassIfItHasTheSameApplication(t *testing.T
 		}
 	}
 }
+
+func TestSearchTriesTheContextsOfTheBalancerThatARuleSelects(t *testing.T) {
+	w := newFixture()
+	w.change(t, func(s *fsm.Settings) {
+		s.Sites = []fsm.Site{{Hosts: []string{"www.example"}, Path: "/", Balancer: "api"}}
+		s.Rules = []fsm.Rule{{Action: "route", Balancer: "api"}, {Hosts: []string{"blog.example"}, AllowClients: []string{"10.0.0.0/8"}}}
+	})
+	w.startIn(t, "other", "mycluster", "localhost", "/")
+	w.startIn(t, "api", "api", "localhost", "/shop")
+	if found := NewBypassSearch(w.table).Of(1); len(found) != 1 || found[0].Path != "/shop" {
+		t.Errorf("got %+v", found)
+	}
+}
