@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
-// checkBalancers verifies that no request was served by a worker of another balancer while its own
-// balancer had a worker for it.
+// checkBalancers verifies that no request was served by a worker of another balancer, even if its own
+// balancer had no worker for it.
 func checkBalancers(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
@@ -16,13 +16,12 @@ func checkBalancers(f *analysis) Verdict {
 		if o.Worker == "" || o.Balancer == "" {
 			continue
 		}
-		app := f.applicationOf(o)
-		s := f.apps[app][o.Worker].during(f.commits, o.Via, spanOf(o))
+		s := f.apps[f.applicationOf(o)][o.Worker].during(f.commits, o.Via, spanOf(o))
 		if s == nil || s.takes == "" {
 			continue
 		}
 		checked++
-		if !s.mayServe(o) && f.hadAlternative(o, app) {
+		if !s.mayServe(o) {
 			findings.add(o, 0, "%s was served by %s of the balancer %s instead of %s", o, o.Worker, s.balancer, o.Balancer)
 		}
 	}

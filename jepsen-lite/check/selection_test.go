@@ -24,6 +24,11 @@ func TestRequestsMustStayInTheirBalancer(t *testing.T) {
 	checkerCase{"a user in production", "", request("production", "w1"), reserveW3}.run(t, checkBalancers)
 	checkerCase{"a user in beta", "served by w3 of the balancer beta instead of production", request("production", "w3"), reserveW3}.run(t, checkBalancers)
 	checkerCase{"a tester in production", "instead of beta", request("beta", "w2"), reserveW3}.run(t, checkBalancers)
+	checkerCase{"a user in beta while production is stopped", "instead of production", func(s *runBuilder) {
+		s.addMessage("w1", "STOP /shop", "lb1")
+		s.addMessage("w2", "STOP /shop", "lb1")
+		request("production", "w3")(s)
+	}, reserveW3}.run(t, checkBalancers)
 	expectOnEmptyRun(t, checkBalancers, LeftOut)
 
 	failure := func(balancer string) func(*runBuilder) {

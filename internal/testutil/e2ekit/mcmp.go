@@ -83,5 +83,6 @@ func RegisterAndStopSite(t *testing.T, c *Cluster, host string) {
 	mcmp := c.Replicas[0].MCMP
 	MustSendMCMP(t, mcmp, "CONFIG", "/", ConfigBody("site", StartStubWorkers(t, 1)[0]))
 	MustSendMCMP(t, mcmp, "ENABLE-APP", "/", "JVMRoute=site&Context=/shop&Alias="+host)
+	MustSendMCMP(t, mcmp, "STATUS", "/", StatusBody("site", 100))
 	MustSendMCMP(t, mcmp, "REMOVE-APP", "/*", "JVMRoute=site")
 }

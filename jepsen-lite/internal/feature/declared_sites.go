@@ -104,9 +104,9 @@ var siteVisits = []SiteVisit{
 	{Host: "MALL.test:80", Path: mallPath, Allowed: "mall1"},
 	{Host: mallHost, Path: tillPath, Allowed: "till1"},
 	{Host: kioskHost, Path: mallPath, Allowed: "kiosk1"},
-	{Host: outletHost, Path: mallPath, Allowed: "impostor1 kiosk1 mall1"},
-	{Host: Host, Path: mallPath, Allowed: "impostor1"},
-	{Host: Host, Path: tillPath, Allowed: "impostor1"},
+	{Host: outletHost, Path: mallPath, Allowed: "kiosk1 mall1"},
+	{Host: Host, Path: mallPath}, // the impostor does not list this name
+	{Host: Host, Path: tillPath},
 }
 
 // RandomSiteVisit returns a request, which usually has the session of a random tenant.
