@@ -54,3 +54,15 @@ func TestHeaderPatternLeavesOwnErrorsUncacheable(t *testing.T) {
 		t.Errorf("Cache-Control: %q, want %q", got, want)
 	}
 }
+
+// Release 0.8.0 accepted this spelling, so the state can have it.
+func TestStoredRuleCannotRemoveAFramingHeaderWithUnderscores(t *testing.T) {
+	r := startProxy(t, nil)
+	w := startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	r.setRules(fsm.Rule{RequestHeaders: fsm.HeaderChanges{Remove: []string{"Content_Length", "X-Debug"}}})
+	r.do("POST / HTTP/1.1\r\nHost: localhost\r\nX-Debug: 1\r\nContent-Length: 3\r\n\r\nabc").want(t, 200, "w1")
+	if q := w.requests()[0]; q.header("Content-Length") != "3" || q.header("X-Debug") != "" {
+		t.Errorf("the request has Content-Length %q and X-Debug %q", q.header("Content-Length"), q.header("X-Debug"))
+	}
+}

@@ -35,8 +35,11 @@ func CheckResponseHeader(_, name string) error {
 		if strings.EqualFold(name, own) {
 			return fmt.Errorf("%s is a hop-by-hop or framing header, which quorate sets itself", own)
 		}
+		if SameHeaderName(name, own) {
+			return fmt.Errorf("%s also matches %s, a hop-by-hop or framing header that quorate sets itself; delete it, or use another name", name, own)
+		}
 	}
-	if len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix) {
+	if HeaderPattern(reservedPrefix + "*").Matches(name) {
 		return fmt.Errorf("%s: header names that start with %s are reserved", name, reservedPrefix)
 	}
 	return nil

@@ -51,6 +51,16 @@ func TestProtectedHeadersAreRejected(t *testing.T) {
 	}
 }
 
+func TestProtectedHeadersAreRejectedWithUnderscores(t *testing.T) {
+	for _, name := range []string{"Content_Length", "transfer_encoding", "Quorate_Passed"} {
+		for _, change := range []string{Set, Add, Remove} {
+			if CheckRequestHeader(change, name) == nil || CheckResponseHeader(change, name) == nil {
+				t.Errorf("%s accepts %s", change, name)
+			}
+		}
+	}
+}
+
 func TestParseValueRejectsControlCharacters(t *testing.T) {
 	if x, err := ParseValue(" max-age=1\t"); err != nil || x.String(&values) != "max-age=1" {
 		t.Error(x, err)
