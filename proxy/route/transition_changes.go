@@ -187,9 +187,13 @@ func (t *Table) PossibleChanges() (list []Change) {
 	}
 	var c Comparison
 	try := func(like *rules.Rule, host, path string) {
+		parsed, isValid := parseSamplePath(path)
+		if !isValid {
+			return // a rule can match a path that no request has, such as one with a dot segment
+		}
 		f := Request{Method: http.MethodGet, Client: netip.AddrFrom4([4]byte{192, 0, 2, 1}), HTTPS: true, host: host}
 		adaptSample(&f, like)
-		f.Path, _ = parseSamplePath(path)
+		f.Path = parsed
 		if change, isChanged := c.ChangeOf(t, next, &f, false); isChanged {
 			add(change)
 		}

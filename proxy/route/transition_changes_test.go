@@ -155,3 +155,13 @@ func TestFinalizationStartsTheRules(t *testing.T) {
 		t.Error("the table is still in transition")
 	}
 }
+
+func TestPossibleChangesSkipAnExamplePathThatIsInvalid(t *testing.T) {
+	w := newTransitionFixture()
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{PathRegex: `\.\./`, Action: "reject"}, {Action: "route"}, {Action: "route", Compress: new(true)}}
+	})
+	if got := w.table.PossibleChanges(); len(got) != 1 || got[0].Path != "/" {
+		t.Errorf("got %v", got)
+	}
+}
