@@ -21,7 +21,7 @@ type hostDemand struct {
 
 // note records a request for a host that has found no application.
 func (d *hostDemand) note(t *route.Table, host string, now time.Time) {
-	if vacant, _ := t.HostUsage(); vacant == 0 {
+	if vacant, _ := t.HostUsage(); vacant == 0 || len(host) > maxHostLength {
 		return
 	}
 	for name := range appid.AliasesFor(host) {

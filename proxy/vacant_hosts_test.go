@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,5 +22,15 @@ func TestDemandIsRecordedOnlyForRememberedHosts(t *testing.T) {
 	p.refusedHosts.sweep(start.Add(demandPeriod))
 	if got := p.RefusedHosts(); !slices.Equal(got, []string{"*.a.example"}) {
 		t.Errorf("after the period, the refused hosts are %q", got)
+	}
+}
+
+// The time of a lookup grows with the square of the number of labels, and a client chooses that number.
+func TestDemandIgnoresAHostThatIsLongerThanADomainName(t *testing.T) {
+	state := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.RememberHosts("*.a.example")})
+	table, host := TableOf(state), strings.Repeat("x.", 4000)+"a.example"
+	p := new(Proxy)
+	if n := testing.AllocsPerRun(1, func() { p.refusedHosts.note(table, host, time.Now()) }); n > 0 || len(p.RefusedHosts()) > 0 {
+		t.Errorf("%v allocations; the refused hosts are %q", n, p.RefusedHosts())
 	}
 }
