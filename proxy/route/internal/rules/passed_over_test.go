@@ -69,3 +69,16 @@ func TestWorkerDoesNotGetTheResponseHeadersOfTheFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestRuleThatIsPassedOverRemovesAHeaderThatItAlsoAdds(t *testing.T) {
+	changes := fsm.HeaderChanges{Remove: []string{"X-User"}, Add: []fsm.Header{{Name: "x-user", Value: "guest"}}}
+	s := compile(fsm.Rule{PathPrefix: "/api", Action: "route"}, fsm.Rule{Action: "route", RequestHeaders: changes})
+	for path, want := range map[string]string{"/api/x": "", "/x": "X-User: guest\r\n"} {
+		f, _ := requestWithHeaders(path)
+		var m Matched
+		s.Match(f, &m)
+		if got, _ := m.Request.Request([]byte("X-User: admin\r\n"), 0, 1, nil); string(got) != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}
