@@ -81,3 +81,20 @@ func TestSearchTriesTheContextsOfTheBalancerThatARuleSelects(t *testing.T) {
 		t.Errorf("got %+v", found)
 	}
 }
+
+func TestAnotherSiteIsABypassIfTheDefaultVirtualHostServesBoth(t *testing.T) {
+	w := newFixture()
+	w.declareSite(t, "a.example", "/", "shop")
+	w.declareSite(t, "b.example", "/", "shop")
+	w.joinBalancer(t, "w1", "shop", "localhost", "/shop")
+	w.apply(t, appCommand(fsm.OpEnable, "w1", "unrelated.example", "/tools"))
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{Hosts: []string{"a.example"}, PathPrefix: "/shop", Action: "reject"}}
+	})
+	if d := Decide(w.table, hostRequest("b.example/shop/")); d.Node == nil {
+		t.Fatalf("the other site: got %s", d.describeOutcome())
+	}
+	if got := NewBypassSearch(w.table).All(); len(got) != 1 || got[0].Host != "b.example" {
+		t.Errorf("got %+v", got)
+	}
+}
