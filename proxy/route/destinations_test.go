@@ -97,6 +97,22 @@ func TestSessionDoesNotChooseABalancerWithOtherAccessRules(t *testing.T) {
 	}
 }
 
+func TestStaticWorkerDoesNotExemptTheRegisteredOnesOfItsBalancer(t *testing.T) {
+	w := staticFixture(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{
+			{PathPrefix: "/go", ReplacePrefix: "/app", Action: "route"},
+			{When: when(fsm.Condition{Field: "registered_balancer"}), AllowClients: []string{"10.0.0.0/8"}},
+		}
+	}, "static mycluster /app")
+	if d := Decide(w.table, w.outsideRequest(t, "a/go/", new(Matched))); d.Node == nil {
+		t.Fatalf("the static worker alone: got %s", d.describeOutcome())
+	}
+	w.startIn(t, "registered", "mycluster", "localhost", "/app")
+	if d := Decide(w.table, w.outsideRequest(t, "a/go/", new(Matched))); d.Why != NotAllowed {
+		t.Errorf("got %s", d.describeOutcome())
+	}
+}
+
 func TestApplicationThatAppearsAfterTheAccessRulesIsNotReached(t *testing.T) {
 	w := newFixture()
 	w.change(t, func(s *fsm.Settings) { s.Rules = []fsm.Rule{allowlistOf("intranet")} })
