@@ -23,6 +23,7 @@ func TestRoutingChangesOfAllReplicasAreSummed(t *testing.T) {
 	got := mergeRoutingChanges([]affectedRequests{
 		{time.Hour, []proxy.AffectedRequests{affected(name("a"), 1), affected(rule("/x"), 2)}},
 		{time.Minute, []proxy.AffectedRequests{affected(name("a"), 1), affected(name("b"), 9), affected(rule("/y"), 3)}},
+		{2 * time.Hour, nil},
 	}, []route.Change{name(""), {Path: "/crm", Effect: "balancer"}})
 	want := &admin.RoutingChanges{ObservedSeconds: 60, List: []admin.RoutingChange{
 		{Host: "b", Path: "/", Effect: "names", Requests: 9},
