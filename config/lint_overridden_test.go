@@ -62,3 +62,14 @@ func TestRouteHidesARejectionUnlessBothNameABalancer(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlierAllowlistOverridesOnlyIfItAdmitsMoreClients(t *testing.T) {
+	for earlier, isOverridden := range map[string]bool{
+		"10.0.0.0/8": true, "10.1.0.0/16": true, "all": true, "10.0.0.0/16": false, "10.0.0.0/24": false, "10.0.0.1": false,
+	} {
+		cfg := loadRules(t, "{allow_clients: ["+earlier+"]}, {path_prefix: /admin, allow_clients: [10.0.0.0/16]}")
+		if got := OverriddenRestrictions(cfg.Shared.Rules, false); (len(got) > 0) != isOverridden {
+			t.Errorf("%s: got %v", earlier, got)
+		}
+	}
+}
