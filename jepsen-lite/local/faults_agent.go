@@ -29,7 +29,7 @@ func (l *localRunner) register(w *worker) {
 	conns, killed := []net.Conn{}, false
 	stops := make(chan os.Signal, 2)
 	c := agent.Config{
-		Name: w.Name, Scheme: "http", Host: w.Address.IP.String(), Port: w.Address.Port, Contexts: []string{w.spec.App}, Aliases: append(w.aliases(), feature.Host),
+		Name: w.Name, Scheme: "http", Host: w.Address.IP.String(), Port: w.Address.Port, Contexts: []string{w.spec.App}, Aliases: append(w.aliases(), "localhost"),
 		Load: "100", CheckInterval: time.Second, StatusInterval: l.statusPeriod(), StopTimeout: stepTimeout, Stops: stops, Log: w.Log,
 		Credentials: func() (string, *tls.Config, error) { return "", nil, nil },
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -37,7 +37,10 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 			return name, err
 		}
 	}
-	for step, alias := range []string{forum.host, forum.host, "default-host", "default-host"} {
+	aliases := []string{forum.host, forum.host, "default-host", "default-host"}
+	lastStep := len(aliases) - 1
+	forget := order{"forget " + forum.host, admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{forum.host}})}
+	for step, alias := range aliases {
 		i := step % 2
 		workers[i], err = l.restartDrained(ctx, workers[i], alias)
 		if err == nil && l.rng.IntN(3) == 0 {
@@ -49,6 +52,14 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 		if err != nil {
 			return names[i], err
 		}
+		if step == lastStep { // the name would otherwise stay remembered, and get 404
+			if err := l.insist(ctx, l.rng, forget); err != nil {
+				return forum.host, err
+			}
+			if err := l.awaitCaughtUp(ctx); err != nil {
+				return forum.host, err
+			}
+		}
 		if other := workers[1-i]; !requiresAlias || other.spec.Host == forum.host {
 			l.visitPortal(ctx, forum, other.Name)
 		}
@@ -56,9 +67,7 @@ func (l *localRunner) changeAlias(ctx context.Context) (who string, err error) {
 			return names[i], err
 		}
 	}
-	// The cluster has other sites, so the workers keep the name.
-	forget := order{"forget " + forum.host, admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{forum.host}})}
-	return forum.host, l.insist(ctx, l.rng, forget)
+	return forum.host, nil
 }
 
 func (l *localRunner) startForumWorker(ctx context.Context, name, alias string) (*worker, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
 // userFaults simulate misbehaving clients.
@@ -20,12 +21,12 @@ const burstClients = 100
 
 func (l *localRunner) usersLeave(ctx context.Context) (string, error) {
 	r := l.randomReplica()
-	return r.Name, l.runClientBurst(ctx, r, "GET /shop/slow?for=20s HTTP/1.1\r\nHost: localhost\r\n\r\n", 0)
+	return r.Name, l.runClientBurst(ctx, r, "GET /shop/slow?for=20s HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n", 0)
 }
 
 func (l *localRunner) usersStall(ctx context.Context) (string, error) {
 	r := l.randomReplica()
-	return r.Name, l.runClientBurst(ctx, r, "POST /shop/echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\nhalf", time.Duration(l.rng.IntN(2000))*time.Millisecond)
+	return r.Name, l.runClientBurst(ctx, r, "POST /shop/echo HTTP/1.1\r\nHost: "+feature.Host+"\r\nContent-Length: 100\r\n\r\nhalf", time.Duration(l.rng.IntN(2000))*time.Millisecond)
 }
 
 // runClientBurst sends the same request from many clients. Once all requests are in flight, the

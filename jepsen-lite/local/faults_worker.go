@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
 // workerFaults affect workers. Such a fault is healed only when every replica routes to the workers
@@ -102,7 +103,7 @@ func checkUnresponsive(w *localcluster.Worker, lasts time.Duration) error {
 		return err
 	}
 	hc.Conn.SetDeadline(time.Now().Add(lasts))
-	_, _, err := hc.Exchange(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	_, _, err := hc.Exchange(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n")
 	if localcluster.IsTimeout(err) {
 		return nil
 	}

@@ -78,15 +78,15 @@ type workerStart struct {
 // machineName returns the host name under which only this worker can be addressed.
 func (w *worker) machineName() string { return w.spec.Name + ".example" }
 
-// aliases returns the aliases that the worker registers in addition to feature.Host.
+// aliases returns the aliases that the worker registers in addition to localhost.
 func (w *worker) aliases() []string {
 	if w.spec.Host != "" {
 		return []string{w.spec.Host}
 	}
 	if w.named {
-		return []string{"www.example", w.machineName()}
+		return []string{feature.Host, w.machineName()}
 	}
-	return []string{"www.example"}
+	return []string{feature.Host}
 }
 
 // stopTimeout is how long a worker that shuts down waits for its requests before it unregisters. It

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
 // Window is the shortest period that shows a violation, together with the relevant events in that
@@ -188,7 +189,7 @@ func (p *location) replayCommands(r *check.Run) []Command {
 	}
 	for _, o := range p.named {
 		if _, path, _ := strings.Cut(o.What, " "); o.Kind == history.Request {
-			args := []any{"--at", entryAt(r, o.Began), "http://localhost" + path}
+			args := []any{"--at", entryAt(r, o.Began), "http://" + feature.Host + path}
 			if o.Session != "" {
 				args = append(args, "--cookie", "JSESSIONID="+o.Session)
 			}

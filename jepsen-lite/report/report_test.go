@@ -119,7 +119,7 @@ func TestShortestWindowHasOnlyRelevantEvents(t *testing.T) {
 	for _, want := range []string{
 		"./quorate replay log --dir lb2 --since 21 --until 22",
 		"./quorate replay diff --dir lb2 20 21",
-		"./quorate replay why --dir lb2 --at 22 'http://localhost/shop/cart?n=1'",
+		"./quorate replay why --dir lb2 --at 22 'http://www.example/shop/cart?n=1'",
 	} {
 		if !slices.Contains(lines, want) {
 			t.Errorf("no command %q, but\n%s", want, strings.Join(lines, "\n"))

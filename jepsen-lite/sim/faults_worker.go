@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
 // workerFaults affect workers.
@@ -84,7 +85,7 @@ func (sr *simRunner) planRestart() (who string, next []workerConfig) {
 	for _, w := range chosen {
 		c := w.workerConfig
 		if sr.rng.IntN(3) == 0 {
-			c.aliases = [][]string{nil, {"shop.example"}, {"shop.example", w.name + ".example"}}[sr.rng.IntN(3)]
+			c.aliases = [][]string{nil, {feature.Host, "shop.example"}, {feature.Host, "shop.example", w.name + ".example"}}[sr.rng.IntN(3)]
 		}
 		names, next = append(names, w.name), append(next, c)
 	}

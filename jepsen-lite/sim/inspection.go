@@ -41,7 +41,7 @@ func (sr *simRunner) probes() []workload.Probe {
 		static = append(static, s.name)
 	}
 	visit := func(path string, want ...string) workload.Probe {
-		return workload.Probe{Who: "visitor", Host: "localhost", Path: path + "/", Want: want, App: path}
+		return workload.Probe{Who: "visitor", Host: feature.Host, Path: path + "/", Want: want, App: path}
 	}
 	list := []workload.Probe{visit(shopPath, production...), visit(stoppedPath, "503")}
 	if static != nil {
@@ -50,7 +50,7 @@ func (sr *simRunner) probes() []workload.Probe {
 		list = append(list, visit(portalPath, production...))
 	}
 	if test != nil {
-		list = append(list, workload.Probe{Who: "tester", Host: "localhost", Path: portalPath + "/", Cookie: testerCookie + "=yes", Want: test})
+		list = append(list, workload.Probe{Who: "tester", Host: feature.Host, Path: portalPath + "/", Cookie: testerCookie + "=yes", Want: test})
 	}
 	if sr.features.Has(feature.Rules) {
 		for _, p := range []workload.Probe{visit("/private", "403"), visit("/old", "302"), visit("/store", production...)} {
@@ -94,6 +94,6 @@ func (witness) FullWorkers(context.Context) []string { return nil }
 func (w witness) ReportsUnavailable(_ context.Context, app string) (bool, error) {
 	unserved := w.process.Load().router.table.Load().Unserved(func(d route.Deployment) bool { return d.Node.Usable() })
 	return slices.ContainsFunc(unserved, func(u route.Unserved) bool {
-		return u.Path == app && (!u.Partial || slices.Contains(u.Hosts, "localhost"))
+		return u.Path == app && (!u.Partial || slices.Contains(u.Hosts, feature.Host))
 	}), nil
 }

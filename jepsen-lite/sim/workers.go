@@ -20,7 +20,7 @@ const statusPeriod = time.Second
 type workerConfig struct {
 	name, address    string
 	balancer, domain string
-	aliases          []string // in addition to localhost
+	aliases          []string // in addition to localhost; default feature.Host
 	contexts         []client.Context
 	onlyReplica      *Replica       // the replica with which the worker registers; nil for all
 	sharedAddress    *sharedAddress // if set, the only proxy address of the worker
@@ -72,9 +72,13 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 		return nil, err
 	}
 	w := &worker{workerConfig: cfg, server: s, ended: make(chan struct{})}
+	aliases := cfg.aliases
+	if aliases == nil {
+		aliases = []string{feature.Host}
+	}
 	c := client.Config{
 		Node:         client.Node{Route: cfg.name, Host: s.address().IP.String(), Port: s.address().Port, Type: "http", Balancer: cfg.balancer, Domain: cfg.domain},
-		Hosts:        []client.Host{{Name: "localhost", Aliases: cfg.aliases, Contexts: cfg.contexts}},
+		Hosts:        []client.Host{{Name: "localhost", Aliases: aliases, Contexts: cfg.contexts}},
 		Load:         w.nextLoad,
 		StatusPeriod: statusPeriod, SocketTimeout: 2 * time.Second,
 		StopTimeout: 200 * time.Millisecond, // short, so that slow requests outlast the registration

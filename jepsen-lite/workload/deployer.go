@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
 // Patience is how long a Deployer retries an unacknowledged message before it gives up.
@@ -65,7 +66,7 @@ func (d *Deployer) App() string {
 // Deploy sends one change and reports whether it was acknowledged.
 func (d *Deployer) Deploy(ctx context.Context) bool {
 	op, path := d.nextChange()
-	if !d.sendUntilAcked(ctx, op, path, fmt.Sprintf("JVMRoute=%s&Alias=localhost,%s.example&Context=%s", d.Name, d.Name, path)) {
+	if !d.sendUntilAcked(ctx, op, path, fmt.Sprintf("JVMRoute=%s&Alias=localhost,%s,%s.example&Context=%s", d.Name, feature.Host, d.Name, path)) {
 		return false
 	}
 	d.applyChange(op, path)

@@ -22,8 +22,8 @@ const (
 // ExemptPath is a page that always responds with 500, which the feature ExpectedFailures declares.
 const ExemptPath = Solo + "/soap"
 
-// Host is the host name that clients request and that every worker serves.
-const Host = "localhost"
+// Host is the host name that clients request and that the workers list unless they have one of their own.
+const Host = "www.example"
 
 // DefaultBalancer is the balancer of a worker that names none.
 const DefaultBalancer = "mycluster"
