@@ -110,3 +110,15 @@ func TestMaintenanceOfAListedNameSparesOtherTenantsAndEnvironments(t *testing.T)
 		})
 	}
 }
+
+func TestWildcardRoutePublishesNoTenantUnderAnUnknownName(t *testing.T) {
+	w := newFixture()
+	w.change(t, func(s *fsm.Settings) {
+		s.Rules = []fsm.Rule{{Hosts: []string{"*.crm.example"}, Action: "route", Balancer: "crm"}}
+	})
+	w.startIn(t, "a", "crm", "localhost,a.crm.example", "/")
+	w.startIn(t, "b", "crm", "localhost,b.crm.example", "/")
+	w.wantReceivers(t, map[string]string{"a.crm.example/": "a", "b.crm.example/": "b", "other.crm.example/": "404", ".crm.example/": "404"})
+	w.startIn(t, "signup", "crm", "localhost", "/")
+	w.wantReceivers(t, map[string]string{"a.crm.example/": "a", "other.crm.example/": "signup"})
+}

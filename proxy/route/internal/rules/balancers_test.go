@@ -48,9 +48,9 @@ func TestRulePublishesItsBalancerUnderTheHostsThatItLists(t *testing.T) {
 		want           bool
 	}{
 		{"staging", "staging.example", true},
-		{"staging", "a.preview.example", true},
-		{"staging", "test-1.example", true},
-		{"", "test-1.example", true},
+		{"staging", "a.preview.example", false},
+		{"staging", "test-1.example", false},
+		{"", "staging.example", true},
 		{"staging", "other.example", false},
 		{"api", "staging.example", false},
 		{"main", "shop.example", false},
