@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -65,9 +66,12 @@ type Proxy struct {
 	goroutines *goroutines.Pool
 	parking    *parking.Lot
 
-	undeployed   demandCounters
-	displaced    demandCounters
-	unpublished  requestCounts
+	undeployed  demandCounters
+	displaced   demandCounters
+	unpublished requestCounts
+
+	requestsBeforeRules atomic.Pointer[map[appid.ID]uint64] // see HasHadUsers
+
 	refusedHosts hostDemand
 	transition   transition
 	exhaustion   exhaustion

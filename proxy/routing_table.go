@@ -95,6 +95,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	}
 	p.displaced.followClaims(p.Table(), t, p.stats)
 	p.followTransition(t)
+	p.followRules(p.Table(), t)
 	p.auth.SetRules(t.State().Settings())
 	p.cfg.Concurrency.Update(t.State().Settings())
 	p.table.Store(t)

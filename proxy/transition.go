@@ -93,7 +93,7 @@ type AffectedRequests struct {
 // and workers, the most frequent first.
 func (p *Proxy) AffectedRequests() (list []AffectedRequests) {
 	t := p.Table()
-	if !t.MayChange() {
+	if !t.InTransition() {
 		return nil
 	}
 	next := t.Finalized()
@@ -103,7 +103,11 @@ func (p *Proxy) AffectedRequests() (list []AffectedRequests) {
 		if !ok {
 			continue
 		}
-		if change, isChanged := c.ChangeOf(t, next, &f, count.sample.hasFile); isChanged {
+		change, isChanged := c.ChangeOf(t, next, &f, count.sample.hasFile)
+		if !isChanged && !count.sample.hasFile {
+			change, isChanged = t.PendingChange(&f)
+		}
+		if isChanged {
 			list = append(list, AffectedRequests{change, count.requests})
 		}
 	}

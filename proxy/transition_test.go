@@ -33,6 +33,10 @@ func TestAffectedRequestsAreCountedUntilTheirRemedy(t *testing.T) {
 		r.getHost(host).want(t, 200, "w1")
 	}
 	want("with them", "[2 www.shop.example/ 1 localhost/]")
+	r.apply(fsm.Command{Op: fsm.OpStop, Route: "w1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/"}})
+	want("while the application is stopped", "[2 www.shop.example/ 1 localhost/]")
+	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/"}})
+	want("while it is undeployed", "[2 www.shop.example/ 1 localhost/]")
 	r.registerAliases("w1", "shop.example", "www.shop.example")
 	want("after the remedy for one name", "[1 localhost/]")
 

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"net/netip"
+	"reflect"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
@@ -47,13 +49,37 @@ func (p *Proxy) Unpublished() (list []Unpublished) {
 		if !ok {
 			continue
 		}
-		if x, isUnpublished := t.ExplainUnpublished(f); isUnpublished {
+		x, isUnpublished := t.ExplainUnpublished(f)
+		if !isUnpublished {
+			continue
+		}
+		// Scanners ask an IP address for pages that nobody else uses, such as /manager.
+		if _, err := netip.ParseAddr(f.Host()); err != nil || x.Worker.Elected() == 0 {
 			list = append(list, Unpublished{x, f.Host()})
 		}
 	}
 	return list
 }
 
-// HasHadUsers reports whether this replica has had requests for an application since its start, other than those
-// of a scanner.
-func (p *Proxy) HasHadUsers(id appid.ID) bool { return p.stats.hasHadUsers(id) }
+// HasHadUsers reports whether this replica has had requests for an application since its start and since the last
+// change of the rules, other than those of a scanner.
+func (p *Proxy) HasHadUsers(id appid.ID) bool {
+	var earlier uint64
+	if counts := p.requestsBeforeRules.Load(); counts != nil {
+		earlier = (*counts)[id]
+	}
+	return p.stats.userRequests(id) > earlier
+}
+
+// followRules notes the applications' requests if the table next has other rules than old.
+func (p *Proxy) followRules(old, next *route.Table) {
+	was, is := old.State().Settings(), next.State().Settings()
+	if was == is || reflect.DeepEqual(was.Rules, is.Rules) {
+		return
+	}
+	counts := map[appid.ID]uint64{}
+	for id := range p.stats.contexts.snapshot() {
+		counts[id] = p.stats.userRequests(id)
+	}
+	p.requestsBeforeRules.Store(&counts)
+}

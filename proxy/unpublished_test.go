@@ -66,3 +66,36 @@ func TestScanOfHostNamesDoesNotDisplaceTheNameThatClientsUse(t *testing.T) {
 		t.Errorf("%d names are counted", n)
 	}
 }
+
+func TestUsersBeforeAChangeOfTheRulesDoNotCount(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	root := appid.ID{Path: "/"}
+	for _, prefix := range []string{"/a", "/b"} {
+		r.getHost("localhost").want(t, 200, "w1")
+		if !r.HasHadUsers(root) {
+			t.Error("the request does not count")
+		}
+		r.setRules(fsm.Rule{PathPrefix: prefix, Action: "reject"})
+		if r.HasHadUsers(root) {
+			t.Errorf("a request before the rule for %s counts", prefix)
+		}
+	}
+}
+
+func TestRequestsForAnAddressAreReportedOnlyIfTheWorkerServesNobody(t *testing.T) {
+	r := startProxy(t, nil)
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.registerAliases("w1", "shop.example")
+	for range minUnpublishedDemand {
+		r.getHost("203.0.113.10").want(t, 404, "")
+	}
+	if list := r.Unpublished(); len(list) != 1 {
+		t.Errorf("before the first user: got %+v", list)
+	}
+	r.getHost("shop.example").want(t, 200, "w1")
+	if list := r.Unpublished(); list != nil {
+		t.Errorf("got %+v", list)
+	}
+}

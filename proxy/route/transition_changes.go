@@ -69,8 +69,21 @@ func (c *Comparison) ChangeOf(t, next *Table, f *Request, hasFile bool) (change 
 	if usesWorker && after.ServesFiles() {
 		after.FallBack()
 	}
-	if r, setting := before.LostSetting(after); r != nil {
-		return settingChange(f, r, before.ActionRule(), setting), true
+	if r, settings := before.LostSettings(after); r != nil {
+		return settingChange(f, r, before.ActionRule(), settings), true
+	}
+	return Change{}, false
+}
+
+// PendingChange returns a Change for a request that the finalization would have affected, if t has no worker for it.
+// Until one is back, nothing shows that the cause has gone. f must have its original path.
+func (t *Table) PendingChange(f *Request) (change Change, isPending bool) {
+	unrouted := f.unrouted()
+	switch Decide(t, &unrouted).Why {
+	case NoContext, NoWorker, Unavailable, Forced, OnHold:
+		return Change{Host: f.host, Path: firstSegment(f.Path.Match),
+			Effect: "these requests would have been routed differently, and their application is now out of service",
+			Remedy: "Run the command again when it is back."}, true
 	}
 	return Change{}, false
 }
@@ -89,7 +102,7 @@ func (f *Request) unrouted() Request {
 }
 
 func accessChange(f *Request, r *rules.Rule) Change {
-	remedy := "If these clients are meant to pass, give the rule that routes them an exception, such as allow_clients: [all]."
+	remedy := "If these clients are meant to pass, give the rule that routes them its own allow_clients or auth, which replaces that of all later rules."
 	if r.Action == "reject" {
 		remedy = "If these clients are meant to pass, limit the rejection by hosts instead."
 	}
@@ -97,13 +110,13 @@ func accessChange(f *Request, r *rules.Rule) Change {
 	return Change{Host: f.host, Path: firstSegment(f.Path.Match), Effect: effect, Remedy: remedy, ByRule: true}
 }
 
-func settingChange(f *Request, r, action *rules.Rule, setting string) Change {
+func settingChange(f *Request, r, action *rules.Rule, settings []string) Change {
 	handler := action.Name() + " handles"
 	if r == action {
 		handler = "fall back to workers"
 	}
-	effect := fmt.Sprintf("%s will no longer apply %s to the requests that %s", r.Name(), setting, handler)
-	remedy := "If it is meant for them, move the setting to a rule without an action."
+	effect := fmt.Sprintf("%s will no longer apply %s to the requests that %s", r.Name(), strings.Join(settings, ", "), handler)
+	remedy := "Move the settings that are meant for them to a rule without an action."
 	return Change{Host: f.host, Path: firstSegment(f.Path.Match), Effect: effect, Remedy: remedy, ByRule: true}
 }
 
@@ -205,21 +218,6 @@ func (t *Table) PossibleChanges() (list []Change) {
 	t.eachLeavingSession(add)
 	t.eachHeaderPattern(add)
 	return list
-}
-
-// eachContextSample visits each context path under an unlisted name, and under one name of each virtual host.
-func (t *Table) eachContextSample(visit func(host, path string)) {
-	groups := map[string]*pathGroup{}
-	t.paths.each(func(path string, g *pathGroup) { groups[path] = g })
-	for _, path := range slices.Sorted(maps.Keys(groups)) {
-		inside := strings.TrimSuffix(path, "/") + "/"
-		visit(anyHost, inside)
-		for _, p := range groups[path].flattened().hostGroups {
-			if host := publicHost(slices.Values(p.aliases.names)); host != "" {
-				visit(hostname.NormalizeAlias(host), inside)
-			}
-		}
-	}
 }
 
 // eachRuleSample visits requests that each rule probably matches. A rule for a balancer's paths is also tried under

@@ -165,3 +165,16 @@ func TestPossibleChangesSkipAnExamplePathThatIsInvalid(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestChangeNamesEverySettingThatARuleLoses(t *testing.T) {
+	w := newTransitionFixture()
+	w.change(t, func(s *fsm.Settings) {
+		headers := fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-One", Value: "1"}, {Name: "X-Two", Value: "2"}}}
+		s.Rules = []fsm.Rule{{PathPrefix: "/api", Action: "route"}, {Action: "route", ResponseHeaders: headers, Compress: new(true)}}
+	})
+	w.startIn(t, "w1", "mycluster", "localhost", "/")
+	const want = "response_headers X-One, response_headers X-Two, compress true to"
+	if got := w.changeFor("a/api/", false); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -101,3 +101,30 @@ func TestZoneWarningsNameTheWorkersThatAreLeftOut(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestRuleThatTakesRequestsFromItsBalancerIsReported(t *testing.T) {
+	s := statetest.Newest(t)
+	for i, balancer := range []string{"prod", "staging"} {
+		route := fsm.JVMRoute(balancer)
+		s = statetest.MustApply(t, s,
+			fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Balancer: balancer, Type: "http", Host: "10.0.0.1", Port: 80 + i}},
+			fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop", fsm.Path("/only-" + balancer)}},
+			fsm.Command{Op: fsm.OpStatus, Route: route, Load: 50})
+	}
+	for name, c := range map[string]struct {
+		rule fsm.Rule
+		want string
+	}{
+		"one host":       {fsm.Rule{Hosts: []string{"api.example"}, Action: "route", Balancer: "prod"}, "/only-prod now serves will receive 404"},
+		"some clients":   {fsm.Rule{When: []fsm.Condition{{Cookie: "pin"}}, Action: "route", Balancer: "prod"}, "the balancer prod gets only the requests of shared.rules[0]"},
+		"its own path":   {fsm.Rule{PathPrefix: "/only-staging", Action: "route", Balancer: "staging"}, ""},
+		"another action": {fsm.Rule{PathPrefix: "/only-prod", Action: "reject"}, ""},
+	} {
+		settings := *s.Settings()
+		settings.Rules = []fsm.Rule{c.rule}
+		got := strings.Join(Warnings(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &settings}}), "\n")
+		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

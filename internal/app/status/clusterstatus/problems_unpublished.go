@@ -21,8 +21,8 @@ func unpublishedProblems(a *analysis) (list []admin.Problem) {
 		id := appid.Parse(x.Application)
 		isSame := func(p admin.Problem) bool { return p.Host == id.Host && p.Context == string(id.Path) }
 		if len(list) < maxHostProblems && isUnused(a.Members, x.Application) && !slices.ContainsFunc(list, isSame) {
-			list = append(list, admin.Problem{Code: problem.ApplicationUnpublished, Host: id.Host, Context: string(id.Path),
-				Summary: "the clients of " + x.Application + " receive 404", Detail: describeUnpublished(x)})
+			list = append(list, admin.Problem{Code: problem.ApplicationUnpublished, Host: id.Host, Alias: x.Host, Context: string(id.Path),
+				Summary: "the clients of " + x.Host + string(id.Path) + " receive 404", Detail: describeUnpublished(x)})
 		}
 	}
 	return list

@@ -3,6 +3,7 @@ package rules
 import (
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/rewrite"
@@ -46,44 +47,51 @@ func (r *Rule) Covers(host, path string) bool {
 	return r.MayMatchHost(host) && (r.pathRegex == nil || r.pathRegex.MatchString(path))
 }
 
-// LostSetting returns a rule whose setting applies in m but not in next, the match of the same request after
-// the finalization. It also describes that setting. The rule is nil if there is none.
-func (m *Matched) LostSetting(next *Matched) (*Rule, string) {
+// LostSettings returns the first rule with settings that apply in m but not in next, the match of the same request
+// after the finalization. It also names those settings. The rule is nil if there is none.
+func (m *Matched) LostSettings(next *Matched) (*Rule, []string) {
 	if slices.Equal(m.effective, next.effective) && len(m.Response) == len(next.Response) && !m.ServesFiles() {
-		return nil, ""
+		return nil, nil
 	}
 	for _, r := range m.effective {
 		if r.Action == "" {
 			continue
 		}
-		if name := lostHeader(r.response, m.Response, next.Response); name != "" {
-			return r, "response_headers " + name
+		lost := lostHeaders("response_headers", r.response, m.Response, next.Response)
+		if !m.respondsLocally() {
+			lost = append(lost, lostHeaders("request_headers", r.request, m.Request, next.Request)...)
 		}
-		if name := lostHeader(r.request, m.Request, next.Request); name != "" && !m.respondsLocally() {
-			return r, "request_headers " + name
+		if r != m.ruleForKey[keyAction] {
+			lost = append(lost, m.lostKeys(r, next)...)
 		}
-		if r == m.ruleForKey[keyAction] {
-			continue
-		}
-		for _, setting := range m.appliedKeys(r) {
-			applies := func(other *Rule) bool { return slices.Contains(next.appliedKeys(other), setting) }
-			if !slices.ContainsFunc(next.effective, applies) {
-				return r, setting
-			}
+		if lost != nil {
+			return r, lost
 		}
 	}
-	return nil, ""
+	return nil, nil
 }
 
-// lostHeader returns the name of one of a rule's own header changes that is in effect before but not after, or "".
-func lostHeader(own, before, after rewrite.Headers) string {
+// lostKeys returns the keys that r supplies in m, and no rule supplies in next.
+func (m *Matched) lostKeys(r *Rule, next *Matched) (lost []string) {
+	for _, key := range m.appliedKeys(r) {
+		applies := func(other *Rule) bool { return slices.Contains(next.appliedKeys(other), key) }
+		isHeader := strings.HasPrefix(key, "request_headers") || strings.HasPrefix(key, "response_headers") // see lostHeaders
+		if !isHeader && !slices.ContainsFunc(next.effective, applies) {
+			lost = append(lost, key)
+		}
+	}
+	return lost
+}
+
+// lostHeaders names those of a rule's own header changes that are in effect before but not after.
+func lostHeaders(key string, own, before, after rewrite.Headers) (lost []string) {
 	for _, h := range own {
 		isSame := func(other *rewrite.Header) bool { return other == h || reflect.DeepEqual(other, h) }
 		if slices.Contains(before, h) && !slices.ContainsFunc(after, isSame) {
-			return h.Name
+			lost = append(lost, key+" "+h.Name)
 		}
 	}
-	return ""
+	return lost
 }
 
 // AddedAuth returns a rule whose authentication the request must pass in next but not in m, or nil.
