@@ -92,10 +92,16 @@ func (s *State) siteMatcher(n *Node, aliases []string) func(*Node, *VHost) bool 
 		return s.legacySiteMatcher(n, aliases)
 	}
 	names := newHostSet(servedNames(aliases))
-	listsNoName := names.has(unlistedNames)
 	return func(other *Node, v *VHost) bool {
-		return names.has("*") || names.isServedBy(v.Aliases) || (listsNoName && s.isUpdatedPeer(n, other, v))
+		return names.has("*") || names.isServedBy(v.Aliases) || s.ReplacesInRoll(n, aliases, other, v)
 	}
+}
+
+// ReplacesInRoll reports whether the virtual host v of another worker replaces that of n with the given aliases,
+// whatever names it lists: that of n lists none, and a rolling deployment of both workers has updated v.
+// Every check of the workers to keep must count such a worker, although it can serve other requests than n.
+func (s *State) ReplacesInRoll(n *Node, aliases []string, other *Node, v *VHost) bool {
+	return s.RoutesExplicitly() && s.isUpdatedPeer(n, other, v) && slices.Equal(servedNames(aliases), []string{unlistedNames})
 }
 
 // isUpdatedPeer reports whether an unfinished rolling deployment includes n, and has already updated the virtual

@@ -141,3 +141,15 @@ func TestRollThatAddsTheFirstAliasCanDrainItsLastWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdatedWorkerReplacesOnlyOneThatListsNoName(t *testing.T) {
+	for aliases, want := range map[string]bool{"localhost": true, jbossAliases: true, "localhost,b.x": false, "*": false} {
+		s := runOutageScript(t, raisedState(t, explicitSchema), "UP w1 "+aliases+" /; LOAD w1; UP w2 localhost,a.x /; LOAD w2")
+		r := &Roll{Path: "/", Run: 1, Script: "ab12", Workers: []RollWorker{{Route: "w1", Host: "w1", Port: 8080}, {Route: "w2", Host: "w2", Port: 8080, Stage: RollUpdated}}}
+		s = mustAccept(t, s, r.StartCommand(0))
+		old, updated := s.Node("w1"), s.Node("w2")
+		if got := s.ReplacesInRoll(old, old.VHosts[0].Aliases, updated, &updated.VHosts[0]); got != want {
+			t.Errorf("%s: got %t", aliases, got)
+		}
+	}
+}
