@@ -63,3 +63,43 @@ func TestDeploymentThatChangesAliasesCompletesAndResumes(t *testing.T) {
 		})
 	}
 }
+
+func TestRefusalNamesTheCommandThatRemovesMachineNames(t *testing.T) {
+	for name, change := range map[string]func(*Options){
+		"path alone":     nil,
+		"listed workers": func(o *Options) { o.Workers = []string{"w1", "w2"} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newFakeCluster("w1", "w2", "w3") // w3 lists no name, and must stay in service
+				c.drainTime = 5 * pollInterval
+				for _, worker := range []string{"w1", "w2"} {
+					x := &c.worker(worker).Contexts[0]
+					x.Host = worker + ".corp.example"
+					x.Aliases = []string{"localhost", x.Host}
+				}
+				c.onUpdate = func(worker string) error {
+					x := &c.worker(worker).Contexts[0]
+					x.Host, x.Aliases = "", []string{"localhost"}
+					return nil
+				}
+				err := c.run(t, change)
+				c.want(t, err, "/shop matches several applications", "", "")
+				hinted, _ := errors.AsType[textfmt.Hinted](err)
+				const want = "quorate workers roll --context /shop --addr lb1 --worker w1,w2 --allow-outage /shop -- deploy"
+				if got := waysOut(hinted.Hint)[0][0]; got != want {
+					t.Errorf("got the command %q, want %q", got, want)
+				}
+				err = c.run(t, func(o *Options) { o.Workers, o.Expendable = []string{"w1", "w2"}, []string{"/shop"} })
+				c.want(t, err, "", "w1 w2", "")
+			})
+		})
+	}
+}
+
+func TestListedWorkersOfDifferentSitesAreRefused(t *testing.T) {
+	c := newFakeCluster("w1", "w2")
+	c.worker("w1").Contexts, c.worker("w2").Contexts = shopsAt("a.example"), shopsAt("b.example")
+	err := c.run(t, func(o *Options) { o.Workers, o.Expendable = []string{"w1", "w2"}, []string{"/shop"} })
+	c.want(t, err, "/shop matches several applications", "", "")
+}

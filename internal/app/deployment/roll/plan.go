@@ -118,11 +118,17 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isInBalancer(w) || !d.isOfSameSite(w) })
 	deployments := deploymentsAt(d.path(), selected...)
 	if d.Application.Host != "" || slices.ContainsFunc(selected, s.separatesHosts) {
-		var err error
-		deployments, err = d.Application.Select(deployments)
+		matched, err := d.Application.Select(deployments)
+		machines := workersNamedByMachine(deployments)
 		// A deployment that changes the aliases has two identities until it is complete.
-		if isUnderWay := d.isRecorded && len(d.workers) > 0; err != nil && !isUnderWay {
-			return nil, SelectorError{fmt.Errorf("--context: %w", err)}
+		isUnderWay := d.isRecorded && len(d.workers) > 0
+		switch {
+		case err != nil && machines != nil && d.Workers != nil && d.acceptsOutage():
+			// Each machine's name is an application, and the operator has selected them all.
+		case err != nil && !isUnderWay:
+			return nil, SelectorError{d.adviseOnMachineNames(fmt.Errorf("--context: %w", err), machines)}
+		default:
+			deployments = matched
 		}
 	}
 	serves := map[string]bool{}
@@ -130,6 +136,46 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 		serves[string(x.Worker)] = true
 	}
 	return slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !serves[w.Route] }), nil
+}
+
+// acceptsOutage reports whether the deployment may take the last worker of its application.
+func (d *Deployment) acceptsOutage() bool {
+	return d.Keep == 0 || slices.Contains(d.Expendable, d.path())
+}
+
+// workersNamedByMachine returns the workers whose deployment lists only the name of its machine, in natural
+// order. It returns nil if any deployment lists the name of a site, or if a worker has several.
+func workersNamedByMachine(deployments []appid.Deployment) (names []string) {
+	isSeen := map[fsm.JVMRoute]bool{}
+	for _, x := range deployments {
+		x.Site = "" // a replica reports the machine's name if there is no other
+		if isSeen[x.Worker] || len(x.SiteNames()) > 0 {
+			return nil
+		}
+		isSeen[x.Worker] = true
+		if fsm.ListsNames(x.Aliases) {
+			names = append(names, string(x.Worker))
+		}
+	}
+	slices.SortFunc(names, textfmt.Natural)
+	return names
+}
+
+// adviseOnMachineNames adds the command that updates the given workers, if any, to the error for an ambiguous
+// path. No other worker serves a machine's name, so that command must accept an outage.
+func (d *Deployment) adviseOnMachineNames(err error, workers []string) error {
+	if workers == nil {
+		return err
+	}
+	listed := Deployment{Options: d.Options, Invocation: d.Invocation}
+	listed.Workers = workers
+	command := listed.repeatCommand()
+	if !d.acceptsOutage() {
+		command = command.Flag("--allow-outage", d.path())
+	}
+	return textfmt.WithHint(err, "These workers list only their machines' names, so each of them is the only worker of its name.\n"+
+		offer("To update them all, for example to remove those aliases", command)+
+		"After removing an alias, run `quorate hosts forget NAME`")
 }
 
 // addWorkers adds the selected workers that are new to the deployment, and returns them.
