@@ -142,6 +142,7 @@ func (k *campus) start(s server) string {
 		k.send(name, fsm.Command{Op: fsm.OpEnable, Aliases: aliases, Contexts: []fsm.Path{"/"}})
 	}
 	k.model.servers[name] = s
+	k.model.noteSiteVHosts()
 	return name
 }
 
@@ -155,6 +156,8 @@ func (k *campus) register() {
 		{append(aliasesOf("blog"), "localhost")},
 		{{"localhost"}, aliasesOf("shop")},
 		{{"localhost"}, aliasesOf("shop"), aliasesOf("blog")},
+		{append(aliasesOf("blog"), "localhost"), aliasesOf("shop")},
+		{append(aliasesOf("blog"), "localhost"), {"tool.example"}},
 	})
 	known := len(k.model.misdeliveries())
 	k.start(server{balancer: pick(k.random, sharedBalancers), vhosts: vhosts})
@@ -272,6 +275,7 @@ func (k *campus) deleteRules() {
 // mayLoseClients, the change can also be refused because it takes an application from its clients.
 func (k *campus) change(next estate, mayLoseClients bool) {
 	k.note("apply %v, restricted %v, redirected %v, Host set for %v", next.sites, next.restricted, next.redirected, next.renamed)
+	next.noteSiteVHosts()
 	harms := k.model.harmsOfChange(next)
 	settings := k.settingsOf(next)
 	refusal := k.requestSettings(settings, false)
