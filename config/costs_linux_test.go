@@ -73,6 +73,21 @@ func TestLoadTimeIsLinearInRules(t *testing.T) {
 		"with errors":          func(n int) func() { return all(n, 0, true) },
 		"in the environment":   func(n int) func() { return all(0, n, false) },
 		"in a file and by env": func(n int) func() { return all(n, n, false) },
+		"that restrict paths after routes for hosts": func(n int) func() {
+			var b strings.Builder
+			b.WriteString("shared:\n  rules:\n")
+			for i := range n / 2 {
+				fmt.Fprintf(&b, "    - {hosts: [h%d.example], action: route}\n", i)
+			}
+			for i := range n / 2 {
+				fmt.Fprintf(&b, "    - {path_prefix: /p%d, allow_clients: [10.0.0.0/8]}\n", i)
+			}
+			return func() {
+				if c, err := LoadShared("q.yaml", []byte(b.String())); err != nil || len(c.Warnings) > 0 {
+					t.Error(err, c.Warnings)
+				}
+			}
+		},
 		"of one host": func(n int) func() {
 			text := []byte(oneHostFile(n))
 			return func() {

@@ -73,3 +73,48 @@ func TestEarlierAllowlistOverridesOnlyIfItAdmitsMoreClients(t *testing.T) {
 		}
 	}
 }
+
+func TestRestrictionThatIsLostForSomeHostsCausesAWarning(t *testing.T) {
+	const (
+		shop   = "{hosts: [shop.example], action: route, balancer: shop}, "
+		reject = "{path_prefix: /manager, action: reject}"
+		office = "{path_prefix: /manager, allow_clients: [10.0.0.0/8]}"
+		lost   = "[1].action: reject: does not apply to shop.example, because shared.rules[0] takes precedence and admits more requests; move this rule before shared.rules[0]"
+	)
+	for rules, want := range map[string]string{
+		shop + reject: lost,
+		shop + "{hosts: [a.example, shop.example], path: /manager, action: reject}":                          lost,
+		shop + "{hosts: ['*.example'], path_prefix: /manager, action: reject}":                               lost,
+		shop + "{path_regex: '[.]git', action: reject}":                                                      lost,
+		"{hosts: [Shop.Example], path_prefix: /a, action: route}, {path_prefix: /a/b, action: reject}":       lost,
+		"{hosts: [a.example], allow_clients: [10.0.0.0/8]}, {hosts: ['*'], allow_clients: [all]}, " + office: "[2].allow_clients: [10.0.0.0/8]: does not apply to the hosts that no rule lists, because shared.rules[1]",
+		"{hosts: [a.example], client_certificate: none}, {path_prefix: /a, client_certificate: required}":    "[1].client_certificate: required: does not apply to a.example",
+
+		"{hosts: [shop.example], allow_clients: [all], action: route, balancer: shop}, " + reject: lost,
+		"{hosts: [shop.example], allow_clients: [all]}, " + office:                                "does not apply to shop.example",
+		"{hosts: ['*'], allow_clients: [all], action: route}, " + office:                          "does not apply to the hosts that no rule lists",
+
+		"{hosts: [shop.example], allow_clients: [all], action: route}, " + reject + ", " + office: "",
+		reject + ", " + shop + "{compress: true}":                                                 "",
+		shop + office:                             "",
+		shop + "{action: reject}":                 "",
+		shop + "{path_prefix: /, action: reject}": "",
+		shop + "{hosts: ['*'], path_prefix: /manager, action: reject}":                                 "",
+		shop + "{hosts: [a.example, '*.b.example'], path_prefix: /manager, action: reject}":            "",
+		shop + "{hosts: [shop.example], path_prefix: /manager, action: reject}":                        "", // see OverriddenRestrictions
+		"{hosts: [shop.example], path_prefix: /manager, action: reject}, " + shop + reject:             "",
+		"{hosts: [shop.example], path_prefix: /manager, action: route}, " + shop + reject:              "",
+		"{hosts: [shop.example], path_prefix: /manager*, action: route}, " + reject:                    "",
+		"{hosts: [shop.example], path_prefix: /manager/status, action: route}, " + reject:              "",
+		"{hosts: [shop.example], clients: [10.0.0.0/8], action: route}, " + reject:                     "",
+		"{hosts: [shop.example], when: [{cookie: a}], action: route}, " + reject:                       "",
+		"{hosts: [old.example], action: redirect, to: 'https://new.example/'}, " + reject:              "",
+		"{hosts: [shop.example], allow_clients: [10.1.0.0/16]}, " + office:                             "",
+		"{hosts: ['*'], action: route}, {hosts: [a.example, b.example], path: /admin, action: reject}": "",
+	} {
+		got := slices.DeleteFunc(loadRules(t, rules).Warnings, func(w string) bool { return !strings.Contains(w, "does not apply to") })
+		if (len(got) == 0) != (want == "") || len(got) > 1 || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%s: got %q, want %q", rules, got, want)
+		}
+	}
+}

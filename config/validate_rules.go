@@ -20,6 +20,7 @@ func (l *loader) checkRules() {
 		return
 	}
 	l.warnOfShadowedKeys()
+	l.warnOfRestrictionsLostForHosts()
 	l.warnOfUnprotectedParents()
 	l.warnOfFileBypasses()
 	l.warnOfRedirectLoops()

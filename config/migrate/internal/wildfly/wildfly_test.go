@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
@@ -248,6 +249,29 @@ func TestWildFlyAccessFiltersBecomeRules(t *testing.T) {
 		}
 		if report := migratetest.UnwrappedReport(r, false); !strings.Contains(report, c.note) || (c.note == "") != (r.Count(migrate.Manual) == 0) {
 			t.Errorf("%s: want %q in\n%s", c.name, c.note, report)
+		}
+	}
+}
+
+// The filters of the default host do not apply to another host, and that is no reason for a warning.
+func TestExemptionOfAnotherHostCausesNoWarning(t *testing.T) {
+	const filters = `<filters><expression-filter name="list" expression="path-prefix('/in/a') -> ip-access-control(acl={'10.0.0.1 allow'})"/>` +
+		`<expression-filter name="deny" expression="path-prefix('/in/b') -> response-code(403)"/>` +
+		`<expression-filter name="wide" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`
+	const all, some = `<filter-ref name="lb"/>`, `<filter-ref name="lb" predicate="path-prefix('/in')"/>`
+	for _, first := range []string{all, some} {
+		for _, second := range []string{all, some, "", `<filter-ref name="wide"/>` + all} {
+			hosts := `<filter-ref name="list"/><filter-ref name="deny"/>` + first + `</host><host name="b">` + second + `</host>`
+			text := strings.NewReplacer(all+`</host>`, hosts, "<filters>", filters).Replace(standalone)
+			r := migratetest.FakeFiles{"s.xml": text}.Convert(t, migrate.Options{}, "s.xml")
+			rules := strings.ReplaceAll(migratetest.ListItems(t, r, "shared.rules"), "\n", ", ")
+			c, err := config.LoadShared("q.yaml", []byte("shared: {rules: ["+rules+"]}"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if warnings := strings.Join(c.Warnings, "\n"); !strings.Contains(rules, "/in/b") || strings.Contains(warnings, "does not apply to") {
+				t.Errorf("%s:\n%s", rules, warnings)
+			}
 		}
 	}
 }
