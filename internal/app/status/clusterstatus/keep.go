@@ -117,6 +117,7 @@ func (a availability) substitutesFor(x withdrawal) (list []substitutes) {
 		}
 	}
 	peers := peersOf(a.table, targets)
+	addUpdatedPeers(a.table, targets, peers)
 	for _, target := range targets {
 		s := substitutes{target.Context.ID(), map[string]bool{}, map[string]eligibility.Obstacles{}, peers[target.Context]}
 		for _, d := range slices.Concat(s.groups...) {
@@ -187,6 +188,36 @@ func peersOf(t *route.Table, targets []route.Deployment) map[*route.Context][][]
 		}
 	}
 	return peers
+}
+
+// addUpdatedPeers adds the contexts that replace a target in a rolling deployment to each of its groups. They share
+// no requests with it if the deployment adds the first alias, which could then never drain its last worker.
+func addUpdatedPeers(t *route.Table, targets []route.Deployment, peers map[*route.Context][][]route.Deployment) {
+	s := t.State()
+	if len(s.Rolls()) == 0 {
+		return
+	}
+	byPath := map[fsm.Path][]route.Deployment{}
+	for _, target := range targets {
+		byPath[target.Context.Path] = append(byPath[target.Context.Path], target)
+	}
+	updated := map[*route.Context][]route.Deployment{}
+	for d := range t.Deployments() {
+		for _, target := range byPath[d.Context.Path] {
+			other := d.Node.Record()
+			replaces := func(v fsm.VHost) bool {
+				return slices.Equal(v.Aliases, d.Aliases()) && s.ReplacesInRoll(target.Node.Record(), target.Aliases(), other, &v)
+			}
+			if slices.ContainsFunc(other.VHosts, replaces) {
+				updated[target.Context] = append(updated[target.Context], d)
+			}
+		}
+	}
+	for target, list := range updated {
+		for i, group := range peers[target] {
+			peers[target][i] = slices.Concat(group, list)
+		}
+	}
 }
 
 // unfitSubstitutes lists the workers that the state machine must not count when it checks x again.

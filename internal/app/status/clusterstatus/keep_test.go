@@ -239,3 +239,27 @@ func TestReplicaThatCannotConnectDoesNotContradictASilence(t *testing.T) {
 	freeze(in, "w1")
 	wantEqual(t, "obstacles", firstWorker(in).Contexts[0].Obstacles, eligibility.Silent)
 }
+
+func TestRollThatAddsTheFirstAliasCanDrainItsLastWorker(t *testing.T) {
+	rolling := func(aliases string, stage fsm.RollStage) scenario {
+		r := fsm.Roll{Path: "/", Run: 1, Workers: []fsm.RollWorker{{Route: "w1", Port: 8080}, {Route: "w2", Port: 8080, Stage: stage}}}
+		return scenario{}.worker("w1", "blue", aliases, "/").worker("w2", "blue", "localhost,a.example", "/").then(r.StartCommand(0))
+	}
+	for name, c := range map[string]struct {
+		scenario
+		frozen   []string
+		mayDrain bool
+	}{
+		"updated":            {rolling("localhost", fsm.RollUpdated), nil, true},
+		"not updated":        {rolling("localhost", fsm.RollPending), nil, false},
+		"updated but frozen": {rolling("localhost", fsm.RollUpdated), []string{"w2"}, false},
+		"updated but down":   {rolling("localhost", fsm.RollUpdated).down("w2"), nil, false},
+		"another name":       {rolling("localhost,b.example", fsm.RollUpdated), nil, false},
+	} {
+		in := inputOf(c.state(t))
+		freeze(in, c.frozen...)
+		if why := in.CheckKeep(&fsm.Command{Op: fsm.OpDrain, Route: "w1"}, 1, nil); (why == "") != c.mayDrain {
+			t.Errorf("%s: got %q", name, why)
+		}
+	}
+}
