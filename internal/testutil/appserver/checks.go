@@ -68,3 +68,17 @@ func CheckStickySession(t *testing.T, targets []string, path string, n int) stri
 	}
 	return fmt.Sprintf("%d visits, all at %s, which counted 1 to %d", n, worker, n)
 }
+
+// CheckAnyHostName checks that a server with its stock aliases serves path under names that it does not list.
+func CheckAnyHostName(t *testing.T, target, path string) string {
+	t.Helper()
+	hosts := []string{"localhost", "example.com", "shop.example", "lb1:8080", "203.0.113.10"}
+	client := e2ekit.NewBrowser()
+	defer client.Close()
+	for _, host := range hosts {
+		if r := client.SendTo(target, loadgen.Request{Method: http.MethodGet, Host: host, Path: path, NoCookie: true}); !r.IsServed() {
+			t.Errorf("under the name %s: %s", host, r)
+		}
+	}
+	return fmt.Sprintf("served under %d names", len(hosts))
+}

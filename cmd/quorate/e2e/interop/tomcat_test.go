@@ -36,6 +36,7 @@ func TestCheckTomcat(t *testing.T) {
 
 	k.checkDiscovery(group+":23364", "s3cret", interval)
 	k.registerWorkers()
+	k.Add("host names", "%s", appserver.CheckAnyHostName(t, k.traffic[0], "/shop/session"))
 	k.Add("a session through the 3 replicas in turn", "%s", appserver.CheckStickySession(t, k.traffic, "/shop/session", 12))
 	k.redeploy("w1")
 	k.restartWorker("w2")

@@ -47,6 +47,7 @@ func testWildFly(t *testing.T, listener string) {
 	w := k.start("wf", listener, nil)
 	k.Add("with its "+listener+" listener", "registered at all 3 replicas %s after its start", textfmt.Seconds(time.Since(began)))
 	k.Add("a session through the 3 replicas in turn", "%s", appserver.CheckStickySession(t, traffic, "/shop/session", 12))
+	k.Add("host names", "%s", appserver.CheckAnyHostName(t, traffic[0], "/shop/session"))
 	m.runWildFly(listener, "wf")
 	mate := appserver.StartTomcat(t, appserver.BuildTomcat(t), "stays", mcmp)
 	appserver.WaitUsable(k.Cluster, "stays", "/shop")

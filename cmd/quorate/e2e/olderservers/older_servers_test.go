@@ -87,6 +87,7 @@ func TestCheckOlderServers(t *testing.T) {
 				if a := k.Cluster.WorkerAt(0, start().Route()); a.Type != connector {
 					t.Errorf("registered as %s, want %s", a.Type, connector)
 				}
+				k.Add("host names", "%s", appserver.CheckAnyHostName(t, k.Traffic[0], "/shop/session"))
 				appserver.StartTomcat(t, current, "stays", k.MCMP)
 				appserver.WaitUsable(k.Cluster, "stays", "/shop")
 				k.Add("sticky sessions", "%s", checkSessionAt(t, k.Traffic, w.Route()))
