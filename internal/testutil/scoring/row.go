@@ -23,10 +23,15 @@ type Run map[string]Figures
 // Goals are requirements that do not depend on any release. They protect a row in which all releases
 // are bad.
 type Goals struct {
-	Recovers       bool // requests succeed again by the end
-	NoFailures     bool // no request fails or is slow
-	NoLostSessions bool
-	MatchesPeer    bool // no more requests fail than with the peer
+	Recovers            bool // requests succeed again by the end
+	NoFailures          bool // no request fails or is slow
+	NoAvoidableFailures bool // requests may be slow
+	NoLostSessions      bool
+	NoWrongSite         bool
+	MatchesPeer         bool // no more requests fail than with the peer
+	HalvesPeer          bool // at most half as many requests fail as with the peer
+
+	MaxFailureTime time.Duration // if set, the limit of Figures.FailureTime
 }
 
 // A Trade permits the candidate to be worse than a release in one row, for the sake of another.
@@ -121,11 +126,23 @@ func (g Goals) missedBy(candidate, peer Figures) (list []string) {
 	if g.NoFailures && candidate.Failed+candidate.Slow > 0 {
 		list = append(list, fmt.Sprintf("%d failed and %d slow requests, want none", candidate.Failed, candidate.Slow))
 	}
+	if g.NoAvoidableFailures && candidate.Avoidable > 0 {
+		list = append(list, fmt.Sprintf("%d avoidable failures, want none", candidate.Avoidable))
+	}
+	if g.NoWrongSite && candidate.WrongSite > 0 {
+		list = append(list, fmt.Sprintf("%d responses from the wrong site, want none", candidate.WrongSite))
+	}
 	if g.NoLostSessions && candidate.LostSessions > 0 {
 		list = append(list, fmt.Sprintf("%d lost sessions, want none", candidate.LostSessions))
 	}
 	if g.MatchesPeer && candidate.Failed > withNoise(peer.Failed) {
 		list = append(list, fmt.Sprintf("%d failed requests, against %d with the peer", candidate.Failed, peer.Failed))
+	}
+	if g.HalvesPeer && 2*candidate.Failed > peer.Failed {
+		list = append(list, fmt.Sprintf("%d failed requests, want at most half of the peer's %d", candidate.Failed, peer.Failed))
+	}
+	if g.MaxFailureTime > 0 && candidate.FailureTime > g.MaxFailureTime {
+		list = append(list, fmt.Sprintf("a failure took %s, want at most %s", formatUpperBound(candidate.FailureTime), formatSeconds(g.MaxFailureTime)))
 	}
 	return list
 }

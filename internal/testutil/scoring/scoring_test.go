@@ -61,7 +61,7 @@ func TestRowWithoutRequestsFails(t *testing.T) {
 }
 
 func TestMedianOfEachFigureDecides(t *testing.T) {
-	bad := Figures{Requests: 9, Failed: 8, Slow: 7, LostSessions: 6, WrongSite: 5, WebSockets: 3, Recovery: time.Minute, IsUnrecovered: true, HasWrongStatus: true}
+	bad := Figures{Requests: 9, Failed: 8, Avoidable: 4, FailureTime: time.Second, Slow: 7, LostSessions: 6, WrongSite: 5, WebSockets: 3, Recovery: time.Minute, IsUnrecovered: true, HasWrongStatus: true}
 	for _, c := range []struct {
 		runs []Figures
 		want Figures
@@ -96,6 +96,27 @@ func TestTradeCoversOnlyItsPrice(t *testing.T) {
 	}
 }
 
+func TestTradeOfSlowRequestsPermitsNoFailures(t *testing.T) {
+	for candidate, wantShortfalls := range map[Figures]int{{Slow: 70}: 0, {Slow: 71}: 1, {Failed: 1}: 1} {
+		candidate.Requests = 1000
+		row := Row{Trade: Trade{Price: Figures{Slow: 70}}, Runs: []Run{{"new": candidate, "0.1.0": {}}}}
+		if got := row.Shortfalls(columns); len(got) != wantShortfalls {
+			t.Errorf("%v: got %q, want %d shortfalls", candidate, got, wantShortfalls)
+		}
+	}
+}
+
+func TestFailureTimeIsRoundedUp(t *testing.T) {
+	for took, want := range map[time.Duration]string{
+		3 * time.Millisecond: "9 failed, fails within 0.1 s",
+		14 * time.Second:     "9 failed, fails within 14.0 s",
+	} {
+		if got := (Figures{Failed: 9, FailureTime: took}).String(); got != want {
+			t.Errorf("%s: got %q, want %q", took, got, want)
+		}
+	}
+}
+
 func TestGoalsApplyEvenIfAllReleasesMissThem(t *testing.T) {
 	for _, c := range []struct {
 		goals       Goals
@@ -106,6 +127,10 @@ func TestGoalsApplyEvenIfAllReleasesMissThem(t *testing.T) {
 		{Goals{NoFailures: true}, Figures{WebSockets: 1}, Figures{Slow: 1}},
 		{Goals{NoLostSessions: true}, Figures{Failed: 99}, Figures{LostSessions: 1}},
 		{Goals{MatchesPeer: true}, Figures{Failed: 70, IsUnrecovered: true}, Figures{Failed: 71}},
+		{Goals{HalvesPeer: true}, Figures{Failed: 25, Slow: 99}, Figures{Failed: 26}},
+		{Goals{NoAvoidableFailures: true}, Figures{Failed: 2, Slow: 99}, Figures{Failed: 1, Avoidable: 1}},
+		{Goals{NoWrongSite: true}, Figures{Failed: 99}, Figures{Failed: 1, WrongSite: 1}},
+		{Goals{MaxFailureTime: time.Second}, Figures{FailureTime: time.Second}, Figures{FailureTime: 1001 * time.Millisecond}},
 	} {
 		for figures, want := range map[Figures]int{c.meets: 0, c.miss: 1} {
 			figures.Requests = 100
