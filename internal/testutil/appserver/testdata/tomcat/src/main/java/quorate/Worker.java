@@ -47,6 +47,8 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * The property brokenPage names a page of each application, such as /session, that responds with 500.
  * The properties ping, maxAttempts, balancer and proxyURL set the mod_cluster settings of the same names.
  * The property registrationDelay is the time in ms between opening the connector and registering.
+ * With the property opensLate, it prints "started", and opens the connector only after a line on stdin.
+ * With the property rootStartsSession, the root page of each application starts a session, as an index.jsp does.
  * The property reloadTime is the time in ms that an application needs to start during a reload.
  * With the property hostName, it registers that name and listens on all addresses.
  * The property faults names a directory in which the files shop.hangs and shop.throws break the page /shop/fragile.
@@ -128,7 +130,17 @@ public final class Worker {
                 addHost(tomcat, aliases.split(","));
             }
         }
-        tomcat.start();
+        BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
+        if (Boolean.getBoolean("opensLate")) {
+            tomcat.getService().removeConnector(connector);
+            tomcat.start();
+            System.out.println("started");
+            String line = in.readLine();
+            tomcat.getService().addConnector(connector);
+            System.out.println("done " + line);
+        } else {
+            tomcat.start();
+        }
         Container server = new Container(tomcat);
         TimeUnit.MILLISECONDS.sleep(Long.getLong("registrationDelay", 0));
         service.init(server);
@@ -139,7 +151,6 @@ public final class Worker {
         status.setDaemon(true);
         status.start();
 
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         for (String line = in.readLine(); line != null && !line.equals("stop"); line = in.readLine()) {
             String[] words = line.split(" ");
             switch (words[0]) {
@@ -294,7 +305,7 @@ public final class Worker {
             }
             if (broken.contains(request.getContextPath()) || path.equals(brokenPage) || requests.incrementAndGet() % failEvery == 0) {
                 response.setStatus(500);
-            } else if (path.startsWith("/session")) {
+            } else if (path.startsWith("/session") || (path.equals("/") && Boolean.getBoolean("rootStartsSession"))) {
                 HttpSession session = request.getSession(true);
                 Integer count = (Integer) session.getAttribute("count");
                 session.setAttribute("count", count == null ? 1 : count + 1);
