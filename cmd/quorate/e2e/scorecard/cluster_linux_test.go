@@ -17,8 +17,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
-// statusPollInterval is the time between two runs of `quorate status`.
-const statusPollInterval = 4 * time.Second
+// statusPollInterval is the time between two runs of `quorate status`. The shortest outage lasts a little
+// longer than restartDelay.
+const statusPollInterval = time.Second
 
 // A cluster is the replicas of one column.
 type cluster struct {
