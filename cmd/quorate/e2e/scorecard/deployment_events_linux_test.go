@@ -28,12 +28,13 @@ const (
 
 var deploymentEvents = []event{
 	{name: "redeploy", title: "One of two Tomcats reloads the application", prepare: withSlowReload, happen: (*shop).redeploy, goals: unnoticed},
-	{name: "undeploy", title: "One of two Tomcats undeploys it", prepare: withTwoWorkers, happen: (*shop).undeploy, goals: unnoticed},
+	{name: "only-redeploys", title: "The only Tomcat undeploys it, and deploys it again",
+		prepare: withOnlyWorker, happen: (*shop).redeployOnOnlyWorker, goals: onlyDelays},
+	{name: "undeploy", title: "One of two Tomcats undeploys the application", prepare: withTwoWorkers, happen: (*shop).undeploy, goals: unnoticed},
 	{name: "parallel-version", title: "The only Tomcat deploys a parallel version, and undeploys the old one",
 		prepare: withOnlyWorker, happen: (*shop).replaceVersion, goals: unnoticed},
 	{name: "parallel-version-reconnects", title: "The same, right after its connections to the replicas were reset",
-		prepare: withOnlyWorker, happen: (*shop).replaceVersionAfterReset,
-		trade: scoring.Trade{Improves: "script-removes", Price: outageOf(missingPath)}},
+		prepare: withOnlyWorker, happen: (*shop).replaceVersionAfterReset, goals: unnoticed},
 	{name: "script-registers", title: "A script registers 20 workers, through the replicas in turn",
 		isOnlyQuorate: true, prepare: withOnlyWorker, happen: (*shop).registerByScript, goals: unnoticed},
 	{name: "script-removes", title: "A script removes applications, through the replicas in turn",
@@ -58,6 +59,17 @@ func (s *shop) redeploy() {
 	w := s.workers[0]
 	w.endSessions(func() { w.tomcat.Do("reload /shop") })
 	s.awaitReturn(w)
+}
+
+// redeployOnOnlyWorker is what Tomcat does if a WAR file is replaced. It responds with 404 until the new
+// application has started.
+func (s *shop) redeployOnOnlyWorker() {
+	w := s.workers[0]
+	w.endSessions(func() { w.tomcat.Do("undeploy /shop") })
+	time.Sleep(reloadTime)
+	w.tomcat.Do("deploy /shop")
+	s.markRepaired()
+	time.Sleep(returnTime)
 }
 
 func (s *shop) undeploy() {

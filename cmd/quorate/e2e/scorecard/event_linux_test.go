@@ -27,6 +27,8 @@ type event struct {
 
 	// prepare, if set, changes the shop before anything starts.
 	prepare func(*shop)
+	// whileIdle, if set, causes the event before the traffic starts. The shop must have only visitors.
+	whileIdle func(*shop)
 	// happen causes the event while the traffic flows, and returns when its effects are over. It must
 	// not wait for a load balancer to recover, because one of them may never do so.
 	happen func(*shop)
@@ -35,6 +37,7 @@ type event struct {
 	isOnlyQuorate  bool   // HAProxy has no equivalent
 	usesWildFly    bool
 	isUpgrade      bool // each cluster starts with the release before its own
+	isLasting      bool // the application never returns
 	expectedStatus expectedStatus
 
 	goals scoring.Goals
@@ -54,6 +57,7 @@ const (
 var (
 	unnoticed     = scoring.Goals{NoFailures: true, NoLostSessions: true}
 	keepsSessions = scoring.Goals{NoLostSessions: true}
+	onlyDelays    = scoring.Goals{NoAvoidableFailures: true}
 )
 
 // A group is one table of the scorecard.

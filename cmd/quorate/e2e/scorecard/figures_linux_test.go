@@ -4,6 +4,7 @@ package scorecard
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -16,6 +17,10 @@ const (
 	slowResponse = 2 * time.Second
 	// finalPeriod is the end of an event in which no request may fail. Each shopper sends one in it.
 	finalPeriod = visitInterval
+	// releaseTime is how long a load balancer may need to serve a waiting request after its worker's return.
+	releaseTime = 2 * time.Second
+	// lastingOutage is the time from which an outage counts as lasting.
+	lastingOutage = 30 * time.Second
 )
 
 // figures evaluates what the column's clients have seen of an event that ended at the given time.
@@ -30,10 +35,22 @@ func (c *column) figures(s *shop, ended time.Time) scoring.Figures {
 		switch {
 		case r.IsFailed() || isWrongSite:
 			f.Failed++
-			f.Recovery = max(f.Recovery, r.Sent.Sub(s.repaired))
-			f.IsUnrecovered = ended.Sub(r.Sent) < finalPeriod
+			if s.isAvoidable(r) {
+				f.Avoidable++
+			}
+			if !s.event.isLasting {
+				f.Recovery = max(f.Recovery, r.Sent.Sub(s.repaired))
+				f.IsUnrecovered = ended.Sub(r.Sent) < finalPeriod
+			}
 		case isSlow(r):
 			f.Slow++
+		}
+	}
+	if s.event.isLasting {
+		lost := s.workers[0].sessionEnds[0].to
+		f.FailureTime = records.Between(lost.Add(lastingOutage), ended).Failed().Slowest()
+		if f.FailureTime == 0 {
+			s.t.Errorf("%s has failed no request late in the outage", c.name)
 		}
 	}
 	for _, w := range c.webSockets {
@@ -42,6 +59,18 @@ func (c *column) figures(s *shop, ended time.Time) scoring.Figures {
 		}
 	}
 	return f
+}
+
+// isAvoidable reports whether a load balancer could have saved a failed request by waiting. There are two
+// exceptions. A POST whose connection to the worker has broken must not be repeated, and so gets 502 at
+// once. And a client can give up before the worker is back, because a busy host delays a JVM's start.
+func (s *shop) isAvoidable(r loadgen.Record) bool {
+	if r.IsTimeout() {
+		deadline := r.Sent.Add(patience - releaseTime)
+		return deadline.After(s.repaired) && deadline.After(s.registered)
+	}
+	isInterrupted := r.Status == http.StatusBadGateway && !isSlow(r) && r.Sent.Before(s.repaired)
+	return r.Request.Method != http.MethodPost || !isInterrupted
 }
 
 func (s *shop) isFromWrongSite(r loadgen.Record) bool {
@@ -80,6 +109,9 @@ func (c *column) describeHarm(s *shop) (text string) {
 	}
 	records := c.records()
 	describe("failed", records.Failed())
+	if s.event.goals.NoAvoidableFailures {
+		describe("avoidable", records.Failed().Where(s.isAvoidable))
+	}
 	describe("slow", records.Served().Where(isSlow))
 	describe("lost", s.sessionLosses(records))
 	return text

@@ -26,21 +26,32 @@ const (
 	// faultAftermath outlasts the return of all workers, and a grace period that starts meanwhile.
 	faultAftermath = 3*checkInterval + sessionGrace
 
+	// swapGap is the time for which nothing listens if workers swap their addresses between two checks.
+	swapGap = 300 * time.Millisecond
+	// longDowntime outlasts the 10 s for which a replica that was down still trusts the workers' addresses.
+	longDowntime = 12 * time.Second
+
 	// failingDomain is the last search domain. No worker's name is in it.
 	failingDomain = "corp.test"
 )
 
 var sharedFaultEvents = slices.Concat([]event{
 	{name: "firewall", title: "A firewall rejects connections to the only Tomcat for 2 s",
-		prepare: withOnlyNamedWorker, happen: (*shop).rejectConnections},
+		prepare: withOnlyNamedWorker, happen: (*shop).rejectConnections, goals: onlyDelays},
 	{name: "search-domain", title: "One DNS search domain fails, and a Tomcat gets another address",
 		prepare: withSearchDomains, happen: (*shop).failSearchDomain, goals: unnoticed},
-	{name: "sites-swap", title: "Two sites' Tomcats crash, and swap their addresses", prepare: withOtherSite, happen: (*shop).swapAddresses},
-	{name: "sites-restart", title: "The same, but they keep their addresses", prepare: withOtherSite, happen: (*shop).crashBothSites,
-		trade: scoring.Trade{Improves: "sites-swap", Price: outageOf(registrationDelay + checkInterval)}},
-	{name: "power-cut", title: "A power cut; the load balancers boot first", prepare: withTwoWorkers, happen: (*shop).bootBalancersFirst},
-	{name: "power-cut-workers-first", title: "A power cut; the Tomcats boot first", prepare: withTwoWorkers, happen: (*shop).bootWorkersFirst},
+	{name: "sites-swap", title: "Two sites' Tomcats crash, and swap their addresses",
+		prepare: withOtherSite, happen: (*shop).swapAddresses, goals: onlyDelays},
+	{name: "sites-restart", title: "The same, but they keep their addresses",
+		prepare: withOtherSite, happen: (*shop).crashBothSites, goals: onlyDelays},
+	{name: "idle-sites-swap", title: "Two idle sites' Tomcats swap their addresses between two checks",
+		prepare: withIdleSites, whileIdle: (*shop).swapBetweenChecks, happen: (*shop).awaitWorkers},
+	{name: "power-cut", title: "A power cut; the load balancers boot first",
+		prepare: withTwoWorkers, happen: (*shop).bootBalancersFirst, goals: keepsSessions},
+	{name: "power-cut-workers-first", title: "A power cut; the Tomcats boot first",
+		prepare: withTwoWorkers, happen: (*shop).bootWorkersFirst, goals: keepsSessions},
 	{name: "power-cut-swap", title: "A power cut, after which two sites swap their addresses", prepare: withOtherSite, happen: (*shop).bootWithSwappedAddresses},
+	{name: "unseen-swap", title: "The same, but the load balancers boot last, after more than 10 s", prepare: withOtherSite, happen: (*shop).swapBeforeBalancersBoot},
 }, healingFaults(5*time.Second), healingFaults(time.Minute))
 
 // healingFaults returns the failures of something that all workers or all replicas share. They must
@@ -235,19 +246,57 @@ func (s *shop) swapAddresses() {
 	s.bootWorkers()
 }
 
+func withIdleSites(s *shop) {
+	withOtherSite(s)
+	s.hasOnlyVisitors = true
+}
+
+// swapBetweenChecks replaces each Tomcat by one at the other's address. A JVM can need longer to start
+// than a check interval, so the successors start beforehand, and only open their ports afterwards.
+func (s *shop) swapBetweenChecks() {
+	predecessors := []worker{*s.workers[0], *s.workers[1]}
+	for i, w := range s.workers {
+		other := predecessors[1-i]
+		w.host, w.address = other.host, other.address
+		w.options = append(w.options, "-DopensLate=true")
+		s.launchTomcat(w, registrationDelay)
+	}
+	for _, w := range s.workers {
+		w.tomcat.Expect("started")
+	}
+	for i, w := range s.workers {
+		w.endSessions(predecessors[i].tomcat.Kill)
+		s.placeOn(w, w.host)
+	}
+	time.Sleep(swapGap)
+	for _, w := range s.workers {
+		w.tomcat.Do("open")
+	}
+	s.markRepaired()
+}
+
 func (s *shop) swapHosts() {
 	first, second := s.workers[0], s.workers[1]
 	firstHost := first.host
 	s.placeOn(first, second.host)
 	s.placeOn(second, firstHost)
+	s.hasSwapped = true
 }
 
 // bootWorkers starts all Tomcats after a failure, which ends when they listen.
 func (s *shop) bootWorkers() {
 	s.relaunchTomcats(s.workers...)
 	s.markRepaired()
+	s.awaitWorkers()
+}
+
+// awaitWorkers waits until all Tomcats have registered, and have had time to return to service.
+func (s *shop) awaitWorkers() {
 	for _, w := range s.workers {
 		w.awaitRegistration()
+	}
+	if s.hasSwapped {
+		s.markRegistered()
 	}
 	time.Sleep(sitetest.JavaStatusInterval + returnTime)
 }
@@ -279,4 +328,17 @@ func (s *shop) bootWithSwappedAddresses() {
 	time.Sleep(checkInterval)
 	s.swapHosts()
 	s.bootWorkers()
+}
+
+// swapBeforeBalancersBoot lets no load balancer see a refused connection. They start while the Tomcats
+// listen, but have not registered yet.
+func (s *shop) swapBeforeBalancersBoot() {
+	restored := time.After(longDowntime)
+	s.cutPower()
+	s.swapHosts()
+	<-restored
+	s.relaunchTomcats(s.workers...)
+	s.startBalancers(0, 1, 2)
+	s.markRepaired()
+	s.awaitWorkers()
 }
