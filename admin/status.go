@@ -35,11 +35,12 @@ type Status struct {
 
 	Zones *Zones `json:"zones,omitempty"` // the zones; absent without `shared.zones`
 
-	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"` // the floating IP addresses
-	Certificates []Certificate    `json:"certificates,omitempty"` // the TLS certificates
-	Rollouts     []Rollout        `json:"rollouts,omitempty"`     // the rollouts
-	Rolls        []Roll           `json:"rolls,omitempty"`        // the unfinished rolling deployments
-	Concurrency  []overload.Usage `json:"concurrency,omitempty"`  // the applications with [limits](overload.md), summed over the reachable replicas
+	FloatingIPs  []FloatingIP      `json:"floating_ips,omitempty"` // the floating IP addresses
+	Certificates []Certificate     `json:"certificates,omitempty"` // the TLS certificates
+	Rollouts     []Rollout         `json:"rollouts,omitempty"`     // the rollouts
+	Rolls        []Roll            `json:"rolls,omitempty"`        // the unfinished rolling deployments
+	Waiting      []WaitingRequests `json:"waiting,omitempty"`      // the requests that [wait for a worker](routing.md#waiting-for-a-worker), summed over the reachable replicas
+	Concurrency  []overload.Usage  `json:"concurrency,omitempty"`  // the applications with [limits](overload.md), summed over the reachable replicas
 
 	At    *Moment  `json:"at,omitempty"`    // the requested point in time; only with the parameter `at`
 	Notes []string `json:"notes,omitempty"` // caveats about an earlier status
@@ -488,4 +489,11 @@ type Finding struct {
 	Result string `json:"result"` // `ok`, `warn` or `fail`
 	What   string `json:"what"`   // the subject of the check, such as `data directory`
 	Detail string `json:"detail"` // the explanation for people
+}
+
+// WaitingRequests counts the requests that wait for the workers of one application.
+type WaitingRequests struct {
+	Host     string `json:"host,omitempty"` // the main host name of the application
+	Context  string `json:"context"`
+	Requests int    `json:"requests"`
 }

@@ -13,25 +13,26 @@ import (
 // An Application is an item of shared.applications: the settings of one context. If several items
 // match a context, only the most specific one applies.
 type Application struct {
-	Context          string        `key:"context" also:"path|contexts|path_prefix" rule:"context" doc:"Context path of the application, as its workers register it"`
-	Hosts            []string      `key:"hosts" also:"host|aliases" rule:"rule_host" doc:"Apply only to virtual hosts with one of these aliases. *.example.org matches subdomains. Omit to match all"`
-	Balancer         string        `key:"balancer" rule:"balancer_or_none" doc:"Apply only to the workers of this balancer. Omit to match all"`
-	MinWorkers       int           `key:"min_workers" default:"0" doc:"Fewer available workers are reported as a problem. If set, the application returns 503 instead of 404 when it has no worker"`
-	HealthCheck      *HealthCheck  `key:"health_check" also:"health|healthcheck|check" doc:"Active health check of the application on each worker"`
-	OutlierDetection bool          `key:"outlier_detection" default:"false" doc:"Temporarily send no new sessions to a worker whose error rate is much higher than that of its peers"`
-	SlowStart        time.Duration `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
-	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
-	Locality         string        `key:"locality" default:"auto" oneof:"auto|off" doc:"Whether new sessions stay in the zone of their replica. auto: if there are shared.zones; off: use all zones alike"`
-	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
-	AffinityCookie   string        `key:"affinity_cookie" also:"cookie" rule:"own_cookie" into:"session_cookie" doc:"Name of a cookie that quorate sets, for applications whose session IDs contain no route"`
-	SessionCookie    string        `key:"session_cookie" rule:"own_cookie" doc:"Earlier name of affinity_cookie"`
-	CookieDomain     string        `key:"affinity_cookie_domain" also:"cookie_domain" rule:"cookie_domain" doc:"Domain attribute of the affinity cookie, for sessions that span subdomains. Omit to limit the cookie to the request's host"`
-	RouteCookie      string        `key:"route_cookie" also:"stickysession|sticky_cookie" rule:"own_cookie" doc:"Name of the application's own cookie whose value has the route after a dot, such as AUTH_SESSION_ID. Omit to use the cookie that the application's workers register"`
-	Failover         Auto[bool]    `key:"failover" also:"nofailover" doc:"Whether a session can leave its worker's domain. false: return 503 instead; auto: follow shared.affinity.force"`
-	WorkerTLS        WorkerTLS     `key:"worker_tls" also:"tls|upstream_tls" doc:"TLS to the application's HTTPS workers"`
-	Protocol         string        `key:"protocol" also:"proto|http2|http_version" default:"auto" oneof:"auto|h2|http/1.1" doc:"Protocol to HTTP and HTTPS workers. auto: HTTP/2 for gRPC calls, and otherwise HTTP/1.1"`
-	Concurrency      *Concurrency  `key:"concurrency" also:"maxconn|max_requests|limits" doc:"Limits on the requests in flight, from all replicas together. Further requests are queued, and those with a session go first"`
-	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
+	Context          string              `key:"context" also:"path|contexts|path_prefix" rule:"context" doc:"Context path of the application, as its workers register it"`
+	Hosts            []string            `key:"hosts" also:"host|aliases" rule:"rule_host" doc:"Apply only to virtual hosts with one of these aliases. *.example.org matches subdomains. Omit to match all"`
+	Balancer         string              `key:"balancer" rule:"balancer_or_none" doc:"Apply only to the workers of this balancer. Omit to match all"`
+	MinWorkers       int                 `key:"min_workers" default:"0" doc:"Fewer available workers are reported as a problem. If set, the application returns 503 instead of 404 when it has no worker"`
+	HealthCheck      *HealthCheck        `key:"health_check" also:"health|healthcheck|check" doc:"Active health check of the application on each worker"`
+	OutlierDetection bool                `key:"outlier_detection" default:"false" doc:"Temporarily send no new sessions to a worker whose error rate is much higher than that of its peers"`
+	SlowStart        time.Duration       `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
+	Balancing        string              `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
+	Locality         string              `key:"locality" default:"auto" oneof:"auto|off" doc:"Whether new sessions stay in the zone of their replica. auto: if there are shared.zones; off: use all zones alike"`
+	SessionTimeout   time.Duration       `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
+	AffinityCookie   string              `key:"affinity_cookie" also:"cookie" rule:"own_cookie" into:"session_cookie" doc:"Name of a cookie that quorate sets, for applications whose session IDs contain no route"`
+	SessionCookie    string              `key:"session_cookie" rule:"own_cookie" doc:"Earlier name of affinity_cookie"`
+	CookieDomain     string              `key:"affinity_cookie_domain" also:"cookie_domain" rule:"cookie_domain" doc:"Domain attribute of the affinity cookie, for sessions that span subdomains. Omit to limit the cookie to the request's host"`
+	RouteCookie      string              `key:"route_cookie" also:"stickysession|sticky_cookie" rule:"own_cookie" doc:"Name of the application's own cookie whose value has the route after a dot, such as AUTH_SESSION_ID. Omit to use the cookie that the application's workers register"`
+	Failover         Auto[bool]          `key:"failover" also:"nofailover" doc:"Whether a session can leave its worker's domain. false: return 503 instead; auto: follow shared.affinity.force"`
+	WaitWorker       Auto[time.Duration] `key:"wait_worker" doc:"How long requests wait after the application has lost its last worker, in whole seconds. 0s: they fail at once; auto: follow shared.wait_worker"`
+	WorkerTLS        WorkerTLS           `key:"worker_tls" also:"tls|upstream_tls" doc:"TLS to the application's HTTPS workers"`
+	Protocol         string              `key:"protocol" also:"proto|http2|http_version" default:"auto" oneof:"auto|h2|http/1.1" doc:"Protocol to HTTP and HTTPS workers. auto: HTTP/2 for gRPC calls, and otherwise HTTP/1.1"`
+	Concurrency      *Concurrency        `key:"concurrency" also:"maxconn|max_requests|limits" doc:"Limits on the requests in flight, from all replicas together. Further requests are queued, and those with a session go first"`
+	Rollout          *Rollout            `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
 }
 
 // WorkerTLS overrides upstream.tls for one application.

@@ -30,6 +30,7 @@ type Application struct {
 	VerifyWorkers    string      // "full", "ca", "none", or "" for upstream.tls.verify; requires schema version 6
 	IgnoresZones     bool        // true if locality is "off"; requires schema version 6
 	CookieDomain     string      // Domain attribute of the affinity cookie, in lower case, or ""; requires schema version 9
+	WaitWorker       *int        // seconds; nil if the shared setting or the balancer decides; requires schema version 10
 }
 
 // The values of Application.Protocol.
@@ -127,6 +128,10 @@ var applicationFields = fieldTable[Application]{
 			sinceSchema(9, fieldTable[Application]{
 				newField("affinity_cookie_domain", func(a *Application) *string { return &a.CookieDomain }, stringCodec.withRename(Names.renameHost), "",
 					validator("an application's affinity_cookie_domain must be a domain name", isCookieName)),
+				sinceSchema(10, fieldTable[Application]{
+					newField("wait_worker", func(a *Application) **int { return &a.WaitWorker }, autoIntCodec, nil,
+						validator(badApplication, func(v *int) bool { return v == nil || *v >= 0 })),
+				}),
 			}),
 		}),
 	})),

@@ -215,7 +215,7 @@ func (c *NodeConfig) Named() bool {
 func (t applier) evictNode(r JVMRoute) {
 	n := t.Node(r)
 	t.addEvent(Event{Op: EventEvict, Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
-	t.removeFailed(n, "was replaced by another worker")
+	t.removeFailed(n, OutageReplaced)
 }
 
 // updateBalancer creates the balancer of cfg if it is missing, and reports whether anything changed.

@@ -18,6 +18,9 @@ type Outage struct {
 	Since    int64    // leader time of the removal
 }
 
+// OutageReplaced is the Cause of an outage whose last worker has lost its address to another one.
+const OutageReplaced = "was replaced by another worker"
+
 // size returns the total length of the outage's names.
 func (o *Outage) size() int {
 	size := len(o.Path) + len(o.Balancer) + len(o.Worker)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -104,6 +105,55 @@ func TestPathReturnsAfterAnUndeploymentThatOpensAConnection(t *testing.T) {
 		w.wantInIntervals("/a", notDeployed, fsm.EffEnabled)
 		x.wantSettled("/a", fsm.EffEnabled, len(x.links))
 	})
+}
+
+// hangUp is like reconnect, but the replicas notice that the connections have ended.
+func (x *instance) hangUp() {
+	for _, l := range x.links {
+		l.to.recordHangUp(l.conn)
+	}
+	x.reconnect()
+}
+
+func TestUndeploymentAfterAHangUpLeavesThePathInService(t *testing.T) {
+	forEachClusterSize(t, func(w *world, x *instance) {
+		w.passInterval()
+		x.hangUp()
+		x.undeployVersion("/a")
+		w.wantEffective("/a", fsm.EffEnabled)
+		w.wantInIntervals("/a", fsm.EffEnabled, fsm.EffEnabled, fsm.EffEnabled)
+	})
+}
+
+func TestScriptRemovesAtOnceUnlessItCanBeTheReconnectedWorker(t *testing.T) {
+	for name, prepare := range map[string]func(*world, *instance) (source string){
+		"the worker is still connected": func(_ *world, x *instance) string { return x.source },
+		"another host": func(_ *world, x *instance) string {
+			x.hangUp()
+			return "10.0.0.9"
+		},
+		"the worker is silent": func(_ *world, x *instance) string {
+			x.hangUp()
+			time.Sleep(2 * defaultPeriod)
+			return x.source
+		},
+		"a connection for each STATUS": func(w *world, x *instance) string {
+			x.hangUp()
+			w.passInterval()
+			x.hangUp()
+			return x.source
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWorld(t, func(w *world) {
+				x, s := w.startTomcat(1), w.replicas[0].Server
+				w.passInterval()
+				source := prepare(w, x)
+				deliver(s, newSilentConn(s), source, "REMOVE-APP", "/", "JVMRoute=w1"+appFields("/a"))
+				w.wantEffective("/a", notDeployed)
+			})
+		})
+	}
 }
 
 func TestRegistrationEndsADeferredRequest(t *testing.T) {

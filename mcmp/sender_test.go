@@ -340,7 +340,12 @@ func TestFormerInstanceDoesNotWaitForAHolderThatHasHungUp(t *testing.T) {
 		r.registrations.setBelief("w1", holder.Source, e.belief)
 		c := &conn{number: closed}
 		c.engines = map[fsm.JVMRoute]engine{"w1": e}
+		isReported := false
+		r.cfg.HungUp = func(fsm.JVMRoute) { isReported = true }
 		r.recordHangUp(c)
+		if isReported != (closed == e.conn) {
+			t.Errorf("the end of connection %d of 2 is reported: %t", closed, isReported)
+		}
 		if got := r.isGoneFor(hostA, holder); got != (closed == e.conn) {
 			t.Errorf("after the end of connection %d of 2: got %t", closed, got)
 		}

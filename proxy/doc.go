@@ -39,9 +39,9 @@
 // at its resumePoint. State that must survive a wait therefore belongs in exchange.attempt,
 // exchange.trip or the transport, and its cleanup must not be deferred.
 //
-// A queued request is parked immediately. Each direction of a tunnel, and each idle client connection,
+// A request that is queued or waits for a worker is parked immediately. Each direction of a tunnel, and each idle client connection,
 // is parked on its own. The remaining waits keep their goroutine and poll, because they have short
-// timeouts or are limited in number: for a worker or a new connection, during an upload, and inside a header section or a packet.
+// timeouts or are limited in number: for a new connection, during an upload, and inside a header section or a packet.
 //
 // # Retries
 //

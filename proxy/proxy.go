@@ -40,7 +40,7 @@ type Proxy struct {
 	// index is the table's Raft log index, for the access log. It is stored after the table and
 	// loaded before it, so it is never newer than the table.
 	index   atomic.Uint64
-	changed broadcaster // fires when the table changes or a worker becomes reachable
+	waiting waitingRequests
 
 	clients  clientSet
 	workers  workerSet

@@ -203,7 +203,7 @@ func (r *record) summarize(x *exchange) {
 
 	s.Status = r.Status
 	s.GRPCStatus = r.GRPCStatus
-	s.Duration = requestlog.Seconds(r.Duration)
+	s.Duration, s.Queued = requestlog.Seconds(r.Duration), requestlog.Seconds(r.Queue)
 	s.ClosedBy, s.Error = r.ClosedBy, r.Error
 	if d.Why == route.NoContext && s.Error == "" {
 		s.Error = d.UnpublishedCause() // not in r.Error, which would bypass the sampling of the access log

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -12,32 +11,6 @@ import (
 // historical states.
 func TableOf(s *fsm.State) *route.Table {
 	return route.Compile(s, route.Options{Carries: isSupportedType})
-}
-
-// A broadcaster wakes all goroutines that are waiting for a change.
-type broadcaster struct {
-	mu sync.Mutex
-	ch chan struct{}
-}
-
-// subscribe returns a channel that the next broadcast closes. Call it before reading the state that
-// may change.
-func (c *broadcaster) subscribe() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ch == nil {
-		c.ch = make(chan struct{})
-	}
-	return c.ch
-}
-
-func (c *broadcaster) broadcast() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ch != nil {
-		close(c.ch)
-		c.ch = nil
-	}
 }
 
 // Table returns the current routing table. It is never nil.
@@ -90,7 +63,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	}
 	p.loadClusterName()
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
-		p.undeployed.followWorker(r, p.Table().State(), t.State(), p.stats)
+		p.undeployed.followWorker(r, p.Table().State(), t.State(), p.stats, p.cfg.DefaultWait)
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.displaced.followClaims(p.Table(), t, p.stats)
@@ -105,7 +78,6 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		}
 	}
 	p.workers.refreshHostNames(routes)
-	p.changed.broadcast()
 }
 
 // InFlight returns the number of this replica's requests in flight for a context of a worker.

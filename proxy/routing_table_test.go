@@ -63,41 +63,6 @@ func TestRequestsAreSpreadByLoadFactor(t *testing.T) {
 	}
 }
 
-// With WaitWorker, a request wakes up as soon as the table changes.
-func TestWaitWorker(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
-	r := startProxy(t, nil)
-	w := startWorker(t, respondWithName("w1"))
-	wait60 := func(n *fsm.NodeConfig) { n.WaitWorker = 60 }
-	r.register("w1", w, wait60)
-	r.setLoad("w1", -1)
-	c := dial(t, r.addr)
-	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	testenv.Eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
-	r.apply(fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: -1}) // a change that does not make the worker available
-	r.setLoad("w1", 50)
-	c.read("GET").want(t, 200, "w1") // the client gives up long before the wait would time out
-
-	// The wait times out.
-	r.register("w1", w, func(n *fsm.NodeConfig) { n.WaitWorker = 1 })
-	r.setLoad("w1", -1)
-	began := time.Now()
-	r.get("/").want(t, 503, msgNoWorker)
-	if took := time.Since(began); took < 900*time.Millisecond {
-		t.Errorf("waited %s", took)
-	}
-
-	// The wait ends when the client disconnects.
-	r.register("w1", w, wait60)
-	r.setLoad("w1", -1)
-	c = dial(t, r.addr)
-	c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	testenv.Eventually(t, "the request waits", func() bool { return r.Stats().InFlight == 1 })
-	c.Close()
-	testenv.Eventually(t, "the request is gone", func() bool { return r.Stats().InFlight == 0 })
-}
-
 // Without a leader, a worker's messages apply to this replica only. They accumulate until the worker
 // agrees with the log.
 func TestOverrideAppliesUntilAgreed(t *testing.T) {

@@ -197,7 +197,7 @@ func TestApplicationsOfARemovedWorkerKeepTheirDemand(t *testing.T) {
 	}
 	after, _ := fsm.Preview(r.state, fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
 	u := demandCounters{byPath: map[fsm.Path]map[string]*demandCounter{}}
-	u.followWorker("w1", r.state, after, r.stats)
+	u.followWorker("w1", r.state, after, r.stats, 0)
 	r.apply(fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/other"}},
 		fsm.Command{Op: fsm.OpRemove, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/", "/cart"}})
 	for _, c := range []struct {

@@ -62,7 +62,7 @@ func (s *workerSet) init(p *Proxy) (err error) {
 		PreserveHost:    s.settings().PreserveHost,
 		Carries:         isSupportedType,
 		Cluster:         p.clusterName,
-		Recovered:       p.changed.broadcast,
+		Table:           p.Table,
 		Log:             p.log,
 		Now:             p.cfg.Now,
 	})

@@ -53,6 +53,8 @@ type Report struct {
 	// Release 0.4.0 does not report them.
 	Applications []errorrate.Application `json:"applications,omitempty"`
 
+	Waiting map[string]int `json:"waiting,omitempty"` // the number of requests that wait for a worker, by application
+
 	Unpublished []Unpublished `json:"unpublished,omitempty"` // applications that this replica's clients keep asking for in vain
 	Unused      []string      `json:"unused,omitempty"`      // the applications in any replica's Unpublished that have had no users on this one
 

@@ -108,9 +108,9 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Zones })
 	}
 	var set []string
-	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge`, `sites` and header patterns
+	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge`, `sites` and later settings
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return name == feature.Tracing || name == feature.ExpectedFailures || name == feature.DeclaredSites || name == feature.HeaderPatterns
+			return slices.Contains([]string{feature.Tracing, feature.ExpectedFailures, feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting}, name)
 		})
 	} else if slices.Contains(l.features, feature.Tracing) {
 		collector, err := localcluster.StartCollector()

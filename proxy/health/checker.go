@@ -4,7 +4,7 @@
 // A refused connection or a failed probe marks a worker as suspect, and a successful probe clears
 // the mark. A response to a client request also clears it, unless the worker is suspect because of
 // an unhealthy response to a probe. A registered worker that has refused a connection
-// must also send STATUS again; see package restartgate.
+// must also show who it is; see package restartgate.
 //
 // A worker that accepts connections but responds late to probes is marked as slow and stays in
 // service. It becomes suspect only after it has responded to nothing for the duration of the
@@ -47,9 +47,11 @@ type Config struct {
 	PreserveHost    bool                                // requests carry the client's Host header, not the worker's address
 	Carries         func(typ string) bool               // reports whether requests are routed to workers of this type
 	Cluster         func() string                       // returns the cluster ID for loop detection headers; "" until one is assigned
-	Recovered       func()                              // called when a worker becomes reachable again, or a last resort
 	Log             *slog.Logger
 	Now             func() time.Time
+
+	// Table returns the current routing table.
+	Table func() *route.Table
 
 	// Applications can override how certificates are verified. Verification returns the way for the
 	// checks of a worker as a whole, and VerifiedTLS the configuration for a way. Both are optional.

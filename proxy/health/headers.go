@@ -1,6 +1,7 @@
 package health
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -14,6 +15,14 @@ func HeaderLines(headers []fsm.Header) string {
 		lines.WriteString(h.Name + ": " + h.Value + "\r\n")
 	}
 	return lines.String()
+}
+
+// addLines adds the fields of some header lines to h.
+func addLines(h http.Header, lines string) {
+	for line := range strings.Lines(lines) {
+		name, value, _ := strings.Cut(line, ":")
+		h.Add(name, strings.TrimSpace(value))
+	}
 }
 
 // withUserAgent adds the default User-Agent to header lines that have none.

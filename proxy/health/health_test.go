@@ -41,7 +41,6 @@ func newChecker(t *testing.T, s Settings) *Checker {
 		TLS:             func(string) *tls.Config { return &tls.Config{InsecureSkipVerify: true} },
 		Carries:         anyType,
 		Cluster:         func() string { return "" },
-		Recovered:       func() {},
 		Log:             slog.New(slog.DiscardHandler),
 		Now:             time.Now,
 	})

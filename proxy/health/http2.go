@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
-	"strings"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/fsm"
@@ -80,7 +80,7 @@ func (w *Worker) probeAnyProtocol(ctx context.Context, config *fsm.NodeConfig, a
 }
 
 // getHTTP2 is get for HTTP/2. A gRPC check that passes, and a check without a request, have the status 200.
-func (c *Checker) getHTTP2(ctx context.Context, to endpoint, check *fsm.HealthCheck) (status int, err error) {
+func (c *Checker) getHTTP2(ctx context.Context, to endpoint, check *fsm.HealthCheck, fields http.Header) (status int, err error) {
 	if check.Path == "" && check.GRPC == "" {
 		return http.StatusOK, c.exchangeSettings(ctx, to)
 	}
@@ -91,15 +91,12 @@ func (c *Checker) getHTTP2(ctx context.Context, to endpoint, check *fsm.HealthCh
 	defer transport.CloseIdleConnections()
 	header := http.Header{}
 	server := to.scheme + "://" + cmp.Or(to.virtualHost, Address(to.host, to.port))
-	for line := range strings.Lines(withUserAgent(HeaderLines(check.Headers))) {
-		name, value, _ := strings.Cut(line, ":")
-		header.Add(name, strings.TrimSpace(value))
-	}
+	addLines(header, withUserAgent(HeaderLines(check.Headers)))
 	if check.GRPC != "" {
 		status = http.StatusOK
 		err = grpcwire.CheckHealth(ctx, transport, server, check.GRPC, header)
 	} else {
-		status, err = getStatus(ctx, transport, server+check.Path, header)
+		status, err = getStatus(ctx, transport, server+check.Path, header, fields)
 	}
 	if err != nil {
 		if cause := c.exchangeSettings(ctx, to); cause == ErrNoHTTP2 || cause == errAJP {
@@ -109,7 +106,7 @@ func (c *Checker) getHTTP2(ctx context.Context, to endpoint, check *fsm.HealthCh
 	return status, err
 }
 
-func getStatus(ctx context.Context, via http.RoundTripper, url string, header http.Header) (int, error) {
+func getStatus(ctx context.Context, via http.RoundTripper, url string, header, fields http.Header) (int, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a valid URL", fsm.MaskURLQuery(url)) // err would contain any secret
@@ -118,6 +115,9 @@ func getStatus(ctx context.Context, via http.RoundTripper, url string, header ht
 	resp, err := via.RoundTrip(req)
 	if err != nil {
 		return 0, err
+	}
+	if fields != nil {
+		maps.Copy(fields, resp.Header)
 	}
 	return resp.StatusCode, resp.Body.Close()
 }

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
+	"net/http"
 	"net/textproto"
 	"os"
 	"strconv"
@@ -219,7 +221,7 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost, headers st
 			path = "/"
 		}
 	}
-	status, err := c.requestStatus(conn, method, path, address, virtualHost, headers)
+	status, err := c.requestStatus(conn, method, path, address, virtualHost, headers, nil)
 	if err != nil {
 		return err
 	}
@@ -239,9 +241,13 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost, headers st
 	return nil
 }
 
+// maxHeadBytes is how much of a response a check reads at most.
+const maxHeadBytes = 64 << 10
+
 // requestStatus sends one HTTP request and returns the status code of the final response. The
-// lines are further request headers.
-func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHost, lines string) (int, error) {
+// lines are further request headers. It adds the response's header fields to fields, unless that is
+// nil. Otherwise the status line is enough.
+func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHost, lines string, fields http.Header) (int, error) {
 	who := "Connection: close\r\n"
 	if name := c.Cluster(); name != "" {
 		who = loopdetect.Check + ": " + name + "\r\nConnection: close, " + loopdetect.Check + "\r\n"
@@ -251,7 +257,7 @@ func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHos
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", request, err)
 	}
-	r := bufio.NewReaderSize(io.LimitReader(conn, 4096), 512)
+	r := bufio.NewReaderSize(io.LimitReader(conn, maxHeadBytes), 512)
 	for {
 		raw, err := r.ReadSlice('\n')
 		if err != nil && !errors.Is(err, bufio.ErrBufferFull) && len(raw) == 0 {
@@ -265,14 +271,17 @@ func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHos
 			line = fsm.MaskURLQuery(line) // the worker may have echoed the request
 			return 0, &AnswerError{fmt.Sprintf("%s: received %.20q, which is not HTTP", request, line), wrongProtocol}
 		}
-		if status >= 200 && status != loopdetect.Status {
+		if status >= 200 && status != loopdetect.Status && fields == nil {
 			return status, nil
 		}
-		headers, _ := textproto.NewReader(r).ReadMIMEHeader()
+		headers, err := textproto.NewReader(r).ReadMIMEHeader()
 		if port, name, ok := strings.Cut(headers.Get(loopdetect.Replica), " "); ok {
 			return 0, &AnswerError{fmt.Sprintf("%s is the %s port of replica %s, not a worker", address, port, name), replica}
 		}
 		if status >= 200 {
+			if fields != nil && err == nil { // a value that is cut short could look like another
+				maps.Copy(fields, http.Header(headers))
+			}
 			return status, nil
 		}
 	}

@@ -77,7 +77,7 @@ func (w *fixture) wantReceivers(t *testing.T, byURL map[string]string) {
 	for url, want := range byURL {
 		f := hostRequest(url)
 		d := Decide(w.table, f)
-		if got := formatDecision(&d, f); !strings.HasPrefix(got, want+" ") {
+		if got := formatDecision(w.table, &d, f); !strings.HasPrefix(got, want+" ") {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}
 	}

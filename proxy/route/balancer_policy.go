@@ -2,7 +2,6 @@ package route
 
 import (
 	"sync/atomic"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -19,17 +18,16 @@ type Balancer struct {
 func (b *Balancer) Policy() *Policy { return b.policy.Load() }
 
 // A Policy specifies how a balancer handles sessions and failures. Its values come from CONFIG
-// unless shared.affinity, shared.max_attempts or shared.wait_worker overrides them.
+// unless shared.affinity or shared.max_attempts overrides them.
 type Policy struct {
-	Cookie      string        // name of the session cookie
-	PathParam   string        // name of the session's path parameter
-	OwnCookie   string        // name of the affinity cookie that quorate sets, or ""
-	Sticky      bool          // sticky sessions are enabled; if false, so are Force and Remove
-	Force       bool          // a session cannot fail over outside its domain
-	Remove      bool          // the session ID is removed when a session leaves its domain
-	Delimiter   string        // separates the routes in a ranked session ID
-	WaitWorker  time.Duration // how long a request waits if no worker is available
-	MaxAttempts int           // number of retries after the first attempt; none if 0 or less
+	Cookie      string // name of the session cookie
+	PathParam   string // name of the session's path parameter
+	OwnCookie   string // name of the affinity cookie that quorate sets, or ""
+	Sticky      bool   // sticky sessions are enabled; if false, so are Force and Remove
+	Force       bool   // a session cannot fail over outside its domain
+	Remove      bool   // the session ID is removed when a session leaves its domain
+	Delimiter   string // separates the routes in a ranked session ID
+	MaxAttempts int    // number of retries after the first attempt; none if 0 or less
 
 	forced   bool   // Force comes from a shared setting rather than from CONFIG
 	sameSite string // SameSite attribute of OwnCookie, or "" for auto
@@ -63,12 +61,10 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 		sameSite:    sameSiteAttributes[a.SameSite],
 		secure:      a.Secure,
 	}
-	wait := b.WaitWorker
 	overrideIfSet(&p.Sticky, a.Sticky)
 	overrideIfSet(&p.Force, a.Force)
 	overrideIfSet(&p.Remove, a.Drop)
 	overrideIfSet(&p.MaxAttempts, s.MaxAttempts)
-	overrideIfSet(&wait, s.WaitWorker)
 	if a.Cookie != "" {
 		p.Cookie, p.isCookieConfigured = a.Cookie, true
 	}
@@ -81,7 +77,6 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 	p.Force = p.Force && p.Sticky
 	p.forced = p.Force && a.Force != nil
 	p.Remove = p.Remove && p.Sticky
-	p.WaitWorker = time.Duration(max(0, wait)) * time.Second
 	return p
 }
 

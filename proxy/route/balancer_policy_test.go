@@ -2,14 +2,13 @@ package route
 
 import (
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
 
 func TestSharedSettingsOverrideConfig(t *testing.T) {
 	yes, no, two := true, false, 2
-	all := Policy{Cookie: "SID", PathParam: "sid", Sticky: true, Force: true, Remove: true, WaitWorker: 5 * time.Second, MaxAttempts: 1, Delimiter: "."}
+	all := Policy{Cookie: "SID", PathParam: "sid", Sticky: true, Force: true, Remove: true, MaxAttempts: 1, Delimiter: "."}
 	for name, c := range map[string]struct {
 		set  func(b *fsm.Balancer, s *fsm.Settings)
 		want func(p *Policy)
@@ -23,13 +22,13 @@ func TestSharedSettingsOverrideConfig(t *testing.T) {
 		"sticky all the same": {func(b *fsm.Balancer, s *fsm.Settings) { b.Sticky, s.Affinity.Sticky = false, &yes }, func(*Policy) {}},
 		"settings": {func(_ *fsm.Balancer, s *fsm.Settings) {
 			s.Affinity.Force, s.Affinity.Drop, s.Affinity.Cookie, s.Affinity.PathParam = &no, &no, "C", "P"
-			s.MaxAttempts, s.WaitWorker = &two, &two
+			s.MaxAttempts = &two
 		}, func(p *Policy) {
-			*p = Policy{Cookie: "C", PathParam: "P", Sticky: true, WaitWorker: 2 * time.Second, MaxAttempts: 2, Delimiter: "."}
+			*p = Policy{Cookie: "C", PathParam: "P", Sticky: true, MaxAttempts: 2, Delimiter: "."}
 			p.isCookieConfigured, p.isPathParamConfigured = true, true
 		}},
 	} {
-		b := fsm.Balancer{Cookie: "SID", PathParam: "sid", Sticky: true, StickyForce: true, StickyDrop: true, WaitWorker: 5, MaxAttempts: 1}
+		b := fsm.Balancer{Cookie: "SID", PathParam: "sid", Sticky: true, StickyForce: true, StickyDrop: true, MaxAttempts: 1}
 		s, want := fsm.DefaultSettings(), all
 		c.set(&b, &s)
 		c.want(&want)

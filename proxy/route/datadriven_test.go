@@ -355,7 +355,7 @@ func (w *fixture) routeLine(t *testing.T, b *strings.Builder, words []string) {
 			d.End()
 		}
 		if times == 1 {
-			fmt.Fprintln(b, formatDecision(&d, f))
+			fmt.Fprintln(b, formatDecision(w.table, &d, f))
 			return
 		}
 		if d.Node == nil {
@@ -375,7 +375,7 @@ func (w *fixture) routeLine(t *testing.T, b *strings.Builder, words []string) {
 	fmt.Fprintln(b, strings.Join(keys, ", "))
 }
 
-func formatDecision(d *Decision, f *Request) string {
+func formatDecision(t *Table, d *Decision, f *Request) string {
 	var s []string
 	if d.Node == nil {
 		s = append(s, strconv.Itoa(d.Status), d.Why.String())
@@ -385,8 +385,8 @@ func formatDecision(d *Decision, f *Request) string {
 		if d.RetryAfter > 0 {
 			s = append(s, fmt.Sprintf("(retry after %d)", d.RetryAfter))
 		}
-		if d.Wait > 0 {
-			s = append(s, fmt.Sprintf("(may wait %s)", d.Wait))
+		if wait := t.AbsenceOf(f, d).Limit.Duration; wait > 0 {
+			s = append(s, fmt.Sprintf("(may wait %s)", wait))
 		}
 		return strings.Join(s, " ")
 	}

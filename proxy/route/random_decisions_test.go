@@ -237,7 +237,7 @@ func (c *randomCluster) send(out io.Writer, name string) {
 		if d != x.Decision {
 			c.t.Fatalf("%s: decided %+v, but explained %+v", name, d, x.Decision)
 		}
-		fmt.Fprintln(out, name, f.Path.Target, f.Cookies, x.Outcome, d.Path, d.RetryAfter, d.Wait, d.Session, d.Wanted, d.Sticky, d.HasSession(), d.IsDraining(), x.Steps)
+		fmt.Fprintln(out, name, f.Path.Target, f.Cookies, x.Outcome, d.Path, d.RetryAfter, d.Session, d.Wanted, d.Sticky, d.HasSession(), d.IsDraining(), x.Steps)
 		if d.Node == nil {
 			return
 		}

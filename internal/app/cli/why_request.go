@@ -52,6 +52,9 @@ func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Loc
 		}
 		line("attempt", "%s: %s (%s, total %s)", strings.Join(textfmt.NonEmpty(a.Target(), a.Address), " at "), a.Outcome(), times, a.Duration)
 	}
+	if r.Queued > 0 {
+		line("waited", "%s for a worker or a free slot", r.Queued)
+	}
 	line("outcome", "%s", r.Outcome())
 	if r.IsExcused() {
 		line("counted", "as a failure that a rule exempts from the judgement: %s", r.Kind)

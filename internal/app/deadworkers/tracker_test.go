@@ -155,29 +155,6 @@ func TestScriptedWorkerIsStillKnownAfterARestart(t *testing.T) {
 	after.wantWait(t, "replaced by a worker", true)
 }
 
-func TestWaitIsLimitedIfThisReplicaLagsBehindTheReceiverOfStatus(t *testing.T) {
-	for name, c := range map[string]struct {
-		peerIndex uint64
-		heard     time.Duration // ago
-		returns   bool
-	}{
-		"newer state":                {2, 0, true},
-		"newer state, silent worker": {2, time.Minute, false},
-		"same state, earlier STATUS": {1, 15 * time.Second, false},
-	} {
-		r := newReplica(t, 8009)
-		r.die()
-		r.peer.AppliedIndex = c.peerIndex
-		r.peer.Heard = []raftnode.Heard{{Route: "w1", Age: c.heard.Milliseconds(), Cadence: restartgate.Periodic}}
-		r.Update()
-		gate, now := r.Proxy.HealthOf(r.Proxy.Table().Node("w1")).Gate(), time.Now()
-		atOnce, later := gate.Admit(now), gate.Admit(now.Add(restartgate.MaxWait))
-		if atOnce || later != c.returns {
-			t.Errorf("%s: the worker returns at once: %t, after the wait: %t", name, atOnce, later)
-		}
-	}
-}
-
 // usedDataDir returns the directory of a replica that has run before w1 registered.
 func usedDataDir(t *testing.T) string {
 	dir, r := t.TempDir(), newReplica(t, 8009)
@@ -209,13 +186,31 @@ func (r *replica) waitAfterRefusal() string {
 	return "unlimited"
 }
 
-func TestWaitIsLimitedWhileAPeerDoesNotReport(t *testing.T) {
-	for isReachable, want := range map[bool]string{true: "unlimited", false: "limited"} {
+func TestWaitForARegularStatusHasNoLimit(t *testing.T) {
+	heard := []raftnode.Heard{{Route: "w1", Cadence: restartgate.Periodic}}
+	for name, peer := range map[string]raftnode.Member{
+		"peer reports":         {Reachable: true},
+		"peer does not report": {},
+		"peer is ahead":        {Reachable: true, Report: raftnode.Report{AppliedIndex: 2, Heard: heard}},
+	} {
 		r := newReplica(t, 8009)
 		r.heard.Cadence = restartgate.Periodic
-		r.Peers = func() []raftnode.Member { return []raftnode.Member{{Reachable: isReachable}} }
-		if got := r.waitAfterRefusal(); got != want {
-			t.Errorf("peer reachable %t: the wait is %s, want %s", isReachable, got, want)
+		r.Peers = func() []raftnode.Member { return []raftnode.Member{peer} }
+		if got := r.waitAfterRefusal(); got != "unlimited" {
+			t.Errorf("%s: the wait is %s", name, got)
+		}
+	}
+}
+
+func TestFirstStatusAfterARestartKeepsTheCadence(t *testing.T) {
+	for first, want := range map[restartgate.Cadence]string{restartgate.Unknown: "unlimited", restartgate.Once: "none"} {
+		dir, before, after := usedDataDir(t), newReplica(t, 8009), newReplica(t, 8009)
+		before.heard.Cadence = restartgate.Periodic
+		before.restoreAndSave(t, dir)
+		after.heard = mcmp.Heard{Ago: time.Second, Cadence: first}
+		after.restoreAndSave(t, dir)
+		if got := after.waitAfterRefusal(); got != want {
+			t.Errorf("cadence %d: the wait is %s, want %s", first, got, want)
 		}
 	}
 }

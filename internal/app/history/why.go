@@ -90,6 +90,10 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	answer := x.Outcome
+	if wait := settings.ExplainWait(t, facts, &x.Decision); wait != "" {
+		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait})
+		answer += ", unless a worker returns in time"
+	}
 	why.Context = x.Decision.Path
 	why.NoContext = x.Decision.Why == route.NoContext
 	if h := x.Decision.OnHold; h != nil {

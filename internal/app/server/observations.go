@@ -112,7 +112,7 @@ func (s *Server) currentView(problems []admin.Event) *eventlog.View {
 		}
 	}
 	for _, r := range unreachable {
-		if deadworkers.IsBarred(s.proxy, r) {
+		if deadworkers.LacksStatus(s.proxy, r) {
 			conditions = append(conditions, admin.Event{Op: observation.Awaited, Route: string(r)})
 		}
 	}

@@ -139,7 +139,7 @@ func TestViewListsUncheckedWorkersInOrder(t *testing.T) {
 	})
 }
 
-func TestViewListsARestartedWorkerOnlyWhileItIsNoLastResort(t *testing.T) {
+func TestViewListsARestartedWorkerUntilItsStatus(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		f.addWorker("w1", "a")
 		isListed := func() bool {
@@ -147,9 +147,9 @@ func TestViewListsARestartedWorkerOnlyWhileItIsNoLastResort(t *testing.T) {
 		}
 		w1 := f.proxy.HealthOf(f.proxy.Table().Node("w1"))
 		w1.Suspect(syscall.ECONNREFUSED)
-		wantEqual(t, "with unknown rivals", isListed(), true)
-		w1.RecordStatus(restartgate.Status{Rivals: restartgate.Rivals{AreAbsent: true}})
-		wantEqual(t, "without rivals", isListed(), false)
+		wantEqual(t, "after the refusal", isListed(), true)
+		w1.RecordStatus(restartgate.Status{Last: time.Now()})
+		wantEqual(t, "after STATUS", isListed(), false)
 	})
 }
 

@@ -66,6 +66,7 @@ func (s *Server) peerReport() raftnode.Report {
 	r.Provisional, r.Doubts = wiring.ProvisionalWorkers(table), s.mcmp.Doubts()
 	r.Obstacles = clusterstatus.ObstaclesToReport(table)
 	r.Draining = s.drainingReport(s.proxy.Draining())
+	r.Waiting = s.waitingReport()
 	r.Unpublished, r.Unused = s.unpublishedReport()
 	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))
 	return r
@@ -82,7 +83,7 @@ func (s *Server) workerReport(route fsm.JVMRoute, p fsm.Path) (r raftnode.Report
 	if n != nil && table.IsProvisional(n) {
 		r.Provisional = []fsm.JVMRoute{route}
 	}
-	if n != nil && n.Suspect() {
+	if isReachable, _ := s.proxy.Reachable(route); n != nil && !isReachable {
 		r.Unreachable = []fsm.JVMRoute{route}
 	}
 	return r
@@ -107,6 +108,14 @@ func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
 			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
 	}
 	return list
+}
+
+func (s *Server) waitingReport() map[string]int {
+	counts := map[string]int{}
+	for id, requests := range s.proxy.WaitingRequests() {
+		counts[id.String()] = requests
+	}
+	return counts
 }
 
 // unpublishedReport lists the applications that this replica's clients keep asking for in vain. Of those and the

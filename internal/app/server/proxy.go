@@ -45,6 +45,7 @@ func (s *Server) openTraffic() error {
 		DisallowedMethods: t.DisallowedMethods,
 		Underscores:       t.Underscores,
 		Concurrency:       s.concurrency,
+		DefaultWait:       proxy.DefaultWaitWorker,
 		Files:             new(allowdir.Policy),
 		Compression:       localconfig.ProxyCompression(t.Compression),
 		Alive:             s.supervisor.Alive(),

@@ -24,6 +24,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		CookieDomain:     a.CookieDomain,
 		RouteCookie:      a.RouteCookie,
 		Failover:         AutoToPtr(a.Failover),
+		WaitWorker:       secondsInLog(a.WaitWorker),
 	}
 	if a.WorkerTLS.Verify != "auto" {
 		log.VerifyWorkers = a.WorkerTLS.Verify
@@ -65,6 +66,7 @@ func applicationInFile(a fsm.Application) config.Application {
 		CookieDomain:     a.CookieDomain,
 		RouteCookie:      a.RouteCookie,
 		Failover:         ptrToAuto(a.Failover),
+		WaitWorker:       secondsInFile(a.WaitWorker),
 		WorkerTLS:        config.WorkerTLS{Verify: cmp.Or(a.VerifyWorkers, "auto")},
 	}
 	if a.IgnoresZones {

@@ -47,10 +47,7 @@ func FromConfig(h config.Shared, voters int) *fsm.Settings {
 	if h.UseAlias.Given {
 		s.UseAlias = strconv.FormatBool(h.UseAlias.Value)
 	}
-	if h.WaitWorker.Given {
-		seconds := ClampInt32(h.WaitWorker.Value / time.Second)
-		s.WaitWorker = &seconds
-	}
+	s.WaitWorker = secondsInLog(h.WaitWorker)
 	s.Rules = slices.Grow(s.Rules, len(h.Rules))
 	for _, r := range h.Rules {
 		s.Rules = append(s.Rules, ruleInLog(r))
@@ -98,9 +95,7 @@ func ToConfig(s *fsm.Settings) config.Shared {
 	if s.Deterministic {
 		h.Failover = "deterministic"
 	}
-	if s.WaitWorker != nil {
-		h.WaitWorker = config.Auto[time.Duration]{Given: true, Value: time.Duration(*s.WaitWorker) * time.Second}
-	}
+	h.WaitWorker = secondsInFile(s.WaitWorker)
 	h.Rules = slices.Grow(h.Rules, len(s.Rules))
 	for _, r := range s.Rules {
 		h.Rules = append(h.Rules, ruleInFile(r))
@@ -166,4 +161,20 @@ func settingsDifferences(a, b *fsm.Settings) []config.Difference {
 		}
 	}
 	return all
+}
+
+// secondsInLog converts an optional duration to whole seconds.
+func secondsInLog(d config.Auto[time.Duration]) *int {
+	if !d.Given {
+		return nil
+	}
+	return new(ClampInt32(d.Value / time.Second))
+}
+
+// secondsInFile is the inverse of secondsInLog.
+func secondsInFile(seconds *int) config.Auto[time.Duration] {
+	if seconds == nil {
+		return config.Auto[time.Duration]{}
+	}
+	return config.Auto[time.Duration]{Given: true, Value: time.Duration(*seconds) * time.Second}
 }

@@ -27,8 +27,8 @@ func WorkersWorthAMove(t *route.Table, reachable func(fsm.JVMRoute) (bool, error
 		if !n.Suspect() || t.IsProvisional(n) {
 			continue
 		}
-		_, err := reachable(fsm.JVMRoute(n.Route))
-		if !errors.Is(err, health.ErrAwaitingStatus) {
+		isReachable, err := reachable(fsm.JVMRoute(n.Route))
+		if !isReachable && !errors.Is(err, health.ErrAwaitingStatus) {
 			workers = append(workers, fsm.JVMRoute(n.Route))
 		}
 	}

@@ -33,6 +33,8 @@ func (r *Request) Cause() string {
 		return "the session's worker " + r.SessionRoute + " was not available"
 	case r.Failover:
 		return "the session's route names no known worker"
+	case r.Queued >= slowDuration:
+		return "waited " + r.Queued.String() + " for a worker"
 	}
 	return ""
 }

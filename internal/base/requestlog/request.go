@@ -25,13 +25,14 @@ type Request struct {
 	Host     string    `json:"host"`               // the requested host
 	Path     string    `json:"path"`               // the requested path
 
-	Status   int     `json:"status"`              // the status code; 499 if the client disconnected first, and 0 while in flight
-	Duration Seconds `json:"duration"`            // the duration, or the age while in flight
-	Waiting  string  `json:"waiting,omitempty"`   // what a request in flight is waiting for
-	ClosedBy string  `json:"closed_by,omitempty"` // `client`, `worker` or `quorate`, unless a worker's response was complete
-	Error    string  `json:"error,omitempty"`     // why the request failed, as in the [access log](logging.md#access-log)
-	BytesIn  int64   `json:"bytes_in"`            // the body bytes from the client
-	BytesOut int64   `json:"bytes_out"`           // the body bytes to the client
+	Status   int     `json:"status"`                   // the status code; 499 if the client disconnected first, and 0 while in flight
+	Duration Seconds `json:"duration"`                 // the duration, or the age while in flight
+	Queued   Seconds `json:"queue_duration,omitempty"` // how long a completed request has waited for a worker or a free slot
+	Waiting  string  `json:"waiting,omitempty"`        // what a request in flight is waiting for
+	ClosedBy string  `json:"closed_by,omitempty"`      // `client`, `worker` or `quorate`, unless a worker's response was complete
+	Error    string  `json:"error,omitempty"`          // why the request failed, as in the [access log](logging.md#access-log)
+	BytesIn  int64   `json:"bytes_in"`                 // the body bytes from the client
+	BytesOut int64   `json:"bytes_out"`                // the body bytes to the client
 
 	Index        uint64    `json:"index"`                   // the log index of the routing state; 0 if the request was refused before routing
 	Balancer     string    `json:"balancer,omitempty"`      // the balancer that served it

@@ -34,6 +34,7 @@ const (
 	Staging             = "staging"
 	DeclaredSites       = "declared-sites"
 	HeaderPatterns      = "header-patterns"
+	Waiting             = "waiting"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -125,6 +126,9 @@ var All = []Feature{
 	{Name: HeaderPatterns, Text: "a rule removes headers by a pattern", configure: func(s *Settings) {
 		pattern := s.oneOf("X-B3-*", "x_b3_*")
 		s.rule(`request_headers: {remove: ["%s"]}, response_headers: {remove: ["%[1]s"]}`, pattern)
+	}},
+	{Name: Waiting, Text: "an application has its own limit on the wait for a worker", configure: func(s *Settings) {
+		s.application(Shop, "wait_worker: %s", s.oneOf("0s", "2s", "20s"))
 	}},
 }
 

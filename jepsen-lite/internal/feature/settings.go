@@ -175,7 +175,7 @@ func addTuning(s *Settings) {
 	s.set("failover: deterministic") // the failover check requires it
 	s.set("remove_delay: %s", s.oneOf("2s", "10s"))
 	s.set("max_attempts: %s", s.oneOf("auto", "2"))
-	s.set("wait_worker: %s", s.oneOf("auto", "auto", "auto", "1s"))
+	s.set("wait_worker: %s", s.oneOf("auto", "auto", "0s", "1s"))
 	s.set("limits: {workers: %[1]s, aliases_per_worker: %[1]s, contexts_per_worker: %[1]s}", s.oneOf("500", "1000"))
 	s.set(`affinity: {mode: %s, delimiter: "%s", cookie: auto, path_parameter: %s, sticky: %s, force: false, remove: %s, same_site: %s, secure: false}`,
 		s.oneOf("single", "ranked"), s.oneOf(".", "~"), s.oneOf("auto", "sid"), s.oneOf("auto", "true"), s.oneOf("false", "true"), s.oneOf("auto", "lax"))

@@ -67,31 +67,31 @@ func TestWorkerKillFailsNoGET(t *testing.T) {
 	}
 }
 
-// Like Tomcat, the restarted worker listens before it registers.
+// Like Tomcat, the restarted worker listens before it registers. A session ID shows who it is.
 func TestOnlyWorkerServesAgainBeforeItRegisters(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	crashed := c.StartWorker("w1", "/shop")
-	awaitStatus := func(want int) {
-		for _, r := range c.Replicas {
-			e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprint("status ", want, " from ", r.Name), func() error {
-				got := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(r.Traffic, loadgen.Request{Path: "/shop/"})
-				if got.Status != want {
-					return fmt.Errorf("status %d, error %v", got.Status, got.Err)
+	awaitWorker := func(isAwaited bool) {
+		for i, r := range c.Replicas {
+			e2ekit.WaitFor(t, e2ekit.Timeout, r.Name+" to check the worker", func() error {
+				if w := c.WorkerAt(i, "w1"); w.Status != "unreachable" || w.Awaited != isAwaited {
+					return fmt.Errorf("it is %s: %s", w.Status, w.Why)
 				}
 				return nil
 			})
 		}
 	}
 	crashed.Kill()
-	awaitStatus(http.StatusServiceUnavailable)
+	awaitWorker(false)
 	e2ekit.NewWorker(t, localcluster.WorkerConfig{
 		Name: "w1", Contexts: []string{"/shop"}, Listen: crashed.Address.String(), Balancers: []string{c.Replicas[0].MCMP},
 	})
-	awaitStatus(http.StatusOK)
-	for i, r := range c.Replicas {
-		if w := c.WorkerAt(i, "w1"); !w.Awaited {
-			t.Errorf("%s does not wait for the worker, which is %s: %s", r.Name, w.Status, w.Why)
+	awaitWorker(true)
+	for _, r := range c.Replicas {
+		got := loadgen.NewClient(loadgen.Config{Fresh: true}).SendTo(r.Traffic, loadgen.Request{Path: "/shop/"})
+		if got.Status != http.StatusOK {
+			t.Errorf("%s: status %d, error %v", r.Name, got.Status, got.Err)
 		}
 	}
 }

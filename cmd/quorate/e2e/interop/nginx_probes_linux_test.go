@@ -116,7 +116,7 @@ var nginxProbes = map[string][]nginxProbe{
 			do:      afterStopping(requesting("GET /"), "10.0.0.11:8080"),
 			nginx:   proxyFacts{"status": "502"},
 			quorate: proxyFacts{"status": "503"},
-			stated:  "| 502 | 503 |",
+			stated:  "| 502 | 503, after",
 		},
 	},
 	"listen, ssl_certificate, ssl_certificate_key, ssl_protocols": {
@@ -325,16 +325,14 @@ var nginxProbes = map[string][]nginxProbe{
 	},
 	"proxy_next_upstream": {
 		{
-			do:      onAnyWorker(requesting("GET /busy-once")),
-			nginx:   proxyFacts{"status": "200", "attempts": "2"},
-			quorate: proxyFacts{"status": "503", "attempts": "1"},
-			stated:  "after a 5xx response",
+			do:   onAnyWorker(requesting("GET /busy-once")),
+			both: proxyFacts{"status": "200", "attempts": "2"},
 		},
 		{
 			do:      onAnyWorker(requesting("GET /hang-once")),
 			nginx:   proxyFacts{"status": "200", "attempts": "2"},
 			quorate: proxyFacts{"status": "504", "attempts": "1"},
-			stated:  "or after a response timeout",
+			stated:  "never does so after a response timeout",
 		},
 		{
 			do:   afterStopping(repeating(2, "worker", requesting("GET /")), "10.0.0.11:8080"),

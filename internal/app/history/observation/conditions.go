@@ -42,7 +42,7 @@ const (
 	// These only keep the conditions right, and are not listed.
 	Unchecked, Checked = "UNCHECKED", "CHECKED"  // a replica that has just started does not know yet whether it reaches a worker
 	Grace, GraceEnded  = "GRACE", "GRACE_ENDED"  // a worker that fails a check keeps the sessions of an application
-	Awaited, WaitEnded = "AWAITED", "WAIT_ENDED" // a worker that has refused a connection is not even a last resort
+	Awaited, WaitEnded = "AWAITED", "WAIT_ENDED" // a worker receives no requests until it has shown who it is
 	Gone               = "GONE"                  // ends all conditions of a worker or a replica that was removed
 )
 

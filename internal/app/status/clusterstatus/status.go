@@ -44,6 +44,7 @@ func analyze(in *Input) *analysis {
 		Certificates: in.Certificates,
 		Rollouts:     in.Rollouts,
 		Rolls:        in.Rolls,
+		Waiting:      sumWaiting(in.Members),
 		Concurrency:  SumQueues(in.Queues, in.Members),
 		Traffic: admin.Traffic{
 			Requests:          t.Requests,

@@ -1,0 +1,38 @@
+package clusterstatus
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+var undeployedShop = scenario{}.worker("w1", "blue", "a.example", "/shop").app(fsm.OpEnable, "w1", "a.example", "/blog").app(fsm.OpRemove, "w1", "a.example", "/shop")
+
+func waitForShop(in *Input) {
+	in.Undeployed = []appid.ID{appid.Parse("a.example/shop")}
+	in.Members[1].Report.Waiting = map[string]int{"a.example/shop": 2}
+	in.Members[0].Report.Waiting = map[string]int{"a.example/shop": 3}
+}
+
+func TestWaitingRequestsAreAProblemOnlyIfNothingElseReportsTheApplication(t *testing.T) {
+	for name, c := range map[string]struct {
+		state     scenario
+		isProblem bool
+	}{
+		"undeployed": {undeployedShop, true},
+		"stopped":    {undeployedShop.app(fsm.OpStop, "w1", "a.example", "/shop"), false},
+		"running":    {undeployedShop.app(fsm.OpEnable, "w1", "a.example", "/shop"), false},
+	} {
+		status := Build(problemCase{"", c.state, waitForShop}.input(t))
+		if got := fmt.Sprint(status.Waiting); got != "[{a.example /shop 5}]" {
+			t.Errorf("%s: the waiting requests are %s", name, got)
+		}
+		if slices.Contains(codesOf(status.Problems), problem.RequestsWaiting) != c.isProblem {
+			t.Errorf("%s: got %v", name, codesOf(status.Problems))
+		}
+	}
+}

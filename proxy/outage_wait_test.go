@@ -1,0 +1,255 @@
+package proxy
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// startPatient starts a proxy whose requests would wait for longer than a test's client does.
+func startPatient(t *testing.T) *rig {
+	r := startProxy(t, func(c *Config) { c.DefaultWait = time.Hour })
+	r.raiseSchema()
+	return r
+}
+
+func (r *rig) tell(op fsm.Op, worker fsm.JVMRoute, path fsm.Path) {
+	r.apply(fsm.Command{Op: op, Origin: fsm.FromWorker, Route: worker, Aliases: []string{"localhost"}, Contexts: []fsm.Path{path}})
+}
+
+func (r *rig) waitingCount() (n int) {
+	for _, requests := range r.WaitingRequests() {
+		n += requests
+	}
+	return n
+}
+
+// sendAndAwaitWaiting sends a request with a body, and returns when it waits for a worker.
+func (r *rig) sendAndAwaitWaiting(requestLine string, headers ...string) *rawClient {
+	r.t.Helper()
+	before := r.waitingCount()
+	c := dial(r.t, r.addr)
+	c.send(strings.Join(append([]string{requestLine + " HTTP/1.1", "Host: localhost", "Content-Length: 2"}, headers...), "\r\n") + "\r\n\r\nhi")
+	testenv.Eventually(r.t, "the request waits", func() bool { return r.waitingCount() == before+1 })
+	return c
+}
+
+func (r *rig) wantWaitResults(want string) {
+	r.t.Helper()
+	testenv.Eventually(r.t, "the waits to end as "+want, func() bool {
+		r.waiting.mu.Lock()
+		defer r.waiting.mu.Unlock()
+		var got []string
+		for result, n := range r.waiting.ended {
+			if n > 0 {
+				got = append(got, fmt.Sprint(n, " ", waitResults[result]))
+			}
+		}
+		return strings.Join(got, ", ") == want && r.waiting.total == 0
+	})
+}
+
+func (r *rig) explainWait(path string) string {
+	parsed, _ := route.ParsePath(path, route.PathOptions{})
+	f := route.NewFacts("localhost", parsed, nil)
+	d := route.Decide(r.Table(), &f)
+	return r.Settings().ExplainWait(r.Table(), f, &d)
+}
+
+func TestRequestWaitsForTheOnlyWorker(t *testing.T) {
+	t.Parallel()
+	removeAll := fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}
+	for name, leave := range map[string]func(*rig){
+		"disabled":            func(r *rig) { r.tell(fsm.OpDisable, "w1", "/shop") },
+		"stopped":             func(r *rig) { r.tell(fsm.OpStop, "w1", "/shop") },
+		"reports a fault":     func(r *rig) { r.setLoad("w1", -1) },
+		"undeployed, below /": func(r *rig) { r.tell(fsm.OpRemove, "w1", "/shop") },
+		"shut down":           func(r *rig) { r.apply(removeAll) },
+		"shut down, with min_workers": func(r *rig) {
+			r.setApplicationList(fsm.Application{Context: "/shop", MinWorkers: 1})
+			r.apply(removeAll)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, w := startPatient(t), startWorker(t, respondWithName("w1"))
+			r.register("w1", w)
+			r.tell(fsm.OpEnable, "w1", "/shop")
+			r.get("/shop/").want(t, 200, "w1")
+			testenv.Eventually(t, "the first user", func() bool { return r.HasHadUsers(appid.ID{Path: "/shop"}) })
+			if got := r.explainWait("/shop/"); got != "" {
+				t.Errorf("with a worker, the explanation is %q", got)
+			}
+
+			config := r.state.Node("w1").Config
+			leave(r)
+			c := r.sendAndAwaitWaiting("POST /shop/order")
+			if got := r.WaitingRequests(); got[appid.ID{Path: "/shop"}] != 1 || !strings.Contains(r.explainWait("/shop/"), "waits for up to") {
+				t.Errorf("the waiting requests are %v, and the explanation is %q", got, r.explainWait("/shop/"))
+			}
+			r.apply(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config})
+			r.tell(fsm.OpEnable, "w1", "/")
+			r.tell(fsm.OpEnable, "w1", "/shop")
+			r.setLoad("w1", 100)
+			c.read("POST").want(t, 200, "w1")
+			if got := w.requests(); len(got) != 2 || got[1].body != "hi" {
+				t.Errorf("the worker has received %d requests", len(got))
+			}
+			r.wantWaitResults("1 forwarded")
+			testenv.Eventually(t, "the wait in the request's record", func() bool {
+				return slices.ContainsFunc(r.Requests(&requestlog.Query{Limit: 2}).Requests, func(q requestlog.Request) bool { return q.Queued > 0 })
+			})
+		})
+	}
+}
+
+func TestRequestWaitsForAnAddressThatRefusesConnections(t *testing.T) {
+	t.Parallel()
+	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
+	r.register("w1", w, func(c *fsm.NodeConfig) { c.Fixed = true })
+	w.kill()
+	c := r.sendAndAwaitWaiting("POST /order")
+	l, err := net.Listen("tcp", w.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	successor := startWorkerOn(t, l, respondWithName("w1"))
+	c.read("POST").want(t, 200, "w1")
+	if got := successor.requests(); len(got) != 1 || got[0].body != "hi" {
+		t.Errorf("the worker has received %d requests", len(got))
+	}
+}
+
+func TestRequestDoesNotWaitForWhatIsNotExpectedBack(t *testing.T) {
+	t.Parallel()
+	order := func(op fsm.Op) fsm.Command {
+		return fsm.Command{Op: op, Origin: fsm.FromOperator, By: "ops", Route: "w1"}
+	}
+	for name, c := range map[string]struct {
+		leave  func(*rig)
+		status int
+	}{
+		"held":             {func(r *rig) { r.apply(order(fsm.OpHold)) }, 503},
+		"drained":          {func(r *rig) { r.apply(order(fsm.OpDrain)) }, 503},
+		"held and stopped": {func(r *rig) { r.apply(order(fsm.OpHold)); r.tell(fsm.OpStop, "w1", "/") }, 503},
+		"held and removed": {func(r *rig) { r.apply(order(fsm.OpHold)); r.tell(fsm.OpRemove, "w1", "/") }, 404},
+		"expired":          {func(r *rig) { r.apply(fsm.Command{Op: fsm.OpExpire, Origin: fsm.FromSystem, Route: "w1"}) }, 503},
+		"turned off": {func(r *rig) {
+			r.setApplicationList(fsm.Application{Context: "/", WaitWorker: new(0)})
+			r.tell(fsm.OpStop, "w1", "/")
+		}, 503},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := startPatient(t)
+			r.register("w1", startWorker(t, respondWithName("w1")))
+			r.getHost("localhost").want(t, 200, "w1")
+			c.leave(r)
+			r.get("/").want(t, c.status, "")
+			r.wantWaitResults("")
+		})
+	}
+}
+
+func TestRequestDoesNotWaitForAnApplicationWithoutUsers(t *testing.T) {
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.tell(fsm.OpRemove, "w1", "/")
+	r.get("/").want(t, 404, "")
+}
+
+func TestWaitIsCountedFromTheLoss(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")), func(c *fsm.NodeConfig) { c.WaitWorker = 1 })
+	lost := time.Now()
+	r.tell(fsm.OpStop, "w1", "/")
+	r.get("/").want(t, 503, "")
+	if took := time.Since(lost); took < 990*time.Millisecond {
+		t.Errorf("the request failed %s after the loss", took)
+	}
+	r.waiting.mu.Lock()
+	before := r.waiting.ended
+	r.waiting.mu.Unlock()
+	r.getHost("localhost").want(t, 503, "")
+	if r.waiting.ended != before || r.explainWait("/") != "" {
+		t.Errorf("a later request has waited: %v", r.waiting.ended)
+	}
+}
+
+func TestHoldEndsTheWait(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.tell(fsm.OpStop, "w1", "/")
+	c := r.sendAndAwaitWaiting("POST /")
+	r.apply(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "ops", Route: "w1"})
+	c.read("POST").want(t, 503, "")
+	r.wantWaitResults("1 expired")
+}
+
+func TestRequestOfAClientThatHasLeftIsNeverForwarded(t *testing.T) {
+	t.Parallel()
+	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	r.tell(fsm.OpStop, "w1", "/")
+	r.sendAndAwaitWaiting("POST /order").Close()
+	r.tell(fsm.OpEnable, "w1", "/")
+	r.wantWaitResults("1 abandoned")
+	if n := len(w.requests()); n > 0 {
+		t.Errorf("the worker has received %d requests", n)
+	}
+}
+
+func TestShutdownEndsTheWait(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.tell(fsm.OpStop, "w1", "/")
+	c := r.sendAndAwaitWaiting("POST /")
+	await := startDrain(t, r)
+	c.read("POST").want(t, 503, "")
+	c.Close()
+	await()
+}
+
+func TestWaitingRequestsLeaveConnectionsForOtherApplications(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.DefaultWait, c.Limits.Connections = time.Hour, 12 })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	for _, path := range []fsm.Path{"/a", "/b", "/c"} {
+		r.tell(fsm.OpStop, "w1", path)
+	}
+	for _, path := range []string{"/a/", "/b/"} {
+		for range 3 {
+			r.sendAndAwaitWaiting("POST " + path)
+		}
+		r.get(path).want(t, 503, "")
+	}
+	r.get("/c/").want(t, 503, "")
+	r.get("/").want(t, 200, "w1")
+	r.tell(fsm.OpEnable, "w1", "/a")
+	r.tell(fsm.OpEnable, "w1", "/b")
+	r.wantWaitResults("6 forwarded, 3 over_limit")
+}
+
+func TestNumberOfWaitingRequestsIsLimitedWithoutAConnectionLimit(t *testing.T) {
+	var w waitingRequests
+	admitted := 0
+	for i := range 2 * maxWaitingTotal {
+		if _, ok := w.enter(appid.ID{Path: fsm.Path(fmt.Sprint("/", i/(maxWaiting+500)))}, 0); ok {
+			admitted++
+		}
+	}
+	if first := w.byApplication[appid.ID{Path: "/0"}]; admitted != maxWaitingTotal || first != maxWaiting {
+		t.Errorf("%d requests wait, %d of them for the first application", admitted, first)
+	}
+}
