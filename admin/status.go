@@ -494,6 +494,6 @@ type Finding struct {
 // WaitingRequests counts the requests that wait for the workers of one application.
 type WaitingRequests struct {
 	Host     string `json:"host,omitempty"` // the main host name of the application
-	Context  string `json:"context"`
-	Requests int    `json:"requests"`
+	Context  string `json:"context"`        // its context path
+	Requests int    `json:"requests"`       // the number of waiting requests
 }
