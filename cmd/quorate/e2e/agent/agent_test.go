@@ -27,7 +27,7 @@ func TestRollingRestartsLoseNothing(t *testing.T) {
 
 func TestFailuresWithdrawTheWorker(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, "")
+	c := startCluster(t, 3, "shared.wait_worker=0s")
 	w := goServer.worker(c, "w1").up()
 	checkOutage := func() {
 		t.Helper()
