@@ -153,3 +153,34 @@ func TestRequestWithoutASessionLeavesASilentWorker(t *testing.T) {
 		t.Errorf("%d requests have left their worker, want only the GET", n)
 	}
 }
+
+// Another worker would respond with 401, because only the first one's connection has the login.
+func TestServerErrorOnAConnectionWithALoginIsNotRepeated(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if strings.Contains(q.line, "/broken") {
+			return respondWithStatus(500)(c, q)
+		}
+		return respondWithName("w1")(c, q)
+	}))
+	r.register("w2", startWorker(t, respondWithStatus(401)))
+	r.setLoad("w2", 0)
+	c := dial(t, r.addr)
+	c.send("GET / HTTP/1.1\r\nHost: localhost\r\nAuthorization: Negotiate alice\r\n\r\n")
+	c.read("GET").want(t, 200, "w1")
+	c.send("GET /broken HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	c.read("GET").want(t, 500, "broken")
+}
+
+// The response can arrive between the decision to leave and the last read.
+func TestRequestStaysOnceItsSilentWorkerHasResponded(t *testing.T) {
+	x := startProxy(t, nil).newExchange()
+	x.trip = roundTrip{x: x, isLeaving: true}
+	if err := x.trip.checkSilence(time.Now()); err != errWorkerSilent {
+		t.Errorf("without a response, the result is %v", err)
+	}
+	x.timing.firstByte = time.Second
+	if err := x.trip.checkSilence(time.Now()); err != nil {
+		t.Errorf("the response is aborted with %q", err)
+	}
+}
