@@ -253,3 +253,33 @@ func TestNumberOfWaitingRequestsIsLimitedWithoutAConnectionLimit(t *testing.T) {
 		t.Errorf("%d requests wait, %d of them for the first application", admitted, first)
 	}
 }
+
+func TestUploadOfAClientThatHasLeftIsNeverForwarded(t *testing.T) {
+	t.Parallel()
+	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	r.tell(fsm.OpStop, "w1", "/")
+	c := dial(t, r.addr)
+	c.send("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 50000\r\n\r\n" + strings.Repeat("x", 50000))
+	testenv.Eventually(t, "the request waits", func() bool { return r.waitingCount() == 1 })
+	c.Close()
+	r.tell(fsm.OpEnable, "w1", "/")
+	r.wantWaitResults("1 abandoned")
+}
+
+func TestRequestIsNotForwardedAfterItsTimeLimit(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.DefaultWait, c.Upstream.MaxRequestTime = time.Hour, time.Second })
+	r.raiseSchema()
+	w := startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	r.tell(fsm.OpEnable, "w1", "/shop")
+	r.get("/shop/").want(t, 200, "w1")
+	testenv.Eventually(t, "the first user", func() bool { return r.HasHadUsers(appid.ID{Path: "/shop"}) })
+	r.tell(fsm.OpRemove, "w1", "/shop")
+	r.sendAndAwaitWaiting("POST /shop/order").read("POST").want(t, 504, "")
+	r.wantWaitResults("1 expired")
+	if n := len(w.requests()); n != 1 {
+		t.Errorf("the worker has received %d requests", n)
+	}
+}
