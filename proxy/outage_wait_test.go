@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -254,6 +255,40 @@ func TestNumberOfWaitingRequestsIsLimitedWithoutAConnectionLimit(t *testing.T) {
 	}
 }
 
+func TestWaitingSessionPrefersItsOwnWorker(t *testing.T) {
+	t.Parallel()
+	for name, isStatic := range map[string]bool{"registered": false, "static": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := startProxy(t, func(c *Config) { c.DefaultWait = time.Hour; checkOnDemand(c) })
+			r.raiseSchema()
+			restart := map[string]func(){}
+			for _, name := range []string{"w1", "w2"} {
+				w := startWorker(t, respondWithName(name))
+				r.register(name, w, func(c *fsm.NodeConfig) { c.Fixed = isStatic })
+				h := r.HealthOf(r.Table().Node(name))
+				w.kill()
+				h.Suspect(syscall.ECONNREFUSED)
+				restart[name] = func() {
+					l, err := net.Listen("tcp", w.addr)
+					if err != nil {
+						t.Fatal(err)
+					}
+					startWorkerOn(t, l, respondWithName(name))
+					testenv.Eventually(t, name+" returns", func() bool { return h.CheckAfterStatus(t.Context()) == nil })
+				}
+			}
+			session := r.sendAndAwaitWaiting("POST /", "Cookie: JSESSIONID=1.w1")
+			other := r.sendAndAwaitWaiting("POST /")
+			restart["w2"]()
+			other.read("POST").want(t, 200, "w2")
+			time.Sleep(2 * waitInterval) // the session's request is routed again meanwhile
+			restart["w1"]()
+			session.read("POST").want(t, 200, "w1")
+		})
+	}
+}
+
 func TestUploadOfAClientThatHasLeftIsNeverForwarded(t *testing.T) {
 	t.Parallel()
 	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
@@ -281,5 +316,24 @@ func TestRequestIsNotForwardedAfterItsTimeLimit(t *testing.T) {
 	r.wantWaitResults("1 expired")
 	if n := len(w.requests()); n != 1 {
 		t.Errorf("the worker has received %d requests", n)
+	}
+}
+
+func TestWaitingSessionStaysIfItsWorkerReturnsDuringTheDecision(t *testing.T) {
+	r := startProxy(t, checkOnDemand)
+	for _, name := range []string{"w1", "w2"} {
+		r.register(name, startWorker(t, respondWithName(name)))
+	}
+	h, x := r.HealthOf(r.Table().Node("w1")), r.newExchange()
+	path, _ := route.ParsePath("/", route.PathOptions{})
+	x.tuning, x.facts = r.tuning.Load(), route.NewFacts("localhost", path, []string{"JSESSIONID=1.w1"})
+	x.slots.wait.outage = outageWait{hasBegun: true, hadNoWorker: true}
+	h.Suspect(syscall.ECONNREFUSED)
+	d := route.Decide(r.Table(), &x.facts)
+	if err := h.CheckAfterStatus(t.Context()); err != nil || !d.Changed {
+		t.Fatalf("the check's result is %v, and the session fails over: %t", err, d.Changed)
+	}
+	if !x.dispatch.expectsOwnWorker(r.Table(), &d, time.Hour) {
+		t.Error("the session leaves a worker that has returned")
 	}
 }
