@@ -337,3 +337,19 @@ func TestWaitingSessionStaysIfItsWorkerReturnsDuringTheDecision(t *testing.T) {
 		t.Error("the session leaves a worker that has returned")
 	}
 }
+
+func TestSessionWaitsForAWorkerThatTheReplicaHasNotObserved(t *testing.T) {
+	t.Parallel()
+	r := startProxy(t, func(c *Config) { c.DefaultWait = time.Hour; checkOnDemand(c) })
+	for _, name := range []string{"w1", "w2"} {
+		r.register(name, startWorker(t, respondWithName(name)))
+	}
+	h := r.HealthOf(r.Table().Node("w1"))
+	h.RecordUnobserved()
+	r.get("/").want(t, 200, "w2")
+	c := r.sendAndAwaitWaiting("POST /", "Cookie: JSESSIONID=1.w1")
+	if err := h.CheckAfterStatus(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.read("POST").want(t, 200, "w1")
+}

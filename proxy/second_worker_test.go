@@ -184,3 +184,17 @@ func TestRequestStaysOnceItsSilentWorkerHasResponded(t *testing.T) {
 		t.Errorf("the response is aborted with %q", err)
 	}
 }
+
+func TestServerErrorIsRelayedWhenTheRetryBudgetIsUsedUp(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("bad", startWorker(t, respondWithStatus(500)))
+	r.register("good", startWorker(t, respondWithName("good")))
+	r.setLoad("good", 0)
+	r.get("/").want(t, 200, "good")
+	budget := &r.stats.forBalancer(r.state.Node("bad").Config.Balancer).budget
+	testenv.Eventually(t, "a request finds the budget used up", func() bool {
+		for budget.Spend(r.Settings().Upstream.Retry.Budget) {
+		}
+		return r.get("/").StatusCode == 500
+	})
+}
