@@ -32,7 +32,7 @@ func (l *localRunner) startLocalSessions(ctx context.Context, all []*location) *
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	for _, at := range all {
 		for _, w := range at.workers {
-			if w.spec.OptIn == "" && w.spec.AffinityCookie == "" {
+			if w.spec.OptIn == "" && w.spec.AffinityCookie == "" && w.Name != feature.Impostor {
 				s.group.Go(func() { s.newSession(at.replica, w.Name, w.spec.App).Run(s.ctx, s.record) })
 			}
 		}

@@ -26,8 +26,8 @@ func (sr *simRunner) startLocalSessions(ctx context.Context) *localSessions {
 	l.ctx, l.cancel = context.WithCancel(ctx)
 	for _, s := range sr.sites() {
 		for _, w := range s.workers {
-			if w.balancer == testBalancer {
-				continue // only requests with the testers' cookie reach this worker
+			if w.balancer == testBalancer || w.name == feature.Impostor {
+				continue // a session ID alone does not select this worker
 			}
 			path := w.contexts[0].Path
 			l.group.Go(func() { sr.runLocalSession(l.ctx, s.replica, w.name, path, acrossRestarts) })

@@ -24,7 +24,7 @@ const (
 // Tenants lists the workers of the feature DeclaredSites. They must start after the sites are declared. Going
 // by their aliases, the mall's requests would reach the kiosk and the impostor.
 var Tenants = []Worker{
-	{Name: "impostor1", App: mallPath, Host: mallHost},
+	{Name: Impostor, App: mallPath, Host: mallHost},
 	{Name: "kiosk1", App: mallPath, Balancer: "kiosk", Host: mallHost},
 	{Name: "mall1", App: mallPath, Balancer: "mall"},
 	{Name: "till1", App: tillPath, Balancer: "till"},
@@ -59,6 +59,9 @@ func SiteProbes(sites []fsm.Site) (probes []Probe) {
 	}
 	return probes
 }
+
+// Impostor is the tenant that no request may reach, because its only name belongs to a site.
+const Impostor = "impostor1"
 
 // HostOf returns a host name under which clients reach a worker.
 func HostOf(worker string) string {
