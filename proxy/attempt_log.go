@@ -40,8 +40,8 @@ func (a *attempt) logEnd(f *attemptError) {
 		end, cause = x.timing.now(), f.err
 	}
 	entry.Duration = requestlog.Seconds(end.Sub(x.timing.start)) - entry.Start
-	if entry.Status != 0 {
-		entry.Response = requestlog.Seconds(max(x.timing.firstByte, 0))
+	if entry.Status != 0 && x.timing.firstByte >= 0 { // a discarded response has its time already
+		entry.Response = requestlog.Seconds(x.timing.firstByte)
 	}
 	if cause != nil {
 		entry.Error = cause.Error()

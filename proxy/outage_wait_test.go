@@ -353,3 +353,32 @@ func TestSessionWaitsForAWorkerThatTheReplicaHasNotObserved(t *testing.T) {
 	}
 	c.read("POST").want(t, 200, "w1")
 }
+
+func TestUploadThatWouldHideItsClientsDisconnectionDoesNotWait(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.tell(fsm.OpStop, "w1", "/")
+	start := strings.Repeat("x", 2*bufferSize)
+	for _, rest := range []string{"Content-Length: 200000\r\n\r\n" + start, "Transfer-Encoding: chunked\r\n\r\nffff\r\n" + start} {
+		r.do("POST / HTTP/1.1\r\nHost: localhost\r\n"+rest).want(t, 503, "")
+	}
+	r.wantWaitResults("")
+}
+
+func TestEachLossOfAWorkerStartsANewWait(t *testing.T) {
+	t.Parallel()
+	r := startPatient(t)
+	r.register("w1", startWorker(t, respondWithName("w1")), func(c *fsm.NodeConfig) { c.Fixed, c.WaitWorker = true, 1 })
+	worker := r.workers.targetOf("w1").health
+	worker.Suspect(syscall.ECONNREFUSED)
+	if r.explainWait("/") == "" {
+		t.Error("the explanation of a last resort omits the wait")
+	}
+	testenv.Eventually(t, "the end of the wait", func() bool { return r.explainWait("/") == "" })
+	r.wantChecksToPass("w1")
+	worker.Suspect(syscall.ECONNREFUSED)
+	if r.explainWait("/") == "" {
+		t.Error("no request would wait after the second loss")
+	}
+}

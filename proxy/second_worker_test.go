@@ -198,3 +198,21 @@ func TestServerErrorIsRelayedWhenTheRetryBudgetIsUsedUp(t *testing.T) {
 		return r.get("/").StatusCode == 500
 	})
 }
+
+func TestRetryAfterAServerErrorTakesNoTurn(t *testing.T) {
+	r := startProxy(t, nil)
+	for _, name := range []string{"w1", "w2"} {
+		r.register(name, startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+			if strings.Contains(q.line, "/bad") {
+				return respondWithStatus(500)(c, q)
+			}
+			return respondWithName(name)(c, q)
+		}))
+	}
+	first := r.get("/").text
+	r.get("/bad").want(t, 500, "broken") // on the other worker, and then on the first
+	r.get("/").want(t, 200, first)
+	if n := r.stats.counts.Value(countRetries); n != 1 {
+		t.Errorf("%d retries", n)
+	}
+}

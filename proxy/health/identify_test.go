@@ -180,11 +180,11 @@ func TestSessionIsRequestedOnlyAtTheRootAndTheHealthCheck(t *testing.T) {
 		requests  []string
 		want      bool
 	}{
-		"root":             {fsm.HealthCheck{Path: "/shop/up"}, "/shop/", []string{root}, true},
-		"check":            {fsm.HealthCheck{Path: "/shop/up"}, "/shop/up", []string{root, "shop.example/shop/up"}, true},
-		"host and headers": {fsm.HealthCheck{Path: "/shop/up", Host: "internal", Headers: token}, "/shop/up", []string{root, "internal/shop/up!"}, true},
-		"management port":  {fsm.HealthCheck{Path: "/shop/up", Port: 1}, "/shop/up", []string{root}, false},
-		"after a redirect": {fsm.HealthCheck{}, "/shop/login", []string{root}, false},
+		"root":                 {fsm.HealthCheck{Path: "/shop/up"}, "/shop/", []string{root}, true},
+		"check":                {fsm.HealthCheck{Path: "/shop/up"}, "/shop/up", []string{root, "shop.example/shop/up"}, true},
+		"host, but no headers": {fsm.HealthCheck{Path: "/shop/up", Host: "internal", Headers: token}, "/shop/up", []string{root, "internal/shop/up"}, true},
+		"management port":      {fsm.HealthCheck{Path: "/shop/up", Port: 1}, "/shop/up", []string{root}, false},
+		"after a redirect":     {fsm.HealthCheck{}, "/shop/login", []string{root}, false},
 	} {
 		s := &site{cookies: map[string]string{c.sessionAt: "JSESSIONID=a.w1"}}
 		got := newRestarted(t, "http", s.serve(t, "http", ""), fsm.Application{HealthCheck: c.check}).identify()

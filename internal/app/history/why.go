@@ -92,7 +92,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	answer := x.Outcome
 	if wait := settings.ExplainWait(t, facts, &x.Decision); wait != "" {
 		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait})
-		answer += ", unless a worker returns in time"
+		if n := x.Decision.Node; n == nil || !n.Suspect() {
+			answer += ", unless a worker returns in time"
+		}
 	}
 	why.Context = x.Decision.Path
 	why.NoContext = x.Decision.Why == route.NoContext

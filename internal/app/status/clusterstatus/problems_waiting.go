@@ -29,20 +29,35 @@ func sumWaiting(members []raftnode.Member) (list []admin.WaitingRequests) {
 	return list
 }
 
-// waitingProblems reports the undeployed applications for which requests wait. No request has failed yet, so nothing
-// else shows that they are missed. The other causes of a wait have their own problems.
+// waitingProblems reports the applications for which requests wait, if nothing else shows that: those that are
+// undeployed, and those whose workers this replica has not identified since its own downtime.
 func waitingProblems(a *analysis) (list []admin.Problem) {
 	if len(a.status.Waiting) == 0 {
 		return nil
 	}
-	down, vanished := a.downApplications(), a.vanishedApplications()
+	down, vanished, unproven := a.downApplications(), a.vanishedApplications(), a.unprovenApplications()
 	for _, w := range a.status.Waiting {
 		id := appid.ID{Host: w.Host, Path: fsm.Path(w.Context)}
-		if vanished[id] && !down[id] && len(list) < maxHostProblems {
-			list = append(list, admin.Problem{Code: problem.RequestsWaiting, Host: w.Host, Context: w.Context,
-				Summary: "the clients of " + id.String() + " wait for a worker",
-				Detail:  id.String() + " has left its last worker, and " + textfmt.Plural(w.Requests, "request waits", "requests wait") + " for its return"})
+		if down[id] || (!vanished[id] && !unproven[id]) || len(list) == maxHostProblems {
+			continue
 		}
+		cause := "it has left its last worker"
+		if unproven[id] {
+			cause = "none of its workers has shown who it is yet"
+		}
+		list = append(list, admin.Problem{Code: problem.RequestsWaiting, Host: w.Host, Context: w.Context,
+			Summary: "the clients of " + id.String() + " wait for a worker",
+			Detail:  textfmt.Plural(w.Requests, "request waits", "requests wait") + " for " + id.String() + ", because " + cause})
 	}
 	return list
+}
+
+// unprovenApplications reports for each application whether this replica awaits the STATUS of all of its workers.
+func (a *analysis) unprovenApplications() map[appid.ID]bool {
+	unproven := map[appid.ID]bool{}
+	for d := range a.Table.Deployments() {
+		areOthers, isKnown := unproven[d.Context.ID()]
+		unproven[d.Context.ID()] = (areOthers || !isKnown) && d.Node.AwaitsStatus.Load()
+	}
+	return unproven
 }

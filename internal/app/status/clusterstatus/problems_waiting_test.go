@@ -20,14 +20,17 @@ func waitForShop(in *Input) {
 
 func TestWaitingRequestsAreAProblemOnlyIfNothingElseReportsTheApplication(t *testing.T) {
 	for name, c := range map[string]struct {
-		state     scenario
-		isProblem bool
+		state                 scenario
+		isUnproven, isProblem bool
 	}{
-		"undeployed": {undeployedShop, true},
-		"stopped":    {undeployedShop.app(fsm.OpStop, "w1", "a.example", "/shop"), false},
-		"running":    {undeployedShop.app(fsm.OpEnable, "w1", "a.example", "/shop"), false},
+		"undeployed": {undeployedShop, false, true},
+		"stopped":    {undeployedShop.app(fsm.OpStop, "w1", "a.example", "/shop"), false, false},
+		"running":    {undeployedShop.app(fsm.OpEnable, "w1", "a.example", "/shop"), false, false},
+		"unproven":   {undeployedShop.app(fsm.OpEnable, "w1", "a.example", "/shop"), true, true},
 	} {
-		status := Build(problemCase{"", c.state, waitForShop}.input(t))
+		in := problemCase{"", c.state, waitForShop}.input(t)
+		in.Table.Node("w1").AwaitsStatus.Store(c.isUnproven)
+		status := Build(in)
 		if got := fmt.Sprint(status.Waiting); got != "[{a.example /shop 5}]" {
 			t.Errorf("%s: the waiting requests are %s", name, got)
 		}
