@@ -101,10 +101,11 @@ type steadyPeriod struct {
 	isOutage bool
 }
 
-// steadyPeriods returns what the clients saw for longer than the detection delay, by its start.
+// steadyPeriods returns what the clients saw for longer than the detection delay, by its start. A request counts
+// at the time of its response, because it can have waited for a worker throughout an outage.
 func (f *analysis) steadyPeriods() (list []steadyPeriod) {
 	current := map[vantage]steadyPeriod{}
-	for _, o := range slices.SortedStableFunc(f.operationsOf(history.Request), func(a, b *history.Operation) int { return a.Began.Compare(b.Began) }) {
+	for _, o := range slices.SortedStableFunc(f.operationsOf(history.Request), func(a, b *history.Operation) int { return a.Ended.Compare(b.Ended) }) {
 		isOutage := o.Outcome == history.Refused && o.Worker == "" && strings.HasPrefix(o.Note, "50")
 		if !isOutage && o.Worker == "" && o.Outcome != history.Refused {
 			continue // there was no response
@@ -116,8 +117,8 @@ func (f *analysis) steadyPeriods() (list []steadyPeriod) {
 		switch {
 		case exists && !p.isOutage && o.Outcome == history.OK && !isServed:
 			continue
-		case exists && (isOutage || isServed) && p.isOutage == isOutage && o.Began.Sub(p.to) <= maxRequestGap:
-			p.to = o.Began
+		case exists && (isOutage || isServed) && p.isOutage == isOutage && o.Ended.Sub(p.to) <= maxRequestGap:
+			p.to = o.Ended
 			current[v] = p
 			continue
 		case exists:
@@ -125,7 +126,7 @@ func (f *analysis) steadyPeriods() (list []steadyPeriod) {
 			delete(current, v)
 		}
 		if isOutage || isServed {
-			current[v] = steadyPeriod{span{o.Began, o.Began}, v, isOutage}
+			current[v] = steadyPeriod{span{o.Ended, o.Ended}, v, isOutage}
 		}
 	}
 	list = slices.DeleteFunc(slices.AppendSeq(list, maps.Values(current)), func(p steadyPeriod) bool { return p.length() <= observation.DetectionDelay })

@@ -34,6 +34,15 @@ func TestReplayMustShowTheOutagesThatClientsSaw(t *testing.T) {
 	flapping := down(62)
 	flapping.Flapping = true
 	outage := clients("503 no worker", "")
+	// The requests of the outage wait until it ends, and are then served.
+	waiting := func(s *runBuilder) {
+		clients("503 no worker", "")(s)
+		for i := range s.history {
+			if o := &s.history[i]; o.Outcome == history.Refused {
+				o.Worker, o.Outcome, o.Note, o.Ended = "w1", history.OK, "", start.Add(100*time.Second)
+			}
+		}
+	}
 	const missing, invented = "shows no outage of /shop on lb1", "shows an outage of /shop on lb1"
 	for _, x := range []checkerCase{
 		{"exact", "", outage, shows(down(61), up(101))},
@@ -48,6 +57,8 @@ func TestReplayMustShowTheOutagesThatClientsSaw(t *testing.T) {
 		{"invented", invented, outage, shows(down(10), up(30), down(61), up(101))},
 		{"flapping", "", outage, shows(flapping, up(130))},
 		{"flapping without an end", invented, outage, shows(flapping)},
+		{"requests wait", "", waiting, shows(down(61), up(101))},
+		{"late end after requests have waited", invented, waiting, shows(down(61), up(118))},
 		{"rejected requests are no outage", "", clients("404 not found", ""), shows()},
 		{"a drained application serves its sessions", "", clients("503 no worker", "a.w1"), shows(down(1))},
 		{"lost disk", "", clients("503 no worker", "", history.Operation{Kind: history.Identity, Who: "lb1", What: history.EmptyDisk}), func(r *Run) {

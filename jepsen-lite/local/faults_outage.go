@@ -16,27 +16,32 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/proxy"
 )
 
 // outageFaults make an application unavailable for so long that the replicas must record it.
 var outageFaults = []Fault{
-	{Name: "outage", Text: "the only worker of an application crashes, and restarts after 20 s", inject: (*localRunner).crashSoleWorker},
-	{Name: "outage-and-fault", Text: "the same for 40 s, while replicas are killed, suspended or partitioned",
+	{Name: "outage", Text: "the only worker of an application crashes, and restarts after 45 s", inject: (*localRunner).crashSoleWorker},
+	{Name: "outage-and-fault", Text: "the same for 65 s, while replicas are killed, suspended or partitioned",
 		inject: (*localRunner).disturbDuringOutage, unsupported: requireNetwork},
 }
 
-// outageLength exceeds the detection delay even for clients that request the application only every other second.
-const outageLength = observation.DetectionDelay + 5*time.Second
+const (
+	// failureTime exceeds the detection delay even for clients that request the application only every other second.
+	failureTime = observation.DetectionDelay + 5*time.Second
+	// outageLength lets requests first wait for the worker, and then fail.
+	outageLength = proxy.DefaultWaitWorker + failureTime
+)
 
 func (l *localRunner) crashSoleWorker(ctx context.Context) (string, error) {
 	return feature.Solo, l.duringOutage(ctx, outageLength, doNothing)
 }
 
-// disturbDuringOutage injects another fault at the start of an outage. The outage is twice as long as usual,
+// disturbDuringOutage injects another fault at the start of an outage. The outage is longer than usual,
 // so that a replica that restarts must record it too.
 func (l *localRunner) disturbDuringOutage(ctx context.Context) (who string, err error) {
 	faults := []func(context.Context) (string, error){l.killLeader, l.killAll, l.freezeReplica, l.cutLeader, l.cutAll}
-	err = l.duringOutage(ctx, 2*outageLength, func() (err error) {
+	err = l.duringOutage(ctx, outageLength+failureTime, func() (err error) {
 		who, err = faults[l.rng.IntN(len(faults))](ctx)
 		return err
 	})
