@@ -58,6 +58,17 @@ func ConfigureStandalone(t *testing.T, home, name, httpPort string, edits ...[2]
 	Must(t, os.WriteFile(file, []byte(text), 0o644))
 }
 
+// ConfiguredPort returns the port that ConfigureStandalone has assigned to a socket binding.
+func ConfiguredPort(t *testing.T, home, name, binding string) string {
+	t.Helper()
+	text := ReadText(t, filepath.Join(home, "standalone", "configuration", name))
+	match := regexp.MustCompile(`<socket-binding name="` + binding + `"[^>]* port="(\d+)"`).FindStringSubmatch(text)
+	if match == nil {
+		t.Fatalf("%s has no port for %s", name, binding)
+	}
+	return match[1]
+}
+
 // InsertAfter returns the replacement that inserts text after anchor.
 func InsertAfter(anchor, text string) [2]string { return [2]string{anchor, anchor + text} }
 

@@ -169,15 +169,17 @@ func (w *WildFly) Undeploy() {
 	w.WaitMarker(".undeployed")
 }
 
-// RunCLI runs one command of jboss-cli.
-func (w *WildFly) RunCLI(command string) {
+// RunCLI runs commands of jboss-cli.
+func (w *WildFly) RunCLI(commands ...string) {
 	w.T.Helper()
+	script := filepath.Join(w.T.TempDir(), "commands.cli")
+	Must(w.T, os.WriteFile(script, []byte(strings.Join(commands, "\n")), 0o644))
 	cmd := exec.Command("bash", filepath.Join(w.Home, "bin", "jboss-cli.sh"), "--connect",
-		"--controller=127.0.0.1:"+w.Ports["management.http"], "--timeout=60000", "--command="+command)
+		"--controller=127.0.0.1:"+w.Ports["management.http"], "--timeout=60000", "--file="+script)
 	cmd.SysProcAttr = childproc.Attributes()
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		w.T.Fatalf("%s: %v\n%s", command, err, out)
+		w.T.Fatalf("%s: %v\n%s", commands, err, out)
 	}
 }
 
