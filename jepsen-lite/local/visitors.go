@@ -44,17 +44,21 @@ func (l *localRunner) visit(ctx context.Context, client *http.Client, r *localcl
 	case o.Status >= 400:
 		o.Outcome = history.Refused
 	}
-	if !isBackground(path, o.Status) {
+	if !isBackground(host, path, o.Status) {
 		l.record.Add(o)
 	}
 	return response, err
 }
 
 // isBackground reports whether a response must neither justify an alarm nor excuse a missing one.
-func isBackground(path string, status int) bool {
-	return (path == feature.ExemptPath && status == http.StatusInternalServerError) ||
+func isBackground(host, path string, status int) bool {
+	return (feature.IsUnpublished(host, path) && wasNotFound(status)) ||
+		(path == feature.ExemptPath && status == http.StatusInternalServerError) ||
 		(strings.HasSuffix(path, "/"+styleSheet) && status == http.StatusOK)
 }
+
+// wasNotFound reports whether a status is 404, or the 410 with which the operator can replace it.
+func wasNotFound(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
 
 // startVisitors starts sessions at each replica in turn, until stop is called.
 func (l *localRunner) startVisitors(ctx context.Context, host, app string, perSecond int, patience time.Duration) (stop func()) {

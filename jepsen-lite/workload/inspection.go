@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/proxy"
 )
 
 // Probe is a GET request whose right answers are known in a steady state. An answer is the name of
@@ -48,14 +49,17 @@ const ConvergeWithin = 20 * time.Second
 
 // Inspect records a history.Survey and the history.Report operations for one probe on the named
 // replica, and reports whether all of them were right. It repeats each observation until it is
-// right or ConvergeWithin has passed, so the caller must keep the state steady meanwhile. It records
-// nothing more once ctx is done.
+// right or ConvergeWithin has passed, so the caller must keep the state steady meanwhile. A 503 can
+// take longer, because requests first wait for a worker. Inspect records nothing more once ctx is done.
 func Inspect(ctx context.Context, record *history.Writer, replica string, w Witness, p Probe) bool {
-	right := true
+	right, limit := true, ConvergeWithin
+	if slices.Contains(p.Want, "503") {
+		limit += proxy.DefaultWaitWorker
+	}
 	observe := func(o history.Operation, look func(*history.Operation) bool) {
 		o.Via, o.Began, o.Outcome = replica, time.Now(), history.OK
 		for !look(&o) && ctx.Err() == nil {
-			if time.Since(o.Began) > ConvergeWithin {
+			if time.Since(o.Began) > limit {
 				right = false
 				break
 			}
@@ -81,6 +85,7 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 	if !right {
 		return false // the state is not steady, so the reports have nothing to agree with
 	}
+	limit = ConvergeWithin
 	observe(history.Operation{Kind: history.Report, Who: history.WhyReport, What: fmt.Sprintf("GET %s of a %s", p.Path, p.Who), Saw: strings.Join(answers, " ")}, func(o *history.Operation) bool {
 		var err error
 		o.Claim, err = w.Why(ctx, p)

@@ -112,6 +112,11 @@ var siteVisits = []SiteVisit{
 	{Host: Host, Path: tillPath},
 }
 
+// IsUnpublished reports whether a visit asks for a tenant's path under a host name that does not always have it.
+func IsUnpublished(host, path string) bool {
+	return (host == Host || host == outletHost) && strings.HasPrefix(path, mallPath+"/")
+}
+
 // RandomSiteVisit returns a request, which usually has the session of a random tenant.
 func RandomSiteVisit(rng *rand.Rand) SiteVisit {
 	v := siteVisits[rng.IntN(len(siteVisits))]
