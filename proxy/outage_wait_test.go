@@ -382,3 +382,55 @@ func TestEachLossOfAWorkerStartsANewWait(t *testing.T) {
 		t.Error("no request would wait after the second loss")
 	}
 }
+
+func TestWorkerThatReturnsDuringTheDecisionIsStillExpected(t *testing.T) {
+	for name, change := range map[string][2]func(*rig){
+		"worker":  {func(r *rig) { r.setLoad("w1", -1) }, func(r *rig) { r.setLoad("w1", 100) }},
+		"context": {func(r *rig) { r.tell(fsm.OpStop, "w1", "/") }, func(r *rig) { r.tell(fsm.OpEnable, "w1", "/") }},
+	} {
+		r := startPatient(t)
+		r.register("w1", startWorker(t, respondWithName("w1")))
+		path, _ := route.ParsePath("/", route.PathOptions{})
+		f := route.NewFacts("localhost", path, nil)
+		isExpected := func() bool { // repeated, because a busy host can stretch the last two steps
+			change[0](r)
+			table := r.Table()
+			d := route.Decide(table, &f)
+			change[1](r)
+			return d.Node == nil && !r.expectationFor(table, &f, &d).Since.IsZero()
+		}
+		testenv.Eventually(t, "the "+name+" to count as expected", isExpected)
+	}
+}
+
+func TestRequestsWaitThroughEachStepOfASwap(t *testing.T) {
+	r := startPatient(t)
+	r.clock = time.Now().UnixMilli() // the wait for a replaced worker counts from the time of the entry
+	first, second := startWorker(t, respondWithName("w2")), startWorker(t, respondWithName("w1"))
+	r.register("w1", first)
+	r.register("w2", second)
+	r.tell(fsm.OpEnable, "w1", "/one")
+	r.tell(fsm.OpEnable, "w2", "/two")
+	atFirst, atSecond := r.state.Node("w1").Config, r.state.Node("w2").Config
+	r.setLoad("w1", -1)
+	r.setLoad("w2", -1)
+	one, two := r.sendAndAwaitWaiting("POST /one/"), r.sendAndAwaitWaiting("POST /two/")
+	for i, step := range []fsm.Command{
+		{Op: fsm.OpConfig, Route: "w1", Config: &atSecond, Gone: []fsm.JVMRoute{"w1", "w2"}},
+		{Op: fsm.OpConfig, Route: "w2", Config: &atFirst},
+		{Op: fsm.OpEnable, Route: "w2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/two"}},
+		{Op: fsm.OpEnable, Route: "w2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/"}},
+	} {
+		step.Origin = fsm.FromWorker
+		r.apply(step)
+		for _, path := range []string{"/one/", "/two/"} {
+			if r.explainWait(path) == "" {
+				t.Errorf("after step %d, a request for %s does not wait", i+1, path)
+			}
+		}
+	}
+	r.setLoad("w1", 100)
+	r.setLoad("w2", 100)
+	one.read("POST").want(t, 200, "w1")
+	two.read("POST").want(t, 200, "w2")
+}
