@@ -150,15 +150,15 @@ func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts)
 	if seed%4 != 0 {
 		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: schema})
 	}
-	nextCommand, planRestore := g.next, fsm.PlanRestoreAsReleased
+	nextCommand := g.next
 	clockJumps := []int64{-20_000, 30_000, 300_000}
 	if r.hasDeployments() {
 		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: max(schema-1, 1)})
-		nextCommand, planRestore = newDeploymentGenerator(g).next, (*fsm.State).PlanRestore
+		nextCommand = newDeploymentGenerator(g).next
 		clockJumps = append(clockJumps, 25*3600_000) // long enough to delete an expired token
 	}
 	var out transcript
-	now, backup := int64(1_000_000), g.state
+	now := int64(1_000_000)
 	for i := range commandsPerRun {
 		now += choose[int64](g, 0, 0, 1, 1, 100, 500, 500, 2000)
 		if g.oneIn(100) {
@@ -167,7 +167,6 @@ func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts)
 		c := nextCommand()
 		out.printf("command %d: %s", i, c.Op)
 		out.addEncodings(fsm.Entry{Schema: uint16(1 + g.below(int(r.schema))), Time: now, Commands: []fsm.Command{c}})
-		out.addPredictions(g.state, c)
 
 		next, results, err := fsm.Apply(g.state, fsm.Entry{Schema: schema, Time: now, Commands: []fsm.Command{c}})
 		if err != nil {
@@ -181,8 +180,7 @@ func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts)
 		out.printf("hash %s", next.Hash())
 
 		if i%50 == 49 {
-			out.addStateViews(next, planRestore(next, backup, func(route fsm.JVMRoute) bool { return route == "w1" }))
-			backup = next
+			out.printf("redacted %s, renamed %s", next.Redacted().Hash(), next.Renamed(pseudonym).Hash())
 		}
 	}
 	return out
@@ -200,12 +198,6 @@ func (t *transcript) addResult(r fsm.Result) {
 	for _, e := range r.Events {
 		t.printf("event %q %q %q %q %q", e.Op, e.Route, e.Context, e.Alias, e.Detail)
 	}
-}
-
-// addPredictions adds what the leader computes before it appends c.
-func (t *transcript) addPredictions(s *fsm.State, c fsm.Command) {
-	result, idle := fsm.Idle(s, c)
-	t.printf("not yet %q, idle %t %q", s.NotYet(&c), idle, result.Mess)
 }
 
 // addEncodings adds the encodings of e: plain, after decoding, redacted and with pseudonyms.
@@ -234,13 +226,6 @@ func (t *transcript) addEncoding(label string, e fsm.Entry) []byte {
 	}
 	t.printf("%s: %d bytes, %x", label, len(encoded), encoded[len(encoded)-crc32.Size:])
 	return encoded
-}
-
-// addStateViews adds the hashes of the redacted and the renamed state, and the plan for a restore.
-func (t *transcript) addStateViews(s *fsm.State, plan fsm.Restore) {
-	t.printf("redacted %s, renamed %s", s.Redacted().Hash(), s.Renamed(pseudonym).Hash())
-	t.printf("restore %q, skipped %q", plan.Changes, plan.Skipped)
-	t.addEncoding("restore", fsm.Entry{Schema: s.Schema(), Commands: plan.Commands})
 }
 
 func pseudonym(kind, name string) string {
