@@ -18,11 +18,12 @@ type deploymentGenerator struct {
 	*commandGenerator
 	pending []fsm.Command
 	backup  *fsm.State
+	restore restoreSource
 	vhosts  [][]string // the aliases of the few virtual hosts in this run
 }
 
-func newDeploymentGenerator(base *commandGenerator) *deploymentGenerator {
-	g := &deploymentGenerator{commandGenerator: base, backup: base.state}
+func newDeploymentGenerator(base *commandGenerator, restore restoreSource) *deploymentGenerator {
+	g := &deploymentGenerator{commandGenerator: base, backup: base.state, restore: restore}
 	g.vhosts = listOf(g, func() []string {
 		return choose(g, []string{"localhost"}, []string{"a.example"}, []string{"a.example", "localhost"},
 			[]string{"b.example", "localhost"}, []string{"a.example", "b.example"}, []string{"shop2", "localhost"})
@@ -119,7 +120,7 @@ func (g *deploymentGenerator) addSequence() {
 	case n < 99:
 		g.backup = g.state
 	default:
-		g.pending = g.state.Toward(g.backup) // the only source of valid LOST-DOMAIN commands
+		g.pending = g.restore(g.state, g.backup) // the only source of valid LOST-DOMAIN commands
 	}
 }
 

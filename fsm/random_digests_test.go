@@ -42,6 +42,20 @@ var recordings = []recording{
 // hasDeployments reports whether the commands come from a deploymentGenerator.
 func (r recording) hasDeployments() bool { return r.schema >= 6 }
 
+func (r recording) isBeingRecorded() bool { return *recordDigests && r.schema == fsm.SchemaVersion }
+
+// restores returns the source of the restores among the commands, or nil if there are none.
+func (r recording) restores(t *testing.T) restoreSource {
+	file := "testdata/random_restores-" + r.release + ".gz"
+	switch {
+	case !r.hasDeployments():
+		return nil
+	case r.isBeingRecorded():
+		return recordRestores(t, file)
+	}
+	return readRestores(t, file)
+}
+
 // Random commands have the same results, encodings, pseudonyms and state hashes as in the releases.
 // CONTRIBUTING.md describes how to record a release.
 //
@@ -54,7 +68,7 @@ func TestRandomCommandsMatchRelease(t *testing.T) {
 		t.Run(r.release, func(t *testing.T) {
 			t.Parallel()
 			file, report := "testdata/random_commands-"+r.release+".txt", r.computeDigests(t)
-			if *recordDigests && r.schema == fsm.SchemaVersion {
+			if r.isBeingRecorded() {
 				mustWriteFile(t, file, []byte(report))
 			}
 			compareWithRecording(t, file, report)
@@ -71,11 +85,11 @@ func TestEveryReleasedSchemaHasDigests(t *testing.T) {
 // computeDigests returns a line for each run, and one with the outcomes of each operation.
 func (r recording) computeDigests(t *testing.T) string {
 	var report strings.Builder
-	counts := make(outcomeCounts, r.lastOp+1)
+	restore, counts := r.restores(t), make(outcomeCounts, r.lastOp+1)
 	for schema := uint16(1); schema <= r.schema; schema++ {
 		for seed := range r.runs[schema] {
 			name := fmt.Sprintf("schema%d-seed%d", schema, seed)
-			transcript := r.runCommands(schema, seed, counts)
+			transcript := r.runCommands(schema, seed, restore, counts)
 			fmt.Fprintf(&report, "%s %.12x\n", name, sha256.Sum256(transcript))
 			if *transcriptDir != "" {
 				mustWriteFile(t, *transcriptDir+"/"+r.release+"-"+name, transcript)
@@ -145,7 +159,7 @@ func (counts outcomeCounts) write(w io.Writer) {
 
 // runCommands applies one sequence of commands, and returns a transcript of everything that
 // must not change. One run in four starts with an earlier schema version and is upgraded on the way.
-func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts) []byte {
+func (r recording) runCommands(schema uint16, seed uint64, restore restoreSource, counts outcomeCounts) []byte {
 	g := &commandGenerator{random: rand.NewPCG(uint64(schema), seed), state: fsm.New(), maxSchema: schema}
 	if seed%4 != 0 {
 		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: schema})
@@ -154,7 +168,7 @@ func (r recording) runCommands(schema uint16, seed uint64, counts outcomeCounts)
 	clockJumps := []int64{-20_000, 30_000, 300_000}
 	if r.hasDeployments() {
 		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: max(schema-1, 1)})
-		nextCommand = newDeploymentGenerator(g).next
+		nextCommand = newDeploymentGenerator(g, restore).next
 		clockJumps = append(clockJumps, 25*3600_000) // long enough to delete an expired token
 	}
 	var out transcript

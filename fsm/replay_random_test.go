@@ -13,7 +13,7 @@ func TestReplayOfRandomDeploymentsMatchesApply(t *testing.T) {
 	for seed := range uint64(10) {
 		g := &commandGenerator{random: rand.NewPCG(0, seed), maxSchema: fsm.SchemaVersion}
 		g.state, _ = fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
-		commands, replay := newDeploymentGenerator(g), fsm.NewReplay(g.state)
+		commands, replay := newDeploymentGenerator(g, planRestore), fsm.NewReplay(g.state)
 		for i := range int64(commandsPerRun) {
 			entry := fsm.Entry{Schema: fsm.SchemaVersion, Time: 1_000_000 + 500*i, Commands: []fsm.Command{commands.next()}}
 			next, _, err := fsm.Apply(g.state, entry)
