@@ -82,7 +82,7 @@ test-short:     ## Run only the fastest tests
 
 # These tests run other programs, so Go's test cache would miss changes.
 E2E          = ./cmd/quorate/e2e
-E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footprint) \
+E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footprint storeddata) \
 	./internal/app/tls/autotls ./internal/base/planted $(TOOLS)
 TEST_E2E     = $(WITH_PROGRAM) $(TEST) -parallel 4 -tags e2e -count=1
 test-e2e: build ## Run the other end-to-end tests and those of the development tools, which also need only Go

@@ -300,6 +300,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, internal/testutil/scoring], suites: [scorecard]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/storeddata], suites: [test-e2e]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/upgrades], suites: [check-cluster]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/zones], suites: [check-zones]}
   - {subject: Its tests, paths: [internal/testutil/company, internal/testutil/deploymatrix], suites: [check-deployments]}
