@@ -3,7 +3,6 @@ package fsm
 import (
 	"bytes"
 	"reflect"
-	"strings"
 	"testing"
 )
 
@@ -113,12 +112,13 @@ func TestRestoreAddsMissingCertificates(t *testing.T) {
 	backup.apply(fullACMERecord("").WriteCommand(""), fullACMERecord("a.example").WriteCommand(""), fullACMERecord("b.example").WriteCommand(""))
 	l.apply(acmeSettings(func(a *ACMESettings) { a.Directory = "https://other.example/" }), ACMERecord{Key: "sealed for the other CA"}.WriteCommand(""),
 		ACMERecord{Host: "a.example", Key: "sealed", Chain: "newer"}.WriteCommand(""), ACMERecord{Host: "b.example", Failures: 1}.WriteCommand(""))
-	l.apply(l.state.Toward(backup.state)...)
+	l.state = upgraded(l.state)
+	l.apply(restoreCommands(l.state, backup.state)...)
 	account, a, b := l.state.ACMERecord(""), l.state.ACMERecord("a.example"), l.state.ACMERecord("b.example")
 	if account.Key != "sealed" || a.Chain != "newer" || b.Chain != "PEM of example" || b.OrderURL != "" || b.Failures != 0 {
 		t.Errorf("restored %+v, %+v and %+v", account, a, b)
 	}
-	if again := l.state.Toward(backup.state); len(again) > 0 {
+	if again := restoreCommands(l.state, backup.state); len(again) > 0 {
 		t.Errorf("a second restore changes %+v", again)
 	}
 }
@@ -139,7 +139,7 @@ func TestDNSChallengeRequiresSchema9(t *testing.T) {
 		"all challenges": acmeSettings(func(a *ACMESettings) { a.Challenges = []string{"http-01", "tls-alpn-01", "dns-01"} }),
 		"a TXT record":   ACMERecord{TXTName: "_acme-challenge.a.example", TXTValue: "v"}.WriteCommand(""),
 	} {
-		if why := stateWithSchema(t, 8).NotYet(&c); !strings.Contains(why, "upgrade finalize") {
+		if why := stateWithSchema(t, 8).NotYet(&c); why != notRaisedYet {
 			t.Errorf("%s in schema version 8: %q", name, why)
 		}
 		newest := stateWithSchema(t, 9)

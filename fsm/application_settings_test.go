@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSettingsOfSchema6AwaitFinalization(t *testing.T) {
+func TestSettingsOfSchema6AwaitIt(t *testing.T) {
 	for key, change := range map[string]func(*Settings){
 		"applications[0].route_cookie":      func(s *Settings) { s.Applications[0].RouteCookie = "AUTH_SESSION_ID" },
 		"applications[0].failover":          func(s *Settings) { s.Applications[0].Failover = new(false) },
@@ -23,7 +23,7 @@ func TestSettingsOfSchema6AwaitFinalization(t *testing.T) {
 			t.Fatalf("without %s: %s", key, why)
 		}
 		change(&settings)
-		if why := state.NotYet(&c); !strings.Contains(why, key) || !strings.HasSuffix(why, finalizeAdvice) {
+		if why := state.NotYet(&c); why != notRaisedYet || !strings.Contains(settings.check(5), key) {
 			t.Errorf("%s in schema version 5: %q", key, why)
 		}
 		state.cluster.value.Schema = 6
@@ -38,7 +38,7 @@ func TestJudgeAwaitsSchema8(t *testing.T) {
 	settings.Rules = []Rule{{Judge: new(false)}}
 	c, state := Command{Op: OpSettings, Settings: &settings}, New()
 	state.cluster.value.Schema = 7
-	if why := state.NotYet(&c); !strings.Contains(why, "rules[0].judge") || !strings.HasSuffix(why, finalizeAdvice) {
+	if why := state.NotYet(&c); why != notRaisedYet || !strings.Contains(settings.check(7), "rules[0].judge") {
 		t.Errorf("in schema version 7: %q", why)
 	}
 	state.cluster.value.Schema = 8
@@ -52,8 +52,24 @@ func TestCookieDomainAwaitsSchema9(t *testing.T) {
 	settings.Applications = []Application{{Context: "/", SessionCookie: "ROUTEID", CookieDomain: "shop.example"}}
 	c := Command{Op: OpSettings, Settings: &settings}
 	why := raisedState(t, 8).NotYet(&c)
-	if !strings.Contains(why, "applications[0].affinity_cookie_domain") || !strings.HasSuffix(why, finalizeAdvice) {
+	if why != notRaisedYet || !strings.Contains(settings.check(8), "applications[0].affinity_cookie_domain") {
 		t.Errorf("in schema version 8: %q", why)
 	}
 	mustAccept(t, raisedState(t, 9), c)
+}
+
+// A state that awaits the automatic upgrade names the operator's command too, because that upgrade is not enough.
+func TestWaitWorkerOfAnApplicationAwaitsFinalization(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Applications = []Application{{Context: "/", WaitWorker: new(5)}}
+	c := Command{Op: OpSettings, Settings: &settings}
+	for _, schema := range []uint16{1, 8, 9} {
+		why := raisedState(t, schema).NotYet(&c)
+		if !strings.Contains(why, "applications[0].wait_worker") || !strings.HasSuffix(why, finalizeAdvice) {
+			t.Errorf("in schema version %d: %q", schema, why)
+		}
+	}
+	if why := raisedState(t, 10).NotYet(&c); why != "" {
+		t.Errorf("in schema version 10: %q", why)
+	}
 }

@@ -95,8 +95,8 @@ func TestEveryBalancerSettingFollowsTheWorkers(t *testing.T) {
 
 func TestRestoreKeepsTheWinnerOfATie(t *testing.T) {
 	backup, _ := runCookieScript(t, raisedState(t, 7), "a=X b=Y")
-	s, _ := runCookieScript(t, backup, "c=X a:leaves")
-	if got := s.PreviewAll(s.Toward(backup)).Balancer("main").Cookie; got != "X" {
+	s, _ := runCookieScript(t, upgraded(backup), "c=X a:leaves")
+	if got := s.PreviewAll(restoreCommands(s, backup)).Balancer("main").Cookie; got != "X" {
 		t.Errorf("the cookie is %q", got)
 	}
 }

@@ -35,8 +35,7 @@ func (s *State) headerPatternNotYet(settings *Settings) string {
 	for i, r := range settings.Rules {
 		for _, pattern := range r.HeaderPatterns() {
 			if _, isStored := stored.get(pattern); !isStored {
-				why := ruleNeedsUpgrade(i, "remove with the pattern "+pattern)
-				return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
+				return ruleNeedsUpgrade(i, "remove with the pattern "+pattern)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (s *State) hostsInUse() (names []string) {
 // the backup.
 func (r *restorePlanner) restoreHosts() (changes []string) {
 	names := r.backup.Hosts()
-	if !r.backup.RemembersHosts() && r.state.RemembersHosts() {
+	if !r.backup.RemembersHosts() {
 		names = newHostSet(r.backup.hostsInUse())
 	}
 	names = slices.DeleteFunc(names, r.state.HasHost)

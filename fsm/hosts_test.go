@@ -101,11 +101,10 @@ func TestHostLimitEvictsNoName(t *testing.T) {
 func TestFinalizingRemembersHosts(t *testing.T) {
 	for _, version := range []uint16{4, 5} {
 		s := runOutageScript(t, raisedState(t, version), "UP w1 a /; UP w2 b /; EXPIRE w2")
-		if why := s.NotYet(new(forgetHostsCommand("a"))); !strings.Contains(why, "quorate upgrade finalize") {
+		if why := s.NotYet(new(forgetHostsCommand("a"))); why != notRaisedYet {
 			t.Errorf("forgetting in schema %d: %q", version, why)
 		}
-		raise := Command{Op: OpSchema, Version: 6}
-		raise.SetInitialHosts([]string{"c"})
+		raise := Command{Op: OpSchema, Version: 6, Aliases: []string{"c"}} // see initialHosts
 		checkHosts(t, mustAccept(t, s, raise), "a b c")
 	}
 }
@@ -113,16 +112,13 @@ func TestFinalizingRemembersHosts(t *testing.T) {
 func TestRestoreOnlyAddsHosts(t *testing.T) {
 	const script = "UP w1 a /; UP w2 b /; UP w3 c /; EXPIRE w2; LEAVE w3"
 	noneRuns := func(JVMRoute) bool { return false }
-	now := runOutageScript(t, raisedState(t, 6), "UP w4 d /")
+	now := runOutageScript(t, raisedState(t, AutomaticSchema), "UP w4 d /")
 	for version, want := range map[uint16]string{5: "a b d", 6: "a b c d"} {
 		plan := now.PlanRestore(runOutageScript(t, raisedState(t, version), script), noneRuns)
 		checkHosts(t, mustAccept(t, now, plan.Commands...), want)
 		if !slices.Contains(plan.Changes, "+ host name b") {
 			t.Errorf("the changes are %q", plan.Changes)
 		}
-	}
-	if skipped := raisedState(t, 5).PlanRestore(now, noneRuns).Skipped; len(skipped) != 1 || !strings.Contains(skipped[0], "finalize") {
-		t.Errorf("before finalizing, the restore skips %q", skipped)
 	}
 }
 

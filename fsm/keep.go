@@ -20,15 +20,6 @@ func (c *Command) SetKeep(n int, unavailable []JVMRoute) {
 func (c *Command) keep() int               { return c.Load }
 func (c *Command) unavailable() []JVMRoute { return c.Gone }
 
-// keepNotYet returns the reason why a drain or hold must wait for schema version 5, or "". Earlier
-// versions would ignore the number of workers to keep.
-func (s *State) keepNotYet(c *Command) string {
-	if c.keep() > 0 && s.Schema() < 5 {
-		return "keeping a number of workers is new: " + finalizeAdvice
-	}
-	return ""
-}
-
 // checkKeep returns the reason why the command would leave an application of n with too few available
 // workers, or "".
 func (t applier) checkKeep(n *Node) string {

@@ -98,3 +98,12 @@ func (s *State) isServedIn(app scope, domain string) bool {
 	}
 	return false
 }
+
+// withLostDomains returns a backup of schema version 6 as the upgrade to version 7 would convert it, and
+// any other backup unchanged.
+func withLostDomains(backup *State) *State {
+	if backup.Schema() == versionsSchema {
+		backup, _ = Preview(backup, Command{Op: OpSchema, Origin: FromSystem, Version: derivedSchema})
+	}
+	return backup
+}

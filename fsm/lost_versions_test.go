@@ -130,7 +130,7 @@ func TestOperatorDoesNotTakeOverTheDrainOfALoser(t *testing.T) {
 func TestRestoreLeavesALaterReleaseInService(t *testing.T) {
 	for _, schema := range []uint16{5, 6, 7} {
 		backup := release(t, deployment(t, schema, "blue1"), "green1")
-		s := release(t, backup, "blue1")
+		s := release(t, upgraded(backup), "blue1")
 		plan := s.PlanRestore(backup, func(JVMRoute) bool { return true })
 		s = mustAccept(t, s, plan.Commands...)
 		wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "green1")
@@ -143,8 +143,7 @@ func TestRestoreLeavesALaterReleaseInService(t *testing.T) {
 func TestRestoreIntoANewClusterRemembersTheLoser(t *testing.T) {
 	inBothSchemas(t, func(t *testing.T, schema uint16) {
 		backup := release(t, deployment(t, schema, "blue1"), "green1")
-		s := deployment(t, schema, "blue1", "green1") // the workers have registered again
-		s = mustAccept(t, s, s.PlanRestore(backup, func(JVMRoute) bool { return true }).Commands...)
+		s := restoreFrom(t, deployment(t, AutomaticSchema, "blue1", "green1"), backup) // the workers have registered again
 		wantDrained(t, mustAccept(t, s, deployCommands("blue2")...), "blue1", "blue2")
 	})
 }
@@ -205,7 +204,14 @@ func startOnWorkers(workers ...JVMRoute) Command {
 	return start
 }
 
+// upgraded returns s after the automatic upgrade, which precedes any restore.
+func upgraded(s *State) *State {
+	return s.PreviewAll([]Command{{Op: OpSchema, Version: AutomaticSchema}})
+}
+
+// restoreFrom upgrades s, and restores a backup while all workers are running.
 func restoreFrom(t *testing.T, s, backup *State) *State {
+	s = upgraded(s)
 	return mustAccept(t, s, s.PlanRestore(backup, func(JVMRoute) bool { return true }).Commands...)
 }
 
@@ -260,11 +266,11 @@ func TestReleaseOfOneLoserLeavesTheOthersAndCanBeRestored(t *testing.T) {
 }
 
 func TestRestoreOfAnotherSchemaKeepsTheLoserDrained(t *testing.T) {
-	for _, schemas := range [][2]uint16{{5, 7}, {6, 7}, {7, 6}} {
-		backup := release(t, deployment(t, schemas[0], "blue1"), "green1")
-		s := restoreFrom(t, deployment(t, schemas[1], "blue1", "green1"), backup)
+	for _, schema := range []uint16{5, 6, 7} {
+		backup := release(t, deployment(t, schema, "blue1"), "green1")
+		s := restoreFrom(t, deployment(t, AutomaticSchema, "blue1", "green1"), backup)
 		wantDrained(t, s, "blue1")
-		if schemas[0] == 6 {
+		if schema == 6 {
 			wantIntents(t, s)
 		}
 		wantDrained(t, release(t, s, "blue1"), "green1")

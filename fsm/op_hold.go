@@ -27,7 +27,6 @@ var drainOp = operation{
 	since:       1,
 	validate:    (*State).validateHold,
 	apply:       applier.applyHold,
-	notYet:      (*State).keepNotYet,
 }
 
 var holdOp = operation{
@@ -36,7 +35,6 @@ var holdOp = operation{
 	since:       1,
 	validate:    (*State).validateHold,
 	apply:       applier.applyHold,
-	notYet:      (*State).keepNotYet,
 }
 
 var releaseOp = operation{

@@ -22,7 +22,7 @@ func setWeight(t *testing.T, s *State, route JVMRoute, percent int) (*State, Res
 
 func TestWeightRequiresSchema4(t *testing.T) {
 	s := stateWithWorker(t, 3)
-	if got, want := s.NotYet(&Command{Op: OpWeight}), "weight overrides are new: upgrade all replicas first"; got != want {
+	if got, want := s.NotYet(&Command{Op: OpWeight}), notRaisedYet; got != want {
 		t.Errorf("NotYet = %q, want %q", got, want)
 	}
 	if next, r := setWeight(t, s, "w1", 10); r.Code == OK || next.Intent("w1") != nil {

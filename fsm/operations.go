@@ -16,7 +16,7 @@ type operation struct {
 	description string // the phrase for these events in the history, such as "put on hold"
 
 	// since is the first schema version that has the operation. If it is above 1, tooNew is the
-	// reason why a command cannot be proposed or encoded in an earlier version.
+	// reason why a command cannot be encoded in an earlier version.
 	since  uint16
 	tooNew string
 
@@ -28,10 +28,6 @@ type operation struct {
 	// The remaining fields are optional.
 
 	payload payloadCodec // the operation's own data; nil if it uses only the common fields of Command
-
-	// notYet returns the reason why a command must wait for a later schema version although its
-	// operation exists, or "".
-	notYet func(*State, *Command) string
 
 	// certainlyChanges is the fast path of Idle for frequent operations. It reports whether a command,
 	// if valid, has new information about its node n. A false result is inconclusive.

@@ -113,7 +113,7 @@ func (g *deploymentGenerator) addSequence() {
 		g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpToken, Token: token})
 	case n < 97:
 		c := fsm.Command{Op: fsm.OpSchema, Version: min(g.state.Schema()+1, g.maxSchema)}
-		c.SetInitialHosts([]string{g.hostName()})
+		c.Aliases = []string{g.hostName()} // the initial host names
 		g.add(fsm.FromSystem, c)
 	case n < 98:
 		g.add(fsm.FromOperator, fsm.Command{Op: fsm.OpToken + fsm.Op(1+g.below(4))}) // lacks its payload

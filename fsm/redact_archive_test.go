@@ -22,7 +22,7 @@ func TestArchivedFinalizationChangesOnlyTheMasks(t *testing.T) {
 	for seed := range uint64(20) {
 		g := &commandGenerator{random: rand.NewPCG(7, seed), maxSchema: 7}
 		g.state, _ = fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 7})
-		deployments := newDeploymentGenerator(g, planRestore)
+		deployments := newDeploymentGenerator(g, func(_, _ *fsm.State) []fsm.Command { return nil })
 		for round := range 20 {
 			settings := *g.state.Settings()
 			settings.Rules = []fsm.Rule{{Action: "redirect", Status: 302, To: "/?sig=hush"}}

@@ -27,19 +27,13 @@ type Restore struct {
 	Refusal  string    // why nothing can be restored: the backup's records depend on sites that the state refuses
 }
 
-// PlanRestore plans the restore of a backup into s. The isRunning callback reports whether a
-// registered worker is running.
+// PlanRestore plans the restore of a backup into s, which must have at least AutomaticSchema. The backup
+// can have any schema version. The isRunning callback reports whether a registered worker is running.
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
-	if s.Schema() >= derivedSchema && backup.Schema() == versionsSchema {
-		backup, _ = Preview(backup, Command{Op: OpSchema, Origin: FromSystem, Version: derivedSchema}) // see convertRolloutHolds
-	}
-	return s.planRestore(backup, isRunning, findLaterReleases(s, backup))
-}
-
-func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterReleases []scope) Restore {
+	backup = withLostDomains(backup)
 	scratch := *s
 	r := restorePlanner{state: &scratch, original: s, backup: backup, running: newTree[bool](), sessions: newTree[*Balancer](), holdErrors: newTree[string]()}
-	r.laterReleases = laterReleases
+	r.laterReleases = findLaterReleases(s, backup)
 	for _, b := range backup.Balancers() {
 		r.sessions.put(b.Name, b)
 	}
@@ -59,10 +53,8 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 	}
 	r.dropWorkers()
 	r.dropWorkers() // the removals can have changed the session settings of the remaining workers
-	// The holds of absent workers come first, because a placeholder needs room below the worker limit.
-	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) == nil })
 	r.registerWorkers()
-	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) != nil })
+	r.restoreIntents()
 	r.skipMissingIntents()
 	r.restoreAppHolds()
 	r.restoreOutages()
@@ -74,16 +66,6 @@ func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterR
 	addedHosts := r.restoreHosts()
 	r.Changes = append(describeChanges(s, r.state), addedHosts...)
 	return r.Restore
-}
-
-// Toward returns the commands that restore a backup if no worker is running.
-func (s *State) Toward(backup *State) []Command {
-	return s.TowardBeside(backup, func(JVMRoute) bool { return false })
-}
-
-// TowardBeside returns the commands of PlanRestore.
-func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
-	return s.PlanRestore(backup, lives).Commands
 }
 
 // Holds returns the number of drained or held workers, registered or not, plus the number of
@@ -172,7 +154,7 @@ func (s *State) registeredNode(r JVMRoute) *Node {
 
 func (r *restorePlanner) restoreSettings() (rejection string) {
 	want := r.backup.Settings().clone()
-	if r.backup.Schema() < 2 && r.state.Schema() >= 2 {
+	if r.backup.Schema() < 2 {
 		want = want.Raised(r.state.Settings())
 	}
 	want.Voters = r.state.Settings().Voters
@@ -238,10 +220,6 @@ func (r *restorePlanner) registerWorkers() {
 func (r *restorePlanner) register(n *Node) (rejection string) {
 	sessions, _ := r.sessions.get(n.Config.Balancer)
 	config := n.Config.withSessions(sessions)
-	config.KeepsBalancer = config.KeepsBalancer && r.state.Schema() >= 5
-	if r.state.Schema() < zonesSchema {
-		config.Zone = ""
-	}
 	cmds := []Command{
 		{Op: OpConfig, Route: n.Route, Config: &config, Source: n.Source, Replica: n.Replica},
 		{Op: OpStop, Route: n.Route, Whole: true}, // ends the lingering contexts of an earlier registration
@@ -267,7 +245,7 @@ func (r *restorePlanner) register(n *Node) (rejection string) {
 		return rejection
 	}
 	switch {
-	case r.state.Schema() >= 5 && !n.Config.Fixed:
+	case !n.Config.Fixed:
 		status.markRestoring()
 	case r.state.Node(n.Route).Resync:
 		return "" // the worker has no applications, and the STATUS would be rejected

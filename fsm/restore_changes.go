@@ -19,7 +19,7 @@ func describeChanges(before, after *State) (lines []string) {
 		}
 	}
 	for _, d := range before.lostDomains {
-		if _, remains := after.findLostDomain(d); !remains && after.Schema() >= returnedDomainSchema {
+		if _, remains := after.findLostDomain(d); !remains {
 			lines = append(lines, "- "+d.String()+before.balancerNote(d.scope))
 		}
 	}

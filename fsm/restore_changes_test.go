@@ -6,7 +6,7 @@ import (
 )
 
 func TestRestoreListsEachChangeOnce(t *testing.T) {
-	base := deployment(t, 5, "blue1", "green1")
+	base := deployment(t, AutomaticSchema, "blue1", "green1")
 	for name, c := range map[string]struct {
 		backup, now []Command
 		want        []string
@@ -35,7 +35,7 @@ func TestRestoreListsEachChangeOnce(t *testing.T) {
 }
 
 func TestRestoreReportsARolloutThatHasMovedOn(t *testing.T) {
-	backup := mustAccept(t, deployment(t, 5, "blue1", "green1"), startCommand("green"))
+	backup := mustAccept(t, deployment(t, AutomaticSchema, "blue1", "green1"), startCommand("green"))
 	for now, want := range map[*State][]string{
 		act(t, backup, RolloutPause):                                          nil,
 		act(t, backup, RolloutPromote):                                        {"rollout of /shop: the current rollout stays running at 5% to green"},

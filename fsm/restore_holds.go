@@ -30,8 +30,6 @@ func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command 
 		isRolloutHold := c.Context != "" && c.isByRollout()
 		mayBeForZone := c.Op != OpWeight && !isRolloutHold
 		switch {
-		case r.state.Schema() < commandMarksSchema:
-			c.marks = commandMarks{}
 		case source.Schema() < zoneHoldsSchema && mayBeForZone:
 			// The origin is unknown, as in convertWorkerHolds, unless the worker now has this hold as its own.
 			isSame := func(own Command) bool { return own.Context == c.Context && own.Alias == c.Alias && sameHold(&c, &own) }
@@ -107,7 +105,7 @@ func (r *restorePlanner) endHolds(current func() []Command, want []Command) (mis
 	ended, _ := diffHolds(current(), want)
 	released := Path("")
 	for _, c := range ended {
-		if c.Op == OpRelease && c.Route != "" && r.state.Schema() >= derivedSchema {
+		if c.Op == OpRelease && c.Route != "" {
 			c.markRestoring()
 		}
 		// A release for one alias can affect others, or be rejected. Release the context for all
@@ -121,47 +119,25 @@ func (r *restorePlanner) endHolds(current func() []Command, want []Command) (mis
 	return missing
 }
 
-// restoreIntents makes the holds and weights of the selected workers match the backup.
-func (r *restorePlanner) restoreIntents(selected func(JVMRoute) bool) {
+// restoreIntents makes the holds and weights of the workers match the backup.
+func (r *restorePlanner) restoreIntents() {
 	var routes []JVMRoute
 	for _, i := range slices.Concat(r.state.Intents(), r.backup.Intents(), r.backup.EffectiveIntents()) {
 		routes = append(routes, i.Route)
 	}
 	for _, route := range slices.Compact(slices.Sorted(slices.Values(routes))) {
-		if !selected(route) {
-			continue
-		}
 		current := func() []Command { return intentCommands(r.state.Intent(route)) }
 		if missing := r.endHolds(current, r.wantedIntent(route)); len(missing) > 0 {
-			r.holdErrors.put(string(route), r.addHolds(route, missing))
+			r.holdErrors.put(string(route), r.addHolds(missing))
 		}
 	}
 }
 
 // addHolds adds as many of a worker's holds and weights as possible, and returns the first rejection.
-func (r *restorePlanner) addHolds(route JVMRoute, cmds []Command) (rejection string) {
-	if r.state.Schema() >= 5 {
-		for _, c := range cmds {
-			c.markRestoring()
-			rejection = cmp.Or(rejection, r.add(c))
-		}
-		return rejection
-	}
-	absent := r.state.registeredNode(route) == nil
-	if absent {
-		if rejection = r.add(r.placeholder(route)); rejection != "" {
-			return rejection
-		}
-	}
+func (r *restorePlanner) addHolds(cmds []Command) (rejection string) {
 	for _, c := range cmds {
-		why := r.add(c)
-		if why != "" && c.Context != "" {
-			why = r.atomically(func() string { return r.holdAbsentContext(c) })
-		}
-		rejection = cmp.Or(rejection, why)
-	}
-	if absent {
-		rejection = cmp.Or(rejection, r.add(Command{Op: OpDrop, Route: route, Reason: "restore"}))
+		c.markRestoring()
+		rejection = cmp.Or(rejection, r.add(c))
 	}
 	return rejection
 }
@@ -185,10 +161,6 @@ func (r *restorePlanner) skipMissingIntents() {
 // restoreAppHolds makes the application holds match the backup.
 func (r *restorePlanner) restoreAppHolds() {
 	for _, c := range r.endHolds(func() []Command { return r.state.appHoldCommands() }, r.backup.appHoldCommands()) {
-		if r.state.Schema() < 3 {
-			r.skipIf(describeHold(c), "holds on all workers are new: upgrade all replicas first")
-		} else {
-			r.skipIf(describeHold(c), r.add(c))
-		}
+		r.skipIf(describeHold(c), r.add(c))
 	}
 }

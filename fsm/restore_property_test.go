@@ -119,7 +119,7 @@ func registrationCommands(s *State, route JVMRoute) string {
 func balancerAfterRestore(now, next *State, name string, running map[JVMRoute]bool) Balancer {
 	want := *now.Balancer(name)
 	for _, n := range now.Nodes() {
-		if now.Schema() >= majoritySchema && running[n.Route] && n.Config.Balancer == name && n.Config.Cookie == next.Balancer(name).Cookie {
+		if running[n.Route] && n.Config.Balancer == name && n.Config.Cookie == next.Balancer(name).Cookie {
 			want.Cookie = n.Config.Cookie
 		}
 	}
@@ -128,7 +128,7 @@ func balancerAfterRestore(now, next *State, name string, running map[JVMRoute]bo
 
 // The invariant of Restore holds for any two states and any set of running workers.
 func TestRestoreInvariant(t *testing.T) {
-	for _, version := range []uint16{3, 4, 5, SchemaVersion} {
+	for _, version := range []uint16{AutomaticSchema, SchemaVersion} {
 		t.Run(fmt.Sprint("schema", version), func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				limited := rapid.Bool().Draw(r, "limited")
@@ -170,7 +170,7 @@ func checkRestore(t *testing.T, r *rapid.T, now, backup *State, running map[JVMR
 	}
 
 	before, after, want := restoreItems(now), restoreItems(next), restoreItems(backup)
-	if now.Schema() >= majoritySchema && backup.Schema() == versionsSchema { // PlanRestore upgrades such a backup
+	if backup.Schema() == versionsSchema { // PlanRestore upgrades such a backup
 		want = restoreItems(backup.PreviewAll([]Command{{Op: OpSchema, Version: majoritySchema}}))
 	}
 	for _, route := range []JVMRoute{"w1", "w2", "w3", "w4"} {
@@ -217,7 +217,7 @@ func checkRestore(t *testing.T, r *rapid.T, now, backup *State, running map[JVMR
 		return
 	}
 	for _, line := range plan.Skipped {
-		if !strings.Contains(line, "running worker") && !strings.Contains(line, "as a fixed worker") && (now.Schema() >= 5 || !strings.Contains(line, "does not have this context")) {
+		if !strings.Contains(line, "running worker") && !strings.Contains(line, "as a fixed worker") {
 			fail("skipped without need: %s", line)
 		}
 	}

@@ -58,11 +58,7 @@ func (c *Command) hiddenCommand() Command { return c.marks.hidden.hold(0).toComm
 
 // wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
 func (r *restorePlanner) wantedIntent(route JVMRoute) []Command {
-	stored := r.backup.Intent(route)
-	if r.state.Schema() < derivedSchema {
-		stored = r.backup.EffectiveIntent(route)
-	}
-	want := slices.DeleteFunc(r.restorableCommands(r.backup, stored), r.isOfLaterRelease)
+	want := slices.DeleteFunc(r.restorableCommands(r.backup, r.backup.Intent(route)), r.isOfLaterRelease)
 	for _, c := range intentCommands(r.original.Intent(route)) {
 		hasSameTarget := func(other Command) bool { return other.Context == c.Context && other.Alias == c.Alias }
 		switch at := slices.IndexFunc(want, hasSameTarget); {
@@ -88,9 +84,6 @@ func (r *restorePlanner) restoreRollouts() {
 	for _, stored := range r.backup.rollouts {
 		want, what := *stored, r.backup.describeRollout(stored)
 		want.Deadline = 0
-		if r.state.Schema() < overruleSchema {
-			want.SkipsJudgement, want.oldDomains = false, nil
-		}
 		if want.State == RolloutRunning {
 			want.State = RolloutPaused
 		}
@@ -108,7 +101,7 @@ func (r *restorePlanner) restoreRollouts() {
 // dropOutdatedLostDomains deletes the lost domains that had returned to service by the time of the backup. The
 // restore of an older backup leaves such records, which would drain the version that this one has in service.
 func (r *restorePlanner) dropOutdatedLostDomains() {
-	if r.state.Schema() < returnedDomainSchema || r.backup.Schema() < derivedSchema { // such a backup has no lost domains
+	if r.backup.Schema() < derivedSchema { // such a backup has no lost domains
 		return
 	}
 	for _, d := range slices.Clone(r.state.lostDomains) {
@@ -125,14 +118,10 @@ func (r *restorePlanner) dropOutdatedLostDomains() {
 func (r *restorePlanner) restoreLostDomains() {
 	for _, d := range r.backup.lostDomains {
 		what := d.String() + r.backup.balancerNote(d.scope)
-		switch at, exists := r.state.findLostDomain(d); {
-		case exists && r.state.lostDomains[at].balancer != d.balancer:
-			r.skipIf(what, "a losing domain in several balancers is new: "+finalizeAdvice)
+		switch _, exists := r.state.findLostDomain(d); {
 		case exists:
 		case r.hasLaterRelease(d.scope):
-			if r.state.Schema() >= derivedSchema { // earlier versions report the drain of each worker
-				r.skipIf(what, laterRelease)
-			}
+			r.skipIf(what, laterRelease)
 		default:
 			r.skipIf(what, r.add(Command{Op: opLostDomain, payload: d}))
 		}

@@ -9,7 +9,7 @@ import (
 // wantSkipped checks which parts of a backup cannot be restored into s.
 func wantSkipped(t *testing.T, s, backup *State, want ...string) {
 	t.Helper()
-	if got := s.PlanRestore(backup, func(JVMRoute) bool { return true }).Skipped; !slices.Equal(got, want) {
+	if got := upgraded(s).PlanRestore(backup, func(JVMRoute) bool { return true }).Skipped; !slices.Equal(got, want) {
 		t.Errorf("skipped %q, want %q", got, want)
 	}
 }
@@ -27,7 +27,7 @@ func TestRestoreSkipsOnlyTheRolloutsOfALaterRelease(t *testing.T) {
 		"another path":           {[]string{""}, loserDrain("w1", "", "/wiki"), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			empty := raisedState(t, 7)
+			empty := raisedState(t, AutomaticSchema)
 			backup := empty
 			for _, alias := range c.aliases {
 				start := startCommand("green")
@@ -49,7 +49,7 @@ func TestLaterReleasesAreThoseThatTheBackupCannotKnow(t *testing.T) {
 }
 
 func TestRestoreKeepsOtherHoldsBesideALaterRolloutDrain(t *testing.T) {
-	s := mustAccept(t, deployment(t, 7, "blue1"), enableCommand("blue1", "/wiki", "localhost"))
+	s := mustAccept(t, deployment(t, AutomaticSchema, "blue1"), enableCommand("blue1", "/wiki", "localhost"))
 	wiki, site := onShop(OpHold, "blue1"), onShop(OpHold, "blue1")
 	wiki.Context, site.Alias = "/wiki", "localhost"
 	backup := mustAccept(t, s, wiki, site)
@@ -68,11 +68,6 @@ func TestNewerBackupReturnsTheDomainThatAnOlderOneHasDrained(t *testing.T) {
 		s := restoreFrom(t, mustAccept(t, newer, onShop(OpRelease, "green1")), older)
 		wantDrained(t, s, "blue1")
 		wantDrained(t, restoreFrom(t, s, older), "blue1")
-		if schema == 7 {
-			wantSkipped(t, s, newer)
-			wantDrained(t, restoreFrom(t, s, newer), "blue1", "green1")
-			continue
-		}
 		wantDrained(t, restoreFrom(t, s, newer), "green1")
 		want := []string{"- losing domain blue of /shop", "+ losing domain green of /shop"}
 		if got := describeChanges(s, restoreFrom(t, s, newer)); !slices.Equal(got, want) {

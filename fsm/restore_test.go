@@ -6,6 +6,11 @@ import (
 	"testing"
 )
 
+// restoreCommands returns the commands that restore a backup into s if no worker is running.
+func restoreCommands(s, backup *State) []Command {
+	return s.PlanRestore(backup, func(JVMRoute) bool { return false }).Commands
+}
+
 // Running workers keep their current registration and receive the holds from the backup.
 func TestRestorePreservesRunningWorkers(t *testing.T) {
 	register := func(s *State, route JVMRoute, port int, paths ...Path) *State {
@@ -20,13 +25,13 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 	for _, route := range []JVMRoute{"moved", "renamed"} {
 		then, _ = mustApply(t, then, Entry{Schema: 1, Time: then.Time(), Commands: []Command{{Op: OpHold, Origin: FromOperator, Route: route, By: "ops"}}})
 	}
-	now := register(register(register(New(), "moved", 9001, "/a", "/b"), "young", 9002, "/c"), "same", 8003, "/a")
+	now := register(register(register(raisedState(t, AutomaticSchema), "moved", 9001, "/a", "/b"), "young", 9002, "/c"), "same", 8003, "/a")
 	lives := func(r JVMRoute) bool { return r != "gone" && r != "renamed" }
-	cmds := now.TowardBeside(then, lives)
+	cmds := now.PlanRestore(then, lives).Commands
 	for i := range cmds {
 		cmds[i].Origin = FromOperator
 	}
-	next, _ := mustApply(t, now, Entry{Schema: 1, Time: now.Time(), Commands: cmds})
+	next, _ := mustApply(t, now, Entry{Schema: now.Schema(), Time: now.Time(), Commands: cmds})
 	for route, port := range map[JVMRoute]int{"moved": 9001, "young": 9002, "same": 8003, "gone": 8002} {
 		if n := next.registeredNode(route); n == nil || n.Config.Port != port {
 			t.Errorf("%s: %+v, want port %d", route, n, port)
@@ -38,7 +43,7 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 	if next.registeredNode("renamed") != nil || next.Intent("renamed") == nil {
 		t.Errorf("renamed: %+v, want it away and held", next.Node("renamed"))
 	}
-	if left := next.TowardBeside(then, lives); len(left) > 0 {
+	if left := next.PlanRestore(then, lives).Commands; len(left) > 0 {
 		t.Errorf("left to do: %+v", left)
 	}
 }
@@ -46,8 +51,8 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 // Restoring a schema version 1 backup does not restore the lower default limits of that version.
 func TestRestoreIgnoresSchema1DefaultLimits(t *testing.T) {
 	settings := DefaultSettings()
-	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: 2, Settings: &settings}}})
-	if cmds := now.Toward(New()); len(cmds) > 0 {
+	now, _ := mustApply(t, New(), Entry{Schema: 1, Commands: []Command{{Op: OpSchema, Version: AutomaticSchema, Settings: &settings}}})
+	if cmds := restoreCommands(now, New()); len(cmds) > 0 {
 		t.Errorf("%+v", *cmds[0].Settings)
 	}
 }
@@ -66,18 +71,18 @@ func TestLargeStateIsOneEntry(t *testing.T) {
 			{Op: OpEnable, Route: route, Aliases: []string{"localhost", "shop.example.com"}, Contexts: paths},
 		}})
 	}
-	cmds := New().Toward(then)
+	cmds := restoreCommands(raisedState(t, SchemaVersion), then)
 	if parts := Parts(cmds); len(parts) != 1 {
 		t.Errorf("%d commands make %d entries, want 1", len(cmds), len(parts))
 	}
-	b, err := EncodeEntry(Entry{Schema: 1, Commands: cmds})
+	b, err := EncodeEntry(Entry{Schema: SchemaVersion, Commands: cmds})
 	t.Logf("figure: 1,000 workers × 50 contexts are put back by %d commands in one entry of %d KiB, %v", len(cmds), len(b)>>10, err)
 	for range 3 {
 		cmds = append(cmds, cmds...)
 	}
 	total := 0
 	for _, part := range Parts(cmds) {
-		if _, err := EncodeEntry(Entry{Schema: 1, Commands: part}); err != nil {
+		if _, err := EncodeEntry(Entry{Schema: SchemaVersion, Commands: part}); err != nil {
 			t.Error(err)
 		}
 		total += len(part)
@@ -107,10 +112,10 @@ func startWorker(route JVMRoute, domain, cookie string) []Command {
 	}
 }
 
-// forRecentSchemas runs a test with placeholders (schema version 4) and without them. The restore
+// forRecentSchemas runs a test in each schema version that a running cluster can have. The restore
 // callback treats all registered workers as running, and expects that nothing is skipped.
 func forRecentSchemas(t *testing.T, test func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State)) {
-	for _, version := range []uint16{4, 5, SchemaVersion} {
+	for _, version := range []uint16{AutomaticSchema, SchemaVersion} {
 		t.Run(fmt.Sprint("schema", version), func(t *testing.T) {
 			test(t, raisedState(t, version), func(now, backup *State, changes ...string) *State {
 				t.Helper()
@@ -160,7 +165,7 @@ func TestRestoreKeepsDomainOfStoppedWorker(t *testing.T) {
 // A worker that is not registered during the restore may run at another address than in the backup.
 func TestRestoredWorkerIsAskedToRegisterAgain(t *testing.T) {
 	empty, start := raisedState(t, SchemaVersion), startWorker("w1", "", "")
-	restored := applyAccepted(t, empty, empty.Toward(applyAccepted(t, empty, start...))...)
+	restored := applyAccepted(t, empty, restoreCommands(empty, applyAccepted(t, empty, start...))...)
 	asked, first := Preview(restored, start[2])
 	if _, second := Preview(asked, start[2]); restored.Node("w1").Load != 50 || first.Code != Mem || second.Code != OK {
 		t.Errorf("load %d, first STATUS %v, second STATUS %v", restored.Node("w1").Load, first.Code, second.Code)
@@ -171,7 +176,7 @@ func TestRestoreCreatesBalancersInOrder(t *testing.T) {
 	empty, production, test := raisedState(t, SchemaVersion), startWorker("w1", "", ""), startWorker("w2", "", "")
 	test[0].Config.Balancer = "test"
 	backup := applyAccepted(t, empty, slices.Concat(production, test, []Command{{Op: OpRemove, Route: "w1", Whole: true}}, production)...)
-	if first := applyAccepted(t, empty, empty.Toward(backup)...).Balancers()[0]; first.Name != "mycluster" {
+	if first := applyAccepted(t, empty, restoreCommands(empty, backup)...).Balancers()[0]; first.Name != "mycluster" {
 		t.Errorf("the first balancer is %s", first.Name)
 	}
 }
@@ -195,12 +200,12 @@ func TestRestoreReportsWhatItSkips(t *testing.T) {
 func TestRestorePreviewListsDeletedCertificates(t *testing.T) {
 	l := newACMELog(t)
 	l.apply(fullACMERecord("a.example").WriteCommand(""))
-	if changes := l.state.PlanRestore(raisedState(t, 4), nil).Changes; !slices.Contains(changes, "- certificate of a.example") {
+	if changes := upgraded(l.state).PlanRestore(raisedState(t, 4), nil).Changes; !slices.Contains(changes, "- certificate of a.example") {
 		t.Errorf("changes: %q", changes)
 	}
 }
 
-// Replicas with an older binary ignore Gone in these commands.
+// Earlier schema versions ignore Gone in these commands.
 func TestHoldOfAbsentWorkerRequiresSchema5(t *testing.T) {
 	for _, op := range []Op{OpDrain, OpHold, OpWeight} {
 		for version, want := range map[uint16]Code{4: Mem, 5: OK} {

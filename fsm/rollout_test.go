@@ -140,8 +140,8 @@ func TestFinishDrainsStoppedWorkersUntilTheNextRollout(t *testing.T) {
 
 func TestRestoreUndoesNoRollback(t *testing.T) {
 	backup := act(t, mustAccept(t, deployment(t, 5, "blue1", "green1"), startCommand("green")), RolloutPromote)
-	for want, s := range map[string]*State{"rolled back at 5% to green": act(t, backup, RolloutRollBack), "paused at 5% to green": raisedState(t, 5)} {
-		if got := mustAccept(t, s, s.Toward(backup)...).Rollout("/shop").String(); got != want {
+	for want, s := range map[string]*State{"rolled back at 5% to green": upgraded(act(t, backup, RolloutRollBack)), "paused at 5% to green": upgraded(New())} {
+		if got := mustAccept(t, s, restoreCommands(s, backup)...).Rollout("/shop").String(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -172,7 +172,7 @@ func TestKeepRefusesTheLastWorkers(t *testing.T) {
 func TestRolloutsAndKeepRequireSchema5(t *testing.T) {
 	s := deployment(t, 4, "blue1", "green1")
 	for _, c := range []Command{startCommand("green"), {Op: OpDrain, Route: "blue1", Load: 1}} {
-		if why := s.NotYet(&c); !strings.Contains(why, "quorate upgrade finalize") {
+		if why := s.NotYet(&c); why != notRaisedYet {
 			t.Errorf("%s: got %q", c.Op, why)
 		}
 	}

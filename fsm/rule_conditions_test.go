@@ -68,10 +68,8 @@ func TestRegisteredBalancerAwaitsSchema8(t *testing.T) {
 	rule := Rule{When: []Condition{{Field: "registered_balancer"}}, Action: "route"}
 	c, state := setRulesCommand(rule), New()
 	state.cluster.value.Schema = 7
-	for _, why := range []string{state.NotYet(&c), checkRules([]Rule{rule}, 7)} {
-		if !strings.Contains(why, "rules[0].when with registered_balancer") {
-			t.Errorf("in schema version 7: %q", why)
-		}
+	if why := checkRules([]Rule{rule}, 7); !strings.Contains(why, "rules[0].when with registered_balancer") || state.NotYet(&c) == "" {
+		t.Errorf("in schema version 7: %q, NotYet %q", why, state.NotYet(&c))
 	}
 	state.cluster.value.Schema = 8
 	if why := state.NotYet(&c) + checkRules([]Rule{rule}, 8); why != "" {

@@ -97,30 +97,6 @@ func TestMoreRulesFitFromSchema3(t *testing.T) {
 	}
 }
 
-func TestRestoreIntoSchema2ExplainsASkippedApplicationHold(t *testing.T) {
-	backup := mustAccept(t, raisedState(t, 3), onShop(OpHold, ""))
-	plan := raisedState(t, 2).PlanRestore(backup, nil)
-	if len(plan.Skipped) != 1 || !strings.HasSuffix(plan.Skipped[0], upgradeAdvice) {
-		t.Errorf("skipped %q", plan.Skipped)
-	}
-}
-
-func TestRestoreIntoSchema5OmitsOnlyTheZoneOfAWorker(t *testing.T) {
-	backup := mustAccept(t, raisedState(t, 6), configInZone("w1", "dc1"))
-	if n := restoreFrom(t, raisedState(t, 5), backup).Node("w1"); n == nil || n.Config.Zone != "" {
-		t.Errorf("the restored worker is %+v", n)
-	}
-}
-
-func TestRestoreIntoSchema6OmitsOnlyTheNewFieldsOfARollout(t *testing.T) {
-	start := startCommand("green")
-	start.Rollout.SkipsJudgement = true
-	backup := mustAccept(t, deployment(t, 7, "blue1"), start)
-	if r := restoreFrom(t, raisedState(t, 6), backup).Rollout("/shop"); r == nil || r.SkipsJudgement || r.oldDomains != nil {
-		t.Errorf("the restored rollout is %+v", r)
-	}
-}
-
 // groupVersions returns the schema versions of the nested optional groups of a table.
 func groupVersions[R any](table fieldTable[R]) []uint16 {
 	last := table[len(table)-1]
@@ -153,13 +129,12 @@ func TestLostDomainCanBeDeletedFromSchema8(t *testing.T) {
 	}
 }
 
-func TestStopOfOneVersionExplainsWhyItWaitsForSchema8(t *testing.T) {
+func TestStopOfOneVersionWaitsForSchema8(t *testing.T) {
 	c := Command{Op: OpStop, Route: "w1", Aliases: []string{"localhost"}, Contexts: []Path{"/shop"}}
 	c.SetForOneVersion()
-	for schema, want := range map[uint16]bool{7: true, 8: false} {
-		why := raisedState(t, schema).NotYet(&c)
-		if strings.HasPrefix(why, "stopping one version") != want {
-			t.Errorf("schema %d: the reason is %q", schema, why)
+	for schema, want := range map[uint16]string{7: notRaisedYet, 8: ""} {
+		if got := raisedState(t, schema).NotYet(&c); got != want {
+			t.Errorf("schema %d: the reason is %q", schema, got)
 		}
 	}
 }

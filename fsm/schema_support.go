@@ -1,12 +1,13 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
 
-// The advice at the end of the reason why a command needs a later schema version. NotYet replaces the
-// first with the second if that version requires an operator's command.
+// The advice at the end of the reason why a command needs a later schema version. Apply and the codecs
+// use the first, and NotYet replaces it with the second.
 const (
 	upgradeAdvice  = "upgrade all replicas first"
 	finalizeAdvice = "once all replicas are upgraded, run `quorate upgrade finalize`"
@@ -65,31 +66,27 @@ func (c *Command) unsupportedField(version uint16) string {
 	return ""
 }
 
-// NotYet returns the reason why c must wait until all replicas are upgraded, or "" if c can be
-// proposed now. A command must wait if an older binary could not decode it or would interpret it
-// differently.
+// notRaisedYet is the result of NotYet for a command that needs at most AutomaticSchema.
+const notRaisedYet = "the cluster has not yet upgraded its log schema, which it does once all replicas are running and upgraded"
+
+// NotYet returns the reason why c must wait for a later schema version, or "" if c can be encoded in
+// that of s, and has its intended effect there.
 func (s *State) NotYet(c *Command) string {
-	if notYet := c.Op.definition().notYet; notYet != nil {
-		if why := notYet(s, c); why != "" {
-			return why
-		}
-	}
-	if why := s.headerPatternNotYet(c.Settings); why != "" {
-		return why
-	}
-	if why := c.unsupportedField(max(s.Schema(), AutomaticSchema)); why != "" {
+	if why := cmp.Or(s.headerPatternNotYet(c.Settings), c.unsupportedField(max(s.Schema(), AutomaticSchema))); why != "" {
 		return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 	}
-	if why := c.unsupportedField(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
-		return why
-	}
-	for i, r := range c.Settings.Rules {
-		switch {
-		case strings.HasSuffix(r.PathPrefix, "*"):
-			return ruleNeedsUpgrade(i, "path_prefix with *")
-		case slices.Contains(r.Hosts, "*"):
-			return ruleNeedsUpgrade(i, "hosts with *")
-		}
+	if c.unsupportedField(s.Schema()) != "" || c.isMisreadIn(s.Schema()) {
+		return notRaisedYet
 	}
 	return ""
+}
+
+// isMisreadIn reports whether a schema version can encode c, but gives it another meaning. Versions
+// before 5 ignore the number of workers to keep, and those before 3 take an asterisk in a rule literally.
+func (c *Command) isMisreadIn(version uint16) bool {
+	if c.Op == OpDrain || c.Op == OpHold {
+		return version < 5 && c.keep() > 0
+	}
+	hasAsterisk := func(r Rule) bool { return strings.HasSuffix(r.PathPrefix, "*") || slices.Contains(r.Hosts, "*") }
+	return version < 3 && c.Settings != nil && slices.ContainsFunc(c.Settings.Rules, hasAsterisk)
 }

@@ -9,9 +9,7 @@ import (
 // staging and production can have the same aliases, paths and domains.
 const balancersSchema = 8
 
-func (s *State) separatesBalancers() bool {
-	return s.Schema() >= balancersSchema || s.previewsBalancers
-}
+func (s *State) separatesBalancers() bool { return s.Schema() >= balancersSchema }
 
 // compareKeys orders rollouts, rolling deployments and the records of a lost domain by their application.
 // Of each kind, the state has at most one with the same key.
@@ -96,11 +94,7 @@ func (s *State) mayBeInOtherBalancer(r *Rollout, route JVMRoute) bool {
 		return balancer != r.Balancer
 	}
 	tookPart := slices.Contains(r.OldWorkers, route) || slices.Contains(r.NewWorkers, route)
-	if s.Schema() >= balancersSchema {
-		return !tookPart
-	}
-	// A preview must not report a conflict in a cluster with one balancer.
-	return !tookPart && s.IsInOtherBalancer(r.Path, r.Alias, r.Balancer)
+	return !tookPart
 }
 
 // balancerNote returns the suffix that distinguishes an application from that of another balancer, or "".

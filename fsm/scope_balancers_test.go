@@ -144,59 +144,13 @@ func TestDeploymentsOfSchema7SurviveFinalization(t *testing.T) {
 	}
 }
 
-func TestBalancerConflictReportsOnlyWrongResults(t *testing.T) {
-	for _, schema := range []uint16{6, 7, 8} {
-		fresh := stages(t, schema)
-		staged, failed := winIn(t, fresh, "stage"), loseIn(t, fresh, "prod")
-		atEnd := func(s *State) *State {
-			return actIn(t, mustAccept(t, s, startIn("prod")), "prod", RolloutPromote, RolloutPromote)
-		}
-		first, second := atEnd(fresh), atEnd(staged)
-		for name, c := range map[string]struct {
-			state   *State
-			command Command
-			isWrong bool
-		}{
-			"the first finish":             {first, actionIn(first, "prod", RolloutFinish), false},
-			"the second start":             {staged, startIn("prod"), false},
-			"the second finish":            {second, actionIn(second, "prod", RolloutFinish), true},
-			"a start to its own loser":     {failed, startIn("prod"), false},
-			"a start to the other's loser": {failed, startIn("stage"), true},
-			"a start beside a rollout":     {first, startIn("stage"), true},
-		} {
-			if why := c.state.BalancerConflict(c.command); (why != "") != (c.isWrong && schema < 8) {
-				t.Errorf("schema %d: %s: %q", schema, name, why)
-			}
-		}
-	}
-}
-
-func TestHoldsCompleteARollbackBeforeSchema8(t *testing.T) {
-	for schema, want := range map[uint16]int{6: 0, 7: 1, 8: 0} {
-		s := mustAccept(t, loseIn(t, stages(t, schema), "prod", "prod-green"), startIn("stage"))
-		rollback := actionIn(s, "stage", RolloutRollBack)
-		holds := s.HoldsAfterRollback(rollback)
-		if why := s.BalancerConflict(rollback); why != "" || len(holds) != want {
-			t.Errorf("schema %d: %d holds, and the conflict %q", schema, len(holds), why)
-		}
-		s = mustAccept(t, mustAccept(t, s, rollback), holds...)
-		wantDrained(t, s, "prod-green", "stage-green")
-		if h := s.Node("prod-green").Context("", "/shop").Hold; !h.IsByRollout() {
-			t.Errorf("schema %d: the hold is %+v", schema, h)
-		}
-	}
-}
-
 func TestRestoreKeepsBalancersApart(t *testing.T) {
-	backup := winIn(t, stages(t, 8), "prod")
+	backup := winIn(t, stages(t, AutomaticSchema), "prod")
 	s := mustAccept(t, backup, onShop(OpRelease, "prod-blue"))
 	s = restoreFrom(t, winIn(t, s, "stage"), backup)
 	wantDrained(t, s, "prod-blue", "stage-blue")
 
-	wantDrained(t, restoreFrom(t, raisedState(t, 8), s), "prod-blue", "stage-blue")
-	if plan := raisedState(t, 7).PlanRestore(s, nil); len(plan.Skipped) != 1 || !strings.Contains(plan.Skipped[0], "(balancer stage)") {
-		t.Errorf("schema 7 skips %q", plan.Skipped)
-	}
+	wantDrained(t, restoreFrom(t, raisedState(t, AutomaticSchema), s), "prod-blue", "stage-blue")
 }
 
 func TestEndOfARollIsRepeatableBesideAnotherBalancer(t *testing.T) {
@@ -216,7 +170,11 @@ func TestLoserOfABalancerWithoutWorkersStaysDrainedFromSchema8(t *testing.T) {
 	for schema, want := range map[uint16][]JVMRoute{7: {"stage-blue"}, 8: {"prod-green", "prod-red", "stage-blue"}} {
 		s := loseIn(t, stages(t, schema), "prod", "prod-green", "prod-red")
 		s = throughSnapshot(t, depart(t, s, "prod-blue", "prod-green", "stage-blue", "stage-green"))
-		for _, s := range []*State{s, restoreFrom(t, raisedState(t, schema), s)} {
+		states := []*State{s}
+		if schema >= balancersSchema {
+			states = append(states, restoreFrom(t, New(), s))
+		}
+		for _, s := range states {
 			s = deployInStage(t, s, "stage-blue", "stage-green")
 			wantDrained(t, deployInStage(t, winIn(t, s, "stage"), "prod-green", "prod-red"), want...)
 		}

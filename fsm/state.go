@@ -10,9 +10,11 @@ import (
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
 const SchemaVersion uint16 = 10
 
-// AutomaticSchema is the newest version to which an existing cluster moves automatically. Later versions need an
-// operator's command, because that step rules out a return to the previous release.
-const AutomaticSchema uint16 = 4
+// AutomaticSchema is the schema version of the previous release. A cluster with older data raises it to
+// this version when it starts, so only Apply, the codecs and the readers of backups and archives
+// support earlier ones. Later versions need an operator's command, because that step rules out a return
+// to the previous release.
+const AutomaticSchema uint16 = 9
 
 // A State is the result of applying a prefix of the log. It is immutable: Apply returns a new State
 // that shares the unchanged records with the old one, so readers can retain it and need no lock.
@@ -63,8 +65,6 @@ type State struct {
 	lastHost  *hostAddition // see HostsAddedSince
 
 	masks *maskIndex // see nodeMasks; shared with other states, and never modified
-
-	previewsBalancers bool // set only in the temporary copy of previewBalancers
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.

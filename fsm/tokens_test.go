@@ -17,7 +17,7 @@ func TestRestoreRevivesNoToken(t *testing.T) {
 	if err != nil || len(backup.Tokens()) != 2 || *backup.Tokens()[0] != *added.Tokens()[0] {
 		t.Fatalf("after a snapshot: %v", err)
 	}
-	now := mustAccept(t, added, token("alice", ""), token("carol", "drain"))
+	now := mustAccept(t, upgraded(added), token("alice", ""), token("carol", "drain"))
 	plan := now.PlanRestore(backup, func(JVMRoute) bool { return false })
 	if after := mustAccept(t, now, plan.Commands...); !slices.Equal(after.Tokens(), now.Tokens()) || len(plan.Skipped) != 1 || !strings.HasPrefix(plan.Skipped[0], "token alice:") {
 		t.Errorf("%d tokens; skipped %q", len(after.Tokens()), plan.Skipped)
@@ -29,12 +29,12 @@ func TestRestoreRevivesNoToken(t *testing.T) {
 	}
 }
 
-func TestSchema5FeaturesSayWhatToRun(t *testing.T) {
+func TestFeaturesOfSchema5WaitForIt(t *testing.T) {
 	settings := DefaultSettings()
 	settings.Rules = []Rule{{RequestHeaderFiles: []Header{{"X-Key", "/etc/key"}}}}
 	for _, version := range []uint16{3, 4, 5} {
 		for _, c := range []Command{{Op: OpToken}, {Op: OpSettings, Settings: &settings}, startCommand("green"), {Op: OpDrain, Load: 1}} {
-			if why := raisedState(t, version).NotYet(&c); strings.HasSuffix(why, "`quorate upgrade finalize`") == (version == 5) {
+			if why := raisedState(t, version).NotYet(&c); (why == "") != (version == 5) {
 				t.Errorf("%s in schema %d: %q", c.Op, version, why)
 			}
 		}
@@ -76,7 +76,7 @@ func TestExpiredTokensAreDeletedAfterADayOrAtTheLimit(t *testing.T) {
 
 func TestDeployTokenHasABalancerAndAwaitsSchema9(t *testing.T) {
 	add := AddToken(Token{Name: "ci", Role: "deploy", Balancer: "shop"})
-	if why := raisedState(t, 8).NotYet(&add); !strings.Contains(why, "deploy role") || !strings.HasSuffix(why, finalizeAdvice) {
+	if why := raisedState(t, 8).NotYet(&add); why != notRaisedYet {
 		t.Errorf("in schema version 8: %q", why)
 	}
 	if _, result := Preview(raisedState(t, 8), add); result.Code == OK {

@@ -62,7 +62,6 @@ func TestOriginOfAHoldThroughUpgradeAndRestore(t *testing.T) {
 		"from schema 7":            {raise(after(7, drain), 8), HoldNone},
 		"backup of schema 7":       {restoreFrom(t, raisedState(t, 8), after(7, drain)), HoldNone},
 		"a known origin stays":     {restoreFrom(t, own, after(7, drain)), HoldDrain},
-		"restore in schema 7":      {raise(restoreFrom(t, raisedState(t, 7), zone), 8), HoldNone},
 		"restore adds the mark":    {restoreFrom(t, own, zone), HoldNone},
 		"restore removes the mark": {restoreFrom(t, zone, own), HoldDrain},
 	} {

@@ -32,9 +32,9 @@ func TestWorkerCannotNameAnUnknownZone(t *testing.T) {
 	}
 }
 
-func TestZoneOfAWorkerAwaitsFinalization(t *testing.T) {
+func TestZoneOfAWorkerAwaitsSchema6(t *testing.T) {
 	c := configInZone("w1", "dc1")
-	if why := sitesState(t, 5).NotYet(&c); !strings.Contains(why, "zone") || !strings.HasSuffix(why, finalizeAdvice) {
+	if why := sitesState(t, 5).NotYet(&c); why != notRaisedYet {
 		t.Errorf("in schema version 5: %q", why)
 	}
 }
