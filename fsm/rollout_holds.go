@@ -130,7 +130,8 @@ func (t applier) updateRolloutHolds(old *Node) {
 
 // isDeployment reports whether the command shows that a worker, whose earlier record is old, has started
 // the application of r. After a crash, an application server enables contexts that still count as enabled.
-// The agent, which alone sets KeepsBalancer, first stops them, and in release 0.4.0 repeats the message.
+// The agent, which alone sets KeepsBalancer, first stops them, so its message for an enabled context
+// is only a repetition.
 func (t applier) isDeployment(old *Node, r *Rollout) bool {
 	was := r.ContextOn(old)
 	isRepetition := old.Config.KeepsBalancer && was != nil && was.Status == Enabled

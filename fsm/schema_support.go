@@ -27,6 +27,19 @@ func (e *Entry) unsupportedField() string {
 // unsupportedField describes the first field of c that the given schema version cannot represent.
 // It returns "" if there is none.
 func (c *Command) unsupportedField(version uint16) string {
+	switch op := c.Op.definition(); {
+	case version < 9:
+		return c.unsupportedFieldBefore9(version)
+	case op.isTooNewFor(version):
+		return op.tooNew
+	case c.Settings != nil:
+		return c.Settings.unsupportedField(version)
+	}
+	return ""
+}
+
+// unsupportedFieldBefore9 is unsupportedField for the schema versions before 9.
+func (c *Command) unsupportedFieldBefore9(version uint16) string {
 	op := c.Op.definition()
 	isTooNew := op.isTooNewFor(version)
 	switch {
