@@ -172,3 +172,17 @@ func (s *State) claimedAliases(n *Node, aliases []string) []string {
 	}
 	return newHostSet(unclaimed).removeFrom(aliases)
 }
+
+func (s hostSet) hasAll(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !s.has(name) })
+}
+
+// removeFrom returns the aliases that are not in s, or nil.
+func (s hostSet) removeFrom(aliases []string) (rest []string) {
+	for _, alias := range aliases {
+		if !s.has(CanonicalHost(alias)) {
+			rest = append(rest, alias)
+		}
+	}
+	return rest
+}

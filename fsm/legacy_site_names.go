@@ -8,9 +8,6 @@ import (
 // This file has an effect only up to schema version 9, in which the spelling of an alias decides whether it
 // is remembered, and whether it separates workers that share a default alias.
 
-// SiteNames returns the aliases of the outage that belong to a site, in the form of CanonicalHost.
-func (o *Outage) SiteNames() []string { return guessSiteNames(o.Aliases, o.Worker, "", nil) }
-
 // legacySiteNames returns those of a worker's aliases that Apply takes for the names of a site.
 func (s *State) legacySiteNames(aliases []string, route JVMRoute, address string) []string {
 	return guessSiteNames(aliases, route, address, s.listedInSchema())

@@ -43,3 +43,5 @@ func (t applier) convertRolls() {
 		t.putRoll(&r)
 	}
 }
+
+func (c *Command) initialHosts() []string { return c.Aliases }

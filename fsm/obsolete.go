@@ -18,3 +18,13 @@ func (s *State) Toward(backup *State) []Command {
 func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
 	return s.PlanRestore(backup, lives).Commands
 }
+
+// SetInitialHosts lists host names that the state remembers, in addition to those in use, if the
+// OpSchema c introduces remembered host names.
+//
+// The names are not a payload, because the entry has the previous schema version. A binary that
+// supports only that version must be able to decode the entry, so that it reports ErrSchema.
+func (c *Command) SetInitialHosts(names []string) { c.Aliases = names }
+
+// SiteNames returns the aliases of the outage that belong to a site, in the form of CanonicalHost.
+func (o *Outage) SiteNames() []string { return guessSiteNames(o.Aliases, o.Worker, "", nil) }

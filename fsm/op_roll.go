@@ -292,12 +292,6 @@ func (c *Command) skipsJudgement() bool {
 	return c.Rollout != nil && c.Rollout.SkipsJudgement
 }
 
-// hasRollBalancer reports whether c names the balancer of a rolling deployment.
-func (c *Command) hasRollBalancer() bool {
-	change := rollChangePayload.get(c)
-	return change != nil && (change.roll.Balancer != "" || change.roll.ToBalancer != "")
-}
-
 // updateRoll stores r, which must be a copy, with the workers and the failure of the change.
 func (t applier) updateRoll(r Roll, change *Roll) {
 	var details []string

@@ -20,15 +20,6 @@ var schemaOp = operation{
 	apply:       applier.applySchema,
 }
 
-// SetInitialHosts lists host names that the state remembers, in addition to those in use, if the
-// OpSchema c introduces remembered host names.
-//
-// The names are not a payload, because the entry has the previous schema version. A binary that
-// supports only that version must be able to decode the entry, so that it reports ErrSchema.
-func (c *Command) SetInitialHosts(names []string) { c.Aliases = names }
-
-func (c *Command) initialHosts() []string { return c.Aliases }
-
 func (s *State) validateSchema(c *Command) string {
 	if !isSupportedSchema(c.Version) {
 		return "Unknown schema version"
