@@ -160,10 +160,6 @@ func haveSameHosts(a, b *Node) bool {
 	return a.Config.Balancer == b.Config.Balancer && slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool { return slices.Equal(v.Aliases, w.Aliases) })
 }
 
-func (v *VHost) sharesPathWith(other VHost) bool {
-	return slices.ContainsFunc(other.Contexts, func(c Context) bool { return v.contextStatus(c.Path) != 0 })
-}
-
 // claimedAliases returns the aliases of a virtual host of n without its unclaimed names.
 func (s *State) claimedAliases(n *Node, aliases []string) []string {
 	unclaimed := s.UnclaimedHosts(n, aliases)

@@ -281,3 +281,7 @@ func readRegistration(r *reader) *registration {
 	vhosts := readList(r, func() (v VHost) { v.read(r); return })
 	return &registration{vhosts: vhosts, hasSeveral: r.bool(), usesDefault: hasOptional && r.bool()}
 }
+
+func (v *VHost) sharesPathWith(other VHost) bool {
+	return slices.ContainsFunc(other.Contexts, func(c Context) bool { return v.contextStatus(c.Path) != 0 })
+}
