@@ -58,9 +58,8 @@ func (c *Command) hasRollBalancer() bool {
 // isMisreadIn reports whether a schema version can encode c, but gives it another meaning. Versions
 // before 5 ignore the number of workers to keep, and those before 3 take an asterisk in a rule literally.
 func (c *Command) isMisreadIn(version uint16) bool {
-	if c.Op == OpDrain || c.Op == OpHold {
-		return version < 5 && c.keep() > 0
-	}
-	hasAsterisk := func(r Rule) bool { return strings.HasSuffix(r.PathPrefix, "*") || slices.Contains(r.Hosts, "*") }
-	return version < 3 && c.Settings != nil && slices.ContainsFunc(c.Settings.Rules, hasAsterisk)
+	keepsWorkers := (c.Op == OpDrain || c.Op == OpHold) && c.keep() > 0
+	isPattern := func(r Rule) bool { return strings.HasSuffix(r.PathPrefix, "*") || slices.Contains(r.Hosts, "*") }
+	hasPattern := c.Settings != nil && slices.ContainsFunc(c.Settings.Rules, isPattern)
+	return (version < 5 && keepsWorkers) || (version < 3 && hasPattern)
 }
