@@ -31,6 +31,10 @@
 // old behaviour remains permanently, so that old logs replay to the same states. A binary that
 // encounters an unsupported version returns [ErrSchema] and must stop.
 //
+// A running cluster has at least [AutomaticSchema]. Only Apply, the codecs, [State.NotYet] and the
+// readers of backups and archives support earlier versions. A function that the newest version does
+// not need is retired: it moves to a file named legacy_*.go, and a test keeps new code from using it.
+//
 // # Deduplication
 //
 // A command whose outcome is unknown is retried with the same [CommandID]. The state records the
@@ -66,6 +70,6 @@
 //	lost_versions.go         the drains that follow from a domain that has lost a rollout
 //	slow_start.go            the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
-//	legacy_*.go              what only earlier schema versions, and upgrades from them, reach
+//	legacy_*.go              retired code, for earlier schema versions and the upgrades from them
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

@@ -3,7 +3,7 @@ package fsm
 import "strings"
 
 // A change of the shared settings replaces all of them, so it must not follow a change that its author has
-// not seen. The leader checks that before it appends the entry. This therefore works in every schema version.
+// not seen. The leader checks that before it appends the entry.
 
 // GuardFailed is the rejection of a command whose guard does not hold.
 const GuardFailed = "the shared settings were changed at the same time; try again"

@@ -1,7 +1,7 @@
 package fsm
 
 // Only the upgrade from an earlier schema version reaches this file: Raised from version 1, which includes its
-// backups, and the conversions from version 7 or earlier.
+// backups, and the rest from version 7 or earlier.
 
 // Raised returns a copy of s in which each limit that still has its schema version 1 default is
 // replaced with the value from the argument. The leader calls Raised with the settings from its
@@ -44,4 +44,6 @@ func (t applier) convertRolls() {
 	}
 }
 
+// initialHosts returns the host names that the state remembers, in addition to those in use, if the
+// OpSchema c introduces remembered host names.
 func (c *Command) initialHosts() []string { return c.Aliases }

@@ -6,7 +6,7 @@ import (
 )
 
 // OpSchema raises the schema version of the state. It uses Version and optionally Settings. See also
-// Command.SetInitialHosts.
+// Command.initialHosts.
 const OpSchema Op = 15
 
 // EventSchema is the name of OpSchema and of its events.

@@ -24,7 +24,7 @@ func (e *Entry) unsupportedField() string {
 }
 
 // unsupportedField describes the first field of c that the given schema version cannot represent.
-// It returns "" if there is none.
+// It returns "" if there is none. A new field needs a case here, unless it is a shared setting.
 func (c *Command) unsupportedField(version uint16) string {
 	switch op := c.Op.definition(); {
 	case version < 9:
