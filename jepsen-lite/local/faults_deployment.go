@@ -107,7 +107,7 @@ func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {
 	returned := func() {} // records the end of the previous worker's downtime
 	err := localcluster.Deploy(func(command []string) {
 		// Some clients never end their sessions, so the drains time out.
-		code, _, stderr, err := via.Run(slices.Concat([]string{"workers", "roll", "--context", feature.Shop, "--workers", strings.Join(names, ","),
+		code, _, stderr, err := via.Run(slices.Concat([]string{"workers", "roll", "--context", feature.Shop, "--worker", strings.Join(names, ","),
 			"--drain-timeout", "300ms", "--force", "--settle", "0s", "--timeout", "30s", "--"}, command)...)
 		if rolled = err; code != 0 {
 			rolled = fmt.Errorf("quorate workers roll: %s", stderr)

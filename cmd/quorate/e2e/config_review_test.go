@@ -109,7 +109,7 @@ func TestTokenIsRevokedDuringAPartition(t *testing.T) {
 	t.Cleanup(network.Close)
 	var ops struct{ Token, Line string }
 	c := e2ekit.NewCluster(t, localcluster.Config{Network: network})
-	c.Must(json.Unmarshal([]byte(e2ekit.Run(t, "token", "ops", "--role", "admin", "-o", "json")), &ops))
+	c.Must(json.Unmarshal([]byte(e2ekit.Run(t, "tokens", "generate", "ops", "--role", "admin", "-o", "json")), &ops))
 	c.WriteFile(dir+"/tokens", ops.Line+"\n")
 	c.WriteFile(dir+"/ops", ops.Token+"\n")
 	c.Set = append(c.Set, "admin.tokens_file="+dir+"/tokens")

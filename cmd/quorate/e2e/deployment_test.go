@@ -57,10 +57,10 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	roll("", "", 1, "", "--resume")
 	workers["app2"], _ = c.StartInDomain("app2")
 	roll("--resume", "", 0, "app2 app3 app4", "to 3 workers")
-	roll("--parallel 9 --keep 3 --workers app1,app2", "", 0, "app1 app2", "[1/2] app1: draining")
-	roll("--workers app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
+	roll("--parallel 9 --keep 3 --worker app1,app2", "", 0, "app1 app2", "[1/2] app1: draining")
+	roll("--worker app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
 	c.WantOutput("release app4", 0)
-	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "another command has taken over")
+	roll("--worker app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "another command has taken over")
 	users.Stop()
 	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
 		t.Errorf("still out of service: %+v", holds)

@@ -86,7 +86,7 @@ func TestStaticAndDynamicWorkersShareApplication(t *testing.T) {
 	c.StartWorker("app-1", "/api")
 	one, two := startBackend(t, "api-1", e2ekit.FreeAddress(t)), startBackend(t, "api-2", e2ekit.FreeAddress(t))
 	for i, b := range []*backend{one, two} {
-		code, out, errors := c.RunCLI(i, "workers", "add", b.name, "--url", "http://"+b.address, "--context", "/api", "--cookie", "ROUTEID")
+		code, out, errors := c.RunCLI(i, "workers", "add", b.name, "--url", "http://"+b.address, "--context", "/api", "--affinity-cookie", "ROUTEID")
 		if want := fmt.Sprintf("%s added: http://%s serves /api.\n", b.name, b.address); code != 0 || out != want || errors != "" {
 			t.Fatalf("exit %d, %q, %q", code, out, errors)
 		}

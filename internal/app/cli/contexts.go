@@ -43,9 +43,10 @@ type contextWorker struct {
 
 func contextsCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "contexts",
-		Short:   "List the applications and the workers that serve them",
-		GroupID: groupInspect,
+		Use:        "contexts",
+		SuggestFor: []string{"applications"},
+		Short:      "List the applications and the workers that serve them",
+		GroupID:    groupInspect,
 		Example: `  quorate contexts
   quorate contexts -o json`,
 		Args: cobra.NoArgs,

@@ -38,7 +38,6 @@ var completionExamples = map[string]string{
 func setUpHelp(root *cobra.Command) {
 	root.SetHelpTemplate(helpTemplate)
 	root.SetUsageTemplate(strings.NewReplacer(cobraFlagSections, "{{flagSections .}}",
-		"{{if gt (len .Aliases) 0}}", "{{if false}}", // help shows only the documented spelling
 		"for more information about a command", "for details about a command").Replace(root.UsageTemplate()))
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()

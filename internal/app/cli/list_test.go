@@ -12,7 +12,6 @@ func TestNounsListWithAndWithoutASubcommand(t *testing.T) {
 	s := servertest.Start(t)
 	addWorkers(t, s, "/shop", "", "w1")
 	for noun, want := range map[string]string{
-		"applications": "/shop",
 		"certificates": "No certificates",
 		"contexts":     "/shop",
 		"events":       "CONFIG",
@@ -21,7 +20,6 @@ func TestNounsListWithAndWithoutASubcommand(t *testing.T) {
 		"replicas":     "lb1 *",
 		"requests":     "No requests match",
 		"rollout":      "There are no rollouts",
-		"rollouts":     "There are no rollouts",
 		"tokens":       "There are no tokens",
 		"workers":      "1 worker, ",
 	} {

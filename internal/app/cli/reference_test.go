@@ -123,20 +123,6 @@ func writeCommandReference(page *strings.Builder, c *cobra.Command, groups []fla
 	}
 }
 
-// spellingTable returns the section that lists the alternate names of commands and flags.
-func spellingTable() string {
-	table := "\n## Alternate spellings\n\nThese spellings also work. They include those of earlier releases.\n\n" +
-		"| Documented spelling | Also accepted |\n|---|---|\n"
-	for _, s := range spellings {
-		documented, prefix := "quorate "+s.command, "quorate "
-		if s.flag != "" {
-			documented, prefix = documented+" --"+s.flag, "--"
-		}
-		table += fmt.Sprintf("| `%s` | `%s%s` |\n", documented, prefix, strings.Join(s.alternates, "`, `"+prefix))
-	}
-	return table
-}
-
 // TestCLIReference checks that docs/cli.md matches the commands. With -rewrite it generates the page.
 func TestCLIReference(t *testing.T) {
 	for _, name := range []string{"QUORATE_ADDR", "QUORATE_CONFIG", "QUORATE_TOKEN_FILE"} { // these variables would change the flag defaults in the output
@@ -148,7 +134,6 @@ func TestCLIReference(t *testing.T) {
 	for _, g := range groups {
 		fmt.Fprintf(&page, "\n### %s flags\n%s", g.name, flagTable(g.flags, listed))
 	}
-	page.WriteString(spellingTable())
 	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(globals))), func(c *cobra.Command) bool {
 		return c.Hidden || c.Name() == "help" || c.Name() == "list" || (c.HasParent() && c.Parent().Name() == "completion")
 	}) {

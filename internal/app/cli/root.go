@@ -106,7 +106,6 @@ the replicas share the registrations through Raft.`,
 		checkLogCommand(g),
 	)
 	addListCommands(root)
-	addSpellings(root)
 	g.addCompletions(root)
 	wrapArgs(root)
 	setUpHelp(root)
@@ -154,14 +153,23 @@ func suggestCommands(parent *cobra.Command, name string) []string {
 	return parent.SuggestionsFor(name)
 }
 
-// suggestFlags returns the flags that start with the name of an unknown flag, such as --config for -c.
+// flagSynonyms maps names that users may try to the flag with that meaning.
+var flagSynonyms = map[string]string{
+	"from": "since", "to": "until",
+	"cookie": "affinity-cookie", "session-cookie": "affinity-cookie",
+	"hosts": "alias", "contexts": "context", "workers": "worker",
+}
+
+// suggestFlags returns the synonym of an unknown flag, and the flags that start with its name, such as
+// --config for -c.
 func suggestFlags(c *cobra.Command, err error) (names []string) {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
 		return nil
 	}
+	typed := unknown.GetSpecifiedName()
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && strings.HasPrefix(f.Name, unknown.GetSpecifiedName()) {
+		if !f.Hidden && (strings.HasPrefix(f.Name, typed) || f.Name == flagSynonyms[typed]) {
 			names = append(names, "--"+f.Name)
 		}
 	})

@@ -21,8 +21,9 @@ func tokensGenerateCommand(g *globals) *cobra.Command {
 	var rights tokenRights
 	var out string
 	c := &cobra.Command{
-		Use:   "generate NAME --role ROLE",
-		Short: "Generate a token for admin.tokens_file",
+		Use:        "generate NAME --role ROLE",
+		SuggestFor: []string{"token"},
+		Short:      "Generate a token for admin.tokens_file",
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
 to admin.tokens_file and reload the replica. The "view" role is read-only,
 "drain" can also drain, hold and release workers, set weights, read requests,

@@ -16,10 +16,10 @@ func TestReplayOutputMatchesGolden(t *testing.T) {
 	t.Parallel()
 	dir := historytest.Sample(t)
 	for name, args := range map[string][]string{
-		"log":         {"log", "--from", "8402"},
-		"log_json":    {"log", "--from", "2026-11-24T21:09:40Z", "-o", "json"},
-		"log_one":     {"log", "--worker", "app-3,app-9", "--op", "drain,expire", "--to", "2026-11-24T21:09:02Z"},
-		"log_none":    {"log", "--from", "2026-11-24T21:05:00Z", "--to", "2026-11-24T21:06:00Z"},
+		"log":         {"log", "--since", "8402"},
+		"log_json":    {"log", "--since", "2026-11-24T21:09:40Z", "-o", "json"},
+		"log_one":     {"log", "--worker", "app-3,app-9", "--op", "drain,expire", "--until", "2026-11-24T21:09:02Z"},
+		"log_none":    {"log", "--since", "2026-11-24T21:05:00Z", "--until", "2026-11-24T21:06:00Z"},
 		"diff":        {"diff", "8402", "8412"},
 		"diff_all":    {"diff", "8390", "2026-11-24T21:08:40Z"},
 		"diff_json":   {"diff", "8409", "8410", "-o", "json"},

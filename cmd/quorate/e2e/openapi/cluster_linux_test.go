@@ -28,7 +28,7 @@ func startCluster(t *testing.T, withTokens bool) *cluster {
 	c := &cluster{Cluster: e2ekit.NewCluster(t, localcluster.Config{})}
 	if withTokens {
 		var root struct{ Token, Line string }
-		c.Must(json.Unmarshal([]byte(e2ekit.Run(t, "token", "root", "--role", "admin", "-o", "json")), &root))
+		c.Must(json.Unmarshal([]byte(e2ekit.Run(t, "tokens", "generate", "root", "--role", "admin", "-o", "json")), &root))
 		file := filepath.Join(t.TempDir(), "tokens")
 		c.WriteFile(file, root.Line+"\n")
 		c.Set = append(c.Set, "admin.tokens_file="+file)
