@@ -12,28 +12,11 @@ import (
 // routeCookies are cookies that well-known applications set themselves, and that carry the route.
 var routeCookies = []string{"AUTH_SESSION_ID"}
 
-// mergeCookieKeys moves the affinity_cookie of the list item at path to its earlier name,
-// session_cookie. Only that name is printed and sent to replicas, because every version can read it.
-// The result is the key that the author wrote, for errors.
-func (l *loader) mergeCookieKeys(path string, affinityCookie, sessionCookie *string) (key string) {
-	key, earlier := path+".affinity_cookie", path+".session_cookie"
-	at := l.cfg.positions.get(key)
-	if at == nil {
-		return earlier
-	}
-	if l.cfg.positions.contains(earlier) && *sessionCookie != *affinityCookie {
-		l.addError(key, "differs from session_cookie: "+quote(*sessionCookie)+", which is an earlier name of this setting", "remove session_cookie")
-	}
-	l.cfg.positions.set(earlier, *at)
-	*sessionCookie, *affinityCookie = *affinityCookie, ""
-	return key
-}
-
 // checkApplicationCookies validates the cookie names of the application at path.
 func (l *loader) checkApplicationCookies(path string, a *Application) {
-	key := l.mergeCookieKeys(path, &a.AffinityCookie, &a.SessionCookie)
-	l.rejectSessionCookieName(key, a.SessionCookie)
-	switch name := a.SessionCookie; {
+	key := path + ".affinity_cookie"
+	l.rejectSessionCookieName(key, a.AffinityCookie)
+	switch name := a.AffinityCookie; {
 	case name == "SESSION":
 		l.addError(key, "is the cookie of Spring Session, which quorate would overwrite: choose another name, such as ROUTEID", "")
 	case name != "" && name == a.RouteCookie:
@@ -83,7 +66,7 @@ func (l *loader) checkCookieDomain(path string, a *Application) {
 	}
 	key := path + ".affinity_cookie_domain"
 	a.CookieDomain = canonicalCookieDomain(a.CookieDomain)
-	cookie := cmp.Or(a.SessionCookie, l.staticCookieOf(a))
+	cookie := cmp.Or(a.AffinityCookie, l.staticCookieOf(a))
 	switch {
 	case cookie == "":
 		l.addError(key, "requires an affinity cookie", "set affinity_cookie in this item, or for the application's static workers")
@@ -99,10 +82,9 @@ func (l *loader) staticCookieOf(a *Application) string {
 	isContext := func(path string) bool { return strings.TrimSuffix(path, "/") == strings.TrimSuffix(a.Context, "/") }
 	for i := range l.cfg.Shared.Workers {
 		w := &l.cfg.Shared.Workers[i]
-		cookie := cmp.Or(w.AffinityCookie, w.SessionCookie)
 		isInOtherBalancer := a.Balancer != "" && w.Balancer != "" && w.Balancer != a.Balancer
-		if cookie != "" && !isInOtherBalancer && slices.ContainsFunc(w.Contexts, isContext) {
-			return cookie
+		if w.AffinityCookie != "" && !isInOtherBalancer && slices.ContainsFunc(w.Contexts, isContext) {
+			return w.AffinityCookie
 		}
 	}
 	return ""

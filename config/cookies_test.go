@@ -5,36 +5,50 @@ import (
 	"testing"
 )
 
-func TestAffinityCookieHasTwoNames(t *testing.T) {
-	for list, item := range map[string]string{"applications": "context: /", "workers": "name: a, url: http://h1"} {
-		load := func(keys string) (*Config, error) {
-			return LoadShared("q.yaml", []byte("shared: {"+list+": [{"+item+", "+keys+"}]}"))
+// cookieItems has an item of each list in which an affinity cookie can be set.
+var cookieItems = map[string]string{"applications": "context: /", "workers": "name: a, url: http://h1"}
+
+func TestAffinityCookieIsPrintedUnderItsName(t *testing.T) {
+	for list, item := range cookieItems {
+		c, err := LoadShared("q.yaml", []byte("shared: {"+list+": [{"+item+", affinity_cookie: A}]}"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		for _, keys := range []string{"affinity_cookie: A", "affinity_cookie: A, session_cookie: A"} {
-			got, err := load(keys)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var printed strings.Builder
-			if err := got.Effective(&printed); err != nil {
-				t.Fatal(err)
-			}
-			// Replicas of earlier versions and scripts know only session_cookie.
-			for _, text := range []string{string(got.SharedText()), printed.String()} {
-				if !strings.Contains(text, "session_cookie: A") || strings.Contains(text, "affinity_cookie") {
-					t.Errorf("%s with %s is written as %s", list, keys, text)
-				}
+		var printed strings.Builder
+		if err := c.Effective(&printed); err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{string(c.SharedText()), printed.String()} {
+			if !strings.Contains(text, "affinity_cookie: A") || strings.Contains(text, "session_cookie") {
+				t.Errorf("%s is written as %s", list, text)
 			}
 		}
-		for keys, message := range map[string]string{
-			"affinity_cookie: A, session_cookie: B": "[0].affinity_cookie: A: differs from session_cookie: B",
-			"affinity_cookie: JSESSIONID":           "[0].affinity_cookie: JSESSIONID: is the applications' session cookie",
-			"session_cookie: JSESSIONID":            "[0].session_cookie: JSESSIONID: is the applications' session cookie",
-		} {
-			if _, err := load(keys); err == nil || !strings.Contains(err.Error(), list+message) {
-				t.Errorf("%s with %s: %v", list, keys, err)
-			}
+	}
+}
+
+func TestRemovedSettingsNameTheirRemedy(t *testing.T) {
+	const renamed = "session_cookie: A: unknown setting; did you mean affinity_cookie?"
+	for shared, want := range map[string]string{
+		"applications: [{context: /, session_cookie: A}]":         renamed,
+		"workers: [{name: a, url: http://h1, session_cookie: A}]": renamed,
+		"recalculation_interval: 5s":                              "recalculation_interval: 5s: unknown setting; delete it",
+	} {
+		if _, err := LoadShared("q.yaml", []byte("shared: {"+shared+"}")); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", shared, err, want)
 		}
+	}
+}
+
+// The CLI of 0.8.0 sends affinity_cookie as session_cookie.
+func TestRequestsOfThePreviousCLISetTheAffinityCookie(t *testing.T) {
+	for list, item := range cookieItems {
+		c, err := LoadSent("body", []byte("shared: {"+list+": [{"+item+", session_cookie: A}]}"))
+		if err != nil || !strings.Contains(string(c.SharedText()), "affinity_cookie: A") {
+			t.Errorf("%s: the cookie is not set: %v", list, err)
+		}
+	}
+	if w, err := LoadWorker([]byte(`{"name": "a", "url": "http://h1", "session_cookie": "A"}`)); err != nil || w.AffinityCookie != "A" {
+		t.Errorf("got %v, %v", w, err)
 	}
 }
 
@@ -43,24 +57,16 @@ func TestAffinityCookieMustNotBeTheApplications(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "affinity_cookie: SID: is also the route_cookie") {
 		t.Errorf("one name for both cookies: %v", err)
 	}
-	c, err := LoadShared("q.yaml", []byte("shared: {applications: [{context: /, session_cookie: AUTH_SESSION_ID}]}"))
+	_, err = LoadShared("q.yaml", []byte("shared: {applications: [{context: /, affinity_cookie: JSESSIONID}]}"))
+	if err == nil || !strings.Contains(err.Error(), "affinity_cookie: JSESSIONID: is the applications' session cookie") {
+		t.Errorf("the name of the session cookie: %v", err)
+	}
+	c, err := LoadShared("q.yaml", []byte("shared: {applications: [{context: /, affinity_cookie: AUTH_SESSION_ID}]}"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "write route_cookie: AUTH_SESSION_ID") {
 		t.Errorf("warnings about Keycloak's cookie: %q", c.Warnings)
-	}
-}
-
-func TestAffinityCookieCanBeSetWithFlags(t *testing.T) {
-	for _, key := range []string{"affinity_cookie", "session_cookie"} {
-		c, err := Load(Source{Set: []string{"shared.applications[0].context=/", "shared.applications[0]." + key + "=A"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := c.Shared.Applications[0].SessionCookie; got != "A" {
-			t.Errorf("--set of %s gives the cookie %q", key, got)
-		}
 	}
 }
 

@@ -25,7 +25,6 @@ type jsonSchema struct {
 	Dialect     string `json:"$schema,omitempty"`
 	Title       string `json:"title,omitempty"`
 	Description string `json:"description,omitempty"`
-	Deprecated  bool   `json:"deprecated,omitempty"`
 	Default     any    `json:"default,omitempty"`
 
 	Type    []string `json:"type,omitempty"`
@@ -86,7 +85,6 @@ func sectionSchema(t reflect.Type) *jsonSchema {
 func keySchema(f field) *jsonSchema {
 	s := valueSchema(f.typ, f.tag)
 	s.Description = f.tag.Get("doc") + "."
-	s.Deprecated = strings.HasPrefix(s.Description, "Has no effect.")
 	if isSection(f.typ) || isOptional(f.typ) {
 		return s
 	}

@@ -251,9 +251,6 @@ func TestSchemaDocumentsKeys(t *testing.T) {
 	if want := "How long an idle MCMP connection stays open.\n\nType: duration, at least 60s."; idle.Description != want {
 		t.Errorf("got the description %q, want %q", idle.Description, want)
 	}
-	if idle.Deprecated || !root.Properties["shared"].Properties["recalculation_interval"].Deprecated {
-		t.Error("only settings without effect must be deprecated")
-	}
 	for want, key := range map[any]*jsonschema.Schema{
 		"5m":   idle,
 		"auto": root.Properties["shared"].Properties["voters"],

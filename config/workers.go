@@ -24,8 +24,7 @@ type Worker struct {
 	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
 	Zone            string        `key:"zone" rule:"zone_or_none" doc:"Zone of the worker, one of shared.zones. Omit to find it from the IP address in url"`
 	Load            int           `key:"load" default:"100" max:"100" doc:"Load factor: the worker's weight for new sessions. 0: standby"`
-	AffinityCookie  string        `key:"affinity_cookie" rule:"own_cookie" into:"session_cookie" doc:"Name of a cookie that quorate sets, for workers whose session IDs contain no route"`
-	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"Earlier name of affinity_cookie"`
+	AffinityCookie  string        `key:"affinity_cookie" also:"session_cookie" rule:"own_cookie" doc:"Name of a cookie that quorate sets, for workers whose session IDs contain no route"`
 	ResponseTimeout time.Duration `key:"response_timeout" doc:"Response timeout of this worker. 0: use upstream.response_timeout"`
 }
 
@@ -101,7 +100,7 @@ func LoadWorker(item []byte) (Worker, error) {
 		return Worker{}, Errors{List: []Error{{Place: "body", Rule: "invalid JSON: " + err.Error()}}}
 	}
 	text.WriteString(`]}}`)
-	c, err := LoadShared("body", text.Bytes())
+	c, err := LoadSent("body", text.Bytes())
 	if bad, ok := err.(Errors); ok {
 		for i := range bad.List {
 			bad.List[i].Place = "body"
@@ -194,7 +193,6 @@ func (l *loader) checkWorkers() {
 	earlier := backendIndex{}
 	for i := range l.cfg.Shared.Workers {
 		w, path := &l.cfg.Shared.Workers[i], indexPath("shared.workers", i)
-		cookieKey := l.mergeCookieKeys(path, &w.AffinityCookie, &w.SessionCookie)
 		if first, taken := names[w.Name]; taken {
 			l.addError(path+".name", "is already the name of "+first, "")
 		}
@@ -210,14 +208,15 @@ func (l *loader) checkWorkers() {
 		if len(w.Contexts) == 0 && !l.hasError(path+".contexts") {
 			l.addError(path+".contexts", "must list at least one path; / matches all paths", "")
 		}
-		if w.SessionCookie == "" {
+		if w.AffinityCookie == "" {
 			continue
 		}
-		l.rejectSessionCookieName(cookieKey, w.SessionCookie)
-		if other, ok := cookies[w.Balancer]; ok && other != w.SessionCookie {
+		cookieKey := path + ".affinity_cookie"
+		l.rejectSessionCookieName(cookieKey, w.AffinityCookie)
+		if other, ok := cookies[w.Balancer]; ok && other != w.AffinityCookie {
 			l.addError(cookieKey, "must be the same for all workers of a balancer; another worker uses "+other, "")
 		} else {
-			cookies[w.Balancer] = w.SessionCookie
+			cookies[w.Balancer] = w.AffinityCookie
 		}
 	}
 }

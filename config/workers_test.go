@@ -25,8 +25,8 @@ func TestLoadWorker(t *testing.T) {
 		{`{"name": "a", "url": "http://10.0.0.5", "contexts": ["/*"]}`, "contexts[0]", "must not contain *: / already includes all paths below it"},
 		{`{"name": "a", "url": "http://10.0.0.5", "contexts": []}`, "contexts", "must list at least one path"},
 		{`{"name": "a", "url": "http://10.0.0.5", "load": 101}`, "load", "must be at most 100"},
-		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "a b"}`, "session_cookie", "must be a cookie name"},
-		{`{"name": "a", "url": "http://10.0.0.5", "session_cookie": "JSESSIONID"}`, "session_cookie", "is the applications' session cookie"},
+		{`{"name": "a", "url": "http://10.0.0.5", "affinity_cookie": "a b"}`, "affinity_cookie", "must be a cookie name"},
+		{`{"name": "a", "url": "http://10.0.0.5", "affinity_cookie": "JSESSIONID"}`, "affinity_cookie", "is the applications' session cookie"},
 		{`{"name": "a", "url": "http://10.0.0.5", "weight": 1}`, "weight", ""},
 		{`{"name": "a"`, "", "invalid JSON"},
 		{`[]`, "", ""},
@@ -73,8 +73,8 @@ func TestWorkersAreValidatedTogether(t *testing.T) {
 	for _, x := range []struct{ workers, want string }{
 		{"{name: a, url: http://h1}, {name: b, url: http://h1}", ""},
 		{"{name: a, url: http://h1}, {name: a, url: http://h2}", "shared.workers[1].name: a: is already the name of shared.workers[0]"},
-		{"{name: a, url: http://h1, session_cookie: A}, {name: b, url: http://h2, session_cookie: B}", "shared.workers[1].session_cookie: B: must be the same"},
-		{"{name: a, url: http://h1, session_cookie: A}, {name: b, url: http://h2, session_cookie: B, balancer: b}", ""},
+		{"{name: a, url: http://h1, affinity_cookie: A}, {name: b, url: http://h2, affinity_cookie: B}", "shared.workers[1].affinity_cookie: B: must be the same"},
+		{"{name: a, url: http://h1, affinity_cookie: A}, {name: b, url: http://h2, affinity_cookie: B, balancer: b}", ""},
 	} {
 		_, err := LoadShared("q.yaml", []byte("shared: {workers: ["+x.workers+"]}"))
 		if got := ""; err != nil {

@@ -289,6 +289,11 @@ func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
+		if l.sent && name.Value == "session_cookie" {
+			// The CLI of 0.8.0 sends this name even if its user has written affinity_cookie, and it must
+			// work during a rolling upgrade.
+			name.Value = "affinity_cookie"
+		}
 		at := l.linePosition(name.Line, name.Column)
 		at.text = nodeText(value)
 		key := joinPath(path, nodeText(name))
@@ -354,6 +359,8 @@ func (l *loader) addUnknownKey(at position, path string, section reflect.Type, n
 	case describeLookalike(name) != "": // no suggestion: loader.report adds advice about the look-alike character
 	case name == "<<":
 		rule = noMergeKeys
+	case path == "shared" && name == "recalculation_interval":
+		rule += "; delete it, because it had no effect"
 	case closed != "":
 		rule = closed
 	case len(near) == 0:

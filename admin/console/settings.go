@@ -43,9 +43,6 @@ func (c *Console) loadSettings(q *request) (any, error) {
 	s := &settingsPage{Index: all.Index}
 	differ := map[string]bool{}
 	for _, k := range all.Keys {
-		if k.Key == "shared.recalculation_interval" && len(k.Files) == 0 { // accepted only for compatibility
-			continue
-		}
 		title := "General"
 		for section, t := range groupTitles {
 			if k.Key == section || strings.HasPrefix(k.Key, section+".") {

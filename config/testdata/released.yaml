@@ -69,7 +69,6 @@ shared:                           # the same on all replicas: held in the log. R
   use_alias: auto                 # auto|true|false
   no_context_status: 404
   unavailable_status: 503
-  recalculation_interval: 5s
   remove_delay: 10s
   failover: deterministic         # deterministic|load_balanced
   affinity: {mode: single, delimiter: ".", cookie: auto, path_parameter: auto, sticky: auto, force: auto, remove: auto, same_site: auto, secure: auto}    # none|single|ranked

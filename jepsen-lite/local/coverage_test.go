@@ -19,7 +19,6 @@ import (
 // settingExceptions gives the reason why a setting, with all keys below it, is not in the workload.
 var settingExceptions = map[string]string{
 	"voters":                         "only the fault more-voters may change it, because it needs more replicas",
-	"recalculation_interval":         "it has no effect",
 	"floating_ips":                   "real addresses need root; the simulation covers them",
 	"acme":                           "it needs a CA; make check-acme covers it",
 	"rules.auth":                     "it depends on local files or another service, not on the workers",

@@ -70,7 +70,7 @@ func (l *localRunner) raceSettingsChanges(ctx context.Context, ifIndex string) e
 	var both sync.WaitGroup
 	for i := range results {
 		via := l.replicas[i%len(l.replicas)]
-		text := fmt.Appendf(nil, `{"shared": {"recalculation_interval": "%ds"}}`, 6+i) // this setting has no effect on routing
+		text := fmt.Appendf(nil, `{"shared": {"limits": {"workers": %d}}}`, 2000+i) // no run has that many workers
 		change := order{"pipeline", admin.ChangeSettings.Request(admin.SettingsRequest{IfIndex: &ifIndex, Configuration: text})}
 		both.Go(func() { results[i] = l.sendOrderTo(ctx, via, change) })
 	}

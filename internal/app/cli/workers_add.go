@@ -24,7 +24,7 @@ type staticWorker struct {
 	Domain          string   `json:"domain,omitempty"`
 	Zone            string   `json:"zone,omitempty"`
 	Load            int      `json:"load"`
-	SessionCookie   string   `json:"session_cookie,omitempty"`
+	AffinityCookie  string   `json:"affinity_cookie,omitempty"`
 	ResponseTimeout string   `json:"response_timeout,omitempty"`
 }
 
@@ -32,7 +32,7 @@ type staticWorker struct {
 // positional argument.
 var staticWorkerFlags = map[string]string{
 	"url": "--url", "contexts": "--context", "hosts": "--alias", "balancer": "--balancer", "domain": "--domain", "zone": "--zone", "load": "--load",
-	"session_cookie": "--affinity-cookie", "response_timeout": "--response-timeout",
+	"affinity_cookie": "--affinity-cookie", "response_timeout": "--response-timeout",
 }
 
 func workersAddCommand(g *globals) *cobra.Command {
@@ -62,7 +62,7 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.StringVar(&w.Zone, "zone", "", "`NAME` of the zone, if the address does not show it")
 	f.IntVar(&w.Load, "load", 100, "load factor, 1 to 100, or 0 for a standby")
-	f.StringVar(&w.SessionCookie, "affinity-cookie", "", "set a sticky session cookie with this `NAME`")
+	f.StringVar(&w.AffinityCookie, "affinity-cookie", "", "set a sticky session cookie with this `NAME`")
 	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
 	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
 	g.addClientFlags(c)

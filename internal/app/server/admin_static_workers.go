@@ -41,7 +41,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		if w.Shares(&other) {
 			out.Also = append(out.Also, other.Name)
 		}
-		cookiesDiffer := w.SessionCookie != "" && other.SessionCookie != "" && other.SessionCookie != w.SessionCookie
+		cookiesDiffer := w.AffinityCookie != "" && other.AffinityCookie != "" && other.AffinityCookie != w.AffinityCookie
 		if other.Balancer == w.Balancer && cookiesDiffer {
 			cookie = &other
 		}
@@ -51,7 +51,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 	case known && !replace:
 		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
 	case cookie != nil:
-		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.SessionCookie, cookie.Name)}
+		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.AffinityCookie, cookie.Name)}
 	default:
 		if err := o.checkConflicts(ctx, now, w); err != nil {
 			return out, err

@@ -26,7 +26,7 @@ func FromConfig(h config.Shared, voters int) *fsm.Settings {
 		UseAlias:          "auto",
 		NoContextStatus:   h.NoContextStatus,
 		UnavailableStatus: h.UnavailableStatus,
-		Recalculation:     h.RecalculationInterval.Milliseconds(),
+		Recalculation:     fsm.DefaultSettings().Recalculation, // has no effect and no key, but is part of the encoding
 		RemoveDelay:       h.RemoveDelay.Milliseconds(),
 		Deterministic:     h.Failover == "deterministic",
 		MaxAttempts:       AutoToPtr(h.MaxAttempts),
@@ -68,18 +68,17 @@ func FromConfig(h config.Shared, voters int) *fsm.Settings {
 // printed key by key.
 func ToConfig(s *fsm.Settings) config.Shared {
 	h := config.Shared{
-		Voters:                config.Auto[int]{Given: true, Value: s.Voters},
-		DefaultBalancer:       s.DefaultBalancer,
-		Limits:                config.SharedLimits{Workers: s.MaxWorkers, AliasesPerWorker: s.MaxAliases, ContextsPerWorker: s.MaxContexts},
-		UseAlias:              config.Auto[bool]{Given: s.UseAlias != "auto", Value: s.UseAlias == "true"},
-		NoContextStatus:       s.NoContextStatus,
-		UnavailableStatus:     s.UnavailableStatus,
-		RecalculationInterval: time.Duration(s.Recalculation) * time.Millisecond,
-		RemoveDelay:           time.Duration(s.RemoveDelay) * time.Millisecond,
-		Failover:              "load_balanced",
-		MaxAttempts:           ptrToAuto(s.MaxAttempts),
-		FloatingIPs:           s.FloatingIPs,
-		ACME:                  acmeInFile(s.ACME),
+		Voters:            config.Auto[int]{Given: true, Value: s.Voters},
+		DefaultBalancer:   s.DefaultBalancer,
+		Limits:            config.SharedLimits{Workers: s.MaxWorkers, AliasesPerWorker: s.MaxAliases, ContextsPerWorker: s.MaxContexts},
+		UseAlias:          config.Auto[bool]{Given: s.UseAlias != "auto", Value: s.UseAlias == "true"},
+		NoContextStatus:   s.NoContextStatus,
+		UnavailableStatus: s.UnavailableStatus,
+		RemoveDelay:       time.Duration(s.RemoveDelay) * time.Millisecond,
+		Failover:          "load_balanced",
+		MaxAttempts:       ptrToAuto(s.MaxAttempts),
+		FloatingIPs:       s.FloatingIPs,
+		ACME:              acmeInFile(s.ACME),
 		Affinity: config.Affinity{
 			Mode:          s.Affinity.Mode,
 			Delimiter:     s.Affinity.Delimiter,

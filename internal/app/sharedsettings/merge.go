@@ -39,6 +39,7 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 		want.Voters = held.Voters
 	}
 	next := FromConfig(want, want.Voters.Value)
+	next.Recalculation = now.Recalculation // otherwise the history would show a change that nobody made
 	if err := checkMasks(now, next); err != nil {
 		return nil, nil, err
 	}

@@ -36,7 +36,7 @@ func RegistrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
 	}
 	cmds := []fsm.Command{{Op: fsm.OpConfig, Route: route, Gone: []fsm.JVMRoute{route}, Config: &fsm.NodeConfig{
 		Fixed: true, Type: scheme, Host: host, Port: port, Balancer: w.Balancer, Domain: w.Domain, Zone: w.Zone,
-		Cookie: w.SessionCookie, Timeout: w.ResponseTimeout.Milliseconds(),
+		Cookie: w.AffinityCookie, Timeout: w.ResponseTimeout.Milliseconds(),
 		Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10, Sticky: true, PathParam: "jsessionid", MaxAttempts: 1,
 	}}}
 	if was != nil {
@@ -71,7 +71,7 @@ func StaticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]confi
 			continue
 		}
 		w := config.Worker{Name: string(n.Route), URL: c.URL(), Balancer: c.Balancer, Domain: c.Domain, Zone: c.Zone, Load: n.Load,
-			SessionCookie: c.Cookie, ResponseTimeout: time.Duration(c.Timeout) * time.Millisecond}
+			AffinityCookie: c.Cookie, ResponseTimeout: time.Duration(c.Timeout) * time.Millisecond}
 		for _, v := range n.AsRegistered().VHosts {
 			for _, k := range v.Contexts {
 				w.Contexts = append(w.Contexts, string(k.Path))
@@ -165,7 +165,7 @@ func RelatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
 	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool {
 		c := &n.Config
 		sameAddress := c.Port == port && strings.EqualFold(c.Host, host)
-		otherCookie := w.SessionCookie != "" && c.Cookie != "" && c.Cookie != w.SessionCookie
+		otherCookie := w.AffinityCookie != "" && c.Cookie != "" && c.Cookie != w.AffinityCookie
 		return string(n.Route) != w.Name && !sameAddress && !otherCookie
 	})
 }

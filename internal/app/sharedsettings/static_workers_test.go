@@ -46,7 +46,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		{[]string{base + ", balancer: api"}, "hosts: [shop.example], balancer: api}"},
 		{[]string{base + ", domain: east"}, "domain: east}"},
 		{[]string{base + ", load: 0"}, "load: 0}"},
-		{[]string{base + ", session_cookie: ROUTEID"}, "session_cookie: ROUTEID}"},
+		{[]string{base + ", affinity_cookie: ROUTEID"}, "affinity_cookie: ROUTEID}"},
 		{[]string{base + ", response_timeout: 90s"}, "response_timeout: 90s}"},
 		{[]string{"name: api-1, url: 'ajp://[::1]'"}, "{name: api-1, url: \"ajp://[::1]:8009\"}"},
 		{[]string{"name: api-1, url: 'ajp://[::1]:8009', contexts: [/]", "name: api-2, url: http://backend:9000"}, "none -> "},
@@ -149,14 +149,14 @@ func TestRelatedNodes(t *testing.T) {
 	for _, w := range []config.Worker{
 		{Name: "a-same-name", URL: "http://10.0.0.2:80"},
 		{Name: "b-same-address", URL: "http://[2001:db8::1]:80"},
-		{Name: "c-other-cookie", URL: "http://10.0.0.3:80", SessionCookie: "OTHER"},
-		{Name: "d-unrelated", URL: "http://[2001:db8::1]:81", SessionCookie: "ROUTEID"},
+		{Name: "c-other-cookie", URL: "http://10.0.0.3:80", AffinityCookie: "OTHER"},
+		{Name: "d-unrelated", URL: "http://[2001:db8::1]:81", AffinityCookie: "ROUTEID"},
 	} {
 		w.Contexts, w.Load = []string{"/"}, 100
 		state = statetest.MustApply(t, state, RegistrationCommands(w, nil)...)
 	}
 	var got []fsm.JVMRoute
-	for _, n := range RelatedNodes(state, config.Worker{Name: "a-same-name", URL: "http://[2001:db8::1]:80", SessionCookie: "ROUTEID"}) {
+	for _, n := range RelatedNodes(state, config.Worker{Name: "a-same-name", URL: "http://[2001:db8::1]:80", AffinityCookie: "ROUTEID"}) {
 		got = append(got, n.Route)
 	}
 	if want := []fsm.JVMRoute{"a-same-name", "b-same-address", "c-other-cookie"}; !slices.Equal(got, want) {

@@ -98,7 +98,7 @@ var All = []Feature{
 	{Name: Agents, Text: "agents register an application that relies on an affinity cookie", workers: []Worker{
 		{Name: "agent1", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
 		{Name: "agent2", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
-	}, configure: func(s *Settings) { s.application("/boot", "%s: BOOTID", s.cookieKey()) }},
+	}, configure: func(s *Settings) { s.application("/boot", "affinity_cookie: BOOTID") }},
 	{Name: Concurrency, Text: "an application has concurrency limits, so that requests wait in a queue", configure: func(s *Settings) {
 		// The total is high, because the requests on a frozen worker would otherwise block the other workers.
 		s.application(Shop, "concurrency: {per_worker: %s, total: %s, queue: 500, queue_timeout: 25s, new_session_timeout: 25s}", s.perWorkerLimit(), s.oneOf("90", "120"))

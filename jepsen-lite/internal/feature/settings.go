@@ -66,7 +66,7 @@ func (s *Settings) YAML() string { return "shared:\n  " + strings.Join(s.keys, "
 func (s *Settings) staticWorker(w Worker, address string) string {
 	text := fmt.Sprintf(`name: %s, url: "%s://%s", contexts: [%s], load: 80, response_timeout: 1m`, w.Name, w.Protocol(), address, w.App)
 	for _, optional := range []struct{ format, value string }{
-		{", balancer: %s", w.Balancer}, {", domain: %s", w.Domain}, {", hosts: [%q]", cmp.Or(w.Host, "*")}, {", " + s.cookieKey() + ": %s", w.AffinityCookie},
+		{", balancer: %s", w.Balancer}, {", domain: %s", w.Domain}, {", hosts: [%q]", cmp.Or(w.Host, "*")}, {", affinity_cookie: %s", w.AffinityCookie},
 	} {
 		if optional.value != "" {
 			text += fmt.Sprintf(optional.format, optional.value)
@@ -77,9 +77,6 @@ func (s *Settings) staticWorker(w Worker, address string) string {
 	}
 	return text
 }
-
-// cookieKey returns one of the two names of the setting for the affinity cookie.
-func (s *Settings) cookieKey() string { return s.oneOf("affinity_cookie", "session_cookie") }
 
 func (s *Settings) oneOf(values ...string) string { return values[s.rng.IntN(len(values))] }
 

@@ -224,7 +224,7 @@ func TestDoctorSuggestsSessionCookie(t *testing.T) {
 		t.Error("no suggestion for two workers")
 	}
 	file := filepath.Join(t.TempDir(), "shared.yaml")
-	c.WriteFile(file, "shared: {applications: [{context: /shop, session_cookie: ROUTEID}]}")
+	c.WriteFile(file, "shared: {applications: [{context: /shop, affinity_cookie: ROUTEID}]}")
 	if code, _, stderr := c.RunCLI(0, "config", "apply", file); code != 0 || suggests() {
 		t.Errorf("the suggestion outlasts the setting: %d, %s", code, stderr)
 	}

@@ -45,7 +45,7 @@ type worker struct {
 	prefix        []string // a command that runs the agent
 }
 
-const withCookie = "shared.applications[0].context=/shop shared.applications[0].session_cookie=ROUTEID"
+const withCookie = "shared.applications[0].context=/shop shared.applications[0].affinity_cookie=ROUTEID"
 
 // startCluster starts replicas with the settings, which are separated by spaces.
 func startCluster(t *testing.T, replicas int, settings string) *e2ekit.Cluster {
