@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // jsonTypeNames has the names for error messages that differ from those of Go.
@@ -69,10 +71,10 @@ func checkJSON(body []byte) error {
 	return nil
 }
 
-// checkConfiguration returns a YAML or JSON request body without its byte order mark. A body that is
-// declared as JSON must be valid JSON.
+// checkConfiguration returns a YAML or JSON request body as UTF-8 without a byte order mark. A body
+// that is declared as JSON must be valid JSON.
 func checkConfiguration(body []byte, contentType string) ([]byte, error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body = textfile.Decode(body)
 	mediaType, _, _ := mime.ParseMediaType(contentType)
 	if mediaType == "application/json" || json.Valid(body) {
 		return body, checkJSON(body)

@@ -64,7 +64,7 @@ func TestDirectoryEqualsTheSameSettingsInOneFile(t *testing.T) {
 	)
 	merged, errText := loadCompany(t, map[string]string{
 		"shared.yaml":        companySites + "  rules:\n" + operator,
-		"teams/shop.yaml":    "shared:\n  rules:\n" + shop + item,
+		"teams/shop.yaml":    toUTF16("shared:\n  rules:\n" + shop + item),
 		"teams/billing.yaml": "\ufeffrules:\r\n" + billing + "applications:\r\n",
 		"teams/blog.yaml":    "# Nothing yet.\n",
 		"teams/README":       "Each team has a file.",

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // Stray characters in a path are rejected, because the replica would otherwise start in a different
@@ -48,13 +49,20 @@ func TestVariablesFromWindows(t *testing.T) {
 	}
 }
 
-// A file's meaning does not depend on its line endings, byte order mark or trailing whitespace.
+// toUTF16 encodes s as Windows PowerShell does, with a byte order mark.
+func toUTF16(s string) string {
+	encoded, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(s)
+	return encoded
+}
+
+// A file's meaning does not depend on its encoding, line endings or trailing whitespace.
 func TestFileFromWindows(t *testing.T) {
 	chdirToFixtures(t, "testdata/quorate.yaml")
 	want := mustLoad(t, Source{File: "quorate.yaml"})
 	text := string(readTestFile(t, "quorate.yaml"))
 	for name, saved := range map[string]string{
 		"Windows":           "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
+		"UTF-16":            toUTF16(text),
 		"no last end":       strings.TrimRight(text, "\n"),
 		"blanks at the end": strings.ReplaceAll(text, "\n", "  \n"),
 		"tabs at the end":   strings.ReplaceAll(text, "\n", "\t\n"),

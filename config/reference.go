@@ -44,7 +44,7 @@ Docker ` + "`--env-file`" + `: Docker keeps the quotation marks, and quorate rej
 | rate, byte rate | ` + "`100/s`" + `, ` + "`500B/s`" + ` |
 | network | ` + "`10.0.0.0/8`" + ` or a single IP address |
 | HOST:PORT | IPv6 addresses need brackets and quotes: ` + "`\"[::1]:8080\"`" + ` |
-| file | A path. ` + "`~`" + ` and environment variables are not expanded. Certificates and keys are PEM or [PKCS#12](tls.md#certificate-files). Secret and token files have one entry per line; ` + "`#`" + ` starts a comment line |
+| file | A path. ` + "`~`" + ` and environment variables are not expanded. Certificates and keys are PEM or [PKCS#12](tls.md#certificate-files). Secret and token files have one entry per line; ` + "`#`" + ` starts a comment line. Text is UTF-8, or UTF-16 with a byte order mark |
 
 ## JSON Schema
 

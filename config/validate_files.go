@@ -35,6 +35,7 @@ func (l *loader) checkFile(path, name, kind string) {
 	if info == nil {
 		return
 	}
+	text = textfile.Decode(text)
 	switch kind {
 	case "ca":
 		_, err := certfile.Pool(name)
@@ -68,7 +69,7 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 		return nil, nil
 	}
 	if err == nil {
-		text, err = textfile.Text(name)
+		text, err = textfile.Read(name, textfile.MaxSize)
 	}
 	if err != nil {
 		l.addError(path, unwrapPathError(err).Error(), "")
@@ -109,6 +110,11 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	}
 	info, text := l.readFile(key, r.ErrorPageFiles[status])
 	if info == nil {
+		return
+	}
+	text, err := textfile.Clean(text)
+	if err != nil {
+		l.addError(key, err.Error(), "")
 		return
 	}
 	l.size.bytes += len(text)

@@ -40,11 +40,7 @@ func (l *loader) decodeText(root reflect.Value, text []byte) {
 
 // parseText parses YAML or JSON, and passes its top node to decode, unless the text is empty, invalid or too large.
 func (l *loader) parseText(text []byte, decode func(top *yaml.Node)) {
-	text, err := textfile.Clean(text)
-	if err != nil {
-		l.failWhole(l.linePosition(1, 0), "invalid YAML: the file "+err.Error())
-		return
-	}
+	text = textfile.Decode(text)
 	if top := parseJSON(text); top != nil {
 		if l.withinLimits(top) {
 			decode(top)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/testutil/migratetest"
 )
 
@@ -18,7 +19,6 @@ var encoders = map[string]func(string) string{
 	"an old Mac":        func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
 	"Unicode":           func(s string) string { return encodeUTF16("\ufeff"+strings.ReplaceAll(s, "\n", "\r\n"), 0) },
 	"UTF-16BE":          func(s string) string { return encodeUTF16("\ufeff"+s, 1) },
-	"UTF-16 unmarked":   func(s string) string { return encodeUTF16(s, 0) },
 	"Latin-1": func(s string) string {
 		var b strings.Builder
 		for _, r := range s {
@@ -66,6 +66,19 @@ func TestResultIsIndependentOfEncoding(t *testing.T) {
 	}
 }
 
+func TestOtherEncodingsAreRefusedWithTheCause(t *testing.T) {
+	for text, want := range map[string]string{
+		"Listen 80\n# B\xfcro\nRedirect /b\xfcro /office\n": "x: line 3 is not UTF-8",
+		"/b\xfcro/*=shop\n":           "x: line 1 is not UTF-8",
+		encodeUTF16("Listen 80\n", 0): "x: is not a text file in UTF-8",
+	} {
+		_, err := migrate.Convert(migratetest.SingleFile(text), []string{"x"}, migrate.Options{})
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}
+
 // A file that is neither an httpd nor a WildFly configuration is rejected, and the error describes
 // what it appears to be.
 func TestUnsupportedFormatsAreIdentified(t *testing.T) {
@@ -105,7 +118,7 @@ func FuzzClean(f *testing.F) {
 		if err != nil || source.IsXML(once) {
 			return
 		}
-		if twice, err := source.Clean(once); err == nil && !bytes.Equal(once, twice) && !strings.HasPrefix(string(once), "\ufeff") {
+		if twice, err := source.Clean(once); err == nil && !bytes.Equal(once, twice) && bytes.Equal(textfile.Decode(once), once) {
 			t.Errorf("%q becomes %q, then %q", text, once, twice)
 		}
 	})

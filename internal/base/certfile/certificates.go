@@ -72,7 +72,7 @@ type pemFile struct {
 }
 
 func readPEM(name string) (*pemFile, error) {
-	raw, err := textfile.Text(name)
+	raw, err := textfile.Read(name, textfile.MaxSize) // it can be a binary keystore
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func readPEM(name string) (*pemFile, error) {
 }
 
 func newPEMFile(name string, raw []byte) *pemFile {
-	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(textfile.SplitLines(raw), "\n"))}
+	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(textfile.SplitLines(textfile.Decode(raw)), "\n"))}
 }
 
 // command returns a shell command that consists of the given words, the file's name and further

@@ -1,6 +1,6 @@
 // Package textfile reads small, hand-edited files such as configurations, secrets, tokens and
-// certificates. It tolerates what editors and Windows add: a byte order mark, different line
-// endings and trailing whitespace.
+// certificates. It tolerates what editors and Windows add: a byte order mark, UTF-16, different
+// line endings and trailing whitespace.
 package textfile
 
 import (
@@ -13,14 +13,14 @@ import (
 	"strings"
 	"unicode"
 
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // MaxSize is the default maximum file size in bytes.
 const MaxSize = 1 << 20
-
-// ErrUTF16 is returned for text in UTF-16, which Windows editors call "Unicode".
-var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
 
 // Read returns the unmodified contents of a file. If the file is larger than limit bytes, Read
 // stops reading and returns an error.
@@ -37,7 +37,7 @@ func Read(name string, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// Text reads a file as text, without a byte order mark.
+// Text reads a file and applies Clean to it.
 func Text(name string) ([]byte, error) {
 	b, err := Read(name, MaxSize)
 	if err != nil {
@@ -49,13 +49,23 @@ func Text(name string) ([]byte, error) {
 	return b, err
 }
 
-// Clean removes a UTF-8 byte order mark from text. It returns ErrUTF16 for UTF-16 text.
-func Clean(text []byte) ([]byte, error) {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) ||
-		(len(text) > 1 && (text[0] == 0) != (text[1] == 0)) {
-		return nil, ErrUTF16
+// Decode removes a byte order mark, and converts the text to UTF-8 if the mark is that of UTF-16.
+// Data without a mark is returned unchanged.
+func Decode(data []byte) []byte {
+	text, _, _ := transform.Bytes(encoding.BOMOverride(transform.Nop), data) // invalid UTF-16 becomes U+FFFD, not an error
+	return text
+}
+
+// ErrNotText is returned for data with NUL bytes, such as UTF-16 without a byte order mark.
+var ErrNotText = errors.New("contains NUL bytes: save it as UTF-8 text")
+
+// Clean is like Decode, but returns ErrNotText for binary data.
+func Clean(data []byte) ([]byte, error) {
+	text := Decode(data)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, ErrNotText
 	}
-	return bytes.TrimPrefix(text, []byte("\ufeff")), nil
+	return text, nil
 }
 
 // Lines yields the lines of text with their line numbers, skipping empty lines and lines that start

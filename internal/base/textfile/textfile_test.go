@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"golang.org/x/text/encoding/unicode"
 )
 
 // The saved map contains functions that simulate how different editors save the same text.
@@ -23,6 +24,15 @@ var saved = map[string]func(string) string{
 	"indented":          func(s string) string { return "  " + strings.ReplaceAll(s, "\n", "\n  ") },
 	"from a web page":   func(s string) string { return "\u202a" + strings.ReplaceAll(s, "\n", "\u200b\n") },
 	"empty lines":       func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", "\n\n") },
+	"PowerShell":        func(s string) string { return toUTF16(strings.ReplaceAll(s, "\n", "\r\n"), unicode.LittleEndian) },
+	"UTF-16BE":          func(s string) string { return toUTF16(s, unicode.BigEndian) },
+	"a Latin-1 comment": func(s string) string { return "# B\xfcro\n" + s },
+}
+
+// toUTF16 encodes s with a byte order mark.
+func toUTF16(s string, order unicode.Endianness) string {
+	encoded, _ := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(s)
+	return encoded
 }
 
 func write(t *testing.T, name, text string) string {
@@ -78,8 +88,8 @@ func TestLineReturnsSingleSecret(t *testing.T) {
 }
 
 func TestInvalidFilesAreRejected(t *testing.T) {
-	if _, err := textfile.Text(write(t, "a", "\xff\xfea\x00")); !errors.Is(err, textfile.ErrUTF16) {
-		t.Errorf("UTF-16: %v", err)
+	if _, err := textfile.Text(write(t, "a", "a\x00b\x00")); !errors.Is(err, textfile.ErrNotText) {
+		t.Errorf("UTF-16 without a byte order mark: %v", err)
 	}
 	if _, err := textfile.Read(write(t, "a", strings.Repeat("a", 2<<20+1)), 2<<20); err == nil || !strings.HasSuffix(err.Error(), filepath.FromSlash("/a: larger than 2 MiB")) {
 		t.Errorf("a long file: %v", err)

@@ -39,14 +39,11 @@ var (
 // user applies. Invalid lines are skipped, and the error describes them without revealing their
 // hashes. The File is nil if the text has no valid line.
 func Parse(text []byte) (*File, error) {
-	text, err := textfile.Clean(text)
-	if err != nil {
-		return nil, err
-	}
+	var err error
 	f := &File{users: map[string]*user{}}
 	seen := map[string]bool{}
 	invalid := 0
-	for n, line := range textfile.Lines(text) {
+	for n, line := range textfile.Lines(textfile.Decode(text)) {
 		name, rest, _ := strings.Cut(line, ":")
 		if seen[name] {
 			continue

@@ -84,7 +84,7 @@ func TestParseReportsInvalidLines(t *testing.T) {
 			t.Errorf("%q: only alice must have access", line)
 		}
 	}
-	for text, want := range map[string]string{"": "no users", "# none\n": "no users", "\xff\xfea\x00": "UTF-16", "bob:secret": "line 1"} {
+	for text, want := range map[string]string{"": "no users", "# none\n": "no users", "\xff\xfe#\x00": "no users", "bob:secret": "line 1"} {
 		if f, err := Parse([]byte(text)); f != nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v; want %q", text, f, err, want)
 		}

@@ -8,8 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
@@ -79,11 +77,10 @@ func ParseSecrets(text string) ([]Secret, error) {
 // ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
 // the file, and a warning if they can read it.
 func ReadSecretFile(path string) (all []Secret, warning string, err error) {
-	f, err := os.Open(path)
+	text, err := textfile.Text(path)
 	if err != nil {
 		return nil, "", fmt.Errorf("secret file: %w", err)
 	}
-	defer f.Close()
 	mode, err := fsutil.Permissions(path)
 	if err != nil {
 		return nil, "", fmt.Errorf("secret file: %w", err)
@@ -97,11 +94,7 @@ func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 	if mode&0o044 != 0 {
 		warning = fmt.Sprintf("secret file %s: mode %04o: readable by other users; run %s", path, mode, fsutil.RestrictCommand(path))
 	}
-	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
-	if err != nil {
-		return nil, "", fmt.Errorf("secret file: %w", err)
-	}
-	if all, err = ParseSecrets(string(b)); err != nil {
+	if all, err = ParseSecrets(string(text)); err != nil {
 		return nil, "", invalid(err)
 	}
 	return all, warning, nil

@@ -103,6 +103,22 @@ func TestParseSecrets(t *testing.T) {
 	}
 }
 
+// Windows PowerShell redirects the output of `quorate secret` to a file in UTF-16.
+func TestSecretFileCanBeUTF16(t *testing.T) {
+	s, path := NewSecret(), filepath.Join(t.TempDir(), "secret")
+	text := []byte{0xff, 0xfe}
+	for _, c := range []byte(s.Text() + "\r\n") {
+		text = append(text, c, 0)
+	}
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Chmod(t, path, 0o600)
+	if got, _, err := ReadSecretFile(path); err != nil || len(got) != 1 || got[0] != s {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func TestReadSecretFile(t *testing.T) {
 	s := NewSecret()
 	for _, c := range []struct {

@@ -144,6 +144,9 @@ func (j *jkConverter) applyDirectives(h *jkHost, given bool) error {
 				continue
 			}
 			text, err := j.files.ReadFile(d.Arg(0))
+			if err == nil {
+				err = source.CheckEncoding(text)
+			}
 			if err != nil {
 				j.b.Note(d, result.Manual, "shared.workers", oserr.WithoutPath(err).Error())
 				continue

@@ -34,7 +34,9 @@ type reader struct {
 // appears after an <IfModule> that tests for it, Read parses all files again.
 func Read(b *result.Builder, files *source.Tree, main []source.File, vars *source.Variables, loaded []string) (*source.Directive, *source.Variables, error) {
 	files.SetMainFile(main[0].Name)
-	vars.ReadDebianEnvvars(files)
+	if err := vars.ReadDebianEnvvars(files); err != nil {
+		return nil, nil, err
+	}
 	all := moduleSet{}
 	for _, m := range loaded {
 		all.load(m)

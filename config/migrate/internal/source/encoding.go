@@ -3,55 +3,34 @@ package source
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// Clean converts text to UTF-8 with \n line endings. XML in an 8-bit encoding is not transcoded,
-// because it declares its own encoding.
+// Clean decodes text according to its byte order mark, and converts its line endings to \n.
 func Clean(text []byte) ([]byte, error) {
 	plain, err := textfile.Clean(text)
-	if errors.Is(err, textfile.ErrUTF16) {
-		plain, err = fromUTF16(text), nil
-	}
 	if err != nil {
-		return nil, err
+		return nil, errors.New("is not a text file in UTF-8; if it is an archive, extract it and pass the directory")
 	}
-	if bytes.IndexByte(plain, 0) >= 0 {
-		return nil, errors.New("is not a text file; if it is an archive, extract it and pass the directory")
-	}
-	if !utf8.Valid(plain) && !IsXML(plain) {
-		plain = fromLatin1(plain)
-	}
-	if bytes.IndexByte(plain, '\r') >= 0 {
-		plain = bytes.ReplaceAll(bytes.ReplaceAll(plain, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
-	}
-	return plain, nil
+	return bytes.ReplaceAll(bytes.ReplaceAll(plain, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
 }
 
-// fromUTF16 decodes UTF-16. Without a byte order mark, the position of the zero byte in the first
-// character determines the byte order.
-func fromUTF16(text []byte) []byte {
-	high := 1
-	if text[0] == 0xfe || text[0] == 0 {
-		high = 0
+// CheckEncoding returns an error if a configuration is not UTF-8. Comment lines can have any
+// encoding, and XML declares its own.
+func CheckEncoding(text []byte) error {
+	if utf8.Valid(text) || IsXML(text) {
+		return nil
 	}
-	units := make([]uint16, 0, len(text)/2)
-	for i := 0; i+1 < len(text); i += 2 {
-		units = append(units, uint16(text[i+high])<<8|uint16(text[i+1-high]))
+	for _, l := range Lines(text) {
+		if !utf8.ValidString(l.Text) {
+			return fmt.Errorf("line %d is not UTF-8: convert the file, for example with iconv -f latin1 -t utf-8", l.Number)
+		}
 	}
-	return bytes.TrimPrefix([]byte(string(utf16.Decode(units))), []byte("\ufeff"))
-}
-
-func fromLatin1(text []byte) []byte {
-	runes := make([]rune, len(text))
-	for i, b := range text {
-		runes[i] = rune(b)
-	}
-	return []byte(string(runes))
+	return nil
 }
 
 // IsXML reports whether text starts like a WildFly or Tomcat XML file. A leading "<" is not enough,

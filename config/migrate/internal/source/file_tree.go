@@ -176,7 +176,7 @@ func (t *Tree) Glob(pattern string) ([]string, error) {
 func (t *Tree) ReadFile(name string) ([]byte, error) {
 	places := t.candidatePaths(name)
 	for _, p := range places {
-		if text, err := t.Open(p); !errors.Is(err, fs.ErrNotExist) {
+		if text, err := t.read(p); !errors.Is(err, fs.ErrNotExist) {
 			return text, err
 		}
 	}
@@ -193,9 +193,18 @@ func notFoundError(places []string) error {
 	return fmt.Errorf("%w: searched for %s. Use --root to specify the directory of a copied configuration", fs.ErrNotExist, strings.Join(places, " and "))
 }
 
-// Open reads a file by its local path and normalizes it with Clean. A broken symbolic link is
-// resolved within the copied directory. Results are cached.
+// Open reads a configuration file by its local path, and applies CheckEncoding to it.
 func (t *Tree) Open(name string) ([]byte, error) {
+	text, err := t.read(name)
+	if err != nil {
+		return nil, err
+	}
+	return text, CheckEncoding(text)
+}
+
+// read reads a file by its local path and normalizes it with Clean. A broken symbolic link is
+// resolved within the copied directory. Results are cached.
+func (t *Tree) read(name string) ([]byte, error) {
 	if text, known := t.texts[name]; known {
 		return text, nil
 	}

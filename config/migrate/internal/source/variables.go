@@ -37,16 +37,21 @@ func ReadVariables(files *Tree, env map[string]string, envFiles, defines []strin
 
 // ReadDebianEnvvars reads the envvars file in Debian's configuration directory, if there is one.
 // Existing values take precedence.
-func (v *Variables) ReadDebianEnvvars(files *Tree) {
-	text, err := files.Open(path.Join(files.configDir, "envvars"))
+func (v *Variables) ReadDebianEnvvars(files *Tree) error {
+	name := path.Join(files.configDir, "envvars")
+	text, err := files.read(name)
 	if err != nil {
-		return
+		return nil
+	}
+	if err := CheckEncoding(text); err != nil {
+		return &Error{File: name, Err: err}
 	}
 	given := v.Values
 	v.Values = map[string]string{}
 	v.readShellScript(text)
 	v.DefinesKnown = true
 	maps.Copy(v.Values, given)
+	return nil
 }
 
 // Clone returns a copy whose Values can be modified independently.
