@@ -1,7 +1,6 @@
 package tracing
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	collector "go.opentelemetry.io/proto/slim/otlp/collector/trace/v1"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -56,36 +57,54 @@ func readResponse(res *http.Response, now time.Time) result {
 	return result{err: statusError(res.StatusCode, mediaType, body)}
 }
 
-// successResult interprets an ExportTraceServiceResponse. OTLP requires the encoding of the request,
-// but an empty body or the JSON encoding has a clear meaning too.
+// successResult interprets the body of a response with a status that means success.
 func successResult(mediaType string, body []byte) result {
-	var partial report
+	partial, err := decodeResponse(mediaType, body)
+	if err != nil {
+		return result{err: fmt.Errorf("the response is not OTLP: %w", err)}
+	}
+	rejected, message := partial.GetRejectedSpans(), partial.GetErrorMessage()
+	if rejected > 0 {
+		return result{err: fmt.Errorf("the collector rejected %d of the spans%s", rejected, messageSuffix(message)), rejected: rejected}
+	}
+	return result{warning: valid(message)}
+}
+
+// decodeResponse returns the partial success of an export response, or nil if it has none. OTLP
+// requires the encoding of the request, but an empty body or the JSON encoding has a clear meaning too.
+func decodeResponse(mediaType string, body []byte) (*collector.ExportTracePartialSuccess, error) {
+	var response collector.ExportTraceServiceResponse
 	var err error
 	switch {
 	case len(body) == 0 && mediaType != "text/html":
 	case mediaType == protobufType:
-		partial, err = decodeResponse(body)
+		err = proto.Unmarshal(body, &response)
 	case mediaType == "application/json":
-		partial, err = decodeJSONResponse(body)
+		err = protojson.Unmarshal(body, &response) // rejects the members that any other web service would send
 	default:
-		err = fmt.Errorf("its Content-Type is %q instead of %s", valid(mediaType), protobufType)
+		return nil, fmt.Errorf("its Content-Type is %q instead of %s", valid(mediaType), protobufType)
 	}
-	switch {
-	case err != nil:
-		return result{err: fmt.Errorf("the response is not OTLP: %w", err)}
-	case partial.number > 0:
-		return result{err: fmt.Errorf("the collector rejected %d of the spans%s", partial.number, partial.suffix()), rejected: partial.number}
+	if err != nil { // its text can quote the body
+		return nil, errors.New("its body is not an export response")
 	}
-	return result{warning: valid(partial.message)}
+	return response.PartialSuccess, nil
 }
 
 // statusError describes a failed export, with the message of the google.rpc.Status in its body.
 func statusError(code int, mediaType string, body []byte) error {
-	var status report
-	if mediaType != protobufType || status.merge(body) != nil {
-		status = report{}
+	var status collector.ExportTracePartialSuccess // has the layout of a Status, whose own type needs another module
+	if mediaType != protobufType || proto.Unmarshal(body, &status) != nil {
+		status.Reset()
 	}
-	return fmt.Errorf("the collector responded with status %d%s", code, status.suffix())
+	return fmt.Errorf("the collector responded with status %d%s", code, messageSuffix(status.ErrorMessage))
+}
+
+// messageSuffix formats a collector's message for the end of an error.
+func messageSuffix(message string) string {
+	if message == "" {
+		return ""
+	}
+	return ": " + strconv.Quote(valid(message))
 }
 
 // retryAfter returns the pause that Retry-After requests, in seconds or as a date. A date counts from
@@ -101,83 +120,4 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 		now = date
 	}
 	return min(max(until.Sub(now), 0), maxRetryAfter)
-}
-
-// A report is an ExportTracePartialSuccess or a google.rpc.Status, which have the same layout.
-type report struct {
-	number  int64 // rejected_spans, or the status code
-	message string
-}
-
-// suffix returns the message for the end of an error.
-func (r report) suffix() string {
-	if r.message == "" {
-		return ""
-	}
-	return ": " + strconv.Quote(valid(r.message))
-}
-
-// merge sets the fields that an encoded report contains.
-func (r *report) merge(encoded []byte) error {
-	return visitFields(encoded, func(field protowire.Number, kind protowire.Type, value []byte) error {
-		switch {
-		case field == 1 && kind == protowire.VarintType:
-			number, _ := protowire.ConsumeVarint(value)
-			r.number = int64(number)
-		case field == 2 && kind == protowire.BytesType:
-			r.message, _ = protowire.ConsumeString(value)
-		}
-		return nil
-	})
-}
-
-// decodeResponse returns the partial_success of an ExportTraceServiceResponse.
-func decodeResponse(body []byte) (partial report, err error) {
-	err = visitFields(body, func(field protowire.Number, kind protowire.Type, value []byte) error {
-		if field != 1 || kind != protowire.BytesType {
-			return nil
-		}
-		encoded, _ := protowire.ConsumeBytes(value)
-		return partial.merge(encoded)
-	})
-	return partial, err
-}
-
-var errInvalidBody = errors.New("its body is not an export response")
-
-// decodeJSONResponse is like decodeResponse for JSON. It rejects an object that has only other
-// members, which any web service could have sent.
-func decodeJSONResponse(body []byte) (report, error) {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(body, &members) != nil {
-		return report{}, errInvalidBody
-	}
-	var partial struct {
-		RejectedSpans json.Number
-		ErrorMessage  string
-	}
-	if len(members) > 0 && json.Unmarshal(members["partialSuccess"], &partial) != nil {
-		return report{}, errInvalidBody
-	}
-	rejected, err := partial.RejectedSpans.Int64()
-	if err != nil && partial.RejectedSpans != "" {
-		return report{}, errInvalidBody
-	}
-	return report{rejected, partial.ErrorMessage}, nil
-}
-
-// visitFields calls visit with each field of a protocol buffer. The value is well formed.
-func visitFields(b []byte, visit func(field protowire.Number, kind protowire.Type, value []byte) error) error {
-	for len(b) > 0 {
-		field, kind, size := protowire.ConsumeField(b)
-		if size < 0 {
-			return errInvalidBody
-		}
-		_, _, tagSize := protowire.ConsumeTag(b)
-		if err := visit(field, kind, b[tagSize:size]); err != nil {
-			return err
-		}
-		b = b[size:]
-	}
-	return nil
 }
