@@ -11,17 +11,15 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/base/procstat"
 	"github.com/quorate/quorate/internal/localcluster"
 	"golang.org/x/sys/unix"
 )
-
-const ticksPerSecond = 100 // USER_HZ, the unit of CPU time in /proc
 
 // unprivilegedUser returns the user that proxies run as if this process runs as root, and nil
 // otherwise.
@@ -93,23 +91,13 @@ func preciseCPU(processes []procstat.Stat) (seconds float64, err error) {
 // hostCPUSeconds returns the total time for which all CPUs have been busy, including time stolen by
 // other virtual machines.
 func hostCPUSeconds() (float64, error) {
-	b, err := os.ReadFile("/proc/stat")
+	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return 0, err
 	}
-	f := strings.Fields(strings.SplitN(string(b), "\n", 2)[0])
-	if len(f) < 9 || f[0] != "cpu" {
-		return 0, fmt.Errorf("/proc/stat: %q", truncate(b))
-	}
-	var sum int64
-	for _, i := range []int{1, 2, 3, 8} { // user, nice, system, steal
-		n, err := strconv.ParseInt(f[i], 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("/proc/stat: %w", err)
-		}
-		sum += n
-	}
-	return float64(sum) / ticksPerSecond, nil
+	stat, err := proc.Stat()
+	cpu := stat.CPUTotal
+	return cpu.User + cpu.Nice + cpu.System + cpu.Steal, err
 }
 
 // measureOtherCPU starts a measurement. The returned function ends it, and returns the fraction of
@@ -138,12 +126,12 @@ func treeRSS(pid int) (int64, error) {
 	}
 	var own, common int64
 	for _, s := range all {
-		f, err := procstat.ReadStatus(s.PID, "RssAnon", "RssFile", "RssShmem")
+		status, err := procstat.ReadStatus(s.PID)
 		if err != nil {
 			return 0, err
 		}
-		own += f[0]
-		common = max(common, f[1]+f[2])
+		own += int64(status.RssAnon)
+		common = max(common, int64(status.RssFile+status.RssShmem))
 	}
 	return own + common, nil
 }
@@ -155,11 +143,11 @@ func checkUsers(pid int) error {
 		return err
 	}
 	for _, s := range all {
-		uid, err := procstat.ReadStatus(s.PID, "Uid")
+		status, err := procstat.ReadStatus(s.PID)
 		if err != nil {
 			return err
 		}
-		if uid[0] == 0 {
+		if status.UIDs[0] == 0 {
 			return fmt.Errorf("process %d runs as root", s.PID)
 		}
 	}

@@ -2,15 +2,13 @@
 package procstat
 
 import (
-	"bytes"
-	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
+
+// clockTick is the unit of CPU times in /proc.
+const clockTick = 10 * time.Millisecond
 
 // Stat holds selected fields of proc_pid_stat(5).
 type Stat struct {
@@ -20,26 +18,13 @@ type Stat struct {
 
 // ReadStat reads /proc/PID/stat.
 func ReadStat(pid int) (Stat, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	p, err := procfs.NewProc(pid)
 	if err != nil {
 		return Stat{}, err
 	}
-	// The command name in parentheses can contain anything, so count the fields from the last
-	// parenthesis.
-	f := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-	if len(f) < 15 {
-		return Stat{}, fmt.Errorf("/proc/%d/stat: %q", pid, b)
-	}
-	s := Stat{PID: pid}
-	s.Parent, _ = strconv.Atoi(string(f[1]))
-	for _, i := range []int{11, 12, 13, 14} { // utime, stime, cutime, cstime
-		n, err := strconv.ParseInt(string(f[i]), 10, 64)
-		if err != nil {
-			return Stat{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)
-		}
-		s.CPU += time.Duration(n) * 10 * time.Millisecond
-	}
-	return s, nil
+	s, err := p.Stat()
+	ticks := time.Duration(s.UTime+s.STime) + time.Duration(s.CUTime+s.CSTime)
+	return Stat{PID: s.PID, Parent: s.PPID, CPU: ticks * clockTick}, err
 }
 
 // Tree returns the Stat of pid and of all its descendants.
@@ -48,14 +33,13 @@ func Tree(pid int) ([]Stat, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, err := filepath.Glob("/proc/[0-9]*")
+	processes, err := procfs.AllProcs()
 	if err != nil {
 		return nil, err
 	}
 	children := make(map[int][]Stat)
-	for _, name := range names {
-		n, _ := strconv.Atoi(filepath.Base(name))
-		if s, err := ReadStat(n); err == nil { // the process may have exited
+	for _, p := range processes {
+		if s, err := ReadStat(p.PID); err == nil { // the process may have exited
 			children[s.Parent] = append(children[s.Parent], s)
 		}
 	}
@@ -66,29 +50,11 @@ func Tree(pid int) ([]Stat, error) {
 	return all, nil
 }
 
-// ReadStatus returns the named values from /proc/PID/status. Sizes are converted to bytes. For
-// other lines it returns the first number.
-func ReadStatus(pid int, names ...string) ([]int64, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+// ReadStatus reads /proc/PID/status. Its sizes are in bytes.
+func ReadStatus(pid int) (procfs.ProcStatus, error) {
+	p, err := procfs.NewProc(pid)
 	if err != nil {
-		return nil, err
+		return procfs.ProcStatus{}, err
 	}
-	values := make([]int64, len(names))
-	for line := range strings.Lines(string(b)) {
-		name, rest, _ := strings.Cut(line, ":")
-		i := slices.Index(names, name)
-		words := strings.Fields(rest)
-		if i < 0 || len(words) == 0 {
-			continue
-		}
-		n, err := strconv.ParseInt(words[0], 10, 64)
-		if err != nil {
-			return nil, fmt.Errorf("/proc/%d/status: %s: %w", pid, name, err)
-		}
-		if len(words) > 1 && words[1] == "kB" {
-			n *= 1024
-		}
-		values[i] = n
-	}
-	return values, nil
+	return p.NewStatus()
 }

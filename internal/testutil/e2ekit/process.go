@@ -29,9 +29,9 @@ func (c *Cluster) MeasureCPU(sum *time.Duration) (end func()) {
 // (not file-backed).
 func (c *Cluster) Memory(i int) map[string]int {
 	c.T.Helper()
-	v, err := procstat.ReadStatus(c.Replicas[i].PID(), "VmRSS", "RssAnon")
+	status, err := procstat.ReadStatus(c.Replicas[i].PID())
 	c.Must(err)
-	return map[string]int{"VmRSS": int(v[0] / 1024), "RssAnon": int(v[1] / 1024)}
+	return map[string]int{"VmRSS": int(status.VmRSS / 1024), "RssAnon": int(status.RssAnon / 1024)}
 }
 
 // OpenFDs returns the number of file descriptors that replica i has open.

@@ -117,13 +117,13 @@ func TestCheckIdleAgentIsSmall(t *testing.T) {
 	before := cpuTime()
 	<-time.After(period)
 	share := 100 * float64(cpuTime()-before) / float64(period)
-	memory, err := procstat.ReadStatus(w.PID(), "RssAnon", "RssFile") // the latter are pages of the executable, which processes share
+	memory, err := procstat.ReadStatus(w.PID()) // RssFile counts the pages of the executable, which processes share
 	w.c.Must(err)
-	if memory[0] > 25<<20 || share <= 0 {
-		t.Errorf("%d bytes, %f%% of a core", memory[0], share)
+	if memory.RssAnon > 25<<20 || share <= 0 {
+		t.Errorf("%d bytes, %f%% of a core", memory.RssAnon, share)
 	}
 	w.awaitView(serving)
-	t.Logf("figure: %.1f MiB private, %.1f MiB shared, and %.3f%% of a core", float64(memory[0])/(1<<20), float64(memory[1])/(1<<20), share)
+	t.Logf("figure: %.1f MiB private, %.1f MiB shared, and %.3f%% of a core", float64(memory.RssAnon)/(1<<20), float64(memory.RssFile)/(1<<20), share)
 }
 
 func TestCheckProcess1ReapsOrphans(t *testing.T) {
