@@ -7,8 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // RunMain calls the main function of the process and returns its exit code. On Windows, it first
@@ -24,10 +22,3 @@ func NotifyReload(reload, reopenLogs chan<- os.Signal) {
 
 // nativeSupervisor returns nil, because systemd is found through NOTIFY_SOCKET.
 func nativeSupervisor() func(assignments []string) error { return nil }
-
-// monotonicMicroseconds reads the clock that systemd uses.
-func monotonicMicroseconds() int64 {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
-	return now.Nano() / 1000
-}

@@ -91,6 +91,3 @@ func nativeSupervisor() func(assignments []string) error {
 	}
 	return currentService.notify
 }
-
-// monotonicMicroseconds returns 0, because only systemd needs the value.
-func monotonicMicroseconds() int64 { return 0 }

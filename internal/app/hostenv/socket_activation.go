@@ -3,11 +3,9 @@ package hostenv
 import (
 	"fmt"
 	"net"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/coreos/go-systemd/v22/activation"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -24,33 +22,14 @@ type socket struct {
 // InheritedSockets takes ownership of the inherited sockets. It unsets their environment variables
 // so that child processes do not see them.
 func InheritedSockets() (Sockets, error) {
-	pid := os.Getenv("LISTEN_PID")
-	count := os.Getenv("LISTEN_FDS")
-	names := strings.Split(os.Getenv("LISTEN_FDNAMES"), ":")
-	for _, name := range []string{"LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"} {
-		os.Unsetenv(name)
-	}
-	if pid != strconv.Itoa(os.Getpid()) {
-		return nil, nil // no sockets, or they are meant for the parent process
-	}
-	n, err := strconv.Atoi(count)
-	if err != nil {
-		return nil, fmt.Errorf("LISTEN_FDS: %w", err)
-	}
 	var all Sockets
-	for i := range n {
-		const first = 3 // inherited descriptors start after standard input, output and error
-		s := socket{name: strconv.Itoa(first + i)}
-		if i < len(names) && names[i] != "" {
-			s.name = names[i]
-		}
-		file := os.NewFile(uintptr(first+i), s.name)
-		s.Listener, err = net.FileListener(file) // duplicates the descriptor
+	for _, file := range activation.Files(true) {
+		l, err := net.FileListener(file) // duplicates the descriptor
 		file.Close()
 		if err != nil {
-			return nil, fmt.Errorf("socket %s: %w", s.name, err)
+			return nil, fmt.Errorf("socket %s: %w", file.Name(), err)
 		}
-		all = append(all, s)
+		all = append(all, socket{l, file.Name()})
 	}
 	return all, nil
 }

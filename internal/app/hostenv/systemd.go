@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -30,11 +30,12 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 	if send := nativeSupervisor(); send != nil {
 		return &Supervisor{send: send, log: log}
 	}
-	socket, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_PID")
-	v := &Supervisor{log: log, watchdog: os.Getenv("WATCHDOG_USEC") != "" && (pid == "" || pid == strconv.Itoa(os.Getpid()))}
-	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"} {
-		os.Unsetenv(name)
-	}
+	timeout, _ := daemon.SdWatchdogEnabled(true) // 0 if the variables are invalid
+	v := &Supervisor{log: log, watchdog: timeout > 0}
+	// daemon.SdNotify would leave the variable to child processes, and write without a deadline. It also
+	// opens a socket for each message, so the watchdog would kill a replica that is out of descriptors.
+	socket := os.Getenv("NOTIFY_SOCKET")
+	os.Unsetenv("NOTIFY_SOCKET")
 	if socket == "" {
 		return nil
 	}
@@ -75,7 +76,7 @@ func (v *Supervisor) Alive() func() {
 // Reloading reports the start of a reload. The caller must call the returned function when the
 // reload is complete.
 func (v *Supervisor) Reloading() (over func()) {
-	v.Tell("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", monotonicMicroseconds()))
+	v.Tell("RELOADING=1", daemon.SdNotifyMonotonicUsec())
 	return func() { v.Tell("READY=1") }
 }
 
