@@ -23,15 +23,7 @@ type testAPI struct {
 // newTestAPI returns a server with the workers of newFakeCluster and the newest log schema.
 func newTestAPI(t *testing.T, change func(*Config)) *testAPI {
 	t.Helper()
-	return newClusterAt(t, fsm.SchemaVersion).openAPI(t, change)
-}
-
-// newClusterAt is like newFakeCluster, with the given version of the log schema.
-func newClusterAt(t *testing.T, schema uint16) *fakeCluster {
-	t.Helper()
-	f := newFakeCluster(t)
-	f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: schema})
-	return f
+	return newFakeCluster(t).openAPI(t, change)
 }
 
 // openAPI returns a server that applies its changes to f. Every change gets the index 7, and is not
@@ -41,7 +33,6 @@ func (f *fakeCluster) openAPI(t *testing.T, change func(*Config)) *testAPI {
 	s := openServer(t, func(c *Config) {
 		f.wireOperations(c)
 		c.ReplicatedTokens = func() []*fsm.Token { return f.state().Tokens() }
-		c.Hosts = func() Hosts { return Hosts{} }
 		c.Rollout = describeRollout
 		if change != nil {
 			change(c)

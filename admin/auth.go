@@ -155,7 +155,7 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, need p
 func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, need permission) (caller, error) {
 	token, sent := requestToken(r)
 	t, mayBeUnknown := s.lookupToken(token), false
-	if t == nil && token != "" && s.cfg.ReplicatedTokens != nil {
+	if t == nil && token != "" {
 		mayBeUnknown = len(s.cfg.NotReady()) > 0
 		t = s.lookupToken(token) // the replica may have received the tokens and become ready in the meantime
 	}
@@ -271,7 +271,7 @@ func (s *Server) lookupToken(token string) (found *Token) {
 			found = &all[i]
 		}
 	}
-	if found == nil && s.cfg.ReplicatedTokens != nil {
+	if found == nil {
 		text := []byte(hex.EncodeToString(hash[:]))
 		for _, t := range s.cfg.ReplicatedTokens() {
 			if subtle.ConstantTimeCompare([]byte(t.Hash), text) == 1 {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -25,7 +26,7 @@ func TestRevokedTokenCancelsLongResponses(t *testing.T) {
 	f := newFakeCluster(t)
 	s := runServer(t, func(c *Config) {
 		f.wireOperations(c)
-		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ fsm.Path) Drain { return Drain{Route: string(r), InFlight: 1} }
+		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, _ appid.ID) Drain { return Drain{Route: string(r), InFlight: 1} }
 		c.Tokens = []Token{tokenOf("gone", "drain"), tokenOf("lowered", "admin"), tokenOf("kept", "drain")}
 		c.Events = func(ctx context.Context, _ Since) (iter.Seq[Event], error) {
 			return func(yield func(Event) bool) {

@@ -96,8 +96,14 @@ func (c *call) begin() (err error) {
 	if !c.spec.NeedsQuorum() {
 		return nil
 	}
-	c.state, err = c.server.cfg.Operate.confirmedState(c.ctx)
-	return err
+	c.state, err = c.server.cfg.Operate.ReadConfirmed(c.ctx)
+	if err != nil {
+		return endpoint.WithCode(err, endpoint.NoQuorum)
+	}
+	if c.state.Schema() < fsm.AutomaticSchema && !c.spec.ChangesMembers {
+		c.state, err = c.server.cfg.Operate.AwaitRaise(c.ctx)
+	}
+	return changeError(err)
 }
 
 func (c *call) startTimeout() {

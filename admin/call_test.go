@@ -21,12 +21,12 @@ import (
 
 func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {
 	s := startFullServer(t, func(c *Config) {
-		withOptionalEndpoints(t, c)
 		read := c.Operate.Read
 		c.Operate.Read = func(ctx context.Context) (*fsm.State, time.Duration, error) {
 			state, _, err := read(ctx)
 			return state, time.Second, err
 		}
+		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("no leader") }
 	})
 	var local []string
 	for _, e := range allEndpoints(t) {
@@ -68,7 +68,7 @@ func TestMissingQuorumIsExplainedByTheCallback(t *testing.T) {
 }
 
 func TestEveryReasonIsValidated(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) { withOptionalEndpoints(t, c) })
+	a := newTestAPI(t, nil)
 	checked := 0
 	for _, e := range allEndpoints(t) {
 		field, ok := e.Request.FieldByName("Reason")
@@ -148,19 +148,20 @@ func TestUnknownTokenIsFinalOnlyOnAReadyReplica(t *testing.T) {
 
 func TestWaitForProvisionalWorkersDoesNotStopARollingRestart(t *testing.T) {
 	for want, reasons := range map[int][]string{http.StatusOK: {endpoint.AwaitingWorkers}, http.StatusServiceUnavailable: {"stopping", endpoint.AwaitingWorkers}} {
-		s := &Server{cfg: Config{NotReady: func() []string { return reasons }}}
+		s := &Server{cfg: minimalConfig()}
+		s.cfg.NotReady = func() []string { return reasons }
 		response := httptest.NewRecorder()
-		s.checkJoined(&call{response: response}, nil)
+		s.checkJoined(&call{response: response, request: httptest.NewRequest("GET", "/", nil)}, nil)
 		wantEqual(t, "status", response.Code, want)
 	}
 }
 
 func TestFailureToReadTheStateIsReported(t *testing.T) {
 	a := newRollAPI(t, func(c *Config) {
-		withOptionalEndpoints(t, c)
 		c.Operate.Read = func(context.Context) (*fsm.State, time.Duration, error) {
 			return nil, time.Second, errors.New("stopping")
 		}
+		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("stopping") }
 	})
 	for _, request := range []string{
 		"GET /api/v1/rollouts", "GET /api/v1/rolls", "GET /api/v1/tokens", "GET /api/v1/workers/app-1/ready", "POST /api/v1/workers/app-1/hold",
@@ -243,12 +244,54 @@ func TestTokenIsAcceptedIfItArrivesWhileTheReplicaBecomesReady(t *testing.T) {
 	a.callAs("secret", "GET /api/v1/hosts", "").wantStatus(200)
 }
 
-func TestUnknownTokenIsFinalWithoutReplicatedTokens(t *testing.T) {
-	a := newTestAPI(t, func(c *Config) {
-		withTokens(c)
-		c.ReplicatedTokens = nil
-		c.NotReady = func() []string { return []string{"starting"} }
+func TestOnlyMembersChangeBeforeTheAutomaticRaise(t *testing.T) {
+	const obstacle = "lb3 is not running"
+	s := startFullServer(t, func(c *Config) {
+		old := newClusterAt(t, fsm.AutomaticSchema-1).state()
+		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return old, nil }
+		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &Refused{Detail: obstacle} }
 	})
-	r := a.callAs("unknown", "GET /api/v1/hosts", "")
-	wantEqual(t, "the code", decodeReply[endpoint.Error](r, 401).Code, endpoint.Unauthorized)
+	var allowed []string
+	for _, e := range allEndpoints(t) {
+		if !e.NeedsQuorum() {
+			continue
+		}
+		method, target, body := exampleRequest(e.Pattern())
+		if e.ChangesMembers {
+			allowed = append(allowed, e.Name)
+			if code, changed := s.request(t, method, target, body); code != 200 || !changed {
+				t.Errorf("%s: %d, changed %t", e.Name, code, changed)
+			}
+			continue
+		}
+		targets := []string{target}
+		if e.DryRunRole != "" {
+			targets = append(targets, target+"?dry_run=true")
+		}
+		for _, target := range targets {
+			before := s.changes.Load()
+			code, got := sendChange(t, method, s.url+target, body, "X-Quorate-Request", "1")
+			if code != 409 || got["detail"] != obstacle || s.changes.Load() != before {
+				t.Errorf("%s %s: %d %v", method, target, code, got)
+			}
+		}
+	}
+	slices.Sort(allowed)
+	wantEqual(t, "the allowed changes", allowed, []string{"RemoveReplica", "TransferLeadership"})
+}
+
+func TestChangeContinuesWithTheRaisedState(t *testing.T) {
+	f, waits := newClusterAt(t, fsm.AutomaticSchema-1), 0
+	a := f.openAPI(t, func(c *Config) {
+		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) {
+			waits++
+			f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.AutomaticSchema})
+			f.addWorker(t, "late", "shop", "localhost", "/shop") // only the raised state has it
+			return f.state(), nil
+		}
+	})
+	a.call("POST /api/v1/workers/late/drain", "").wantStatus(200)
+	wantEqual(t, "the worker is drained", f.state().Node("late").Hold.Mode != fsm.HoldNone, true)
+	a.call("POST /api/v1/workers/late/release", "").wantStatus(200)
+	wantEqual(t, "the waits", waits, 1)
 }

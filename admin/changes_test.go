@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -60,18 +59,18 @@ func TestEveryChangeReportsAnUnavailableCluster(t *testing.T) {
 		a.cluster.down = errors.New("no leader")
 		wantEqual(t, request, a.call(request, body).wantRejected(503, ""), errorBody{Error: "not agreed", Detail: "no leader"})
 
-		a.cfg.Operate.Read = func(context.Context) (*fsm.State, time.Duration, error) { return nil, 0, errors.New("no state") }
-		wantEqual(t, request, a.call(request, body).wantRejected(503, ""), errorBody{Error: "not available", Detail: "no state"})
+		a.cfg.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("no state") }
+		wantEqual(t, request, a.call(request, body).wantRejected(503, ""), errorBody{Error: "not agreed", Detail: "no state"})
 	}
 }
 
 func TestCommandHasTimeToComplete(t *testing.T) {
 	a := newSettingsAPI(t)
-	a.cfg.Operate.Read = func(ctx context.Context) (*fsm.State, time.Duration, error) {
+	a.cfg.Operate.ReadConfirmed = func(ctx context.Context) (*fsm.State, error) {
 		if _, limited := ctx.Deadline(); !limited {
 			t.Error("the command has no deadline")
 		}
-		return a.cluster.state(), 0, ctx.Err()
+		return a.cluster.state(), ctx.Err()
 	}
 	a.call("POST /api/v1/workers/app-1/drain", "").wantStatus(200)
 	a.call("POST /api/v1/settings", "410").wantStatus(200)
@@ -87,7 +86,6 @@ func TestWeightMustBeInRange(t *testing.T) {
 		wantBody(a.call(request, body), WeightResult{Index: 7, Route: "app-1", Percent: percent, Unconfirmed: unconfirmed})
 		wantEqual(t, "the stored weight", a.cluster.state().WeightOf("app-1"), percent)
 	}
-	newClusterAt(t, 3).openAPI(t, nil).call(request, `{"percent": 10}`).wantRejected(409, "")
 }
 
 func TestWeightOfARemovedWorkerCanOnlyBeReset(t *testing.T) {
@@ -132,7 +130,6 @@ func TestForgettingExplainsWhyThereIsNoOutage(t *testing.T) {
 	} {
 		wantContains(t, a.call(request, c.body).wantRejected(c.status, c.field).Detail, c.mention)
 	}
-	newClusterAt(t, 3).openAPI(t, nil).call(request, `{"context": "/gone"}`).wantRejected(409, "")
 }
 
 func TestOnlyRememberedHostsCanBeForgotten(t *testing.T) {
@@ -144,16 +141,4 @@ func TestOnlyRememberedHostsCanBeForgotten(t *testing.T) {
 	wantBody(a.call(request, `{"hosts": ["B.example", "a.example", "b.example"]}`),
 		ForgottenHosts{Index: 7, Hosts: []string{"a.example", "b.example"}, Unconfirmed: unconfirmed})
 	wantEqual(t, "a.example is remembered", a.cluster.state().HasHost("a.example"), false)
-	newClusterAt(t, 5).openAPI(t, nil).call(request, `{"hosts": ["localhost"]}`).wantRejected(409, "")
-}
-
-func TestChangeThatNeedsANewerSchemaSaysSo(t *testing.T) {
-	a := newClusterAt(t, 3).openAPI(t, nil)
-	for request, body := range map[string]string{
-		"POST /api/v1/workers/app-1/weight": `{"percent": 10}`,
-		"POST /api/v1/hosts/forget":         `{"hosts": ["old.example"]}`,
-		"POST /api/v1/rollouts/start":       startToBlue,
-	} {
-		wantContains(t, a.call(request, body).wantRejected(409, "").Detail, "upgrade")
-	}
 }

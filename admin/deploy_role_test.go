@@ -221,9 +221,3 @@ func TestOnlyADeployTokenHasABalancer(t *testing.T) {
 	}
 	wantEqual(t, "no balancer", decodeReply[TokenChange](add("ci", roleDrain, ""), 200).Warning, "")
 }
-
-func TestDeployTokenIsStoredOnlyAfterTheFinalization(t *testing.T) {
-	a := newClusterAt(t, 7).openAPI(t, withTokens)
-	got := a.callAs("admin", "POST /api/v1/tokens", `{"name": "ci", "role": "deploy", "balancer": "shop"}`)
-	wantContains(t, got.wantRejected(409, "").Hint, "admin.tokens_file")
-}

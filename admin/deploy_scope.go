@@ -37,10 +37,6 @@ type deployScope struct {
 	fileTokens []Token
 }
 
-// separateBalancersSchema is the first schema version in which the deployments of one balancer leave those of
-// the others alone.
-const separateBalancersSchema = 8
-
 // checkCommand refuses every operation that it does not know.
 func (s deployScope) checkCommand(c *fsm.Command) string {
 	isIntent := c.Op == fsm.OpDrain || c.Op == fsm.OpHold || c.Op == fsm.OpRelease
@@ -52,8 +48,6 @@ func (s deployScope) checkCommand(c *fsm.Command) string {
 		return s.checkApplication(c.Alias, c.Context)
 	case !isDeployment:
 		return "this change concerns the whole cluster; ask an operator"
-	case s.state.Schema() < separateBalancersSchema:
-		return "the cluster does not keep the deployments of its balancers apart yet; ask an operator to run `quorate upgrade finalize`"
 	case c.Op == fsm.OpRollout:
 		return s.checkRollout(c.Rollout)
 	}

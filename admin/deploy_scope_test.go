@@ -56,17 +56,14 @@ func TestTokensFileBindsTheDeployRoleToOneBalancer(t *testing.T) {
 func TestProposeRefusesCommandsBeyondTheBalancer(t *testing.T) {
 	f := newFakeCluster(t)
 	s := runServer(t, f.wireOperations)
-	f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: separateBalancersSchema - 1})
 	balancer := f.state().Node("app-1").Config.Balancer
 	c := &call{server: s, request: httptest.NewRequest("POST", "/", nil), ctx: t.Context(), state: f.state(),
 		user: caller{name: "ci", role: roleDeploy, balancer: balancer}}
 	before := len(f.commands())
 	own := fsm.Command{Op: fsm.OpDrain, Route: "app-1"}
-	rollout := fsm.Rollout{Path: "/shop", Balancer: balancer, Domain: "green"}
 	for want, command := range map[string]fsm.Command{
-		"the whole cluster":        fsm.SetWeight("app-1", 50),
-		"its balancer is unknown":  {Op: fsm.OpRelease, Route: "gone"},
-		"quorate upgrade finalize": rollout.Command(fsm.RolloutStart, fsm.Figures{}),
+		"the whole cluster":       fsm.SetWeight("app-1", 50),
+		"its balancer is unknown": {Op: fsm.OpRelease, Route: "gone"},
 	} {
 		_, err := c.propose("", own, command)
 		if endpoint.CodeOf(err) != endpoint.Forbidden || !strings.Contains(err.Error(), want) || len(f.commands()) > before {

@@ -1,15 +1,12 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/requestlog"
@@ -17,25 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// withOptionalEndpoints sets the callbacks that enable further endpoints. They fail the test if they change
-// something.
-func withOptionalEndpoints(t *testing.T, c *Config) {
-	c.Versions = &SettingsVersions{}
-	c.Hosts = func() Hosts { return Hosts{} }
-	c.Finalize = func(context.Context, string, string, FinalizeRequest) (Finalized, error) {
-		t.Error("the upgrade was finalized")
-		return Finalized{}, nil
-	}
-	c.ReplicatedTokens = func() []*fsm.Token { return nil }
-	c.Requests = func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil }
-	c.Roll = func(*fsm.Roll) Roll { return Roll{} }
-	c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
-	c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
-}
-
-// allEndpoints returns the endpoints that a server with all callbacks serves.
+// allEndpoints returns the endpoints that a server serves.
 func allEndpoints(t *testing.T) (all []endpoint.Description) {
-	for _, rt := range newTestAPI(t, func(c *Config) { withOptionalEndpoints(t, c) }).apiRoutes() {
+	for _, rt := range newTestAPI(t, nil).apiRoutes() {
 		all = append(all, rt.endpoint)
 	}
 	return all

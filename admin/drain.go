@@ -112,8 +112,5 @@ func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain,
 
 // drained returns the remaining traffic of what q selects on a worker, or on all workers.
 func (s *Server) drained(ctx context.Context, route fsm.JVMRoute, q *IntentRequest) Drain {
-	if q.Alias != "" && s.cfg.Operate.DrainedOf != nil {
-		return s.cfg.Operate.DrainedOf(ctx, route, appid.ID{Host: fsm.Lower(q.Alias), Path: fsm.Path(q.Context)})
-	}
-	return s.cfg.Operate.Drained(ctx, route, fsm.Path(q.Context))
+	return s.cfg.Operate.Drained(ctx, route, appid.ID{Host: fsm.Lower(q.Alias), Path: fsm.Path(q.Context)})
 }

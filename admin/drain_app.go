@@ -6,22 +6,18 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // POST /api/v1/contexts/{drain|hold|release} changes an application on all workers, including those
 // that register later. These commands do not name a worker, so their route is empty.
 
 // checkAppChange returns an error if a change to an application on all workers is invalid.
-func checkAppChange(st *fsm.State, q *IntentRequest) error {
+func checkAppChange(q *IntentRequest) error {
 	if err := checkContextPath(q.Context); err != nil {
 		return err
 	}
 	if len(q.Page) > fsm.MaxPage {
 		return invalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
-	}
-	if st.Schema() < 3 {
-		return endpoint.Errorf(endpoint.Refused, "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate; name its workers instead")
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
@@ -16,10 +15,6 @@ func TestHoldApplicationOnAllWorkers(t *testing.T) {
 		return sendChange(t, "POST", base+path, body, "X-Quorate-Request", "1", userHeader, "ops")
 	}
 	const hold, release = "/api/v1/contexts/hold", "/api/v1/contexts/release"
-	if code, got := change(hold, `{"context":"/shop"}`); code != http.StatusConflict || !strings.Contains(got["detail"].(string), "until every replica has been upgraded") {
-		t.Errorf("while there is an older replica: %d %v", code, got)
-	}
-	f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 	for _, c := range []struct {
 		path, body string
 		code       int

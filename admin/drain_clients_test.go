@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestDrainClientsRequireDrainRole(t *testing.T) {
@@ -14,7 +15,7 @@ func TestDrainClientsRequireDrainRole(t *testing.T) {
 		for _, role := range roles {
 			c.Tokens = append(c.Tokens, Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})
 		}
-		c.Operate.Drained = func(context.Context, fsm.JVMRoute, fsm.Path) Drain {
+		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain {
 			return Drain{Clients: []DrainClient{{Address: "203.0.113.77"}}}
 		}
 	})

@@ -11,48 +11,13 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Workers.Without lists the applications that no other worker serves.
-func TestWithoutListsUnservedApplications(t *testing.T) {
-	on := func(path, host string) Context {
-		return Context{Path: path, Aliases: []string{host}, Status: "ENABLED", Effective: "ENABLED"}
-	}
-	off, closed := on("/off", "a"), on("/closed", "a")
-	off.Status, closed.Hold = "DISABLED", &Hold{Mode: "hold", AllWorkers: true}
-	draining := on("/api", "a")
-	draining.Effective = "DISABLED"
-	list := Workers{Workers: []Worker{
-		{Route: "app-1", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), on("/api", "a"), on("/", "a"), on("/old", "A"), off, closed}},
-		{Route: "app-2", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), draining, on("/", "b"), on("/old", "a")}},
-		{Route: "app-3", Balancer: "b", Contexts: []Context{on("/api", "a")}},                   // does not count: the worker is unavailable
-		{Route: "app-4", Balancer: "other", Usable: true, Contexts: []Context{on("/api", "a")}}, // does not count: different balancer
-	}}
-	for _, c := range []struct {
-		route, path, alias string
-		any                bool
-		want               string
-	}{
-		{"app-1", "", "", false, "/ /api"},
-		{"app-1", "", "", true, "/api"},
-		{"app-1", "/api", "", false, "/api"},
-		{"app-1", "/shop", "", false, ""},
-		{"app-1", "/api", "b", false, ""},
-		{"app-2", "", "", false, "/"},
-		{"app-3", "", "", false, ""},
-		{"app-9", "", "", false, ""},
-	} {
-		list.AnyHost = c.any
-		if got := strings.Join(list.Without(c.route, c.path, c.alias), " "); got != c.want {
-			t.Errorf("%+v: %q", c, got)
-		}
-	}
-}
-
 // A dry run reports the impact of a change and requires only the view role.
 func TestDryRunReportsImpact(t *testing.T) {
 	f := newFakeCluster(t)
 	url := f.startAPI(t, func(c *Config) {
-		c.Workers = func() Workers {
-			return Workers{Workers: []Worker{{Route: "app-1", Usable: true, Contexts: []Context{{Path: "/shop", Status: "ENABLED", Effective: "ENABLED"}}}}}
+		c.UnservedWithout = func(worker, path, alias string, _ ...string) []string {
+			wantEqual(t, "the selection", []string{worker, path, alias}, []string{"app-1", "", ""})
+			return []string{"/shop"}
 		}
 	}) + "/api/v1/workers/app-1"
 	for _, c := range []struct{ method, path, want string }{
@@ -125,9 +90,6 @@ func TestGetSettingsReturnsSharedKeys(t *testing.T) {
 	if code, body := requestWithToken(t, "GET", url+"?at=never", ""); code != 400 || !strings.Contains(body, `"field":"at"`) {
 		t.Errorf("%d %s", code, body)
 	}
-	if code, _ := requestWithToken(t, "GET", startServer(t, nil)+"/api/v1/settings", ""); code != 404 {
-		t.Errorf("without shared keys: %d", code)
-	}
 }
 
 func TestImpactPreviewsCommandsAsThoseOfAnOperator(t *testing.T) {
@@ -152,20 +114,4 @@ func TestResponsesNameTheImpactOfTheirChange(t *testing.T) {
 		wantEqual(t, action, decodeReply[Drain](a.call("POST /api/v1/workers/app-1/"+action+"?dry_run=true", ""), 200).Impact, want)
 	}
 	wantBody(a.call("DELETE /api/v1/workers/app-1", ""), Dropped{Index: 7, Route: "app-1", Impact: impact, Unconfirmed: unconfirmed})
-}
-
-func TestDeclaredSitesStaySeparateIfAliasesAreIgnored(t *testing.T) {
-	for _, c := range []struct {
-		hasSites        bool
-		otherHost, want string
-	}{{true, "b.example", "/shop"}, {true, "a.example", ""}, {false, "b.example", ""}} {
-		worker := func(name, host string) Worker {
-			shop := Context{Path: "/shop", Aliases: []string{host}, Status: "ENABLED", Effective: "ENABLED"}
-			return Worker{Route: name, Usable: true, HasSites: c.hasSites, Contexts: []Context{shop}}
-		}
-		list := Workers{AnyHost: true, Workers: []Worker{worker("w1", "a.example"), worker("w2", c.otherHost)}}
-		if got := strings.Join(list.Without("w1", "", ""), " "); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
-		}
-	}
 }

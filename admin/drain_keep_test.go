@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Besides app-3, two workers serve /shop, and one serves /api.
@@ -51,15 +52,9 @@ func TestKeepAppliesOnlyToTheWithdrawalOfAWorker(t *testing.T) {
 	a.call("POST /api/v1/contexts/drain", `{"context": "/shop", "keep": 1}`).wantRejected(400, "keep")
 }
 
-func TestDryRunWithKeepNeedsAFinalizedUpgrade(t *testing.T) {
-	a := newClusterAt(t, 4).openAPI(t, nil)
-	detail := a.call("POST /api/v1/workers/app-3/drain?dry_run=true", `{"keep": 1}`).wantRejected(409, "").Detail
-	wantContains(t, detail, "quorate upgrade finalize")
-}
-
 func TestDryRunAsksWhatTheSelectedWorkersLeaveUnserved(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Drained = func(context.Context, fsm.JVMRoute, fsm.Path) Drain { return Drain{} }
+		c.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain { return Drain{} }
 		c.UnservedWithout = func(worker, path, alias string, others ...string) []string {
 			return []string{fmt.Sprintf("%s %s %s %s", worker, path, alias, others)}
 		}

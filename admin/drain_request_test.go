@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestChangeRequestAcceptsOnlyValuesInRange(t *testing.T) {
@@ -48,7 +49,7 @@ func TestDrainRespondsWhenIdleOrAtItsTimeout(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			a := newTestAPI(t, func(cfg *Config) {
-				cfg.Operate.Drained = func(context.Context, fsm.JVMRoute, fsm.Path) Drain {
+				cfg.Operate.Drained = func(context.Context, fsm.JVMRoute, appid.ID) Drain {
 					return Drain{InFlight: c.inFlight, Idle: time.Since(began).Seconds()}
 				}
 			})
@@ -101,10 +102,9 @@ func TestRemovedWorkerCanOnlyBeReleased(t *testing.T) {
 	a.call("POST /api/v1/workers/app-3/release", "").wantStatus(200)
 }
 
-func TestApplicationHoldNeedsSchemaThreeAndAPageThatFits(t *testing.T) {
+func TestApplicationHoldAcceptsTheLargestPage(t *testing.T) {
 	body := `{"context": "/shop", "page": "` + strings.Repeat("x", fsm.MaxPage) + `"}`
-	newClusterAt(t, 2).openAPI(t, nil).call("POST /api/v1/contexts/hold", body).wantRejected(409, "")
-	newClusterAt(t, 3).openAPI(t, nil).call("POST /api/v1/contexts/hold", body).wantStatus(200)
+	newTestAPI(t, nil).call("POST /api/v1/contexts/hold", body).wantStatus(200)
 }
 
 func TestApplicationHoldInheritsOnlyFromTheSamePathAndAlias(t *testing.T) {
@@ -152,28 +152,6 @@ func TestSessionsAreDescribedWithTheirUncertainty(t *testing.T) {
 	wantContains(t, untracked("/a", "/b", "/c"), "of /a, /b, /c is unknown")
 	wantContains(t, untracked("/a", "/b", "/c", "/d"), "of 4 applications is unknown")
 	wantEqual(t, "the warning after the timeout", Drain{Idle: 1800, Sessions: &exact}.SessionWarning(time.Second), "")
-}
-
-func TestContextWithoutAliasesSharesEveryHost(t *testing.T) {
-	for _, c := range []struct {
-		a, b []string
-		want bool
-	}{
-		{nil, []string{"a"}, true},
-		{[]string{"a"}, nil, true},
-		{[]string{"a", "b"}, []string{"B"}, true},
-		{[]string{"a"}, []string{"b"}, false},
-	} {
-		if got := (&Context{Aliases: c.a}).sharesHost(&Context{Aliases: c.b}); got != c.want {
-			t.Errorf("%q and %q: %t", c.a, c.b, got)
-		}
-	}
-}
-
-func TestHoldOnOneWorkerDoesNotHideAnUnservedApplication(t *testing.T) {
-	held := Context{Path: "/shop", Aliases: []string{"a"}, Status: "ENABLED", Hold: &Hold{Mode: "drain"}}
-	list := Workers{Workers: []Worker{{Route: "app-1", Contexts: []Context{held}}}}
-	wantEqual(t, "unserved", list.Without("app-1", "", "A"), []string{"/shop"})
 }
 
 func TestUnknownTargetIsAnsweredWithTheKnownNames(t *testing.T) {

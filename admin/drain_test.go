@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -29,19 +30,29 @@ func (f *fakeCluster) startAPI(t *testing.T, change func(*Config)) string {
 // wireOperations makes a server apply its changes to f. Workers count as idle from this call on.
 func (f *fakeCluster) wireOperations(c *Config) {
 	began := time.Now()
-	c.Operate = Operations{
-		Replica: "lb1",
-		Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.state(), 0, nil },
-		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
-			res, err := f.propose(ctx, c)
-			return res, 7, err
-		},
-		Doubts:      func(*fsm.State, []fsm.Command) []string { return nil },
-		Unconfirmed: func(context.Context, uint64) []string { return []string{"lb3"} },
-		Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) Drain {
-			return Drain{Route: string(r), Context: string(p), Idle: time.Since(began).Seconds()}
-		},
+	o := &c.Operate
+	o.Replica = "lb1"
+	o.Read = func(context.Context) (*fsm.State, time.Duration, error) { return f.state(), 0, nil }
+	o.ReadConfirmed = func(context.Context) (*fsm.State, error) { return f.state(), nil }
+	o.Propose = func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
+		res, err := f.propose(ctx, c)
+		return res, 7, err
 	}
+	o.Unconfirmed = func(context.Context, uint64) []string { return []string{"lb3"} }
+	o.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
+		return Drain{Route: string(r), Context: string(id.Path), Idle: time.Since(began).Seconds()}
+	}
+	o.Fixed.Together = func(ctx context.Context, _ *fsm.State, commands []fsm.Command, by, source string, dry bool) (index uint64, err error) {
+		for _, command := range commands {
+			if dry || err != nil {
+				break
+			}
+			command.Origin, command.Replica, command.By, command.Source = fsm.FromOperator, o.Replica, by, source
+			_, index, err = o.Propose(ctx, command)
+		}
+		return index, err
+	}
+	c.Versions.Base = func(string) (*fsm.State, uint64, error) { return f.state(), 0, nil }
 }
 
 // sendChange sends a request with the given body and header pairs, and returns the status code and

@@ -462,12 +462,12 @@ var (
 
 	// RemoveReplica permanently removes a replica from the cluster.
 	RemoveReplica = endpoint.Endpoint[RemoveReplicaRequest, Removed]{
-		Name: "RemoveReplica", Method: http.MethodDelete, Path: "/api/v1/replicas/{replica}", Role: roleAdmin,
+		Name: "RemoveReplica", Method: http.MethodDelete, Path: "/api/v1/replicas/{replica}", Role: roleAdmin, ChangesMembers: true,
 	}
 
 	// TransferLeadership transfers leadership to another replica.
 	TransferLeadership = endpoint.Endpoint[TransferRequest, TransferResult]{
-		Name: "TransferLeadership", Method: http.MethodPost, Path: "/api/v1/transfer", Role: roleAdmin,
+		Name: "TransferLeadership", Method: http.MethodPost, Path: "/api/v1/transfer", Role: roleAdmin, ChangesMembers: true,
 	}
 
 	// ListFloatingIPs lists the [floating IP addresses](floating-ips.md).

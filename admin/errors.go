@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -110,14 +109,6 @@ func localFailure(summary string, err error) error {
 		return nil
 	}
 	return &endpoint.Error{Code: endpoint.Refused, Summary: summary, Detail: err.Error()}
-}
-
-// checkSchema refuses a command that needs a newer log schema than that of the state.
-func checkSchema(state *fsm.State, command *fsm.Command) error {
-	if why := state.NotYet(command); why != "" {
-		return endpoint.Errorf(endpoint.Refused, "%s", why)
-	}
-	return nil
 }
 
 func writeError(w http.ResponseWriter, err error) {

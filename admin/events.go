@@ -91,11 +91,8 @@ func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
 }
 
 // setHistoryStart tells the client where the history starts, if earlier entries are missing. An
-// event or a comment would change what released clients print.
+// event or a comment would change what the CLI of 0.8.0 prints.
 func (s *Server) setHistoryStart(headers http.Header) {
-	if s.cfg.HistoryStart == nil {
-		return
-	}
 	start := s.cfg.HistoryStart()
 	if start != nil {
 		text, _ := json.Marshal(start) // cannot fail for the time of an entry

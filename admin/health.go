@@ -19,10 +19,8 @@ func (s *Server) checkLive(c *call, _ *endpoint.None) (endpoint.None, error) {
 }
 
 func (s *Server) checkReady(c *call, _ *endpoint.None) (endpoint.None, error) {
-	if s.cfg.ReadyPolled != nil {
-		source, _ := netip.ParseAddrPort(c.request.RemoteAddr) // restrictNetworks has validated it
-		s.cfg.ReadyPolled(source.Addr().Unmap())
-	}
+	source, _ := netip.ParseAddrPort(c.request.RemoteAddr) // restrictNetworks has validated it
+	s.cfg.ReadyPolled(source.Addr().Unmap())
 	return writeHealth(c.response, s.cfg.NotReady())
 }
 
@@ -31,7 +29,7 @@ func (s *Server) checkJoined(c *call, _ *endpoint.None) (endpoint.None, error) {
 	if slices.Equal(reasons, []string{endpoint.AwaitingWorkers}) {
 		reasons = nil
 	}
-	if len(reasons) == 0 && s.cfg.NotJoined != nil {
+	if len(reasons) == 0 {
 		reasons = s.cfg.NotJoined(c.request.Context())
 	}
 	return writeHealth(c.response, reasons)

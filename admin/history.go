@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -16,10 +15,7 @@ type Moment struct {
 }
 
 // HistoryQuery selects events from the history. The zero value selects the last 100.
-type HistoryQuery = PastQuestion
-
-// PastQuestion is the released name of [HistoryQuery], which new code should use.
-type PastQuestion struct {
+type HistoryQuery struct {
 	Until string `query:"until"` // the point in time at which the period ends; the default is now
 	Since string `query:"since"` // the point in time at which it starts; by default, the search goes back until it has enough items
 	// About is a worker, replica or application, such as `app-1`, `lb2` or `/shop`. For an application, the
@@ -34,10 +30,7 @@ type PastQuestion struct {
 }
 
 // History is the response to GET /api/v1/history.
-type History = Past
-
-// Past is the released name of [History], which new code should use.
-type Past struct {
+type History struct {
 	Until   Moment      `json:"until"`   // the end of the period
 	Events  []Happening `json:"events"`  // the items, newest first
 	Since   time.Time   `json:"since"`   // the earliest time that was searched
@@ -107,14 +100,7 @@ type Difference struct {
 	Cause   *Happening `json:"cause"`   // the latest history item that caused it; null if none was found
 }
 
-func errNoHistory() error {
-	return &endpoint.Error{Code: endpoint.NotFound, Summary: "no history", Detail: "this server does not keep a history"}
-}
-
 func (s *Server) getHistory(_ *call, q *HistoryQuery) (History, error) {
-	if s.cfg.History == nil {
-		return History{}, errNoHistory()
-	}
 	history, err := s.cfg.History(*q)
 	return history, historyError(err)
 }
@@ -127,9 +113,6 @@ type ChangesRequest struct {
 }
 
 func (s *Server) getChanges(_ *call, q *ChangesRequest) (Changes, error) {
-	if s.cfg.Changes == nil {
-		return Changes{}, errNoHistory()
-	}
 	if q.From == "" {
 		return Changes{}, invalidField("from", "query parameter from is required: the point in time to compare with")
 	}
@@ -143,9 +126,6 @@ func currentOrHistorical[T any](now func() T, then func(moment string) (T, error
 	return func(_ *call, q *AtRequest) (result T, err error) {
 		if q.At == "" {
 			return now(), nil
-		}
-		if then == nil {
-			return result, errNoHistory()
 		}
 		result, err = then(q.At)
 		return result, historyError(err)

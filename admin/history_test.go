@@ -50,13 +50,3 @@ func TestHistoryEndpointsParseQueries(t *testing.T) {
 		t.Errorf("%d %s", code, body)
 	}
 }
-
-// A server without a history responds with 404 and an explanation.
-func TestMissingHistoryIsReported(t *testing.T) {
-	url := startServer(t, nil)
-	for _, path := range []string{"history", "changes?from=7", "status?at=7", "workers?at=7"} {
-		if code, body := requestWithToken(t, "GET", url+"/api/v1/"+path, ""); code != 404 || !strings.Contains(body, "does not keep a history") {
-			t.Errorf("%s: %d %s", path, code, body)
-		}
-	}
-}

@@ -10,7 +10,7 @@ import (
 // Hosts is the response to GET /api/v1/hosts.
 type Hosts struct {
 	Hosts      []Host `json:"hosts"`      // the declared and the remembered host names
-	Replicated bool   `json:"replicated"` // false until the upgrade is finalized; each replica then has its own list
+	Replicated bool   `json:"replicated"` // always true
 
 	Sites map[string][]HostSite `json:"sites,omitempty"` // by host name, the items of `shared.sites` that have it
 }
@@ -58,9 +58,6 @@ func (s *Server) forgetHosts(c *call, q *ForgetHostsRequest) (ForgottenHosts, er
 	}
 	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
 	command := fsm.ForgetHosts(sorted...)
-	if err := checkSchema(c.state, &command); err != nil {
-		return ForgottenHosts{}, err
-	}
 	for i, name := range names {
 		if !c.state.HasHost(name) {
 			known := ThereAre("the list is empty", c.state.Hosts())

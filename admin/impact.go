@@ -8,9 +8,6 @@ import (
 
 // impactOf returns the applications that an operator's commands would make unavailable.
 func (s *Server) impactOf(st *fsm.State, commands ...fsm.Command) []string {
-	if s.cfg.Impact == nil {
-		return nil
-	}
 	return s.cfg.Impact(st, previewAsOperator(st, commands))
 }
 

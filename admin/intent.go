@@ -36,7 +36,7 @@ type IntentRequest struct {
 	WorkerOnly bool     `json:"worker_only,omitempty"` // for a release: keeps the drains and holds of the worker's applications
 
 	// ForZone marks the change of a worker or its context as part of the [maintenance of its zone](data-centers.md#planned-maintenance-of-a-zone).
-	// Such a release keeps an operator's drain or hold that lacks the mark. It requires schema version 8.
+	// Such a release keeps an operator's drain or hold that lacks the mark.
 	ForZone bool `json:"for_zone,omitempty"`
 }
 
@@ -95,9 +95,6 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	if err := c.checkScope(commands...); err != nil {
 		return Drain{}, err
 	}
-	if q.ForZone && c.state.NotYet(&commands[0]) != "" {
-		return Drain{}, endpoint.Errorf(endpoint.Refused, "for_zone is new: omit it, or first run `quorate upgrade finalize`").In("for_zone")
-	}
 	if err := s.checkKeep(c.state, commands[0], q); err != nil {
 		return Drain{}, err
 	}
@@ -123,7 +120,7 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	if op == fsm.OpRelease && route != "" {
 		result.setLosingVersions(c.state, route, commands)
 		if q.Context == "" {
-			result.Shields = s.shields(c.state, route)
+			result.Shields = s.cfg.Shields(c.state, route)
 		}
 	}
 	return result, nil
@@ -184,14 +181,8 @@ func (s *Server) checkKeep(st *fsm.State, command fsm.Command, q *IntentRequest)
 		return nil
 	}
 	command.Origin = fsm.FromOperator
-	if why := st.NotYet(&command); why != "" {
-		return endpoint.Errorf(endpoint.Refused, "%s", why)
-	}
 	_, result := fsm.Preview(st, command)
-	why := result.Mess
-	if s.cfg.CheckKeep != nil {
-		why = cmp.Or(s.cfg.CheckKeep(&command, q.Keep, q.Without), why)
-	}
+	why := cmp.Or(s.cfg.CheckKeep(&command, q.Keep, q.Without), result.Mess)
 	if why != "" {
 		return endpoint.Errorf(endpoint.Refused, "%s", why+keepAdvice)
 	}

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net"
-	"net/netip"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -23,14 +22,7 @@ func (l *failingListener) Accept() (net.Conn, error) {
 }
 
 func TestServerSurvivesAcceptError(t *testing.T) {
-	s, err := Open(Config{
-		Address:  "127.0.0.1:0",
-		Allowed:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		NotReady: func() []string { return nil },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := openServer(t, nil)
 	s.listener = persistentListener{&failingListener{Listener: s.listener.(persistentListener).Listener}}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)

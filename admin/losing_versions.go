@@ -25,13 +25,6 @@ type Shield struct {
 	Command string `json:"command"`         // the command that ends the drain or hold
 }
 
-func (s *Server) shields(st *fsm.State, r fsm.JVMRoute) []Shield {
-	if s.cfg.Shields == nil {
-		return nil
-	}
-	return s.cfg.Shields(st, r)
-}
-
 // losingVersions returns the losing versions of a worker. Its domain counts only while it is registered.
 func losingVersions(st *fsm.State, r fsm.JVMRoute) (list []LosingVersion) {
 	for _, h := range st.LosingHolds(r) {
@@ -58,10 +51,10 @@ func (d *Drain) setLosingVersions(st *fsm.State, r fsm.JVMRoute, releases []fsm.
 // contextReleases returns the commands that end the drains and holds of a worker's applications. It omits
 // each command that would return a losing version to service, or end its shield.
 func (s *Server) contextReleases(st *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
-	losing, shields := st.LosingHolds(r), s.shields(st, r)
+	losing, shields := st.LosingHolds(r), s.cfg.Shields(st, r)
 	keepsLosersOut := func(c fsm.Command) bool {
 		after, result := fsm.Preview(st, c)
-		return result.Code == fsm.OK && slices.Equal(after.LosingHolds(r), losing) && slices.Equal(s.shields(after, r), shields)
+		return result.Code == fsm.OK && slices.Equal(after.LosingHolds(r), losing) && slices.Equal(s.cfg.Shields(after, r), shields)
 	}
 	for _, h := range st.EffectiveIntent(r).Contexts { // sorted by path
 		release := fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: r, Context: h.Path}

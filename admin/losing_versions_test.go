@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestOnlyTheReleaseOfItsContextReturnsALosingVersion(t *testing.T) {
@@ -15,7 +16,7 @@ func TestOnlyTheReleaseOfItsContextReturnsALosingVersion(t *testing.T) {
 		return st.Node("prod-green").Context("", path).Hold.Mode != fsm.HoldNone
 	}
 	a := f.openAPI(t, func(c *Config) {
-		c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
+		c.Readiness = func(context.Context, fsm.JVMRoute, appid.ID, bool) Readiness { return Readiness{} }
 		c.Shields = func(st *fsm.State, _ fsm.JVMRoute) []Shield {
 			if isHeld(st, "/") {
 				return shields

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,7 +52,10 @@ func (m *manager) execute(ctx context.Context, who string, q query) *managerErro
 	}
 	st, age, err := m.Read(ctx)
 	if err == nil && age > 0 { // a stale state could show that there is nothing to do
-		err = errNoQuorum
+		err = errors.New("no quorum has confirmed the state of this replica, so nothing was changed")
+	}
+	if err == nil && st.Schema() < fsm.AutomaticSchema {
+		st, err = m.s.cfg.Operate.AwaitRaise(ctx)
 	}
 	if err != nil {
 		return memError("%v", err)

@@ -157,7 +157,8 @@ func TestManagerRejectsInvalidCommands(t *testing.T) {
 }
 
 func TestManagerCommandNeedsAConfirmedState(t *testing.T) {
-	for want, err := range map[string]error{errNoQuorum.Error(): nil, "stopping": errors.New("stopping")} {
+	const noQuorum = "no quorum has confirmed the state of this replica, so nothing was changed"
+	for want, err := range map[string]error{noQuorum: nil, "stopping": errors.New("stopping")} {
 		f := newFakeCluster(t)
 		cfg := f.managerConfig()
 		cfg.Read = func(context.Context) (*fsm.State, time.Duration, error) { return f.state(), time.Second, err }

@@ -30,8 +30,14 @@ type fakeCluster struct {
 }
 
 // newFakeCluster registers app-1 and app-2 in the domain blue, and app-3 without a domain. app-1
-// has two virtual hosts, and app-2 has disabled /api itself.
+// has two virtual hosts, and app-2 has disabled /api itself. The log schema is the newest.
 func newFakeCluster(t *testing.T) *fakeCluster {
+	t.Helper()
+	return newClusterAt(t, fsm.SchemaVersion)
+}
+
+// newClusterAt is like newFakeCluster, with the given version of the log schema.
+func newClusterAt(t *testing.T, schema uint16) *fakeCluster {
 	t.Helper()
 	f := &fakeCluster{st: fsm.New(), clock: 1_780_000_000_000}
 	for i, n := range []struct{ route, domain, kind string }{{"app-1", "blue", "ajp"}, {"app-2", "blue", "https"}, {"app-3", "", "http"}} {
@@ -45,6 +51,7 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 	}
 	f.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"admin.example.com"}, Contexts: []fsm.Path{"/", "/shop"}})
 	f.mustApply(t, fsm.Command{Op: fsm.OpDisable, Route: "app-2", Aliases: []string{"default-host"}, Contexts: []fsm.Path{"/api"}})
+	f.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: schema})
 	f.log = nil
 	return f
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
@@ -108,7 +109,6 @@ func TestStaticWorkerIsConfirmedOnlyAfterAChange(t *testing.T) {
 	wantBody(a.call("POST /api/v1/workers?replace=true", "new"), Added{Index: 7, Route: "ops cli:ops", Replaced: true, Unconfirmed: unconfirmed})
 	wantBody(a.call("POST /api/v1/workers", "same"), Added{Route: "same", Unconfirmed: []string{}})
 	a.call("POST /api/v1/workers", "taken").wantError(409, "")
-	newTestAPI(t, nil).call("POST /api/v1/workers", "new").wantError(409, "") // without the callback
 }
 
 func TestBackupStatesItsAgeOnlyWithoutAQuorum(t *testing.T) {
@@ -152,9 +152,6 @@ func TestRestoreReportsItsChangesOrItsFailure(t *testing.T) {
 
 func TestReloadFailsWithAConflict(t *testing.T) {
 	a := newTestAPI(t, nil)
-	a.call("POST /api/v1/reload", "").wantError(409, "") // without the callback
-	a.call("POST /api/v1/logs/reopen", "").wantError(409, "")
-
 	result := ReloadResult{Changed: []string{"log.level"}}
 	a.cfg.Reload = func(context.Context) (ReloadResult, error) { return result, nil }
 	a.cfg.ReopenLogs = func(context.Context) error { return errors.New("no such directory") }
@@ -199,8 +196,8 @@ func TestReadinessPollIsReportedWithItsSource(t *testing.T) {
 
 func TestWorkerReadinessGetsItsParameters(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Readiness = func(_ context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness {
-			return Readiness{Route: string(r), Context: string(p), Ready: ifReleased}
+		c.Readiness = func(_ context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness {
+			return Readiness{Route: string(r), Context: string(id.Path), Ready: ifReleased}
 		}
 	})
 	wantBody(a.call("GET /api/v1/workers/app-9/ready", ""), Readiness{Route: "app-9"})

@@ -85,7 +85,7 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 		path = outerOutagePath(c.state, path, q.Alias)
 	}
 	command := fsm.Command{Op: fsm.OpForget, Context: path, Alias: q.Alias}
-	if err := cmp.Or(checkSchema(c.state, &command), checkOutage(c.state, path, q.Alias)); err != nil {
+	if err := checkOutage(c.state, path, q.Alias); err != nil {
 		return Forgotten{}, err
 	}
 	index, err := c.propose(q.Reason, command)

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -47,27 +46,6 @@ func TestContextListsAtMostFiveHosts(t *testing.T) {
 		"a,b,c,d,e and 4 more": {Aliases: aliases, More: 3},
 	} {
 		wantEqual(t, "the hosts", c.Hosts(), want)
-	}
-}
-
-func TestUsabilityIsDerivedOnlyForOlderReplicas(t *testing.T) {
-	const enabled = `"contexts": [{"effective": "STOPPED"}, {"effective": "ENABLED"}]`
-	for text, want := range map[string]bool{
-		`{"usable": true}`: true,
-		`{"usable": false, "status": "up", ` + enabled + `}`:        false,
-		`{"status": "up", ` + enabled + `}`:                         true,
-		`{"status": "standby", ` + enabled + `}`:                    true,
-		`{"status": "unreachable", ` + enabled + `}`:                false,
-		`{"status": "up", "contexts": [{"effective": "DISABLED"}]}`: false,
-	} {
-		var w Worker
-		if err := json.Unmarshal([]byte(text), &w); err != nil {
-			t.Fatal(err)
-		}
-		wantEqual(t, text, w.Usable, want)
-	}
-	if err := json.Unmarshal([]byte(`{"port": "http"}`), new(Worker)); err == nil {
-		t.Error("a port that is not a number was accepted")
 	}
 }
 

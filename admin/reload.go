@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"errors"
-
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -17,16 +15,10 @@ type ReloadResult struct {
 }
 
 func (s *Server) reloadConfiguration(c *call, _ *endpoint.None) (ReloadResult, error) {
-	if s.cfg.Reload == nil {
-		return ReloadResult{}, localFailure("not reloaded", errors.ErrUnsupported)
-	}
 	result, err := s.cfg.Reload(c.request.Context())
 	return result, localFailure("not reloaded", err)
 }
 
 func (s *Server) reopenLogs(c *call, _ *endpoint.None) (endpoint.None, error) {
-	if s.cfg.ReopenLogs == nil {
-		return endpoint.None{}, localFailure("not reopened", errors.ErrUnsupported)
-	}
 	return endpoint.None{}, localFailure("not reopened", s.cfg.ReopenLogs(c.request.Context()))
 }

@@ -22,20 +22,17 @@ func newStagedAPI(t *testing.T, schema uint16) *testAPI {
 	return f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } })
 }
 
-func TestRolloutLeavesAnotherBalancerAloneBeforeFinalization(t *testing.T) {
-	a := newStagedAPI(t, 7)
+func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
+	a := newStagedAPI(t, fsm.AutomaticSchema)
 	act := func(action, fields string) reply {
 		return a.call("POST /api/v1/rollouts/"+action, `{"context": "/cart"`+fields+`}`)
 	}
 	act("start", `, "balancer": "prod", "to_workers": ["prod-green"]`).wantStatus(200)
 	act("rollback", "").wantStatus(200)
-	wantContains(t, act("start", `, "balancer": "stage", "to": "green"`).wantRejected(409, "").Detail, "quorate upgrade finalize")
 	act("finish", "").wantStatus(200)
 
 	act("start", `, "balancer": "stage", "to": "green"`).wantStatus(200)
 	act("rollback", "").wantStatus(200)
-	wantContains(t, act("finish", "").wantRejected(409, "").Detail, "quorate upgrade finalize")
-	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Version: 8})
 	act("finish", "").wantStatus(200)
 	for _, route := range []fsm.JVMRoute{"prod-green", "stage-green"} {
 		wantEqual(t, string(route)+" has lost", a.cluster.state().Node(route).Context("", "/cart").Hold.IsByRollout(), true)
@@ -43,7 +40,7 @@ func TestRolloutLeavesAnotherBalancerAloneBeforeFinalization(t *testing.T) {
 }
 
 func TestRollRecordIsForOneBalancer(t *testing.T) {
-	for schema, besideAnother := range map[uint16]int{7: 409, 8: 200} {
+	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
 		a := newStagedAPI(t, schema)
 		start := func(run int, balancer, first, second string) reply {
 			const worker = `{"route": %q, "host": "h", "port": 80, "stage": "pending"}`
@@ -52,7 +49,7 @@ func TestRollRecordIsForOneBalancer(t *testing.T) {
 		start(1, "", "prod-blue", "stage-blue").wantRejected(400, "balancer")
 		start(1, "prod", "stage-blue", "stage-green").wantRejected(400, "balancer")
 		start(1, "stage", "stage-blue", "stage-green").wantStatus(200)
-		start(2, "", "prod-blue", "prod-green").wantStatus(besideAnother)
+		start(2, "", "prod-blue", "prod-green").wantStatus(200)
 	}
 }
 

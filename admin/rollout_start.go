@@ -51,7 +51,7 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 	}
 	x.SkipsJudgement = q.SkipJudgement
 	command := x.Command(fsm.RolloutStart, fsm.Figures{})
-	// Before schema version 7, a list of failed workers would prevent the repair of an outage.
+	// Until a worker of the new version is available, failed workers must not prevent a rollout that will repair them.
 	if c.state.HasAvailableWorker(x, fsm.NewVersion, nil) {
 		command.SetFailedWorkers(s.cfg.Failed(&command))
 	}
@@ -78,39 +78,15 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 	if err := cmp.Or(checkNewWorkers(st, r), checkListedSites(st, r, deployments)); err != nil {
 		return nil, err
 	}
-	if err := q.setOptions(st, r); err != nil {
-		return nil, err
+	r.ReusesWorkers = q.ReuseWorkers
+	if q.Deadline > 0 {
+		r.Deadline = time.Now().Add(secondsToDuration(q.Deadline)).UnixMilli()
 	}
 	r.Plan = st.Application(r.Path, deployments[len(deployments)-1].Aliases, r.Balancer).Rollout
 	if len(r.Plan.Steps) == 0 {
 		r.Plan = fsm.DefaultRolloutPlan()
 	}
 	return r, q.override(&r.Plan)
-}
-
-// setOptions sets the fields of r that need schema version 6.
-func (q *RolloutRequest) setOptions(st *fsm.State, r *fsm.Rollout) error {
-	notYet := func() string { return st.NotYet(new(r.Command(fsm.RolloutStart, fsm.Figures{}))) }
-	if q.Deadline > 0 {
-		r.Deadline = time.Now().Add(secondsToDuration(q.Deadline)).UnixMilli()
-	}
-	if why := notYet(); why != "" && r.Deadline != 0 {
-		return endpoint.Errorf(endpoint.Refused, "%s", why).In("deadline")
-	}
-	r.ReusesWorkers = true
-	alwaysReuses := notYet() != "" // earlier schema versions end the drains at the start
-	r.ReusesWorkers = q.ReuseWorkers && !alwaysReuses
-	if !alwaysReuses || q.ReuseWorkers {
-		return nil
-	}
-	for _, n := range st.Nodes() {
-		c := r.ContextOn(n)
-		isHeldByRollout := n.Removed == 0 && c != nil && c.Hold.IsByRollout()
-		if isHeldByRollout && r.VersionOf(n) == fsm.NewVersion {
-			return endpoint.Errorf(endpoint.Refused, "%s may still run the version that has lost; stop it first, or add --reuse-workers if it has the new version", n.Route).In("reuse_workers")
-		}
-	}
-	return nil
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.
@@ -183,7 +159,7 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 		limited := *r
 		limited.Alias, limited.Unnamed = host, host == ""
 		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
-		if !slices.ContainsFunc(deployments, isLeftOut) && st.NotYet(new(limited.Command(fsm.RolloutStart, fsm.Figures{}))) == "" {
+		if !slices.ContainsFunc(deployments, isLeftOut) {
 			*r = limited
 			return
 		}

@@ -203,32 +203,17 @@ func TestRolloutIsNotLimitedToASiteIfAliasesAreIgnored(t *testing.T) {
 	wantEqual(t, "the rollout", got, &fsm.Rollout{Path: "/", Balancer: "shop", Domain: "green", Plan: fsm.DefaultRolloutPlan()})
 }
 
-func TestRefusalBeforeAnUpgradeBlamesTheDeadlineOnlyIfThereIsOne(t *testing.T) {
-	const start = "POST /api/v1/rollouts/start"
-	newClusterAt(t, 4).openAPI(t, nil).call(start, `{"context": "/api", "to": "blue"}`).wantRejected(409, "")
-	newClusterAt(t, 5).openAPI(t, nil).call(start, `{"context": "/api", "to": "blue", "deadline": 60}`).wantRejected(409, "deadline")
-}
-
-func TestEarlierSchemaNeedsConsentToReuseWorkersThatHaveLost(t *testing.T) {
-	for _, c := range []struct {
-		schema uint16
-		to     string
-		reuse  bool
-		want   endpoint.Code
-	}{
-		{5, "blue", false, endpoint.Refused},
-		{5, "blue", true, ""},
-		{5, "green", false, ""},
-		{fsm.SchemaVersion, "blue", false, ""},
-	} {
-		a := newClusterAt(t, c.schema).openAPI(t, nil)
-		a.cluster.addWorker(t, "w1", "shop", "localhost", "/wiki")
-		a.call("POST /api/v1/rollouts/start", `{"context": "/api", "to": "blue"}`).wantStatus(200)
-		a.call("POST /api/v1/rollouts/rollback", `{"context": "/api"}`).wantStatus(200)
-		a.call("POST /api/v1/rollouts/finish", `{"context": "/api"}`).wantStatus(200)
-		q := RolloutRequest{Context: "/api", To: c.to, ReuseWorkers: c.reuse}
-		_, err := q.rollout(a.cluster.state())
-		wantEqual(t, fmt.Sprint(c), endpoint.CodeOf(err), c.want)
+func TestRolloutCanStartOnWorkersThatHaveLost(t *testing.T) {
+	a := newTestAPI(t, nil)
+	a.call("POST /api/v1/rollouts/start", `{"context": "/api", "to": "blue"}`).wantStatus(200)
+	a.call("POST /api/v1/rollouts/rollback", `{"context": "/api"}`).wantStatus(200)
+	a.call("POST /api/v1/rollouts/finish", `{"context": "/api"}`).wantStatus(200)
+	for _, reuses := range []bool{false, true} {
+		q := RolloutRequest{Context: "/api", To: "blue", ReuseWorkers: reuses}
+		r, err := q.rollout(a.cluster.state())
+		if err != nil || r.ReusesWorkers != reuses {
+			t.Errorf("reuse_workers %t: %+v, %v", reuses, r, err)
+		}
 	}
 }
 

@@ -110,7 +110,7 @@ func (r *Rollout) Substitution() string {
 	return "the old version has no available worker, so the new one receives all new sessions"
 }
 
-// Name returns the selector of the rollout. Release 0.4.0 sends none, and accepts only the path.
+// Name returns the selector of the rollout.
 func (r *Rollout) Name() string { return cmp.Or(r.Application, r.Context) }
 
 // Progress returns a phrase such as "paused at 25% to green (step 2 of 4)".
@@ -241,13 +241,7 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	if err := c.checkScope(command); err != nil {
 		return RolloutResult{}, err
 	}
-	if err := checkSchema(c.state, &command); err != nil {
-		return RolloutResult{}, err
-	}
 	command.Origin = fsm.FromOperator
-	if why := c.state.BalancerConflict(command); why != "" {
-		return RolloutResult{}, balancerConflictError(why, &before)
-	}
 	impact := s.impactOf(c.state, command)
 	if len(impact) > 0 && !force {
 		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start, repair or release another worker first, roll back and start a rollout of one host, or add --force to promote or finish",
@@ -255,19 +249,10 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	}
 	index, err := c.propose(reason, command)
 	if e, ok := errors.AsType[*endpoint.Error](err); ok && e.Code == endpoint.Refused {
-		e.Hint = rolloutHint(c.state, &before)
+		e.Hint = rolloutHint(c.state)
 	}
 	if err != nil {
 		return RolloutResult{}, err
-	}
-	for _, hold := range c.state.HoldsAfterRollback(command) {
-		asRollout := *c
-		asRollout.user.name = hold.By
-		index, err = asRollout.propose(hold.Reason, hold)
-		if err != nil {
-			return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "the rollout is rolled back, but the losing version on %s may be in service: %v; run `%s`", hold.Route, err,
-				textfmt.Command("quorate", strings.ToLower(hold.Op.String())).Operands(string(hold.Route)).Flag("--context", hold.Alias+string(hold.Context)))
-		}
 	}
 	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
 	c.startTimeout()
@@ -289,25 +274,9 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	return result, nil
 }
 
-// balancerConflictError returns the refusal of an action on r, which is empty for a start.
-func balancerConflictError(why string, r *Rollout) error {
-	e := endpoint.Errorf(endpoint.Refused, "%s", why)
-	e.Hint = "Until then, leave the rollout unfinished, which keeps new sessions on the winning version"
-	if r.ID == 0 {
-		e.Hint = "Until then, finish the other balancer's rollout first, and use --to-workers or a domain that the other balancer does not have"
-	}
-	return e
-}
-
-// emptyRolloutSchema is the first schema version in which a rollout can end without workers.
-const emptyRolloutSchema = 7
-
-// rolloutHint returns the way out after the state has rejected an action on r, which is empty for a start.
-func rolloutHint(st *fsm.State, r *Rollout) string {
-	switch {
-	case r.ID != 0 && len(r.New.Workers)+len(r.Old.Workers) == 0 && st.Schema() < emptyRolloutSchema:
-		return "To end a rollout without workers, first run `quorate upgrade finalize`"
-	case len(st.Rollouts()) > 0:
+// rolloutHint returns the way out after the state has rejected an action on a rollout.
+func rolloutHint(st *fsm.State) string {
+	if len(st.Rollouts()) > 0 {
 		return "Run `quorate rollout status` for the commands to continue and to go back"
 	}
 	return "Workers of the new version serve without a rollout. If they are drained, run `quorate release WORKER --context APPLICATION`"

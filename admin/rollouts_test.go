@@ -146,15 +146,11 @@ func TestRolloutActionWithAnImpactNeedsForceUnlessItRollsBack(t *testing.T) {
 	a.call("POST /api/v1/rollouts/rollback", `{"context": "/shop"}`).wantStatus(200)
 }
 
-func TestSkippingTheJudgementOnResumeNeedsAFinalizedUpgrade(t *testing.T) {
-	resume := func(a *testAPI) reply {
-		a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
-		a.call("POST /api/v1/rollouts/pause", `{"context": "/shop"}`).wantStatus(200)
-		return a.call("POST /api/v1/rollouts/resume", `{"context": "/shop", "skip_judgement": true}`)
-	}
-	wantContains(t, resume(newClusterAt(t, 6).openAPI(t, nil)).wantRejected(409, "").Detail, "quorate upgrade finalize")
+func TestJudgementCanBeSkippedOnResume(t *testing.T) {
 	a := newTestAPI(t, nil)
-	resume(a).wantStatus(200)
+	a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
+	a.call("POST /api/v1/rollouts/pause", `{"context": "/shop"}`).wantStatus(200)
+	a.call("POST /api/v1/rollouts/resume", `{"context": "/shop", "skip_judgement": true}`).wantStatus(200)
 	wantEqual(t, "the judgement is skipped", a.cluster.state().Rollout("/shop").SkipsJudgement, true)
 }
 
@@ -175,22 +171,6 @@ func TestRolloutsAtOnePathAreToldApart(t *testing.T) {
 	refusal := a.call("POST /api/v1/rollouts/pause", `{"context": "/wiki"}`).wantRejected(400, "context")
 	wantContains(t, refusal.Detail, "specify one: localhost/wiki, b.example/wiki")
 	wantEqual(t, "the second", act("pause", `{"context": "b.example/wiki"}`), "b.example paused")
-}
-
-func TestOnlyARolloutWithoutWorkersIsAdvisedToFinalize(t *testing.T) {
-	for _, c := range []struct {
-		schema  uint16
-		rollout Rollout
-		want    string
-	}{
-		{6, Rollout{ID: 1}, "quorate upgrade finalize"},
-		{6, Rollout{}, "quorate release"},
-		{6, Rollout{ID: 1, Old: RolloutVersion{Workers: []string{"app-1"}}}, "quorate release"},
-		{7, Rollout{ID: 1}, "quorate release"},
-		{fsm.SchemaVersion, Rollout{ID: 1}, "quorate release"},
-	} {
-		wantContains(t, rolloutHint(newClusterAt(t, c.schema).state(), &c.rollout), c.want)
-	}
 }
 
 func TestHoldTakesTheAliasOfARolloutOnlyForTheSameContext(t *testing.T) {
@@ -228,7 +208,6 @@ func TestRolloutIsDescribedAfterASlowConfirmation(t *testing.T) {
 
 func TestRolloutActionReportsThatItsResultIsUnreadable(t *testing.T) {
 	a := newTestAPI(t, nil)
-	a.cfg.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return a.cluster.state(), nil }
 	a.cfg.Operate.Read = func(context.Context) (*fsm.State, time.Duration, error) { return nil, 0, errors.New("stopping") }
 	wantEqual(t, "the detail", a.call("POST /api/v1/rollouts/start", startToBlue).wantError(503, "").Detail, "stopping")
 }
@@ -238,4 +217,8 @@ func TestRefusedRolloutActionPointsToTheStatus(t *testing.T) {
 	a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
 	wantContains(t, a.call("POST /api/v1/rollouts/finish", `{"context": "/shop/"}`).wantError(409, "").Hint, "quorate rollout status")
 	wantContains(t, a.call("POST /api/v1/rollouts/finish", `{"context": "/api"}`).wantRejected(404, "context").Detail, "known names: /shop")
+}
+
+func TestRefusalWithoutARolloutAdvisesARelease(t *testing.T) {
+	wantContains(t, rolloutHint(newFakeCluster(t).state()), "quorate release")
 }

@@ -16,7 +16,7 @@ import (
 // Rolls is the response to GET /api/v1/rolls.
 type Rolls struct {
 	Rolls    []Roll `json:"rolls"`    // the rolling deployments that are running or have stopped
-	Recorded bool   `json:"recorded"` // the cluster can store them, which requires schema version 6
+	Recorded bool   `json:"recorded"` // always true
 }
 
 // Roll is an unfinished [rolling deployment](deploying.md#rolling-deployment).
@@ -51,7 +51,7 @@ type RollPlan struct {
 	Domain      string `json:"domain,omitempty"`       // the domain to which it is restricted
 	Explicit    bool   `json:"explicit,omitempty"`     // an operator has listed the workers
 
-	SkipJudgement bool `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it; before schema version 7, only the history records this
+	SkipJudgement bool `json:"skip_judgement,omitempty"` // neither harm nor doubt stops it
 }
 
 // RollWorker is a worker in a rolling deployment.
@@ -116,7 +116,7 @@ func (s *Server) listRolls(c *call, _ *endpoint.None) (Rolls, error) {
 	if err != nil {
 		return Rolls{}, err
 	}
-	list := Rolls{Rolls: []Roll{}, Recorded: st.NotYet(new(new(fsm.Roll).EndCommand())) == ""}
+	list := Rolls{Rolls: []Roll{}, Recorded: true}
 	for _, r := range st.Rolls() {
 		list.Rolls = append(list.Rolls, s.cfg.Roll(r))
 	}
@@ -206,8 +206,7 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 	return r.EndCommand(), nil
 }
 
-// startRoll stores the record of a rolling deployment. If the record cannot say yet that the judgement is
-// skipped, the reason of its event does.
+// startRoll stores the record of a rolling deployment.
 func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
 	if q.ToBalancer == "" {
 		if err := q.checkBalancer(c.state); err != nil {
@@ -222,22 +221,11 @@ func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
 			return RollResult{}, err
 		}
 	}
-	canRecord := func(r fsm.Roll) bool { return c.state.NotYet(new(r.StartCommand(0))) == "" }
-	reason := ""
-	if q.SkipJudgement && !canRecord(fsm.Roll{SkipsJudgement: true}) {
-		q.SkipJudgement, reason = false, "without judgement"
-	}
-	if !canRecord(fsm.Roll{Balancer: q.Balancer}) {
-		if err := q.checkOtherBalancers(c.state); err != nil {
-			return RollResult{}, err
-		}
-		q.Balancer = ""
-	}
 	if q.DryRun {
 		_, err := q.preview(c.state)
 		return RollResult{}, err
 	}
-	return c.proposeRoll(q, reason)
+	return changeRoll(c, q)
 }
 
 // checkRollScope is checkScope for the command of q.
@@ -256,9 +244,6 @@ func (q *RollStartRequest) preview(st *fsm.State) (*fsm.State, error) {
 		return nil, err
 	}
 	command.Origin = fsm.FromOperator
-	if why := st.NotYet(&command); why != "" {
-		return nil, endpoint.Errorf(endpoint.Refused, "%s", why)
-	}
 	next, result := fsm.Preview(st, command)
 	if result.Code != fsm.OK {
 		return nil, endpoint.Errorf(endpoint.Refused, "%s", result.Mess)
@@ -290,7 +275,7 @@ func (s *Server) checkMove(st *fsm.State, q *RollStartRequest) error {
 	earlier := q.recordOf(st, q.Replaces)
 	continuesMove := earlier.Balancer == from && earlier.ToBalancer == to
 	reversesMove := earlier.Balancer == to && earlier.ToBalancer == from
-	if continuesMove || reversesMove || s.cfg.CheckMove == nil {
+	if continuesMove || reversesMove {
 		return nil
 	}
 	if why := s.cfg.CheckMove(next, q.recordOf(next, q.Run)); why != "" {
@@ -322,32 +307,14 @@ func (q *RollStartRequest) checkBalancer(st *fsm.State) error {
 	return nil
 }
 
-// checkOtherBalancers refuses q if another balancer has the only record that the schema version has room for.
-func (q *RollStartRequest) checkOtherBalancers(st *fsm.State) error {
-	other := st.Roll(fsm.Path(q.Context), q.Alias)
-	if other == nil || other.Run == q.Replaces {
-		return nil
-	}
-	if names := st.BalancersOf(other); len(names) == 1 && names[0] != q.Balancer {
-		return endpoint.Errorf(endpoint.Refused, "the rolling deployment of %s is unfinished; complete or abandon it, or run `quorate upgrade finalize` to deploy in both balancers at once",
-			appid.InBalancer(q.ID().String(), names[0]))
-	}
-	return nil
-}
-
 type rollRequest interface{ Command() (fsm.Command, error) }
 
-// changeRoll is the handler of the other changes to the record.
-func changeRoll[Q rollRequest](c *call, q Q) (RollResult, error) { return c.proposeRoll(q, "") }
-
-func (c *call) proposeRoll(q rollRequest, reason string) (RollResult, error) {
+// changeRoll proposes a change to the record.
+func changeRoll[Q rollRequest](c *call, q Q) (RollResult, error) {
 	command, err := q.Command()
 	if err != nil {
 		return RollResult{}, err
 	}
-	if why := c.state.NotYet(&command); why != "" {
-		return RollResult{}, endpoint.Errorf(endpoint.Refused, "%s", why)
-	}
-	index, err := c.propose(reason, command)
+	index, err := c.propose("", command)
 	return RollResult{index}, err
 }

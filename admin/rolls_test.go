@@ -61,50 +61,12 @@ func TestRolloutStoresItsDeadlineAndTheReuseOfWorkers(t *testing.T) {
 	}
 }
 
-func TestRolloutBeforeTheFinalizationRefusesARunningLoser(t *testing.T) {
-	s := fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Version: 5}})
-	for _, name := range []fsm.JVMRoute{"blue", "green"} {
-		s = s.PreviewAll([]fsm.Command{{Op: fsm.OpConfig, Route: name, Config: &fsm.NodeConfig{Type: "http", Host: string(name), Port: 80, Domain: string(name)}},
-			{Op: fsm.OpEnable, Route: name, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}, {Op: fsm.OpStatus, Route: name, Load: 1}})
-	}
-	q := RolloutRequest{Context: "/shop", To: "green"}
-	first, err := q.rollout(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, _ = fsm.Preview(s, first.Command(fsm.RolloutStart, fsm.Figures{}))
-	s, _ = fsm.Preview(s, s.Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{}))
-	if _, err := q.rollout(s); err == nil {
-		t.Error("the losing version would be released")
-	}
-	q.ReuseWorkers = true
-	if r, err := q.rollout(s); err != nil || r.ReusesWorkers {
-		t.Errorf("with reuse_workers: %+v, %v", r, err)
-	}
-	q.Deadline = 60
-	if _, err := q.rollout(s); err == nil {
-		t.Error("schema version 5 accepts a deadline")
-	}
-}
-
-func TestSkippedJudgementOfARollIsItsReasonBeforeSchemaSeven(t *testing.T) {
-	for schema, reason := range map[uint16]string{6: "without judgement", 7: ""} {
-		f := newClusterAt(t, schema)
-		f.openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } }).
-			call("POST /api/v1/rolls/start", `{`+rollKey+`, "skip_judgement": true}`).wantStatus(200)
-		wantEqual(t, "the reason", f.log[len(f.log)-1].Reason, reason)
-		wantEqual(t, "the record", f.state().Rolls()[0].SkipsJudgement, schema == 7)
-	}
-}
-
-func TestRollIsRecordedAsFarAsTheSchemaAllows(t *testing.T) {
-	start := func(schema uint16, skips bool) reply {
-		a := newClusterAt(t, schema).openAPI(t, func(c *Config) { c.Roll = func(*fsm.Roll) Roll { return Roll{} } })
-		return a.call("POST /api/v1/rolls/start", fmt.Sprintf(`{%s, "skip_judgement": %t}`, rollKey, skips))
-	}
-	wantContains(t, start(4, false).wantRejected(409, "").Detail, "quorate upgrade finalize")
-	for skips, want := range map[bool]string{false: "", true: "without judgement"} {
-		wantEqual(t, "the reason", start(6, skips).wantStatus(200).commands[0].Reason, want)
+func TestSkippedJudgementOfARollIsRecorded(t *testing.T) {
+	for _, skips := range []bool{false, true} {
+		a := newTestAPI(t, nil)
+		started := a.call("POST /api/v1/rolls/start", fmt.Sprintf(`{%s, "skip_judgement": %t}`, rollKey, skips))
+		wantEqual(t, "the reason", started.wantStatus(200).commands[0].Reason, "")
+		wantEqual(t, "the record", a.cluster.state().Rolls()[0].SkipsJudgement, skips)
 	}
 }
 
@@ -116,9 +78,7 @@ func TestMoveIsCheckedOnlyBeforeItBegins(t *testing.T) {
 		c.CheckMove = func(*fsm.State, *fsm.Roll) string { return obstacle }
 	}
 	first := fmt.Sprintf(move, 1, 0, "common", "Shop")
-	wantContains(t, newClusterAt(t, 7).openAPI(t, configure).call(start, first).wantRejected(409, "").Detail, "quorate upgrade finalize")
-
-	f := newClusterAt(t, 8)
+	f := newClusterAt(t, fsm.AutomaticSchema)
 	a := f.openAPI(t, configure)
 	a.call(start, fmt.Sprintf(move, 1, 0, "shop", "shop")).wantRejected(400, "balancer")
 	a.call(start+"?dry_run=true", first).wantStatus(200)

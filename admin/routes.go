@@ -25,7 +25,7 @@ type route struct {
 // routeTable lists everything that the admin port serves.
 func (s *Server) routeTable() []route { return append(s.apiRoutes(), s.pageRoutes()...) }
 
-// apiRoutes connects each endpoint to its handler. It omits those whose optional callbacks are nil.
+// apiRoutes connects each endpoint to its handler.
 func (s *Server) apiRoutes() []route {
 	table := []route{
 		serve(s, CheckLive, s.checkLive),
@@ -80,41 +80,31 @@ func (s *Server) apiRoutes() []route {
 		serve(s, MoveFloatingIP, s.moveFloatingIP),
 		serve(s, ReloadConfiguration, s.reloadConfiguration),
 		serve(s, ReopenLogs, s.reopenLogs),
-	}
-	if s.cfg.Rollout != nil {
-		table = append(table,
-			serve(s, ListRollouts, s.listRollouts),
-			serve(s, StartRollout, s.startRollout),
-			serve(s, PauseRollout, s.changeRollout(fsm.RolloutPause)),
-			serve(s, ResumeRollout, s.changeRollout(fsm.RolloutResume)),
-			serve(s, PromoteRollout, s.changeRollout(fsm.RolloutPromote)),
-			serve(s, RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
-			serve(s, FinishRollout, s.changeRollout(fsm.RolloutFinish)))
-	}
-	if s.cfg.Roll != nil {
-		table = append(table,
-			serve(s, ListRolls, s.listRolls),
-			serve(s, StartRoll, s.startRoll),
-			serve(s, UpdateRoll, changeRoll[*RollUpdateRequest]),
-			serve(s, EndRoll, changeRoll[*RollEndRequest]))
-	}
-	if s.cfg.Readiness != nil {
-		table = append(table, serve(s, GetWorkerReadiness, s.getWorkerReadiness))
-	}
-	if s.cfg.Requests != nil {
-		table = append(table, serve(s, SearchRequests, s.searchRequests), serve(s, GetRequest, s.getRequest))
-	}
-	if s.cfg.Versions != nil {
-		table = append(table, serve(s, GetSettingsHistory, s.getSettingsHistory))
-	}
-	if s.cfg.Hosts != nil {
-		table = append(table, serve(s, ListHosts, s.listHosts), serve(s, ForgetHosts, s.forgetHosts))
-	}
-	if s.cfg.Finalize != nil {
-		table = append(table, serve(s, FinalizeUpgrade, s.finalizeUpgrade))
-	}
-	if s.cfg.ReplicatedTokens != nil {
-		table = append(table, serve(s, ListTokens, s.listTokens), serve(s, AddToken, s.addToken), serve(s, RevokeToken, s.revokeToken))
+
+		serve(s, ListRollouts, s.listRollouts),
+		serve(s, StartRollout, s.startRollout),
+		serve(s, PauseRollout, s.changeRollout(fsm.RolloutPause)),
+		serve(s, ResumeRollout, s.changeRollout(fsm.RolloutResume)),
+		serve(s, PromoteRollout, s.changeRollout(fsm.RolloutPromote)),
+		serve(s, RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
+		serve(s, FinishRollout, s.changeRollout(fsm.RolloutFinish)),
+
+		serve(s, ListRolls, s.listRolls),
+		serve(s, StartRoll, s.startRoll),
+		serve(s, UpdateRoll, changeRoll[*RollUpdateRequest]),
+		serve(s, EndRoll, changeRoll[*RollEndRequest]),
+
+		serve(s, GetWorkerReadiness, s.getWorkerReadiness),
+		serve(s, SearchRequests, s.searchRequests),
+		serve(s, GetRequest, s.getRequest),
+		serve(s, GetSettingsHistory, s.getSettingsHistory),
+		serve(s, ListHosts, s.listHosts),
+		serve(s, ForgetHosts, s.forgetHosts),
+		serve(s, FinalizeUpgrade, s.finalizeUpgrade),
+
+		serve(s, ListTokens, s.listTokens),
+		serve(s, AddToken, s.addToken),
+		serve(s, RevokeToken, s.revokeToken),
 	}
 	if s.cfg.Metrics != nil {
 		table = append(table, serve(s, GetMetrics, s.newMetricsHandler()))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -31,13 +32,15 @@ type fullServer struct {
 func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 	t.Helper()
 	s := &fullServer{cluster: newFakeCluster(t)}
-	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpOutage, Context: "/gone", Aliases: []string{"localhost"}, Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)})
 	s.cluster.mustApply(t, fsm.RememberHosts("old.example"))
 	settings := fsm.DefaultSettings()
 	settings.ACME = fsm.ACMESettings{Hosts: []string{"shop.example"}, AcceptTerms: true}
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 	s.cluster.mustApply(t, fsm.ACMERecord{AccountURL: "https://ca.example/account/1"}.WriteCommand(""))
+	setup := s.cluster.openAPI(t, nil)
+	setup.call("POST /api/v1/tokens", `{"name": "bob", "role": "view"}`).wantStatus(200)
+	setup.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
 	s.Server = runServer(t, func(c *Config) {
 		s.cluster.wireOperations(c)
 		c.Manager = s.cluster.managerConfig()
@@ -48,7 +51,15 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		c.Settings = func(string) (SharedKeys, error) { return SharedKeys{}, nil }
 		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
 		c.Status = floatingIPStatus
-		c.Hosts = func() Hosts { return Hosts{} }
+		c.Finalize = func(_ context.Context, _, _ string, q FinalizeRequest) (Finalized, error) {
+			if !q.DryRun {
+				s.changes.Add(1)
+			}
+			return Finalized{}, nil
+		}
+		c.Request = func(context.Context, string) (RequestReport, error) {
+			return RequestReport{Request: &requestlog.Request{}}, nil
+		}
 		c.Doctor = func(context.Context) []Finding { return nil }
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
 		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
@@ -114,7 +125,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 
 // exampleRequest returns a valid request for a route pattern.
 func exampleRequest(pattern string) (method, target, body string) {
-	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{$}", "").Replace(pattern), " ")
+	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{id}", "1", "{$}", "").Replace(pattern), " ")
 	switch target {
 	case "/api/v1/contexts/hold", "/api/v1/contexts/release":
 		body = `{"context": "/shop"}`
@@ -134,6 +145,16 @@ func exampleRequest(pattern string) (method, target, body string) {
 		} else {
 			body = `{"context": "/shop"}`
 		}
+	case "/api/v1/tokens/revoke":
+		body = `{"name": "bob"}`
+	case "/api/v1/rollouts/start":
+		body = `{"context": "/api", "to": "blue"}`
+	case "/api/v1/rollouts/pause", "/api/v1/rollouts/resume", "/api/v1/rollouts/promote", "/api/v1/rollouts/rollback", "/api/v1/rollouts/finish":
+		body = `{"context": "/shop"}`
+	case "/api/v1/rolls/start":
+		body = `{"context": "/api", "run": 1}`
+	case "/api/v1/rolls/update", "/api/v1/rolls/end":
+		body = `{` + rollKey + `}`
 	case "/api/v1/changes":
 		target += "?from=1"
 	case "/api/v1/profiles/cpu", "/api/v1/profiles/mutex":
@@ -197,6 +218,25 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"POST /api/v1/reload":                          {"admin", ""},
 	"POST /api/v1/logs/reopen":                     {"admin", ""},
 	"POST /api/v1/init":                            {"admin", ""},
+	"GET /api/v1/rollouts":                         {"view", ""},
+	"POST /api/v1/rollouts/start":                  {"admin", ""},
+	"POST /api/v1/rollouts/pause":                  {"drain", ""},
+	"POST /api/v1/rollouts/resume":                 {"admin", ""},
+	"POST /api/v1/rollouts/promote":                {"admin", ""},
+	"POST /api/v1/rollouts/rollback":               {"drain", ""},
+	"POST /api/v1/rollouts/finish":                 {"admin", ""},
+	"GET /api/v1/rolls":                            {"view", ""},
+	"POST /api/v1/rolls/start":                     {"drain", "view"},
+	"POST /api/v1/rolls/update":                    {"drain", ""},
+	"POST /api/v1/rolls/end":                       {"drain", ""},
+	"GET /api/v1/workers/{route}/ready":            {"view", ""},
+	"GET /api/v1/requests":                         {"drain", ""},
+	"GET /api/v1/requests/{id}":                    {"drain", ""},
+	"GET /api/v1/settings/history":                 {"view", ""},
+	"POST /api/v1/upgrade/finalize":                {"admin", "view"},
+	"GET /api/v1/tokens":                           {"admin", ""},
+	"POST /api/v1/tokens":                          {"admin", ""},
+	"POST /api/v1/tokens/revoke":                   {"admin", ""},
 }
 
 func withTokens(c *Config) {

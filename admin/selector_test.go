@@ -17,39 +17,28 @@ func TestAliasMustAgreeWithTheHostOfTheContext(t *testing.T) {
 
 func TestDrainProgressIsThatOfTheSelectedSite(t *testing.T) {
 	a := newTestAPI(t, func(c *Config) {
-		c.Operate.Drained = func(context.Context, fsm.JVMRoute, fsm.Path) Drain { return Drain{InFlight: 9} }
-		c.Operate.DrainedOf = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
+		c.Operate.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
 			return Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
 		}
 	})
 	const request = "GET /api/v1/workers/app-1/drain?context="
-	wantBody(a.call(request+"/api", ""), Drain{InFlight: 9})
+	wantBody(a.call(request+"/api", ""), Drain{Route: "app-1", Context: "/api"})
 	wantBody(a.call(request+"admin.example.com/shop", ""), Drain{Route: "app-1", Context: "/shop", Alias: "admin.example.com"})
 }
 
 func TestReadinessIsThatOfTheSelectedSite(t *testing.T) {
-	for _, c := range []struct {
-		query      string
-		knowsSites bool
-		want       string
-	}{
-		{"context=a.example/shop/", true, "site a.example/shop"},
-		{"context=/shop&alias=a.example", true, "site a.example/shop"},
-		{"context=/shop", true, "/shop"},
-		{"alias=a.example", true, ""},
-		{"context=a.example/shop", false, "/shop"},
+	a := newTestAPI(t, func(c *Config) {
+		c.Readiness = func(_ context.Context, _ fsm.JVMRoute, id appid.ID, _ bool) Readiness {
+			return Readiness{Context: id.Host + string(id.Path)}
+		}
+	})
+	for query, want := range map[string]string{
+		"context=a.example/shop/":       "a.example/shop",
+		"context=/shop&alias=a.example": "a.example/shop",
+		"context=/shop":                 "/shop",
+		"alias=a.example":               "",
 	} {
-		a := newTestAPI(t, func(cfg *Config) {
-			cfg.Readiness = func(_ context.Context, _ fsm.JVMRoute, p fsm.Path, _ bool) Readiness {
-				return Readiness{Context: string(p)}
-			}
-			if c.knowsSites {
-				cfg.ReadinessOf = func(_ context.Context, _ fsm.JVMRoute, id appid.ID, _ bool) Readiness {
-					return Readiness{Context: "site " + id.String()}
-				}
-			}
-		})
-		wantBody(a.call("GET /api/v1/workers/app-1/ready?"+c.query, ""), Readiness{Context: c.want})
+		wantBody(a.call("GET /api/v1/workers/app-1/ready?"+query, ""), Readiness{Context: want})
 	}
 }
 

@@ -65,63 +65,58 @@ type Config struct {
 	StatusAt  func(moment string) (Status, error)
 	History   func(HistoryQuery) (History, error)
 	Changes   func(from, to string, loads bool) (Changes, error) // if the "to" argument is empty, it compares with the current state
-	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
+	Settings  func(moment string) (SharedKeys, error)            // an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
-	// HistoryStart returns the oldest point in the history, or nil if nothing before it is missing. It is optional.
+	// HistoryStart returns the oldest point in the history, or nil if nothing before it is missing.
 	HistoryStart func() *Moment
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
-	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too. If
-	// it is nil, Workers.Without is used.
+	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too.
 	UnservedWithout func(worker, path, alias string, others ...string) []string
-	// Impact, which can be nil, returns the applications that are available in the first state but not in
-	// the second.
+	// Impact returns the applications that are available in the first state but not in the second.
 	Impact func(before, after *fsm.State) []string
-	// CheckKeep, which can be nil, returns why a drain or hold would leave an application with fewer than keep
-	// workers, or "". The other workers count as drained too.
+	// CheckKeep returns why a drain or hold would leave an application with fewer than keep workers, or "".
+	// The other workers count as drained too.
 	CheckKeep func(c *fsm.Command, keep int, others []string) string
-	// CheckMove, which can be nil, returns why a rolling deployment of a state must not move its workers, or "".
+	// CheckMove returns why a rolling deployment of a state must not move its workers, or "".
 	CheckMove func(*fsm.State, *fsm.Roll) string
-	// Shields, which can be nil, returns the drains and holds that keep visitors from a worker's losing versions.
+	// Shields returns the drains and holds that keep visitors from a worker's losing versions.
 	Shields func(*fsm.State, fsm.JVMRoute) []Shield
-	// Responds, which can be nil, probes a worker from this replica.
+	// Responds probes a worker from this replica.
 	Responds func(context.Context, fsm.JVMRoute) bool
 
-	// Failed returns the workers that a command must not count as available, although the state says that they
-	// are. Rollout describes a rollout of a state. Readiness asks all replicas whether a worker can accept new
-	// sessions. All three can be nil.
-	Failed    func(*fsm.Command) []fsm.JVMRoute
-	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
-	Roll      func(*fsm.Roll) Roll // describes a rolling deployment
-	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
-	// ReadinessOf, which can be nil, is like Readiness for an application under one host name.
-	ReadinessOf func(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness
+	// Failed returns the workers that a command must not count as available, although the state says that they are.
+	Failed  func(*fsm.Command) []fsm.JVMRoute
+	Rollout func(*fsm.State, *fsm.Rollout) Rollout // describes a rollout of a state
+	Roll    func(*fsm.Roll) Roll                   // describes a rolling deployment
+	// Readiness asks all replicas whether a worker can accept new sessions, for one application unless id is empty.
+	Readiness func(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) Readiness
 
-	// Requests searches the requests of all replicas, and Request finds and explains one. Both can be nil.
+	// Requests searches the requests of all replicas, and Request finds and explains one.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
 	Request  func(ctx context.Context, id string) (RequestReport, error)
 
-	// Versions enables the diff, the history and the parameters prune, if_index and revert_to of the settings.
+	// Versions provides the diff, the history and the parameters prune, if_index and revert_to of the settings.
 	Versions *SettingsVersions
-	// Hosts lists the remembered host names, and can be nil.
+	// Hosts lists the remembered host names.
 	Hosts func() Hosts
 
-	// Finalize raises the log schema, and can be nil. It returns a *Refused while a replica lacks support.
+	// Finalize raises the log schema. It returns a *Refused while a replica lacks support.
 	Finalize func(ctx context.Context, by, source string, q FinalizeRequest) (Finalized, error)
 	// ReplicatedTokens returns the tokens in the current state, which are accepted in addition to Tokens, and
-	// TokenUses their last uses on all replicas. Both can be nil. After a change, call Server.TokensChanged.
+	// TokenUses their last uses on all replicas. After a change, call Server.TokensChanged.
 	ReplicatedTokens func() []*fsm.Token
 	TokenUses        func() map[string]time.Time
 
-	// Reload and ReopenLogs implement quorate reload. They can be nil.
+	// Reload and ReopenLogs implement quorate reload.
 	Reload     func(context.Context) (ReloadResult, error)
 	ReopenLogs func(context.Context) error
 
-	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica. It can be nil.
+	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica.
 	NotJoined func(context.Context) []string
 
-	// ReadyPolled is called with the address of the client for every request for /health/ready. It can be nil.
+	// ReadyPolled is called with the address of the client for every request for /health/ready.
 	ReadyPolled func(source netip.Addr)
 }
 
@@ -217,7 +212,7 @@ func Open(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: withDefaults(c), listener: persistentListener{l}, rejections: rate.NewLimiter(rate.Every(time.Second), 10)}
+	s := &Server{cfg: c, listener: persistentListener{l}, rejections: rate.NewLimiter(rate.Every(time.Second), 10)}
 	s.active.open = map[*activeRequest]bool{}
 	if c.Tokens != nil {
 		s.tokens.Store(&c.Tokens)

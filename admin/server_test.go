@@ -9,14 +9,20 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/panictest"
 )
 
@@ -28,17 +34,57 @@ func startServer(t *testing.T, change func(*Config)) string {
 	return "http://" + runServer(t, change).Addr().String()
 }
 
-// openServer opens a server with minimal callbacks, which change can replace. It does not run it.
-func openServer(t *testing.T, change func(*Config)) *Server {
-	t.Helper()
-	c := Config{
+// minimalConfig returns a configuration whose callbacks find nothing and object to nothing.
+func minimalConfig() Config {
+	return Config{
 		Address:  "127.0.0.1:0",
 		Allowed:  []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		NotReady: func() []string { return nil },
 		Status:   func() Status { return Status{Replica: Self{Name: "lb1"}} },
 		Workers:  func() Workers { return Workers{Index: 7, Workers: []Worker{}} },
 		Metrics:  prometheus.NewRegistry(),
+
+		Traffic:          func(context.Context) TrafficHistory { return TrafficHistory{} },
+		HistoryStart:     func() *Moment { return nil },
+		UnservedWithout:  func(_, _, _ string, _ ...string) []string { return nil },
+		Impact:           func(_, _ *fsm.State) []string { return nil },
+		CheckKeep:        func(*fsm.Command, int, []string) string { return "" },
+		CheckMove:        func(*fsm.State, *fsm.Roll) string { return "" },
+		Shields:          func(*fsm.State, fsm.JVMRoute) []Shield { return nil },
+		Responds:         func(context.Context, fsm.JVMRoute) bool { return true },
+		Failed:           func(*fsm.Command) []fsm.JVMRoute { return nil },
+		Roll:             func(*fsm.Roll) Roll { return Roll{} },
+		Rollout:          func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} },
+		Readiness:        func(context.Context, fsm.JVMRoute, appid.ID, bool) Readiness { return Readiness{} },
+		Requests:         func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil },
+		Request:          func(context.Context, string) (RequestReport, error) { return RequestReport{}, nil },
+		Hosts:            func() Hosts { return Hosts{} },
+		ReplicatedTokens: func() []*fsm.Token { return nil },
+		TokenUses:        func() map[string]time.Time { return nil },
+		NotJoined:        func(context.Context) []string { return nil },
+		ReadyPolled:      func(netip.Addr) {},
+		Versions: &SettingsVersions{
+			Diff:     func(_, _ *fsm.State) string { return "" },
+			Check:    func([]byte, bool) error { return nil },
+			Warnings: func([]byte) []string { return nil },
+			History:  func(int, bool) SettingsHistory { return SettingsHistory{} },
+		},
+		Operate: Operations{
+			Unmet:   func(*fsm.Settings) []string { return nil },
+			Doubts:  func(*fsm.State, []fsm.Command) []string { return nil },
+			Hazards: func(_, _ *fsm.State) []*endpoint.Error { return nil },
+			Fixed: Fixed{
+				Arrange: func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []SettingChange, error) { return nil, nil, nil },
+				Hazards: func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil },
+			},
+		},
 	}
+}
+
+// openServer opens a server with minimal callbacks, which change can replace. It does not run it.
+func openServer(t *testing.T, change func(*Config)) *Server {
+	t.Helper()
+	c := minimalConfig()
 	if change != nil {
 		change(&c)
 	}

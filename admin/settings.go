@@ -1,9 +1,5 @@
 package admin
 
-import (
-	"github.com/quorate/quorate/internal/base/endpoint"
-)
-
 // Settings is the response to POST /api/v1/settings. It lists the shared settings that change.
 // Index is the log index of the change, or 0 if nothing was changed.
 type Settings struct {
@@ -61,9 +57,6 @@ type SharedKey struct {
 }
 
 func (s *Server) getSettings(_ *call, q *AtRequest) (SharedKeys, error) {
-	if s.cfg.Settings == nil {
-		return SharedKeys{}, endpoint.Errorf(endpoint.NotFound, "this server has no shared settings")
-	}
 	keys, err := s.cfg.Settings(q.At)
 	return keys, historyError(err)
 }

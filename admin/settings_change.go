@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -19,9 +18,9 @@ type SettingsVersions struct {
 	Base func(ifIndex string) (*fsm.State, uint64, error)
 	// Diff returns the value of Settings.Diff.
 	Diff func(before, after *fsm.State) string
-	// Check, which can be nil, returns an InvalidRequestError for a request body that must not be applied.
+	// Check returns an InvalidRequestError for a request body that must not be applied.
 	Check func(text []byte, prune bool) error
-	// Warnings, which can be nil, returns the value of Settings.Warnings for a request body.
+	// Warnings returns the value of Settings.Warnings for a request body.
 	Warnings func(text []byte) []string
 	// Complete adds the default of each shared setting that a configuration omits.
 	Complete func(text []byte) ([]byte, error)
@@ -96,8 +95,7 @@ func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
 		return Settings{}, historyError(err)
 	}
 	warnings := s.cfg.Versions.warningsAbout(q.Configuration)
-	// While a replica runs an earlier release, there is no guard. This lock then protects at least the changes made here.
-	s.settingsMu.Lock()
+	s.settingsMu.Lock() // so that the changes on one replica do not fail each other's guards
 	defer s.settingsMu.Unlock()
 	for attempt := 1; ; attempt++ {
 		if err := c.begin(); err != nil {
@@ -125,23 +123,18 @@ func isGuardFailure(err error) bool {
 // requestedSettings returns the configuration to apply.
 func (s *Server) requestedSettings(c *call, q *SettingsRequest) (text []byte, warnings []string, err error) {
 	versions := s.cfg.Versions
-	for _, name := range []string{"prune", "if_index", "revert_to"} {
-		if versions == nil && c.request.URL.Query().Has(name) {
-			return nil, nil, endpoint.Errorf(endpoint.UnknownParameter, "this server does not support %s", name).In(name)
-		}
-	}
 	if q.RevertTo != nil {
 		return versions.TextAt(*q.RevertTo)
 	}
 	text, err = checkConfiguration(q.Configuration, c.request.Header.Get("Content-Type"))
-	if err == nil && versions != nil {
+	if err == nil {
 		text, err = versions.prepare(text, q.Prune)
 	}
 	return text, nil, err
 }
 
 func (v *SettingsVersions) warningsAbout(body []byte) []string {
-	if v == nil || v.Warnings == nil || len(body) == 0 {
+	if len(body) == 0 {
 		return nil
 	}
 	return v.Warnings(body)
@@ -149,10 +142,8 @@ func (v *SettingsVersions) warningsAbout(body []byte) []string {
 
 // prepare checks a request body, and returns the configuration to apply.
 func (v *SettingsVersions) prepare(body []byte, prune bool) ([]byte, error) {
-	if v.Check != nil {
-		if err := v.Check(body, prune); err != nil {
-			return nil, err
-		}
+	if err := v.Check(body, prune); err != nil {
+		return nil, err
 	}
 	if prune {
 		return v.Complete(body)
@@ -162,17 +153,15 @@ func (v *SettingsVersions) prepare(body []byte, prune bool) ([]byte, error) {
 
 // tryChangeSettings makes one attempt to apply a configuration to the state of the call.
 func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (out Settings, err error) {
-	st := c.state
-	if s.cfg.Versions != nil {
-		ifIndex := ""
-		if q.IfIndex != nil {
-			ifIndex = *q.IfIndex
-		}
-		st, out.BaseIndex, err = s.cfg.Versions.Base(ifIndex)
-		if err != nil {
-			return out, err
-		}
+	ifIndex := ""
+	if q.IfIndex != nil {
+		ifIndex = *q.IfIndex
 	}
+	st, baseIndex, err := s.cfg.Versions.Base(ifIndex)
+	if err != nil {
+		return out, err
+	}
+	out.BaseIndex = baseIndex
 	// Only the admin role may learn the secrets in settings. For other roles, run the dry run against
 	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
 	// secret.
@@ -208,7 +197,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if refusal, ok := errors.AsType[*Refused](err); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
 		return out, errorResponse(err).In("shared.sites") // so that the CLI can add the line
 	}
-	if err != nil || s.cfg.Versions == nil {
+	if err != nil {
 		return out, err
 	}
 	after := st.PreviewAll(commands)

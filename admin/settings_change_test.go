@@ -25,11 +25,9 @@ func newSettingsAPI(t *testing.T) *settingsAPI {
 		c.Operate.Fixed.Together = a.commit
 		c.Operate.Unmet = func(*fsm.Settings) []string { return []string{"port 8443"} }
 		c.Operate.Doubts = func(*fsm.State, []fsm.Command) []string { return []string{"a doubt"} }
-		c.Versions = &SettingsVersions{
-			Base: func(string) (*fsm.State, uint64, error) { return a.cluster.state(), 5, nil },
-			Diff: func(before, after *fsm.State) string {
-				return fmt.Sprint(before.Settings().NoContextStatus, " -> ", after.Settings().NoContextStatus)
-			},
+		c.Versions.Base = func(string) (*fsm.State, uint64, error) { return a.cluster.state(), 5, nil }
+		c.Versions.Diff = func(before, after *fsm.State) string {
+			return fmt.Sprint(before.Settings().NoContextStatus, " -> ", after.Settings().NoContextStatus)
 		}
 	})
 	return a
@@ -211,13 +209,6 @@ func TestRevertAppliesEarlierSettingsWithTheirWarnings(t *testing.T) {
 	wantEqual(t, "the setting", a.storedStatus(), 410)
 }
 
-func TestVersionParametersNeedTheirCallbacks(t *testing.T) {
-	a := newTestAPI(t, nil)
-	for _, name := range []string{"prune", "if_index", "revert_to"} {
-		a.call("POST /api/v1/settings?"+name+"=true", "").wantRejected(400, name)
-	}
-}
-
 func TestSettingsHistoryLimitIsValidated(t *testing.T) {
 	a := newSettingsAPI(t)
 	a.cfg.Versions.History = func(limit int, withDiff bool) SettingsHistory {
@@ -229,22 +220,6 @@ func TestSettingsHistoryLimitIsValidated(t *testing.T) {
 	for _, limit := range []string{"0", "1001", "all"} {
 		a.call("GET /api/v1/settings/history?limit="+limit, "").wantError(400, "limit")
 	}
-}
-
-func TestDefaultCommitStopsAtTheFirstError(t *testing.T) {
-	var proposed []fsm.JVMRoute
-	cfg := withDefaults(Config{Operate: Operations{Propose: func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) {
-		proposed = append(proposed, c.Route)
-		if c.Route == "b" {
-			return fsm.Result{}, 0, errors.New("no leader")
-		}
-		return fsm.Result{}, 7, nil
-	}}})
-	_, err := cfg.Operate.Fixed.Together(t.Context(), nil, []fsm.Command{{Route: "a"}, {Route: "b"}, {Route: "c"}}, "ops", "cli:ops", false)
-	if err == nil {
-		t.Error("the error was lost")
-	}
-	wantEqual(t, "the proposed commands", proposed, []fsm.JVMRoute{"a", "b"})
 }
 
 func TestSettingsChangeIsNotRetriedWithoutAQuorum(t *testing.T) {

@@ -10,14 +10,8 @@ const forceHint = "--force (force=true in the API) applies the change anyway"
 // checkHazards refuses commands that send requests to another site or past an access rule. For a dry run or a
 // forced change, it describes them in out instead.
 func (s *Server) checkHazards(st *fsm.State, text []byte, commands []fsm.Command, q *SettingsRequest, out *Settings) error {
-	if s.cfg.Operate.Hazards == nil {
-		return nil
-	}
 	after := previewAsOperator(st, commands)
-	hazards := s.cfg.Operate.Hazards(st, after)
-	if s.cfg.Operate.Fixed.Hazards != nil {
-		hazards = append(hazards, s.cfg.Operate.Fixed.Hazards(text, st, after)...)
-	}
+	hazards := append(s.cfg.Operate.Hazards(st, after), s.cfg.Operate.Fixed.Hazards(text, st, after)...)
 	if len(hazards) == 0 {
 		return nil
 	}

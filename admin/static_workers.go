@@ -17,7 +17,7 @@ type Fixed struct {
 	// in the configuration text, and the resulting changes. The "next" argument holds the settings
 	// that are applied in the same change.
 	Arrange func(text []byte, now *fsm.State, next *fsm.Settings) ([]fsm.Command, []SettingChange, error)
-	// Hazards, which can be nil, returns a refusal for each worker in the configuration text that has no
+	// Hazards returns a refusal for each worker in the configuration text that has no
 	// hosts, and newly shares the requests of a named site.
 	Hazards func(text []byte, before, after *fsm.State) []*endpoint.Error
 	// Together appends the commands to the Raft log atomically, as one entry. If dry is set, it

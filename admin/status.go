@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"net"
 	"slices"
 	"strconv"
@@ -158,7 +157,7 @@ func (s *Status) Advice(p Problem) string {
 	}
 	if appid.IsSiteName(p.Alias) {
 		names.Alias = p.Alias
-		names.Application = cmp.Or(p.Application, p.Alias+p.Context) // release 0.5.0 reports only the alias
+		names.Application = cmp.Or(p.Application, p.Alias+p.Context)
 	}
 	if u := s.Workers.unavailableFor(p); u != nil {
 		if hold := s.Workers.holdOn(u); hold != nil {
@@ -411,26 +410,6 @@ type Missing struct {
 // String returns a human-readable, one-line description.
 func (m Missing) String() string {
 	return strings.Join(m.Names, ", ") + " missing: " + m.Limit
-}
-
-// UnmarshalJSON also accepts the responses of older replicas, which lack the "usable" field. It
-// then derives Usable from the status and the contexts.
-func (w *Worker) UnmarshalJSON(b []byte) error {
-	type fields Worker // a copy of the type without methods, so that Unmarshal does not recurse
-	in := struct {
-		*fields
-		Usable *bool `json:"usable"`
-	}{fields: (*fields)(w)}
-	if err := json.Unmarshal(b, &in); err != nil {
-		return err
-	}
-	if in.Usable != nil {
-		w.Usable = *in.Usable
-		return nil
-	}
-	enabled := slices.ContainsFunc(w.Contexts, func(c Context) bool { return c.Effective == "ENABLED" })
-	w.Usable = enabled && (w.Status == "up" || w.Status == "standby")
-	return nil
 }
 
 // Hold is an operator's drain or hold of a worker or context.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
@@ -55,21 +54,6 @@ func TestStatusThatNeedsAMissingObservationIsShownAsUnknown(t *testing.T) {
 		wantEqual(t, "observed", w.ShownStatus(), status)
 		w.Unobserved = true
 		wantEqual(t, "unobserved", w.ShownStatus(), want)
-	}
-}
-
-func TestObstaclesAreDerivedUnlessReported(t *testing.T) {
-	unreachable := map[string]bool{"lb1": false}
-	for name, c := range map[string]struct {
-		worker         Worker
-		reported, want eligibility.Obstacles
-	}{
-		"reported":               {Worker{}, eligibility.Silent, eligibility.Silent},
-		"unreachable":            {Worker{Reachable: unreachable}, 0, eligibility.Unreachable},
-		"unreachable and down":   {Worker{Reachable: unreachable, Load: -1}, 0, eligibility.Unreachable | eligibility.Down},
-		"reachable but unusable": {Worker{Reachable: map[string]bool{"lb1": false, "lb2": true}}, 0, eligibility.Down},
-	} {
-		wantEqual(t, name, c.worker.ObstaclesOf(&Context{Obstacles: c.reported}), c.want)
 	}
 }
 

@@ -131,16 +131,8 @@ func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
 	secret := rand.Text()
 	hash := sha256.Sum256([]byte(secret))
 	token := fsm.Token{Name: q.Name, Role: q.Role, Balancer: fsm.Lower(q.Balancer), Hash: hex.EncodeToString(hash[:])}
-	if why := c.state.NotYet(new(fsm.AddToken(token))); why != "" && token.Role == roleDeploy {
-		refusal := endpoint.Errorf(endpoint.Refused, "%s", why)
-		refusal.Hint = "Until then, put a line from `quorate tokens generate` into admin.tokens_file on the upgraded replicas"
-		return TokenChange{}, refusal
-	}
 	if q.Lifetime > 0 {
 		token.Expires = time.Now().Add(secondsToDuration(q.Lifetime)).UnixMilli()
-	}
-	if tokenInTheWay(c.state, token) != "" {
-		c.makeRoomFor(token)
 	}
 	change, err := s.changeToken(c, q.Name, q.Reason, fsm.AddToken(token))
 	change.Token = secret
@@ -154,36 +146,6 @@ func unknownBalancerWarning(st *fsm.State, balancer string) string {
 		return ""
 	}
 	return "no worker or site has the balancer " + balancer + " yet; check its spelling with `quorate workers`"
-}
-
-// makeRoomFor revokes an expired token, because those count towards the limit before schema version 7.
-// If that fails, adding the token reports why.
-func (c *call) makeRoomFor(token fsm.Token) {
-	st, err := c.latestState() // in an older state, the name may be that of a token that has been replaced
-	if err != nil {
-		return
-	}
-	if name := tokenInTheWay(st, token); name != "" {
-		_, _ = c.propose("expired", fsm.RevokeToken(name))
-	}
-}
-
-// tokenInTheWay returns the name of another, expired token that must go before token can be added, or "".
-func tokenInTheWay(st *fsm.State, token fsm.Token) string {
-	isAccepted := func(st *fsm.State) bool {
-		_, result := fsm.Preview(st, fsm.AddToken(token))
-		return result.Code == fsm.OK
-	}
-	now := time.Now().UnixMilli()
-	i := slices.IndexFunc(st.Tokens(), func(t *fsm.Token) bool { return t.Expires != 0 && t.Expires <= now && t.Name != token.Name })
-	if i < 0 || isAccepted(st) {
-		return ""
-	}
-	name := st.Tokens()[i].Name
-	if without, _ := fsm.Preview(st, fsm.RevokeToken(name)); !isAccepted(without) {
-		return ""
-	}
-	return name
 }
 
 func (s *Server) isFileToken(name string) bool {

@@ -9,10 +9,7 @@ import (
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
 // equal length.
-type TrafficHistory = Hour
-
-// Hour is the released name of [TrafficHistory], which new code should use.
-type Hour struct {
+type TrafficHistory struct {
 	Step int       `json:"step"` // the length of an interval: 15 seconds
 	End  time.Time `json:"end"`  // the end of the newest interval
 	// All has 240 intervals for the whole cluster, oldest first. The percentiles are computed over all
@@ -42,7 +39,6 @@ type RecentRate struct {
 	Rate
 	Failing []string `json:"failing,omitempty"` // the workers that caused an application's latest errors
 	// Outcomes has the number of requests for each [outcome](monitoring.md#outcomes) that has occurred.
-	// The requests of replicas with release 0.5.0 are `unknown`.
 	Outcomes outcome.Counts `json:"outcomes,omitzero"`
 	// Excused is the number of an application's failed requests that a rule [exempts](monitoring.md#expected-failures).
 	Excused uint64 `json:"excused,omitempty"`

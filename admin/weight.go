@@ -42,9 +42,6 @@ func (q *WeightRequest) validate() error {
 func (s *Server) setWorkerWeight(c *call, q *WeightRequest) (WeightResult, error) {
 	route, percent := resolveRoute(c.state, q.Route), *q.Percent
 	command := fsm.SetWeight(route, percent)
-	if err := checkSchema(c.state, &command); err != nil {
-		return WeightResult{}, err
-	}
 	checkAs := command.Op
 	if percent == fsm.DefaultWeight {
 		checkAs = fsm.OpRelease // like a hold, an override can be removed while its worker is not registered

@@ -11,10 +11,7 @@ import (
 )
 
 // WhyRequest describes the request that GET /api/v1/why explains.
-type WhyRequest = Question
-
-// Question is the released name of [WhyRequest], which new code should use.
-type Question struct {
+type WhyRequest struct {
 	Host    string   `query:"host"`   // the `Host` header of the request
 	Path    string   `query:"path"`   // the request target, including the query
 	Cookies []string `query:"cookie"` // the cookies, each as `NAME=VALUE`

@@ -28,7 +28,7 @@ func resolveRoute(st *fsm.State, name string) fsm.JVMRoute {
 // checkTarget returns an error unless the worker and context of a change exist.
 func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
 	if r == "" {
-		return cmp.Or(checkAppChange(st, q), checkSitePath(st, op, q))
+		return cmp.Or(checkAppChange(q), checkSitePath(st, op, q))
 	}
 	if q.Page != "" {
 		return invalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")

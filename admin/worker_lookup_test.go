@@ -39,11 +39,8 @@ func TestAnyHostOfASiteResolvesToItsFirst(t *testing.T) {
 	resolve("context=cart").wantRejected(400, "context")
 }
 
-func TestForZoneRequiresAWorkerAndTheFinalization(t *testing.T) {
+func TestForZoneRequiresAWorker(t *testing.T) {
 	a := newTestAPI(t, nil)
 	a.call("POST /api/v1/contexts/drain", `{"context": "/shop", "for_zone": true}`).wantRejected(400, "for_zone")
 	a.call("POST /api/v1/workers/app-1/drain", `{"for_zone": true}`).wantStatus(200)
-
-	old := newClusterAt(t, 7).openAPI(t, nil)
-	old.call("POST /api/v1/workers/app-1/drain", `{"for_zone": true}`).wantRejected(409, "for_zone")
 }

@@ -59,15 +59,13 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	route, id := resolveRoute(state, q.Route), appid.Parse(q.Context)
 	id = appid.ID{Host: cmp.Or(id.Host, q.Alias), Path: contextPath(string(id.Path))}
 	id = appid.ResolveOn(state, id, route)
-	var result Readiness
-	if id.Host != "" && id.Path != "" && s.cfg.ReadinessOf != nil {
-		result = s.cfg.ReadinessOf(c.request.Context(), route, id, q.IfReleased)
-	} else {
-		result = s.cfg.Readiness(c.request.Context(), route, id.Path, q.IfReleased)
+	if id.Path == "" {
+		id.Host = ""
 	}
+	result := s.cfg.Readiness(c.request.Context(), route, id, q.IfReleased)
 	result.Losing = losingVersions(state, route)
-	result.Shields = s.shields(state, route)
-	mayProbe := !result.Ready && !q.IfReleased && s.cfg.Responds != nil
+	result.Shields = s.cfg.Shields(state, route)
+	mayProbe := !result.Ready && !q.IfReleased
 	if mayProbe && hasOnlyContextHolds(state.Node(route)) {
 		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)
 		defer cancel()

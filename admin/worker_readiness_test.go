@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestReadinessProbesOnlyAWorkerWhoseContextsAreHeld(t *testing.T) {
@@ -24,7 +25,7 @@ func TestReadinessProbesOnlyAWorkerWhoseContextsAreHeld(t *testing.T) {
 		"an unknown worker": {nil, "absent/ready", false, nil},
 	} {
 		a := newTestAPI(t, func(config *Config) {
-			config.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{Ready: c.isReady} }
+			config.Readiness = func(context.Context, fsm.JVMRoute, appid.ID, bool) Readiness { return Readiness{Ready: c.isReady} }
 			config.Responds = func(_ context.Context, r fsm.JVMRoute) bool { return r == "app-1" }
 		})
 		for _, drain := range c.drains {

@@ -20,8 +20,8 @@ type hostAddition struct {
 	previous *hostAddition
 }
 
-// RemembersHosts reports whether the schema version of s has remembered host names.
-func (s *State) RemembersHosts() bool { return s.Schema() >= hostsSchema }
+// remembersHosts reports whether the schema version of s has remembered host names.
+func (s *State) remembersHosts() bool { return s.Schema() >= hostsSchema }
 
 // Hosts returns the remembered host names, sorted. It includes those that workers have now.
 func (s *State) Hosts() []string {
@@ -77,7 +77,7 @@ func (s *State) hostsInUse() (names []string) {
 // the backup.
 func (r *restorePlanner) restoreHosts() (changes []string) {
 	names := r.backup.Hosts()
-	if !r.backup.RemembersHosts() {
+	if !r.backup.remembersHosts() {
 		names = newHostSet(r.backup.hostsInUse())
 	}
 	names = slices.DeleteFunc(names, r.state.HasHost)

@@ -21,7 +21,7 @@ func (s *State) guessesHosts() bool { return s.Schema() >= claimsSchema && !s.Ro
 
 // claimChangedHosts records the site names of n, which is about to be stored.
 func (t applier) claimChangedHosts(n *Node) {
-	if !t.RemembersHosts() || n.registered != nil {
+	if !t.remembersHosts() || n.registered != nil {
 		return
 	}
 	old := t.Node(n.Route)
@@ -42,7 +42,7 @@ func (t applier) claimChangedHosts(n *Node) {
 
 // claimAllHosts is like claimChangedHosts, but does not compare n with the stored node.
 func (t applier) claimAllHosts(n *Node) {
-	if !t.RemembersHosts() || n.registered != nil {
+	if !t.remembersHosts() || n.registered != nil {
 		return
 	}
 	for i := range n.VHosts {

@@ -38,7 +38,7 @@ func (t applier) applySchema() {
 	if t.c.Version <= c.Schema {
 		return
 	}
-	was, hadHosts := c.Schema, t.RemembersHosts()
+	was, hadHosts := c.Schema, t.remembersHosts()
 	if !hadHosts && t.c.Version >= explicitSchema {
 		t.rememberHosts(t.hostsInUse()) // the names that have been protected so far
 	}
@@ -50,7 +50,7 @@ func (t applier) applySchema() {
 	for _, n := range t.Nodes() {
 		t.putNode(n) // store the node again to update its digest: version 2 encodes lingering contexts differently
 	}
-	if !hadHosts && t.RemembersHosts() {
+	if !hadHosts && t.remembersHosts() {
 		if !t.RoutesExplicitly() {
 			t.rememberHosts(t.hostsInUse())
 		}

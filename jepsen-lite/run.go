@@ -52,7 +52,7 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	features := f.String("features", "", "comma-separated feature `NAMES` from jepsen-lite list, all or none (default: chosen by the seed; all for smoke, none with --old)")
 	f.StringVar(&c.Dir, "dir", "", "new or empty `DIR` for the results (default: a temporary directory)")
 	f.StringVar(&c.Program, "program", "", "quorate `BINARY` to test (default: build it from this module)")
-	f.StringVar(&c.Old, "old", "", "git `COMMIT` of an older version to run in a mixed-version cluster")
+	f.StringVar(&c.Old, "old", "", "git `COMMIT` of the previous release, to run in a mixed-version cluster")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
 		return code
 	}

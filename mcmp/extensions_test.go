@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// Before schema version 5, the replica copies the settings instead of the state machine keeping them.
 func TestKeepBalancerLeavesSettingsUnchanged(t *testing.T) {
-	for _, schema := range []uint16{4, 5} {
+	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
 		r := newTestServer(t, func(r *testServer, _ *Config) {
 			r.state, _, _ = fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Commands: []fsm.Command{{Op: fsm.OpSchema, Version: schema}}})
 			r.propose = func(_ context.Context, c fsm.Command) (fsm.Result, error) {

@@ -1,7 +1,6 @@
 package mcmp
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -53,7 +52,6 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	m.Command.Source = source.String()
 	if m.Command.Op == fsm.OpConfig {
 		m.Command.Config.Host = resolveWildcardHost(m.Command.Config.Host, source)
-		copyBalancerSettings(s.cfg.State(), m.Command.Config)
 	}
 
 	xml := strings.Contains(req.accept, "text/xml")
@@ -109,25 +107,6 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), idle.Milliseconds())
 	}
 	return rep, nil
-}
-
-// copyBalancerSettings stands in for KeepsBalancer until the cluster has schema version 5. Unlike the
-// state machine, it can miss a simultaneous CONFIG of another worker.
-func copyBalancerSettings(st *fsm.State, c *fsm.NodeConfig) {
-	if !c.KeepsBalancer || st.Schema() >= 5 {
-		return
-	}
-	c.KeepsBalancer = false
-	name := fsm.Lower(cmp.Or(c.Balancer, st.Settings().DefaultBalancer))
-	if b := st.Balancer(name); b != nil {
-		c.Sticky = b.Sticky
-		c.StickyForce = b.StickyForce
-		c.StickyDrop = b.StickyDrop
-		c.Cookie = b.Cookie
-		c.PathParam = b.PathParam
-		c.WaitWorker = b.WaitWorker
-		c.MaxAttempts = b.MaxAttempts
-	}
 }
 
 // resolveWildcardHost returns the host to which requests for a worker are sent. A worker that

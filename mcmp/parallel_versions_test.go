@@ -425,27 +425,6 @@ func TestParallelVersionsKeepTheirSessionsAndSettle(t *testing.T) {
 	})
 }
 
-// startTomcatAtSchema is like startTomcat, for one replica whose upgrade has not been finalized.
-func (w *world) startTomcatAtSchema(schema uint16) *instance {
-	log := &sharedLog{states: []*fsm.State{newStateAtSchema(w.t, schema)}}
-	x := w.addInstance("w1", "10.0.0.1", w.addReplica(log))
-	x.idleVersions = map[fsm.Path]bool{}
-	x.start()
-	return x
-}
-
-func TestParallelVersionsBeforeSchema8(t *testing.T) {
-	runWorld(t, func(w *world) {
-		x := w.startTomcatAtSchema(7)
-		x.undeployVersion("/a")
-		x.wantSettled("/a", fsm.EffEnabled, 1)
-
-		x.links[0].fail()
-		x.stop("/b") // only the next registration reports it
-		x.wantSettled("/b", fsm.EffStopped, 1)
-	})
-}
-
 func TestParallelVersionsSettleThroughOneProxyAddress(t *testing.T) {
 	forEachSequence(t, func(w *world, random *rand.Rand) {
 		x := w.startTomcat(3)

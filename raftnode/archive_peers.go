@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/raftnode/archive"
-	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
 // historyTimeout limits a request for archived data, so that a silent peer does not keep the others
@@ -37,10 +36,6 @@ func (h *archiver) fetchSnapshot(ctx context.Context, before uint64) ([]byte, er
 		packed, err := h.callPeer(ctx, ids[i], "/v1/snapshot", historyRequest{To: before})
 		if len(packed) > 0 {
 			return packed, nil
-		}
-		refusal, refused := errors.AsType[*transport.AnswerError](err)
-		if refused && refusal.Status == http.StatusNotFound { // version 0.4.0 or earlier
-			err = errors.ErrUnsupported
 		}
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("history of %s: %w", h.r.peers.nameOf(ids[i]), err))

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // A Divergence records that this replica's state at an index differs from the majority's. The cause
@@ -15,25 +17,19 @@ type Divergence struct {
 	Since          time.Time
 }
 
-// firstComparedSchema is the oldest schema version whose binaries take part in hash comparisons. Binaries of
-// different versions have the same hash at the same index, because the encoding depends on the state's version.
-const firstComparedSchema = 3
-
-// A hashRequest requests the state hash at an index. Schema is the schema version of the cluster's
-// state. It is sent because a binary that supports only up to schema 3 responds only if Schema is
-// 3.
+// A hashRequest requests the state hash at an index.
 type hashRequest struct {
 	Index  uint64 `json:"index"`
-	Schema uint16 `json:"schema"`
+	Schema uint16 `json:"schema"` // release 0.8.0 responds only if this is set
 }
 
-// A hashResponse carries a state hash, or "" if the hash is unknown or not comparable.
+// A hashResponse carries a state hash, or "" if the hash is unknown.
 type hashResponse struct {
 	Hash string `json:"hash"`
 }
 
 func (r *Replica) hashAt(q hashRequest) hashResponse {
-	if h, ok := r.fsm.HashAt(q.Index); ok && q.Schema >= firstComparedSchema {
+	if h, ok := r.fsm.HashAt(q.Index); ok {
 		return hashResponse{h.String()}
 	}
 	return hashResponse{}
@@ -43,7 +39,7 @@ func (r *Replica) hashAt(q hashRequest) hashResponse {
 // than half of the members have, or "" if there is none. It takes at most a second.
 func (r *Replica) majorityHashAt(index uint64) string {
 	servers := r.servers()
-	q := hashRequest{index, max(r.State().State.Schema(), firstComparedSchema)}
+	q := hashRequest{index, fsm.SchemaVersion}
 	votes := make(map[string]int)
 	var others []string
 	for _, m := range servers {

@@ -2,14 +2,10 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
 // maxForwardBytes is the size at which a follower stops adding commands to a batch for the leader.
@@ -109,10 +105,6 @@ func (o *forwarder) sendBatch(ctx context.Context, all []*forwardedProposal) {
 			return o.call(ctx, leader.id, "/v1/proposals", questions, &answers)
 		})
 	}
-	if refused, ok := errors.AsType[*transport.AnswerError](err); ok && refused.Status == http.StatusNotFound {
-		o.sendIndividually(ctx, leader.id, all)
-		return
-	}
 	if err == nil && len(answers) != len(all) {
 		err = fmt.Errorf("leader: %d responses to %d commands", len(answers), len(all))
 	}
@@ -122,17 +114,4 @@ func (o *forwarder) sendBatch(ctx context.Context, all []*forwardedProposal) {
 		}
 		close(f.done)
 	}
-}
-
-// sendIndividually is the fallback for a leader of an older version, which accepts only one
-// proposal per request.
-func (o *forwarder) sendIndividually(ctx context.Context, leader string, all []*forwardedProposal) {
-	var group sync.WaitGroup
-	for _, f := range all {
-		group.Go(func() {
-			defer close(f.done)
-			f.err = o.call(ctx, leader, "/v1/propose", f.request, &f.response)
-		})
-	}
-	group.Wait()
 }

@@ -43,8 +43,8 @@ func (c *leaderClock) timeAt(own time.Time) int64 {
 
 // syncToClocks adjusts log time to the replicas' clocks if an adjustment is due, and returns the
 // size of the jump. The clocks argument lists each clock's offset from log time, the local clock
-// first. The back argument allows log time to move backwards, which the log schema must support.
-func (c *leaderClock) syncToClocks(own time.Time, clocks []time.Duration, back bool) time.Duration {
+// first.
+func (c *leaderClock) syncToClocks(own time.Time, clocks []time.Duration) time.Duration {
 	now := c.timeAt(own)
 	by := medianOffset(clocks)
 	c.mu.Lock()
@@ -57,7 +57,7 @@ func (c *leaderClock) syncToClocks(own time.Time, clocks []time.Duration, back b
 			c.offsetSince = own
 		}
 		c.offset = by
-		if own.Sub(c.offsetSince) < clockSettleTime || (by < 0 && !back) {
+		if own.Sub(c.offsetSince) < clockSettleTime {
 			return 0
 		}
 		c.offset, c.offsetSince = 0, time.Time{}
@@ -104,7 +104,7 @@ func medianOffset(clocks []time.Duration) time.Duration {
 
 // followClocks adjusts log time to the replicas' clocks, and logs large jumps.
 func (l *leadership) followClocks(now time.Time) {
-	if by := l.clock.syncToClocks(now, l.clockOffsets(now), l.committedState().Schema() >= 2); by.Abs() >= maxClockSkew {
+	if by := l.clock.syncToClocks(now, l.clockOffsets(now)); by.Abs() >= maxClockSkew {
 		l.r.log.Warn("time in the log changed", "by", by)
 	}
 }

@@ -16,26 +16,23 @@ func TestLeaderClock(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name  string
-		back  bool
 		steps []step
 	}{
-		{"ahead for a moment, twice", true, []step{
+		{"ahead for a moment, twice", []step{
 			{second, []time.Duration{2 * hour}, 0}, {40 * second, []time.Duration{0}, 0}, {90 * second, []time.Duration{2 * hour}, 0}}},
-		{"ahead for good", true, []step{
+		{"ahead for good", []step{
 			{second, []time.Duration{2 * hour}, 0}, {62 * second, []time.Duration{2 * hour}, 2 * hour}, {63 * second, []time.Duration{0}, 0}}},
-		{"set right after a wrong start", true, []step{
+		{"set right after a wrong start", []step{
 			{second, []time.Duration{-720 * hour}, 0}, {62 * second, []time.Duration{-720 * hour}, -720 * hour}}},
-		{"the same beside an old program", false, []step{
-			{second, []time.Duration{-720 * hour}, 0}, {62 * second, []time.Duration{-720 * hour}, 0}}},
-		{"wrong, unlike two others", true, []step{
+		{"wrong, unlike two others", []step{
 			{second, []time.Duration{2 * hour, 0, 0}, 0}, {62 * second, []time.Duration{2 * hour, 0, 0}, 0}}},
-		{"right, unlike one other", true, []step{
+		{"right, unlike one other", []step{
 			{second, []time.Duration{0, 2 * hour}, 0}, {62 * second, []time.Duration{0, 2 * hour}, 0}}},
-		{"wrong like the log, unlike two others", true, []step{
+		{"wrong like the log, unlike two others", []step{
 			{second, []time.Duration{0, -hour, -hour}, 0}, {62 * second, []time.Duration{0, -hour, -hour}, -hour}}},
-		{"ahead, then behind for a moment", true, []step{
+		{"ahead, then behind for a moment", []step{
 			{second, []time.Duration{2 * hour}, 0}, {62 * second, []time.Duration{-hour}, 0}, {63 * second, []time.Duration{0}, 0}}},
-		{"a little ahead, a little behind", true, []step{
+		{"a little ahead, a little behind", []step{
 			{second, []time.Duration{second / 4, 0, 0}, second / 4}, {62 * second, []time.Duration{-second / 4, 0, 0}, 0}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -44,7 +41,7 @@ func TestLeaderClock(t *testing.T) {
 			jumped := time.Duration(0)
 			for _, s := range test.steps {
 				own := elected.Add(s.at)
-				if by := c.syncToClocks(own, s.clocks, test.back); by != s.want {
+				if by := c.syncToClocks(own, s.clocks); by != s.want {
 					t.Errorf("after %s: it jumps by %s, not %s", s.at, by, s.want)
 				}
 				jumped += s.want

@@ -155,7 +155,7 @@ func (r *Replica) checkJoin(c peerState, s *fsm.State, now time.Time) error {
 	case c.report.Promise != nil && c.report.Promise.ClusterID != s.ClusterID():
 		return errors.New("has already agreed to form a cluster with other replicas")
 	case c.report.Schema < s.Schema():
-		return fmt.Errorf("its binary supports log schema versions up to %d, but the cluster uses version %d", c.report.Schema, s.Schema())
+		return fmt.Errorf("its binary supports log schema versions up to %d, but the cluster uses version %d: upgrade it", c.report.Schema, s.Schema())
 	case c.name == r.cfg.Name:
 		return fmt.Errorf("replica.name: %s is %w (%s)", c.name, ErrNameTaken, r.Address())
 	}

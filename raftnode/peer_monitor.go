@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -162,7 +163,7 @@ func (w *peerMonitor) noteBehind(behind bool, now time.Time) {
 func (w *peerMonitor) compareHash(c peerState, now time.Time) {
 	r, index := w.r, c.report.AppliedIndex
 	mine, ok := r.fsm.HashAt(index)
-	isComparable := ok && !c.report.Boot && c.report.Schema >= firstComparedSchema
+	isComparable := ok && !c.report.Boot && c.report.Schema >= fsm.AutomaticSchema
 	if !isComparable || c.compared == index {
 		return
 	}

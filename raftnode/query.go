@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -67,8 +66,6 @@ func (r *Replica) queryMember(ctx context.Context, m *Member, q peerQuery) (resu
 	defer cancel()
 	err = r.callPeer(ctx, m.ID, "/v1/query", q, &result)
 	switch refusal, refused := errors.AsType[*transport.AnswerError](err); {
-	case refused && refusal.Status == http.StatusNotFound:
-		return nil, errors.New("it runs an older version")
 	case refused:
 		return nil, errors.New(strings.TrimSpace(string(refusal.Body)))
 	case err != nil:

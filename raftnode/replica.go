@@ -295,6 +295,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		r.exchangeReports,
 		r.bootstrapper.run,
 		r.forwarder.run,
+		r.raiseSchemaThroughLeader,
 		func(ctx context.Context) { r.ballast.monitorFreeSpace(ctx, r.store.Unwritten) },
 	} {
 		duties.Go(func() { duty(r.done) })

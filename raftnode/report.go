@@ -32,8 +32,7 @@ type Report struct {
 
 	Deaths []restartgate.Death `json:"deaths,omitempty"` // the workers in Unreachable that have been seen dead
 
-	// Obstacles lists the workers that are silent or deny all requests. It is nil in the reports of release
-	// 0.5.0 and earlier, and otherwise at least empty.
+	// Obstacles lists the workers that are silent or deny all requests. It is nil only if there is no report yet.
 	Obstacles map[fsm.JVMRoute]eligibility.Obstacles `json:"obstacles,omitzero"`
 
 	Refused []Refused `json:"refused,omitempty"` // workers whose messages were recently rejected
@@ -50,7 +49,6 @@ type Report struct {
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
 	// Applications holds the last minute's requests and errors of each context path that had requests.
-	// Release 0.4.0 does not report them.
 	Applications []errorrate.Application `json:"applications,omitempty"`
 
 	Waiting map[string]int `json:"waiting,omitempty"` // the number of requests that wait for a worker, by application
@@ -65,11 +63,10 @@ type Report struct {
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 	CRLs         map[string]time.Time `json:"crls,omitempty"`         // the same for certificate revocation lists
 
-	// ExpiringSince has the times from which the Certificates count as expiring, by file. It is nil in
-	// older versions, which use two weeks for every certificate.
+	// ExpiringSince has the times from which the Certificates count as expiring, by file.
 	ExpiringSince map[string]time.Time `json:"expiring_since,omitempty"`
 
-	Local *Digests `json:"local,omitempty"` // local settings that should be equal on all replicas; nil in older versions
+	Local *Digests `json:"local,omitempty"` // local settings that should be equal on all replicas
 
 	TicketKeys string `json:"ticket_keys,omitempty"` // digest of the replica's TicketKeys
 
@@ -94,12 +91,10 @@ type Report struct {
 	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
 	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
 
-	// WriteTime is the median duration of the recent writes to the Raft log, and at least 1. It is 0 in the
-	// reports of release 0.5.0 and earlier.
+	// WriteTime is the median duration of the recent writes to the Raft log, and at least 1.
 	WriteTime int64 `json:"write_time_ms,omitempty"`
 
-	// Links holds the results of this replica's calls to the other members. Release 0.4.0 does not
-	// report them.
+	// Links holds the results of this replica's calls to the other members.
 	Links []connectivity.Link `json:"links,omitempty"`
 
 	// AppliedIndex and StateHash describe the routing state. After a restart without a leader, that
@@ -184,8 +179,8 @@ type Draining struct {
 	Context  fsm.Path      `json:"context"`        // empty for the whole worker
 	Host     string        `json:"host,omitempty"` // set only in Report.DrainingHosts
 	Requests int           `json:"requests"`
-	Idle     int64         `json:"idle_ms"`            // time since the last request completed
-	Sessions *SeenSessions `json:"sessions,omitempty"` // nil in the reports of older versions
+	Idle     int64         `json:"idle_ms"` // time since the last request completed
+	Sessions *SeenSessions `json:"sessions,omitempty"`
 
 	Clients *[]drainclient.Client `json:"clients,omitempty"` // a pointer keeps Draining comparable
 }
@@ -232,7 +227,6 @@ type Heard struct {
 	Age    int64        `json:"age_ms"`
 	Period int64        `json:"period_ms"` // interval between the last two messages; 0 if unknown
 
-	// Release 0.6.0 and earlier report none of these.
 	IsConfig bool                `json:"is_config,omitempty"` // the last message was a CONFIG
 	Cadence  restartgate.Cadence `json:"cadence,omitempty"`
 	RanFor   int64               `json:"ran_for_ms,omitempty"` // how long its sender is known to have run after it

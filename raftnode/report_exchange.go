@@ -182,9 +182,6 @@ func (r *Replica) handleRefusal(id string, err error) {
 // that clock. The first argument is the reading, in Unix ms; it was taken at some instant between
 // the two local times. The result is positive if the peer is ahead.
 func minClockSkew(told int64, from, to time.Time) time.Duration {
-	if told == 0 {
-		return 0 // older binaries do not report their clock
-	}
 	ahead := max(0, told-to.UnixMilli()) + min(0, told-from.UnixMilli())
 	return time.Duration(ahead) * time.Millisecond
 }

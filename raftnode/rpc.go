@@ -19,7 +19,6 @@ import (
 //
 //	path           served by     request            response
 //	/v1/proposals  leader        entries            result and index of each (forward.go)
-//	/v1/propose    leader        one entry          the same, for older versions
 //	/v1/read       leader        -                  read index
 //	/v1/remove     leader        member ID          success or refusal
 //	/v1/transfer   leader        member ID or ""    success or refusal
@@ -63,14 +62,6 @@ type proposeResponse struct {
 func (r *Replica) rpcHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /v1/proposals", r.handleProposals)
-	mux.HandleFunc("POST /v1/propose", r.leaderHandler(func(ctx context.Context, l *leadership, q proposeRequest) (proposeResponse, error) {
-		cmds, err := q.acceptCommands()
-		if err != nil {
-			return proposeResponse{}, err
-		}
-		a := l.awaitResult(l.enqueueProposal(ctx, cmds, q.Again))
-		return proposeResponse{Index: a.index, Result: a.res}, a.err
-	}))
 	mux.HandleFunc("POST /v1/read", r.leaderHandler(func(ctx context.Context, l *leadership, _ proposeRequest) (a proposeResponse, err error) {
 		a.Index, err = l.readIndex(ctx)
 		return a, err

@@ -19,11 +19,6 @@ type Credentials = transport.Credentials
 // NewSecret returns a fresh random secret.
 func NewSecret() Secret { return transport.NewSecret() }
 
-// ParseSecrets parses the content of a secret file: one secret per line, ignoring empty lines and
-// lines that start with #. The first secret is used, and all are accepted. Errors give the line
-// number but never the line's content.
-func ParseSecrets(text string) ([]Secret, error) { return transport.ParseSecrets(text) }
-
 // ReadSecretFile reads a secret file. It returns an error if users other than the owner can write
 // the file, and a warning if they can read it.
 func ReadSecretFile(path string) (all []Secret, warning string, err error) {
@@ -36,12 +31,7 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	return transport.NewCredentials(id, secrets)
 }
 
-// LoadCredentials loads an operator-provided certificate, private key and CA from PEM files.
-func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
-	return transport.LoadCredentials(certFile, keyFile, caFile)
-}
-
-// CredentialsFor is like LoadCredentials, for a certificate that is already loaded.
+// CredentialsFor returns the credentials for an operator-provided certificate and the CA in a PEM file.
 func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
 	return transport.CredentialsFor(leaf, caFile)
 }

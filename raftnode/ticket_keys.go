@@ -11,8 +11,8 @@ type TicketKeys interface {
 	Import([]byte)
 }
 
-// syncTicketKeys exchanges keys with a peer whose report shows a different set. Older versions report
-// no set. After a failure, the next report triggers another attempt.
+// syncTicketKeys exchanges keys with a peer whose report shows a different set. After a failure,
+// the next report triggers another attempt.
 func (r *Replica) syncTicketKeys(ctx context.Context, peer Report) {
 	keys := r.cfg.TicketKeys
 	if keys == nil || peer.TicketKeys == "" || peer.TicketKeys == keys.Digest() {

@@ -2,13 +2,11 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
 // A workerQuery requests the part of a Report that concerns one worker and one of its contexts.
@@ -45,11 +43,7 @@ func (r *Replica) askMember(ctx context.Context, m Member, q workerQuery) Member
 		m.ReportAge = time.Since(asked)
 		return m
 	}
-	if _, olderVersion := errors.AsType[*transport.AnswerError](err); olderVersion {
-		r.exchangeWith(ctx, m.ID, r.localReport())
-	} else {
-		r.recordCallError(ctx, m.ID, asked, err)
-	}
+	r.recordCallError(ctx, m.ID, asked, err)
 	members := r.Peers()
 	if i := slices.IndexFunc(members, func(x Member) bool { return x.ID == m.ID }); i >= 0 {
 		return members[i]

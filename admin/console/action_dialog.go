@@ -112,22 +112,19 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.setForgetStage(list.Outages)
 		return a, nil
 	}
-	switch {
-	case a.Worker == "" && a.Alias != "" && c.DrainedOf != nil:
-		a.Now = c.DrainedOf(q.Context(), "", appid.ID{Host: fsm.Lower(a.Alias), Path: fsm.Path(a.Context)})
-	case a.Do != "add":
-		a.Now = c.Drained(q.Context(), a.Worker, a.Context)
+	id := appid.ID{Path: fsm.Path(a.Context)}
+	if a.Worker == "" {
+		id.Host = fsm.Lower(a.Alias)
+	}
+	if a.Do != "add" {
+		a.Now = c.Drained(q.Context(), fsm.JVMRoute(a.Worker), id)
 	}
 	if !q.May("drain") {
 		a.Now.Clients = nil
 	}
 	a.setWorkerStage()
-	switch {
-	case a.Known == nil || a.Stage != "ask" || !slices.Contains([]string{"drain", "hold", "remove"}, a.Do):
-	case c.UnservedWithout != nil:
+	if a.Known != nil && a.Stage == "ask" && slices.Contains([]string{"drain", "hold", "remove"}, a.Do) {
 		a.Without = nameApplications(a.Known, c.UnservedWithout(a.Worker, a.Context, a.Alias), a.Alias)
-	default:
-		a.Without = list.Without(a.Worker, a.Context, a.Alias)
 	}
 	return a, nil
 }

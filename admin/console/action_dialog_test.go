@@ -17,9 +17,11 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // fakeCluster is an in-memory state, served by the console and API of one replica.
@@ -46,11 +48,14 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 	}
 	status := sampleStatus()
 	pages := New(Config{
-		Replica: "lb1", Log: slog.New(slog.DiscardHandler), Headline: func(*admin.Status) string { return "Healthy: all." },
-		Status: func() admin.Status { return status }, Workers: workers,
-		Drained: func(_ context.Context, route, path string) admin.Drain { return f.drainStatus(route, path) },
+		Replica: "lb1", Log: slog.New(slog.DiscardHandler),
+		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "all." },
+		Status:        func() admin.Status { return status }, Workers: workers,
+		Drained: f.drainStatus, UnservedWithout: f.unservedWithout, Counters: noCounters,
 	}).Pages()
-	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers,
+	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers, UnservedWithout: f.unservedWithout,
+		Impact:  func(_, _ *fsm.State) []string { return nil },
+		Shields: func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
 		Members: admin.Membership{
 			Remove: func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
 			Transfer: func(_ context.Context, name string) (admin.TransferResult, error) {
@@ -58,13 +63,12 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 			},
 		},
 		Operate: admin.Operations{
-			Replica: "lb1",
-			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return f.currentState(), 0, nil },
-			Drained: func(_ context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
-				return f.drainStatus(string(r), string(p))
-			},
-			Unconfirmed: func(context.Context, uint64) []string { return []string{} },
-			Propose:     func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) { return f.apply(t, c), 8, nil },
+			Replica:       "lb1",
+			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return f.currentState(), 0, nil },
+			ReadConfirmed: func(context.Context) (*fsm.State, error) { return f.currentState(), nil },
+			Drained:       f.drainStatus,
+			Unconfirmed:   func(context.Context, uint64) []string { return []string{} },
+			Propose:       func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) { return f.apply(t, c), 8, nil },
 		}})
 	return f
 }
@@ -93,7 +97,14 @@ func (f *fakeCluster) apply(t *testing.T, commands ...fsm.Command) fsm.Result {
 	return results[len(results)-1]
 }
 
-func (f *fakeCluster) drainStatus(route, path string) admin.Drain {
+func (f *fakeCluster) unservedWithout(worker, path, alias string, others ...string) []string {
+	self := raftnode.Member{Self: true, Reachable: true, Report: raftnode.Report{Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}}
+	view := clusterstatus.View{Table: proxy.TableOf(f.currentState()), Members: []raftnode.Member{self}}
+	return view.UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
+}
+
+func (f *fakeCluster) drainStatus(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
+	route, path := string(r), string(id.Path)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	d := admin.Drain{Route: route, Context: path, Idle: f.idle, Silent: []string{}, Unconfirmed: []string{}}
@@ -232,9 +243,10 @@ func TestImpossibleActionHasNoForm(t *testing.T) {
 // A user with the view role sees the impact but no form. Without a leader, no user gets a form.
 func TestActionRequiresRoleAndLeader(t *testing.T) {
 	c := New(Config{
-		Status:  func() admin.Status { return admin.Status{} },
-		Workers: func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
-		Drained: func(context.Context, string, string) admin.Drain { return admin.Drain{} },
+		Status:          func() admin.Status { return admin.Status{} },
+		Workers:         func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
+		Drained:         func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+		UnservedWithout: nothingUnserved,
 	})
 	for address, want := range map[string]bool{"do=drain&worker=app-1 view": false, "do=drain&worker=app-1 drain": true, "do=remove&worker=app-1 drain": false, "do=remove&worker=app-1 admin": true} {
 		address, role, _ := strings.Cut(address, " ")
@@ -303,15 +315,14 @@ func TestDialogShowsTheTrafficAndTheLossesOfItsTarget(t *testing.T) {
 		without []string
 	}{
 		"context=/":                           {admin.Drain{Context: "/"}, nil},
-		"context=/&alias=B.example":           {admin.Drain{Alias: "b.example"}, nil},
+		"context=/&alias=B.example":           {admin.Drain{Context: "/", Alias: "b.example"}, nil},
 		"worker=w1":                           {admin.Drain{Route: "w1"}, []string{"/", "a.example/api"}},
 		"worker=w1&context=/&alias=b.example": {admin.Drain{Route: "w1", Context: "/"}, []string{"b.example/"}},
 	} {
 		q := requestFor("/act?do=drain&"+query, admin.Status{}, admin.Workers{Workers: []admin.Worker{worker}})
-		q.Drained = func(_ context.Context, route, path string) admin.Drain {
-			return admin.Drain{Route: route, Context: path}
+		q.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {
+			return admin.Drain{Route: string(r), Context: string(id.Path), Alias: id.Host}
 		}
-		q.DrainedOf = func(_ context.Context, _ fsm.JVMRoute, id appid.ID) admin.Drain { return admin.Drain{Alias: id.Host} }
 		q.UnservedWithout = func(_, path, _ string, _ ...string) []string {
 			if path != "" {
 				return []string{path}

@@ -120,7 +120,7 @@ type workerNote struct {
 func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	n := workerNote{route: w.Route, class: "planned"}
 	_, ramping := w.SlowStart[c.Path]
-	switch o := w.ObstaclesOf(c); {
+	switch o := c.Obstacles; {
 	case o.Has(eligibility.Silent) && o.CanServe():
 		n.class = "bad"
 		n.cause = "not responding"

@@ -6,9 +6,13 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
 )
+
+// obstaclesByStatus has the obstacles that the status of a worker gives its contexts.
+var obstaclesByStatus = map[string]eligibility.Obstacles{"unreachable": eligibility.Unreachable, "draining": eligibility.Drained}
 
 func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 	for _, c := range []struct {
@@ -30,6 +34,9 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 			{Route: "app-1", Status: "up", Usable: true, Contexts: []admin.Context{shop}},
 			{Route: "app-2", Status: c.second, Usable: c.second == "up", Contexts: []admin.Context{shop, news}},
 		}, Applications: []admin.Intent{{Context: c.closed, Hold: admin.Hold{By: "ops"}}}}
+		for i := range list.Workers[1].Contexts {
+			list.Workers[1].Contexts[i].Obstacles = obstaclesByStatus[c.second]
+		}
 		if c.second != "up" {
 			list.Unavailable = []admin.Unavailable{{Context: "/news", Workers: []string{"app-2"}}}
 		}
@@ -65,7 +72,10 @@ func TestApplicationStateFollowsAvailability(t *testing.T) {
 		"one replica":               {"up", []admin.Unavailable{{Replica: "lb2", Partial: true, Why: "w1 unreachable"}}, "Failing: not served by lb2: w1 unreachable"},
 	} {
 		list := admin.Workers{Unavailable: c.unavailable, Workers: []admin.Worker{
-			{Route: "w1", Status: c.status, Usable: c.status == "up", Contexts: []admin.Context{{Path: "/shop", Effective: enabled}}}}}
+			{Route: "w1", Status: c.status, Usable: c.status == "up", Contexts: []admin.Context{{Path: "/shop", Effective: enabled, Obstacles: obstaclesByStatus[c.status]}}}}}
+		if c.status == "draining" {
+			list.Workers[0].Hold = &admin.Hold{Mode: "drain"}
+		}
 		for i := range list.Unavailable {
 			list.Unavailable[i].Context, list.Unavailable[i].Workers = "/shop", []string{"w1"}
 		}
@@ -82,6 +92,7 @@ func TestPagesShowApplicationStates(t *testing.T) {
 		c := admin.Context{Path: path, Effective: enabled}
 		if health != "" {
 			c.Health = &admin.ContextHealth{State: health, Reason: "status 500", AllFailing: health == "failing"}
+			c.Obstacles = eligibility.OfHealth(health, c.Health.AllFailing)
 		}
 		return admin.Worker{Route: route, Status: "up", Usable: true, Contexts: []admin.Context{c}}
 	}
@@ -116,6 +127,9 @@ func manyWorkers() (list admin.Workers) {
 		list.Workers = append(list.Workers, w)
 	}
 	list.Workers[999].Status, list.Workers[999].Usable = "unreachable", false
+	for i := range list.Workers[999].Contexts {
+		list.Workers[999].Contexts[i].Obstacles = eligibility.Unreachable
+	}
 	return list
 }
 

@@ -47,11 +47,6 @@ type Config struct {
 	// HeadlineParts returns the state of the cluster, such as "Healthy", and the sentence that explains it. Both stay
 	// the same while nothing happens.
 	HeadlineParts func(*admin.Status) (state, rest string)
-	// Headline returns the sentence that describes the cluster's state. It is used only if
-	// HeadlineParts is nil.
-	//
-	// Deprecated: use HeadlineParts.
-	Headline func(*admin.Status) string
 	// MayStop reports whether a replica can be stopped safely now, and describes the impact on
 	// clients and workers. The description is empty if the impact is unknown.
 	MayStop func(*admin.Status, *admin.Replica) (safe bool, what string)
@@ -67,19 +62,17 @@ type Config struct {
 	Changes   func(from, to string, loads bool) (admin.Changes, error)
 	Why       func(admin.WhyRequest) (admin.Why, error)
 	Settings  func(moment string) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
-	Drained   func(ctx context.Context, route, path string) admin.Drain
-	// DrainedOf, which can be nil, is like Drained for an application under one host name.
-	DrainedOf func(ctx context.Context, route fsm.JVMRoute, id appid.ID) admin.Drain
+	Drained   func(ctx context.Context, route fsm.JVMRoute, id appid.ID) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 
-	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas. All three can be nil.
+	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
 	Request  func(ctx context.Context, id string) (admin.RequestReport, error)
 	Counters func(context.Context, counters.Query) []counters.Replica
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
-	// were drained. A non-empty path or alias limits the drain. If it is nil, admin.Workers.Without is used.
+	// were drained. A non-empty path or alias limits the drain.
 	UnservedWithout func(worker, path, alias string, others ...string) []string
 }
 

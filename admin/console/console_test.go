@@ -7,12 +7,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"net/url"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -23,17 +27,20 @@ type testConsole struct{ URL string }
 func startConsole(t *testing.T, change func(*Config)) testConsole {
 	t.Helper()
 	c := Config{
-		Replica:       "lb1",
-		Version:       "test",
-		Log:           slog.New(slog.DiscardHandler),
-		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "3 of 3 voters." },
-		MayStop:       func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
-		Registering:   func() Registering { return Registering{Host: "10.0.0.11"} },
-		Status:        func() admin.Status { return sampleStatus() },
-		Workers:       func() admin.Workers { return admin.Workers{} },
-		WorkersAt:     func(string) (admin.Workers, error) { return admin.Workers{}, nil },
-		Moment:        func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
-		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
+		Replica:         "lb1",
+		Version:         "test",
+		Log:             slog.New(slog.DiscardHandler),
+		HeadlineParts:   func(*admin.Status) (string, string) { return "Healthy", "3 of 3 voters." },
+		MayStop:         func(*admin.Status, *admin.Replica) (bool, string) { return true, "the others keep the quorum" },
+		Registering:     func() Registering { return Registering{Host: "10.0.0.11"} },
+		Status:          func() admin.Status { return sampleStatus() },
+		Workers:         func() admin.Workers { return admin.Workers{} },
+		WorkersAt:       func(string) (admin.Workers, error) { return admin.Workers{}, nil },
+		Moment:          func(at string) (admin.Moment, error) { return admin.Moment{At: at}, nil },
+		Counters:        noCounters,
+		Requests:        noRequests,
+		UnservedWithout: nothingUnserved,
+		History:         func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
 	}
 	c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }
 	if change != nil {
@@ -42,10 +49,22 @@ func startConsole(t *testing.T, change func(*Config)) testConsole {
 	return testConsole{startAdmin(t, admin.Config{Console: New(c).Pages()})}
 }
 
+func emptyHeadline(*admin.Status) (state, rest string) { return "", "" }
+
+func noCounters(context.Context, counters.Query) []counters.Replica { return nil }
+
+func noRequests(context.Context, url.Values) (requestlog.Result, error) {
+	return requestlog.Result{}, nil
+}
+
+func nothingUnserved(_, _, _ string, _ ...string) []string { return nil }
+
 // startAdmin runs an admin port on loopback until the test ends, and returns its URL.
 func startAdmin(t *testing.T, c admin.Config) string {
 	t.Helper()
 	c.Address, c.Allowed = "127.0.0.1:0", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	c.NotReady = func() []string { return nil }
+	c.ReplicatedTokens = func() []*fsm.Token { return nil }
 	s, err := admin.Open(c)
 	if err != nil {
 		t.Fatal(err)
@@ -179,13 +198,16 @@ func wantEqual[T any](t *testing.T, what string, got, want T) {
 func requestFor(target string, s admin.Status, list admin.Workers) *request {
 	r := httptest.NewRequest(http.MethodGet, target, nil)
 	return &request{Request: r, Role: "admin", At: r.URL.Query().Get("at"), Console: &Console{Config: Config{
-		HeadlineParts: func(*admin.Status) (string, string) { return "Healthy", "" },
-		Registering:   func() Registering { return Registering{} },
-		Status:        func() admin.Status { return s },
-		StatusAt:      func(string) (admin.Status, error) { return s, nil },
-		Workers:       func() admin.Workers { return list },
-		WorkersAt:     func(string) (admin.Workers, error) { return list, nil },
-		Traffic:       func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
+		HeadlineParts:   func(*admin.Status) (string, string) { return "Healthy", "" },
+		Registering:     func() Registering { return Registering{} },
+		Status:          func() admin.Status { return s },
+		StatusAt:        func(string) (admin.Status, error) { return s, nil },
+		Workers:         func() admin.Workers { return list },
+		WorkersAt:       func(string) (admin.Workers, error) { return list, nil },
+		Counters:        noCounters,
+		Requests:        noRequests,
+		UnservedWithout: nothingUnserved,
+		Traffic:         func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
 	}}}
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestDrainClientsRequireDrainRole(t *testing.T) {
@@ -14,7 +16,7 @@ func TestDrainClientsRequireDrainRole(t *testing.T) {
 	c := New(Config{
 		Status:  sampleStatus,
 		Workers: func() admin.Workers { return admin.Workers{Workers: []admin.Worker{{Route: "app-1"}}} },
-		Drained: func(context.Context, string, string) admin.Drain {
+		Drained: func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain {
 			return admin.Drain{Hold: &admin.Hold{Mode: "drain"}, Clients: []admin.DrainClient{{Address: address}}}
 		},
 	})

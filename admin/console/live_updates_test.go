@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -74,10 +76,10 @@ func TestSlowPageIsUpdatedLessOften(t *testing.T) {
 				made++
 				time.Sleep(x.took)
 			}
-			c := Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, Headline: func(*admin.Status) string { return "" },
+			c := Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, HeadlineParts: emptyHeadline, Counters: noCounters,
 				Workers: func() admin.Workers { return admin.Workers{} },
 				Traffic: func(context.Context) admin.TrafficHistory { work(); return admin.TrafficHistory{} },
-				Drained: func(context.Context, string, string) admin.Drain { work(); return admin.Drain{} }}
+				Drained: func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { work(); return admin.Drain{} }}
 			ctx, leave := context.WithTimeout(t.Context(), 10500*time.Millisecond)
 			defer leave()
 			r := httptest.NewRequestWithContext(ctx, "GET", x.path, nil)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // Each problem comes with advice and a link to its cause or remedy.
@@ -36,7 +37,11 @@ func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
 // The overview lists applications that all workers have disabled.
 func TestOverviewListsDisabledApplications(t *testing.T) {
 	offers := func(route, shop, api string) admin.Worker {
-		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Effective: shop}, {Path: "/api", Effective: api}}, Status: "up", Usable: api == enabled}
+		on := func(path, status string) admin.Context {
+			obstacles := eligibility.Stopped.If(status == "STOPPED") | eligibility.Disabled.If(status == "DISABLED")
+			return admin.Context{Path: path, Effective: status, Obstacles: obstacles}
+		}
+		return admin.Worker{Route: route, Contexts: []admin.Context{on("/shop", shop), on("/api", api)}, Status: "up", Usable: api == enabled}
 	}
 	list := []admin.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
 	down := []admin.Unavailable{{Context: "/shop", Workers: []string{"app-1", "app-2"}}}
@@ -109,6 +114,7 @@ func TestPastHeadlineIsUnknownOnlyIfItDependsOnAnUnobservedWorker(t *testing.T) 
 	} {
 		workers := []admin.Worker{siteWorker("w1", "a.example"), siteWorker("w2", "a.example")}
 		workers[1].Unobserved, workers[1].Usable = true, c.isUsable
+		workers[1].Contexts[0].Obstacles = eligibility.Down.If(!c.isUsable)
 		q := requestFor("/?at=7", admin.Status{Problems: c.problems}, admin.Workers{Workers: workers})
 		wantEqual(t, "headline", mustLoad[overviewPage](t, q, q.loadOverview).Clients.Word, want)
 	}

@@ -32,12 +32,8 @@ func (q *request) Health() pageHealth {
 }
 
 func (c *Console) healthOf(s *admin.Status) health {
-	h := health{Word: "Status", Colour: "some"}
-	if c.HeadlineParts != nil {
-		h.Word, h.Rest = c.HeadlineParts(s)
-	} else {
-		h.Rest = c.Headline(s)
-	}
+	h := health{Colour: "some"}
+	h.Word, h.Rest = c.HeadlineParts(s)
 	switch {
 	case s.Cluster.Healthy || s.Cluster.Sound:
 		h.Colour = "good"

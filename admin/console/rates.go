@@ -99,7 +99,7 @@ func outcomeRows(counts outcome.Counts) (rows []outcomeRow) {
 
 // counters returns the counters of all replicas, or nil in a historical view.
 func (q *request) counters(of counters.Query) []counters.Replica {
-	if q.At != "" || q.Counters == nil {
+	if q.At != "" {
 		return nil
 	}
 	return q.Counters(q.Context(), of)

@@ -34,11 +34,8 @@ func (q *request) isSnapshot() bool {
 }
 
 func (q *request) checkRequestAccess() error {
-	switch {
-	case !q.May("drain"):
+	if !q.May("drain") {
 		return errMayNotSeeRequests
-	case q.Requests == nil:
-		return errors.ErrUnsupported
 	}
 	return nil
 }

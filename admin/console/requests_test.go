@@ -24,7 +24,7 @@ func TestRequestsRequireTheDrainRole(t *testing.T) {
 		return admin.RequestReport{Request: &requestlog.Request{Path: "/private"}}, nil
 	}
 	pages := New(Config{Log: slog.New(slog.DiscardHandler), Status: sampleStatus, Requests: list, Request: one,
-		Headline: func(*admin.Status) string { return "" }, Traffic: func(context.Context) (h admin.TrafficHistory) { return h }}).Pages()
+		HeadlineParts: emptyHeadline, Counters: noCounters, Traffic: func(context.Context) (h admin.TrafficHistory) { return h }}).Pages()
 	var tokens []admin.Token
 	for _, role := range []string{"view", "drain"} {
 		tokens = append(tokens, admin.Token{Name: role, Role: role, Hash: sha256.Sum256([]byte(role))})

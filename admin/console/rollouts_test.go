@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestRolloutsPageShowsTheActualShareTheDoubtAndTheRolls(t *testing.T) {
@@ -50,7 +52,7 @@ func TestOnlyAnAdminCanOverruleADoubt(t *testing.T) {
 		{"admin", "rolled_back", "it is slow", false},
 		{"drain", "running", "it is slow", false},
 	} {
-		c := New(Config{Status: sampleStatus, Drained: func(context.Context, string, string) admin.Drain { return admin.Drain{} }})
+		c := New(Config{Status: sampleStatus, Drained: func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} }})
 		q := &request{Request: httptest.NewRequest("GET", "/rollouts", nil), Console: c, Role: x.role}
 		q.Body = rolloutsPage{Rollouts: []admin.Rollout{{Context: "/shop", State: x.state, Doubt: x.doubt}}}
 		page, err := c.renderTemplate(q, "rollouts", "main")

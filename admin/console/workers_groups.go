@@ -58,7 +58,7 @@ func groupRows(rows []*workerRow, by string, s *search) (list []*workerGroup) {
 				if before[i] == nil || before[i].Name != c.Path {
 					before[i] = find(c.Path)
 				}
-				before[i].add(r, r.ObstaclesOf(c).IsAvailable())
+				before[i].add(r, c.Obstacles.IsAvailable())
 			}
 		}
 	}

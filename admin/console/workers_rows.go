@@ -34,7 +34,7 @@ type workerApp struct {
 }
 
 func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
-	return workerApp{c, w.ObstaclesOf(c).IsAvailable(), w.SlowStart[c.Path]}
+	return workerApp{c, c.Obstacles.IsAvailable(), w.SlowStart[c.Path]}
 }
 
 // enabled is the status of a context that accepts all requests.

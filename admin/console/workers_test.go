@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 )
 
 // shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.
@@ -25,13 +26,19 @@ func shopWorkers() admin.Workers {
 	held, stopped := on("/shop"), on("/shop")
 	held.Effective, held.Hold = "STOPPED", &admin.Hold{Mode: "hold", By: "ops", Reason: "update", Since: since}
 	stopped.Effective, stopped.Status = "STOPPED", "STOPPED"
+	held.Obstacles, stopped.Obstacles = eligibility.Held, eligibility.Stopped
+	unreachable := func(path string) admin.Context {
+		c := on(path)
+		c.Obstacles = eligibility.Unreachable
+		return c
+	}
 	worker := func(name, domain, status, why string, usable bool, contexts ...admin.Context) admin.Worker {
 		return admin.Worker{Route: name, Balancer: "mycluster", Domain: domain, Type: "http", Host: "10.0.0.1", Port: 8080, Load: 50,
 			Status: status, Why: why, Usable: usable, Contexts: contexts, Reachable: map[string]bool{"lb1": true, "lb2": true}}
 	}
 	return admin.Workers{
 		Workers: []admin.Worker{
-			worker("w1", "blue", "unreachable", "no replica can connect", false, on("/shop"), on("/shop/admin")),
+			worker("w1", "blue", "unreachable", "no replica can connect", false, unreachable("/shop"), unreachable("/shop/admin")),
 			worker("w2", "blue", "up", "takes new sessions", true, held, on("/shop/admin")),
 			worker("w10", "green", "up", "takes new sessions", true, stopped, on("/api")),
 			worker("w4", "green", "up", "takes new sessions", true, on("/api")),
@@ -278,7 +285,7 @@ func TestPagesStaySmallWithManyWorkers(t *testing.T) {
 // open page.
 func BenchmarkPages(b *testing.B) {
 	many := identicalWorkers(1000, 50)
-	c := New(Config{Status: sampleStatus, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }})
+	c := New(Config{Status: sampleStatus, HeadlineParts: emptyHeadline, Counters: noCounters, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }})
 	for _, path := range []string{"/workers", "/workers?q=/shop-7", "/workers?q=shop", "/workers?by=context", "/applications"} {
 		b.Run(path, func(b *testing.B) {
 			pages := c.Pages()

@@ -130,7 +130,7 @@ func (l *localRunner) diskFails(ctx context.Context) (string, error) {
 
 func (l *localRunner) diskDies(ctx context.Context) (string, error) {
 	who, gaveUp, err := l.failDisk(ctx, stateHanging, 40*time.Second)
-	if err == nil && gaveUp && l.programs[who] == "" { // releases up to 0.5.0 exit after 30 s
+	if err == nil && gaveUp {
 		err = errors.New("the replica exited")
 	}
 	return who, err

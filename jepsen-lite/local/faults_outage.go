@@ -65,9 +65,6 @@ func (l *localRunner) duringOutage(ctx context.Context, length time.Duration, me
 
 // saveReplay saves what `quorate replay log` shows about outages. The replicas must have stopped.
 func (l *localRunner) saveReplay(ctx context.Context) error {
-	if l.Old != "" { // older versions record no observations
-		return nil
-	}
 	ops := []string{observation.Unavailable, observation.Available, observation.Start, observation.Shutdown, observation.Unobserved}
 	args := []string{"replay", "log", "--observations", "--op", strings.Join(ops, ","), "-o", "json"}
 	for _, r := range l.replicas {
@@ -77,11 +74,8 @@ func (l *localRunner) saveReplay(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, l.Program, args...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	switch {
-	case err == nil:
-		return os.WriteFile(filepath.Join(l.Dir, history.ReplayFile), out, 0o644)
-	case strings.Contains(stderr.String(), "unknown flag"): // Config.Program is such a version
-		return nil
+	if err != nil {
+		return fmt.Errorf("quorate replay log: %w: %s", err, &stderr)
 	}
-	return fmt.Errorf("quorate replay log: %w: %s", err, &stderr)
+	return os.WriteFile(filepath.Join(l.Dir, history.ReplayFile), out, 0o644)
 }

@@ -140,7 +140,7 @@ func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response
 	defer cancel()
 	res, _, err := admin.SearchRequests.Call(ctx, w.replica, admin.RequestSearch{ID: id})
 	if err != nil || len(res.Requests) == 0 {
-		return "" // the replica runs an older version, or has not completed the request yet
+		return "" // the replica has not completed the request yet
 	}
 	if r, worker := res.Requests[0], resp.Header.Get("X-Worker"); res.Matched > 1 || r.Replica != w.replica.Name || (worker != "" && r.Worker != worker) || r.Status != resp.StatusCode {
 		return " (but recorded by " + r.Replica + " as " + r.Outcome() + ")"
@@ -183,14 +183,6 @@ func (w witness) ReportsUnavailable(ctx context.Context, app string) (bool, erro
 // isReportedUnavailable reports whether a status has the problem no_usable_worker for an application.
 func isReportedUnavailable(problems []admin.Problem, sums *admin.WorkerSums, app string) bool {
 	return slices.ContainsFunc(problems, func(p admin.Problem) bool {
-		if p.Code != problem.NoUsableWorker {
-			return false
-		}
-		if sums.Unavailable != nil {
-			return slices.ContainsFunc(sums.Unavailable, func(u admin.Unavailable) bool { return u.Context == app })
-		}
-		// Releases before 0.4.0 have only the text, which names the first few applications.
-		words := strings.FieldsFunc(p.Detail, func(c rune) bool { return strings.ContainsRune(" ,:;", c) })
-		return p.Context == app || slices.Contains(words, app)
+		return p.Code == problem.NoUsableWorker && slices.ContainsFunc(sums.Unavailable, func(u admin.Unavailable) bool { return u.Context == app })
 	})
 }

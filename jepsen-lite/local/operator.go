@@ -153,7 +153,7 @@ type order struct {
 var reloadOrder = order{"reload", admin.ReloadConfiguration.Request(endpoint.None{})}
 
 // settingsOrder forces settings with declared sites, because a variant can move a host name from one
-// site to another. It forces no others, because releases before 0.7.0 refuse that parameter.
+// site to another.
 func settingsOrder(s *feature.Settings) order {
 	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML()), Force: s.HasSites})}
 }

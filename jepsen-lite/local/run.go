@@ -35,7 +35,7 @@ type Config struct {
 	history.About
 	Workers  int            // number of workers, from 3 to 300
 	Program  string         // path of the quorate binary
-	Old      string         // optional commit of an older quorate for a mixed-version cluster
+	Old      string         // optional commit of the previous release for a mixed-version cluster
 	Dir      string         // results directory, which also holds the replicas' files
 	Progress func(Progress) // called once per second
 
@@ -108,11 +108,12 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Zones })
 	}
 	var set []string
-	if c.Old != "" { // older versions have no tracing, and keep the schema too low for `judge`, `sites` and later settings
+	if c.Old != "" { // these features need the newest schema
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return slices.Contains([]string{feature.Tracing, feature.ExpectedFailures, feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting}, name)
+			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting}, name)
 		})
-	} else if slices.Contains(l.features, feature.Tracing) {
+	}
+	if slices.Contains(l.features, feature.Tracing) {
 		collector, err := localcluster.StartCollector()
 		if err != nil {
 			return err

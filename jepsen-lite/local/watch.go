@@ -38,7 +38,7 @@ func (l *localRunner) watchStatus(ctx context.Context, w *workload.Watch, sample
 		l.timedQuery(ctx, r, "", func(ctx context.Context) {
 			if s, err := r.Status(ctx); err == nil {
 				named = append(named, s.Cluster.Leader)
-				if r == sampled && l.Old == "" { // older versions miss some harm
+				if r == sampled {
 					l.recordAlarms(asked, r.Name, s.Problems, &s.Workers)
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -107,7 +108,11 @@ func (r *router) attempt(d *route.Decision, facts *route.Request, matched *route
 		d.SessionCookie()
 	}
 	if sent {
-		d.Record(err != nil)
+		result := outcome.Served
+		if err != nil {
+			result = outcome.NoResponse
+		}
+		d.RecordOutcome(result)
 		d.Context.Ended(time.Since(r.born))
 	}
 	return session, sent, err

@@ -59,7 +59,7 @@ type Recent struct {
 	Times    [][2]uint32 `json:"times,omitempty"`   // the number and count of each nonempty latency bucket
 	Failing  []string    `json:"failing,omitempty"` // the workers that caused an application's latest errors
 
-	Outcomes outcome.Counts `json:"outcomes,omitzero"` // of an application or a worker; release 0.5.0 reports none
+	Outcomes outcome.Counts `json:"outcomes,omitzero"` // of an application or a worker
 	Excused  uint64         `json:"excused,omitempty"` // the errors that a rule exempts from the judgement
 }
 
@@ -172,7 +172,7 @@ func (m *Meter) recent(step int) Recent {
 
 // Minute is one replica's traffic in the last minute. It omits idle applications and workers.
 type Minute struct {
-	Seconds      float64           `json:"seconds"` // the length of the period; 0 in reports of older versions
+	Seconds      float64           `json:"seconds"` // the length of the period
 	All          Recent            `json:"all"`
 	Applications map[string]Recent `json:"applications"`    // by context path
 	Sites        map[string]Recent `json:"sites,omitempty"` // by the application's identity

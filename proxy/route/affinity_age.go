@@ -22,10 +22,6 @@ import (
 const (
 	lastUsePrefix  = "QUORATE_USED_"
 	maxLastUseName = len(lastUsePrefix) + 8
-
-	// lastUseSchema is the first schema version whose replicas all renew the time. In a cluster with
-	// older replicas, a session could be active without a renewal.
-	lastUseSchema = 6
 )
 
 // renewalInterval returns the age at which a response renews the time of last use.
@@ -64,7 +60,7 @@ func (f *Request) lastUse(affinityCookie, route string) (at time.Time, found boo
 // applications with this cookie, so their timeouts count too.
 func (t *Table) affinityTimeout(affinityCookie, route string, c *Context) time.Duration {
 	longest := c.Application().SessionTimeout
-	if longest == 0 || t.state.Schema() < lastUseSchema {
+	if longest == 0 {
 		return 0
 	}
 	w, ok := t.nodes.get(route)

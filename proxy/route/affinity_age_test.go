@@ -180,17 +180,6 @@ func TestTimeOfLastUseDoesNotOutlastItsSetting(t *testing.T) {
 	})
 }
 
-func TestAffinityCookieHasNoAgeBesideOlderReplicas(t *testing.T) {
-	c := &Context{}
-	twoTimedWorkers(t).table.eachContext("w1", Draining{}.Application(), func(found *Context) { c = found })
-	for version, want := range map[uint16]time.Duration{lastUseSchema - 1: 0, lastUseSchema: testSessionTimeout} {
-		s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: version, Commands: []fsm.Command{{Op: fsm.OpSchema, Version: version}}})
-		if got := Compile(s, Options{}).affinityTimeout("ROUTEID", "w1", c); got != want {
-			t.Errorf("schema version %d: got %s, want %s", version, got, want)
-		}
-	}
-}
-
 func FuzzLastUse(f *testing.F) {
 	for _, value := range []string{"1767225600000", "", "0", "-1", "1e9", "99999999999999999999", `"1"; a=b`} {
 		f.Add(value)

@@ -16,9 +16,6 @@ func TestAddingAndRemovingAnAlias(t *testing.T) {
 	if steps := w.explainedSteps(hostRequest(visitor)); !strings.Contains(steps, "is not listed until") {
 		t.Errorf("before the first session: %s", steps)
 	}
-	if d := Decide(w.table.WithNode(w.state.Node("w1")), hostRequest(visitor)); d.Node == nil {
-		t.Error("an override has listed the name")
-	}
 
 	w.apply(t, statusCommand("w1", 100))
 	w.start(t, 3, "localhost", 100, "/shop")

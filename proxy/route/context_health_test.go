@@ -200,7 +200,7 @@ func TestOutcomesOfNewSessionsAreCountedSeparatelyAndOnce(t *testing.T) {
 		w.complete(f, false)
 	}
 	d := w.complete(pathRequest("/shop"), true)
-	d.Record(true)
+	d.RecordOutcome(outcome.NoResponse)
 	others, fresh := d.Context.TakeOutcomes()
 	if others != (outlier.Counts{Requests: 4}) || fresh != (outlier.Counts{Requests: 1, Failures: 1}) {
 		t.Errorf("got %v for new sessions and %v for others", fresh, others)

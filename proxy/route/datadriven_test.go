@@ -176,7 +176,7 @@ func (w *fixture) applyLine(t *testing.T, b *strings.Builder, words []string) {
 		if r.Mess != "" {
 			fmt.Fprintf(b, "%s: %s\n", strings.Join(words, " "), r.Mess)
 		}
-		w.table = w.table.WithNode(s.Node(c.Route))
+		w.table = w.table.Update(s, []fsm.JVMRoute{c.Route}, nil, false)
 		w.local = true
 		return
 	}

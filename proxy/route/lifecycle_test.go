@@ -94,7 +94,7 @@ func TestRestoredBalancerDoesNotTakeOver(t *testing.T) {
 	backup := w.state
 	w.join(t, "new", "green")
 	w.leave(t, "old")
-	if w.apply(t, w.state.TowardBeside(backup, func(r fsm.JVMRoute) bool { return r == "new" })...); w.table.Node("old") == nil || w.outcome("/app") != "new" {
+	if w.apply(t, w.state.PlanRestore(backup, func(r fsm.JVMRoute) bool { return r == "new" }).Commands...); w.table.Node("old") == nil || w.outcome("/app") != "new" {
 		t.Errorf("the restored worker is %v, and requests reach %s", w.table.Node("old"), w.outcome("/app"))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/zones"
 )
 
@@ -397,7 +398,7 @@ func TestDistanceDoesNotMakeAVersionSlow(t *testing.T) {
 			d := Decide(replica.table, pathRequest("/shop", "JSESSIONID=a."+route))
 			d.Begin()
 			time.Sleep(took)
-			d.Record(false)
+			d.RecordOutcome(outcome.Served)
 			d.End()
 			return replica.stepOutcomes(c.t).New.All().Slow
 		}

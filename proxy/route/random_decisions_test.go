@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -246,7 +247,7 @@ func (c *randomCluster) send(out io.Writer, name string) {
 		}
 		d.Begin()
 		d.CountInZone(&f)
-		d.RecordStatus(status)
+		d.RecordOutcome(outcome.OfStatus(status))
 		c.writeEffects(out, &d, &f)
 		if ends {
 			d.End()

@@ -9,16 +9,14 @@ import (
 )
 
 // A remembered host name is listed even if no worker has it, so that its requests do
-// not reach another site. The table mirrors the names of the state. While the state cannot record
-// names, because an upgrade is not finalized, the table adds those that it sees.
+// not reach another site. The table mirrors the names of the state.
 
 // rememberedHosts holds the remembered host names.
 type rememberedHosts struct {
-	names       trie[string] // by normalized name, the spelling in the state
-	bytes       int          // total length of the names, counted as for fsm.MaxHostBytes
-	vacant      int          // number of names that no virtual host has
-	wildcards   int          // number of wildcard names
-	uncommitted bool         // a name comes from Table.WithNode
+	names     trie[string] // by normalized name, the spelling in the state
+	bytes     int          // total length of the names, counted as for fsm.MaxHostBytes
+	vacant    int          // number of names that no virtual host has
+	wildcards int          // number of wildcard names
 }
 
 // A RememberedHost is a host name that belongs to a site.
@@ -56,27 +54,11 @@ func (b *builder) updateHosts(old *fsm.State) {
 	if old != nil && old.Schema() == b.state.Schema() {
 		added, incremental = b.state.HostsAddedSince(old)
 	}
-	switch {
-	case incremental && !b.remembered.uncommitted:
-	case b.state.RemembersHosts():
+	if !incremental {
 		b.remembered, added = rememberedHosts{}, b.state.Hosts()
-	default:
-		for _, o := range b.state.Outages() {
-			b.rememberLocally(o.SiteNames())
-		}
 	}
 	for _, name := range added {
 		b.rememberHost(name)
-	}
-}
-
-// rememberLocally adds names that the state cannot record, up to the same limit.
-func (b *builder) rememberLocally(names []string) {
-	for _, name := range names {
-		if b.remembered.bytes < fsm.MaxHostBytes && !b.remembers(hostname.NormalizeAlias(name)) {
-			b.rememberHost(name)
-			b.remembered.uncommitted = b.state.RemembersHosts()
-		}
 	}
 }
 
@@ -96,14 +78,4 @@ func (b *builder) rememberHost(spelling string) {
 	if strings.HasPrefix(name, ".") {
 		b.remembered.wildcards++
 	}
-}
-
-func (t *Table) siteNamesOf(n *fsm.Node) (names []string) {
-	if t.ownerOf(n) != "" {
-		return nil
-	}
-	for _, v := range n.VHosts {
-		names = append(names, t.state.SiteNames(v.Aliases, n.Route, n.Config.Host)...)
-	}
-	return names
 }

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,35 +132,6 @@ func TestHostIsRememberedWithoutLeader(t *testing.T) {
 	w.checkOutcomes(t, map[string]string{"a/": "404", "uncommitted/": "w2"})
 }
 
-func TestReplicaRemembersHostsBeforeFinalization(t *testing.T) {
-	w := &fixture{state: fsm.New(), table: Compile(fsm.New(), Options{}), now: 1000}
-	w.apply(t, fsm.Command{Op: fsm.OpSchema, Version: 5})
-	w.start(t, 1, "stopped", 100, "/")
-	w.start(t, 2, "crashed", 100, "/login")
-	w.start(t, 3, "other", 100, "/")
-	w.apply(t, leaveCommand("w1"), fsm.Command{Op: fsm.OpExpire, Route: "w2"})
-	checkNotForwarded(t, w.table, "stopped/")
-	w.checkOutcomes(t, map[string]string{"crashed/": "404", "unclaimed/": "w3"})
-
-	var snapshot bytes.Buffer
-	if err := w.state.WriteSnapshot(&snapshot); err != nil {
-		t.Fatal(err)
-	}
-	installed, err := fsm.ReadSnapshot(&snapshot)
-	if err != nil {
-		t.Fatal(err)
-	}
-	table, _ := new(Updater).Reset(w.table, installed)
-	checkNotForwarded(t, table, "stopped/")
-
-	// After a restart, the replica first sees the name on a lingering context.
-	w.table = Compile(w.state, Options{})
-	w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: nodeConfig(8001)})
-	w.apply(t, appCommand(fsm.OpEnable, "w1", "stopped", "/"))
-	w.apply(t, leaveCommand("w1"))
-	checkNotForwarded(t, w.table, "stopped/")
-}
-
 func TestRememberedHostsAreListedInOrder(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "d.example,b.example", 100, "/")
@@ -173,31 +143,5 @@ func TestRememberedHostsAreListedInOrder(t *testing.T) {
 	}
 	if vacant, full := w.table.HostUsage(); vacant != 2 || full {
 		t.Errorf("%d are vacant, full: %t", vacant, full)
-	}
-}
-
-func TestLocallyRememberedHostsCountOnceTowardsTheLimit(t *testing.T) {
-	b := newFixture().table.newBuilder()
-	b.remembered.bytes = fsm.MaxHostBytes - 2*len("a.example")
-	b.rememberLocally([]string{"a.example", "a.example:80", "b.example", "c.example"})
-	if got, want := b.RememberedHosts(), []RememberedHost{{Name: "a.example"}, {Name: "b.example"}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	b.rememberHost("A.example")
-	if vacant, full := b.HostUsage(); vacant != 2 || !full {
-		t.Errorf("%d are vacant, full: %t", vacant, full)
-	}
-}
-
-func TestHostOfAnUncommittedNodeIsRememberedUntilTheNextUpdate(t *testing.T) {
-	w, preview := newFixture(), newFixture()
-	w.start(t, 1, "localhost", 100, "/")
-	preview.start(t, 1, "a.example", 100, "/")
-	table := w.table.WithNode(preview.state.Node("w1"))
-	if got := table.RememberedHosts(); !slices.Equal(got, []RememberedHost{{"a.example", true}}) {
-		t.Errorf("got %v", got)
-	}
-	if got := table.Update(w.state, []fsm.JVMRoute{"w1"}, nil, false).RememberedHosts(); got != nil {
-		t.Errorf("after the update: got %v", got)
 	}
 }

@@ -27,17 +27,10 @@ type rollout struct {
 	values [fsm.NewVersion + 1]string // its value for each version
 }
 
-// balancerCookieSchema is the schema version from which two balancers can have a rollout under one host name and path,
-// and therefore need separate cookies. Until then, the name is the one that replicas of earlier releases use.
-const balancerCookieSchema = 8
-
-func compileRollout(x *fsm.Rollout, schema uint16) *rollout {
+func compileRollout(x *fsm.Rollout) *rollout {
 	r := &rollout{Rollout: x, testers: rules.ParseNetworks(x.Plan.PreviewClients)}
 	r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
-	application := string(x.Path)
-	if schema >= balancerCookieSchema {
-		application = x.Balancer + application
-	}
+	application := x.Balancer + string(x.Path)
 	// The cookie's path is "/", because rules can publish the application under any path.
 	r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(application)>>40, 36)
 	id := strconv.FormatInt(x.ID, 36)

@@ -57,7 +57,7 @@ func (s *session) next(f *Request, p *Policy) bool {
 		s.line++
 		s.from = 0
 	}
-	if !f.Path.inner().HasParams() {
+	if !f.Path.HasParams() {
 		return false
 	}
 	for path := f.Path.Sent(); ; {

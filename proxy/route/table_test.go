@@ -34,16 +34,6 @@ func TestUpdateEqualsCompile(t *testing.T) {
 					fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: c.Route, Config: nodeConfig(1)})
 			}
 			w.apply(rt, commands...)
-			if rapid.IntRange(0, 9).Draw(rt, "overlay") == 0 {
-				// Apply an uncommitted override. The next update of the node must replace it.
-				c := anyCommand(rt)
-				if s, r := fsm.Preview(w.state, c); r.Changed {
-					if n := s.Node(c.Route); n != nil {
-						w.table = w.table.WithNode(n)
-					}
-				}
-				w.table = w.table.Update(w.state, []fsm.JVMRoute{c.Route}, nil, false)
-			}
 			want := dumpTable(Compile(w.state, Options{Carries: supportsProtocol}))
 			if got := dumpTable(w.table); got != want {
 				rt.Fatalf("updated:\n%s\ncompiled:\n%s", got, want)

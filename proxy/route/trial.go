@@ -34,7 +34,6 @@ type trials struct {
 	// The values from fsm.State, kept to detect changes.
 	rollouts []*fsm.Rollout
 	rolls    []*fsm.Roll
-	schema   uint16
 
 	byPath         map[string][]*trial // nil if there are none
 	ofWholeWorkers []*trial            // the rolls that restart workers
@@ -47,13 +46,13 @@ func isSameSlice[T any](a, b []T) bool {
 
 // update compiles the trials of s. Each keeps its counters until it starts another step.
 func (all *trials) update(s *fsm.State) {
-	if isSameSlice(s.Rollouts(), all.rollouts) && isSameSlice(s.Rolls(), all.rolls) && s.Schema() == all.schema {
+	if isSameSlice(s.Rollouts(), all.rollouts) && isSameSlice(s.Rolls(), all.rolls) {
 		return
 	}
 	earlier := all.byPath
-	*all = trials{rollouts: s.Rollouts(), rolls: s.Rolls(), schema: s.Schema()}
+	*all = trials{rollouts: s.Rollouts(), rolls: s.Rolls()}
 	for _, x := range s.Rollouts() {
-		all.add(x.Path, &trial{rollout: compileRollout(x, s.Schema()), id: x.ID, step: x.Step, isSplit: x.Percent() > 0 && x.Percent() < 100}, earlier)
+		all.add(x.Path, &trial{rollout: compileRollout(x), id: x.ID, step: x.Step, isSplit: x.Percent() > 0 && x.Percent() < 100}, earlier)
 	}
 	for _, x := range s.Rolls() {
 		if x.ToBalancer != "" {

@@ -19,7 +19,11 @@ import (
 func (w *fixture) complete(f *Request, failed bool) Decision {
 	d := Decide(w.table, f)
 	d.Begin()
-	d.Record(failed)
+	result := outcome.Served
+	if failed {
+		result = outcome.NoResponse
+	}
+	d.RecordOutcome(result)
 	d.End()
 	return d
 }
@@ -193,7 +197,7 @@ func (w *fixture) timed(worker string, took time.Duration, status int) {
 	d := Decide(w.table, pathRequest("/shop", "JSESSIONID=a."+worker))
 	d.Begin()
 	<-time.After(took)
-	d.RecordStatus(status)
+	d.RecordOutcome(outcome.OfStatus(status))
 	d.End()
 }
 
@@ -222,7 +226,7 @@ func TestTrialClassifiesRequestsByTheOldVersionsPace(t *testing.T) {
 		if got := w.stepOutcomes(t).New.All(); got.Hung != 1 {
 			t.Errorf("during the hang: got %+v", got)
 		}
-		hung.Record(true)
+		hung.RecordOutcome(outcome.NoResponse)
 		want = errorrate.Tally{Requests: 3, Failures: 1, ClientErrors: 1, Slow: 1}
 		if got := w.stepOutcomes(t).New.All(); got != want {
 			t.Errorf("after the hang: got %+v, want %+v", got, want)
@@ -244,7 +248,7 @@ func TestFullNewVersionDivertsNewSessionsAndCountsRejections(t *testing.T) {
 		t.Fatalf("got %s, %s and %s", visitor.Node.Route, tester.Node.Route, session.Node.Route)
 	}
 	visitor.Begin()
-	visitor.RecordStatus(200)
+	visitor.RecordOutcome(outcome.OfStatus(200))
 	session.RecordRejection()
 	got := w.stepOutcomes(t)
 	if got.New.All() != (errorrate.Tally{Requests: 1, Failures: 1, Diverted: 1}) || got.Old.All() != (errorrate.Tally{Requests: 1}) {
@@ -607,13 +611,11 @@ func TestExplainNamesHowASessionWithoutAWorkerGetsItsVersion(t *testing.T) {
 	}
 }
 
-func TestBalancersHaveSeparateVersionCookiesFromSchema8(t *testing.T) {
-	for schema, wantSame := range map[uint16]bool{7: true, 8: false} {
-		prod := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "prod"}, schema)
-		stage := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "stage"}, schema)
-		if (prod.cookie == stage.cookie) != wantSame {
-			t.Errorf("schema %d: the cookies are %s and %s", schema, prod.cookie, stage.cookie)
-		}
+func TestBalancersHaveSeparateVersionCookies(t *testing.T) {
+	prod := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "prod"})
+	stage := compileRollout(&fsm.Rollout{Path: "/shop", Balancer: "stage"})
+	if prod.cookie == stage.cookie {
+		t.Errorf("both have the cookie %s", prod.cookie)
 	}
 }
 

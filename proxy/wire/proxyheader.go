@@ -38,13 +38,6 @@ func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err 
 	return h, rest, err
 }
 
-// ReadProxyHeader is like Conn.ProxyHeader, but returns only the client's address. The result named
-// local is true if the header contains no client address.
-func ReadProxyHeader(c *Conn, deadline time.Time) (src netip.AddrPort, local bool, rest []byte, err error) {
-	h, rest, err := c.ProxyHeader(deadline)
-	return h.Client, err == nil && !h.Client.IsValid(), rest, err
-}
-
 func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	begin, err := readProxyPrefix(r)
 	if err != nil {

@@ -88,7 +88,7 @@ func TestProxyHeader(t *testing.T) {
 				}
 				peerWrite(t, p, test.sent+behind)
 				p.CloseWrite()
-				src, isLocal, rest, err := ReadProxyHeader(c, time.Now().Add(testTimeout))
+				src, isLocal, rest, err := readClient(c, time.Now().Add(testTimeout))
 				if (err != nil) != (test.want == bad) || isLocal != (test.want == local) {
 					t.Fatalf("got %v, local %v, %v", src, isLocal, err)
 				}
@@ -152,7 +152,7 @@ func TestProxyHeaderSlow(t *testing.T) {
 				p.Write([]byte(header[i : i+1]))
 			}
 		}()
-		src, _, rest, err := ReadProxyHeader(c, time.Now().Add(testTimeout))
+		src, _, rest, err := readClient(c, time.Now().Add(testTimeout))
 		if src.String() != "192.0.2.7:4711" || len(rest) > 0 || err != nil {
 			t.Fatal(src, rest, err)
 		}
@@ -160,7 +160,7 @@ func TestProxyHeaderSlow(t *testing.T) {
 	for _, cut := range []string{"", "PROXY TCP4 ", string(proxyproto.SIGV2)} {
 		c, p := plainConn(t)
 		peerWrite(t, p, cut)
-		_, _, _, err := ReadProxyHeader(c, time.Now().Add(20*time.Millisecond))
+		_, _, _, err := readClient(c, time.Now().Add(20*time.Millisecond))
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatalf("%q: %v", cut, err)
 		}
@@ -197,4 +197,11 @@ func FuzzProxyHeader(f *testing.F) {
 			t.Fatalf("%q: whole %+v, byte by byte %+v", sent, whole, bytewise)
 		}
 	})
+}
+
+// readClient is like Conn.ProxyHeader, but returns only the client's address. The result named
+// local is true if the header contains no client address.
+func readClient(c *Conn, deadline time.Time) (src netip.AddrPort, local bool, rest []byte, err error) {
+	h, rest, err := c.ProxyHeader(deadline)
+	return h.Client, err == nil && !h.Client.IsValid(), rest, err
 }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +22,7 @@ func exportBundle(t *testing.T, r *Reader, redact bool) string {
 	defer f.Close()
 	write := r.Export
 	if redact {
-		write = r.ExportRedacted
+		write = func(w io.Writer) error { return r.ExportWith(w, ExportOptions{Redact: true}) }
 	}
 	if err := write(f); err != nil {
 		t.Fatal(err)

@@ -125,20 +125,10 @@ func (w *Writer) fetchBefore(ctx context.Context, first *segment) error {
 // fetchBase returns an index before the given one, and the state from which to replay after it.
 func (w *Writer) fetchBase(ctx context.Context, before uint64) (uint64, *fsm.State, error) {
 	packed, err := w.cfg.Earlier(ctx, before)
-	switch {
-	case len(packed) > 0:
-		return unpackSnapshot(packed, before, w.dec)
-	case !errors.Is(err, errors.ErrUnsupported):
+	if len(packed) == 0 {
 		return 0, nil, errors.Join(errNoEarlier, err)
 	}
-	// Without a snapshot, replay can start only at the first entry of the cluster. Ask for few
-	// entries, because a replica that lacks that one responds with those that it has.
-	const probe = 1000
-	list, err := w.cfg.Missing(ctx, 0, min(before, probe))
-	if len(list) == 0 {
-		return 0, nil, errors.Join(errNoEarlier, err)
-	}
-	return 0, fsm.New(), nil
+	return unpackSnapshot(packed, before, w.dec)
 }
 
 // prepend adds staged segments to the start of the archive, newest first, until one exceeds a

@@ -49,10 +49,6 @@ func newJoiner(t *testing.T) *joiner {
 	return j
 }
 
-func (j *joiner) usePeerWithoutSnapshots() {
-	j.cfg.Earlier = func(context.Context, uint64) ([]byte, error) { return nil, errors.ErrUnsupported }
-}
-
 // run runs a Writer for some minutes, checks that its archive is intact, and describes it.
 func (j *joiner) run() Info {
 	j.t.Helper()
@@ -74,23 +70,13 @@ func (j *joiner) run() Info {
 	return v.Info
 }
 
-// withBothPeers runs a test with a peer that sends snapshots, and with one that cannot.
-func withBothPeers(t *testing.T, test func(*testing.T, *joiner)) {
-	for _, name := range []string{"snapshots", "only entries"} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				j := newJoiner(t)
-				if name == "only entries" {
-					j.usePeerWithoutSnapshots()
-				}
-				test(t, j)
-			})
-		})
-	}
+// withJoiner runs a test in virtual time.
+func withJoiner(t *testing.T, test func(*testing.T, *joiner)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newJoiner(t)) })
 }
 
 func TestEarlierEntriesAreFetchedAfterAnInterruption(t *testing.T) {
-	withBothPeers(t, func(t *testing.T, j *joiner) {
+	withJoiner(t, func(t *testing.T, j *joiner) {
 		j.maxBatches = 5
 		if got := j.run(); got.Entries == 610 {
 			t.Fatal("the peer did not die in time")
@@ -113,7 +99,7 @@ func TestEarlierEntriesStayWithinRetention(t *testing.T) {
 		"size": func(j *joiner) { j.cfg.MaxAge, j.cfg.MaxBytes = 6*24*time.Hour, j.peer.Info()[0].Bytes/2 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBothPeers(t, func(t *testing.T, j *joiner) {
+			withJoiner(t, func(t *testing.T, j *joiner) {
 				limit(j)
 				got := j.run()
 				if got.Entries < 110 || got.Entries > 315 || (j.cfg.MaxBytes > 0 && got.Bytes > j.cfg.MaxBytes) {
@@ -138,7 +124,7 @@ func (j *joiner) advance(n int, interval time.Duration) {
 }
 
 func TestDeletedEntriesAreNotFetchedAgain(t *testing.T) {
-	withBothPeers(t, func(t *testing.T, j *joiner) {
+	withJoiner(t, func(t *testing.T, j *joiner) {
 		j.cfg.MaxAge = 6 * 24 * time.Hour
 		j.cfg.MaxBytes = j.run().Bytes / 2
 		left := j.run().Entries
@@ -157,7 +143,7 @@ func TestDeletedEntriesAreNotFetchedAgain(t *testing.T) {
 }
 
 func TestForeignHistoryIsNotAdopted(t *testing.T) {
-	withBothPeers(t, func(t *testing.T, j *joiner) {
+	withJoiner(t, func(t *testing.T, j *joiner) {
 		j.cfg.Dir = t.TempDir()
 		j.history.last, j.history.state = j.peer.Info()[0].Last, fsm.New()
 		mustWrite(t, Config{Dir: j.cfg.Dir, Replica: "lb2"}, j.history, 10)
@@ -177,11 +163,11 @@ func TestFetchedEntriesKeepTheirResults(t *testing.T) {
 	}
 }
 
-// A peer without snapshots sends its whole history before any of it can be verified.
+// All entries after a snapshot arrive before any of them can be verified.
 func TestStagedSegmentsStayNearTheSizeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := newJoiner(t)
-		j.usePeerWithoutSnapshots()
+		j.cfg.Earlier = func(context.Context, uint64) ([]byte, error) { return j.peer.PackSnapshot(j.peer.Info()[0].First), nil }
 		j.cfg.MaxAge, j.cfg.MaxBytes = 6*24*time.Hour, j.peer.Info()[0].Bytes/12
 		fetch, most := j.cfg.Missing, 0
 		j.cfg.Missing = func(ctx context.Context, after, to uint64) ([]Record, error) {

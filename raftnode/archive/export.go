@@ -29,11 +29,6 @@ type ExportOptions struct {
 // Export writes all archives, unmodified, to a bundle.
 func (r *Reader) Export(w io.Writer) error { return r.ExportWith(w, ExportOptions{}) }
 
-// ExportRedacted is ExportWith with the option Redact.
-func (r *Reader) ExportRedacted(w io.Writer) error {
-	return r.ExportWith(w, ExportOptions{Redact: true})
-}
-
 // ExportWith writes the history to a bundle.
 func (r *Reader) ExportWith(w io.Writer, o ExportOptions) error {
 	x := rewriting{after: o.After, mask: o.Mask, replica: r.copies[0].replicaName()}

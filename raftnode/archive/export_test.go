@@ -176,13 +176,13 @@ func TestExportWithoutATemporaryDirectoryUsesThatOfTheArchive(t *testing.T) {
 	for _, name := range []string{"TMPDIR", "TMP", "SystemTemp"} {
 		t.Setenv(name, filepath.Join(r.copies[0].dir, "missing"))
 	}
-	if err := r.ExportRedacted(io.Discard); err != nil {
+	if err := r.ExportWith(io.Discard, ExportOptions{Redact: true}); err != nil {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(r.copies[0].dir); len(left) != len(segments) {
 		t.Errorf("the archive has the files %v, %v", left, err)
 	}
-	if err := bundle.ExportRedacted(io.Discard); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "missing") {
+	if err := bundle.ExportWith(io.Discard, ExportOptions{Redact: true}); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "missing") {
 		t.Errorf("a bundle has no directory, but got %v", err)
 	}
 }

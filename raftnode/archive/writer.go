@@ -34,8 +34,7 @@ type Config struct {
 
 	// Earlier returns the result of PackSnapshot for another replica's archive, or nothing. With it
 	// and Missing, the Writer fetches the entries before its first one, within the retention limits.
-	// errors.ErrUnsupported means that a replica may have entries, but cannot send snapshots. If
-	// Earlier is nil, nothing is fetched.
+	// If Earlier is nil, nothing is fetched.
 	Earlier func(ctx context.Context, before uint64) ([]byte, error)
 }
 

@@ -16,10 +16,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // startFakeReplica serves the admin API of a replica in which the workers w1, w2 and w3 serve
@@ -38,6 +40,9 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 	}
 	table := proxy.TableOf(state)
 	table.Node("w3").Doubt("connection refused", false)
+	view := clusterstatus.View{Table: table, Probes: map[fsm.JVMRoute]clusterstatus.Probe{"w3": {Unreachable: true}}}
+	report := raftnode.Report{Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}, Unreachable: []fsm.JVMRoute{"w3"}}
+	view.Members = []raftnode.Member{{Name: "lb1", Self: true, Reachable: true, Report: report}}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any
 		switch path := r.URL.Path; {
@@ -50,7 +55,10 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
-		case path == admin.ResolveSelector.Path, path == admin.GetStatus.Path:
+		case path == admin.ResolveSelector.Path:
+			resolveUndeclared(w, r)
+			return
+		case path == admin.GetStatus.Path:
 			respond(w, r, http.StatusNotFound)
 			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
@@ -61,8 +69,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			name := strings.Split(path, "/")[4]
 			drain := admin.Drain{Route: name, Idle: 90, Hold: stateview.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
 			if r.URL.Query().Has("dry_run") {
-				list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
-				drain.Unserved = list.Without(name, "", "")
+				drain.Unserved = view.UnservedWithout(fsm.JVMRoute(name), "", "")
 			}
 			answer = drain
 		}

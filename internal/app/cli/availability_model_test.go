@@ -17,6 +17,8 @@ import (
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -140,18 +142,22 @@ func startAvailabilityModel(t *testing.T) *availabilityModel {
 		Status:        func() admin.Status { return admin.Status{} },
 		History:       func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
 		Traffic:       func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
-		Drained:       func(context.Context, string, string) admin.Drain { return admin.Drain{} },
+		Counters:      func(context.Context, counters.Query) []counters.Replica { return nil },
+		Drained:       func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
 	})
 	api, err := admin.Open(admin.Config{
 		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Console: pages.Pages(), Workers: m.workers,
 		Failed: func(c *fsm.Command) []fsm.JVMRoute { return m.view.Load().FailedFor(c) },
+		Impact: func(before, after *fsm.State) []string { return appid.Strings(m.view.Load().Impact(before, after)) },
 		CheckKeep: func(c *fsm.Command, keep int, others []string) string {
 			return m.view.Load().CheckKeep(c, keep, others)
 		},
 		Operate: admin.Operations{
-			Read:    func(context.Context) (*fsm.State, time.Duration, error) { return m.view.Load().Table.State(), 0, nil },
-			Drained: func(context.Context, fsm.JVMRoute, fsm.Path) admin.Drain { return admin.Drain{} },
+			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return m.view.Load().Table.State(), 0, nil },
+			Drained:       func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
+			ReadConfirmed: func(context.Context) (*fsm.State, error) { return m.view.Load().Table.State(), nil },
+			Unconfirmed:   func(context.Context, uint64) []string { return nil },
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, uint64, error) {
 				_, result := fsm.Preview(m.view.Load().Table.State(), c)
 				return result, 1, nil

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -46,7 +45,6 @@ func statusCodeOf(err error) int {
 func (c *apiClient) statusError(request endpoint.Request, status int, body []byte) error {
 	e := &apiError{addr: c.addr, status: status}
 	if json.Unmarshal(body, &e.response) == nil && e.response.Detail != "" {
-		e.response.Code = cmp.Or(e.response.Code, releasedErrorCode(status, e.response.Detail))
 		if hint := c.hintFor(&e.response); hint != "" {
 			return textfmt.WithHint(e, hint)
 		}
@@ -69,27 +67,11 @@ func (c *apiClient) hintFor(e *endpoint.Error) string {
 		return "Provide a different token with --token-file FILE. An admin can create one with `quorate tokens add NAME --role ROLE`"
 	case endpoint.TokenUnverified:
 		return "Try again when `quorate health` succeeds, or use a token from admin.tokens_file"
-	case endpoint.UnknownEndpoint, endpoint.UnknownParameter:
+	case endpoint.UnknownEndpoint, endpoint.UnknownParameter, "": // every supported release sends a code
 		return hintOlderReplica
 	}
 	if e.Field != "" && e.Detail == fmt.Sprintf("unknown field %q", e.Field) { // this error has no code of its own
 		return hintOlderReplica + ". Upgrade it, or select an upgraded replica with --addr"
 	}
 	return e.Hint
-}
-
-// releasedErrorCode returns the code of an error from release 0.4.0 or earlier, which send none. It
-// can rely on their wording, because that no longer changes.
-func releasedErrorCode(status int, detail string) endpoint.Code {
-	switch {
-	case strings.HasPrefix(detail, "no endpoint has the path"):
-		return endpoint.UnknownEndpoint
-	case strings.HasPrefix(detail, "unknown query parameter"):
-		return endpoint.UnknownParameter
-	case strings.HasPrefix(detail, "the shared settings have changed since"):
-		return endpoint.SettingsChanged
-	case status == http.StatusBadRequest && strings.Contains(detail, "instead of a secret"):
-		return endpoint.MaskedSecret
-	}
-	return endpoint.GeneralCode(status)
 }

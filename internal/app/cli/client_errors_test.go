@@ -26,14 +26,10 @@ func TestErrorResponsesGetACodeAndAHint(t *testing.T) {
 		{404, `{"code": "not_found", "detail": "no endpoint has the path", "hint": "Look again"}`, "", endpoint.NotFound, "Look again"},
 		{401, `{"code": "token_unverified", "detail": "not ready"}`, "t", endpoint.TokenUnverified, "Try again when"},
 		{401, `{"code": "unauthorized", "detail": "no"}`, "t", endpoint.Unauthorized, "Provide a different token"},
-
-		// Release 0.4.0 sends no codes.
-		{401, `{"detail": "no"}`, "", endpoint.Unauthorized, "Provide a token"},
-		{404, `{"detail": "no endpoint has the path /x"}`, "", endpoint.UnknownEndpoint, "older version"},
-		{400, `{"detail": "unknown query parameter x"}`, "", endpoint.UnknownParameter, "older version"},
-		{409, `{"detail": "the shared settings have changed since index 7"}`, "", endpoint.SettingsChanged, ""},
-		{400, `{"detail": "has * instead of a secret"}`, "", endpoint.MaskedSecret, ""},
-		{404, `{"detail": "no worker \"instead of a secret\""}`, "", endpoint.NotFound, ""},
+		{401, `{"code": "unauthorized", "detail": "no"}`, "", endpoint.Unauthorized, "Provide a token"},
+		{404, `{"code": "unknown_endpoint", "detail": "no endpoint has the path /x"}`, "", endpoint.UnknownEndpoint, "older version"},
+		{400, `{"code": "unknown_parameter", "detail": "unknown query parameter x"}`, "", endpoint.UnknownParameter, "older version"},
+		{409, `{"detail": "an unsupported release sends no code"}`, "", "", "older version"},
 	} {
 		c := &apiClient{token: test.token}
 		err := c.statusError(admin.GetStatus.Request(admin.AtRequest{}), test.status, []byte(test.body))

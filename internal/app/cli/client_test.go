@@ -56,7 +56,7 @@ func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked++
 		w.WriteHeader(http.StatusUnauthorized)
-		_, _ = w.Write([]byte(`{"detail":"a token with the view role is required: no token was supplied"}`))
+		_, _ = w.Write([]byte(`{"code":"unauthorized","detail":"a token with the view role is required: no token was supplied"}`))
 	}))
 	defer s.Close()
 	var out, errs bytes.Buffer
@@ -104,7 +104,7 @@ func TestClientExplainsWrongPortAndTimeout(t *testing.T) {
 	defer worker.Close()
 	known := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
-		_, _ = w.Write([]byte(`{"detail":"a token with the view role is required: the supplied token is not listed in admin.tokens_file"}`))
+		_, _ = w.Write([]byte(`{"code":"unauthorized","detail":"a token with the view role is required: the supplied token is not listed in admin.tokens_file"}`))
 	}))
 	defer known.Close()
 	token := filepath.Join(t.TempDir(), "token")

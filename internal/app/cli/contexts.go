@@ -91,7 +91,7 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 				byKey[key] = row
 				rows = append(rows, row)
 			}
-			o := w.ObstaclesOf(&c)
+			o := c.Obstacles
 			x := contextWorker{Route: w.Route, Usable: o.IsAvailable(), Why: w.Why}
 			switch {
 			case w.Status == route.StatusHeld || w.Status == route.StatusDraining:

@@ -6,17 +6,18 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
 func TestContextsText(t *testing.T) {
-	on := func(path, effective string, hold *admin.Hold) admin.Context {
-		return admin.Context{Path: path, Aliases: []string{"localhost"}, Status: "ENABLED", Effective: effective, Hold: hold, Requests: 2}
+	on := func(path, effective string, hold *admin.Hold, obstacles eligibility.Obstacles) admin.Context {
+		return admin.Context{Path: path, Aliases: []string{"localhost"}, Status: "ENABLED", Effective: effective, Hold: hold, Obstacles: obstacles, Requests: 2}
 	}
 	workers := []admin.Worker{
-		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/shop", "ENABLED", nil), on("/api", "STOPPED", nil)}},
-		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`, Contexts: []admin.Context{on("/shop", "DISABLED", nil)}},
-		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/api", "DISABLED", &admin.Hold{Mode: "drain", By: "ops"})}},
+		{Route: "app-10", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/shop", "ENABLED", nil, 0), on("/api", "STOPPED", nil, eligibility.Stopped)}},
+		{Route: "app-2", Balancer: "mycluster", Why: `by ops 4m ago ("kernel update"): no new sessions; 2 requests in flight`, Contexts: []admin.Context{on("/shop", "DISABLED", nil, eligibility.Drained)}},
+		{Route: "app-3", Balancer: "mycluster", Status: "up", Usable: true, Why: "accepts new sessions", Contexts: []admin.Context{on("/api", "DISABLED", &admin.Hold{Mode: "drain", By: "ops"}, eligibility.Drained)}},
 	}
 	var b bytes.Buffer
 	printContexts(&b, applicationsOf(workers))
@@ -40,7 +41,11 @@ func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
 		{ignored, ignored, 2, "b: fails its health check: status 503"},
 	} {
 		worker := func(name string, h *admin.ContextHealth) admin.Worker {
-			return admin.Worker{Route: name, Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Effective: "ENABLED", Health: h}}}
+			shop := admin.Context{Path: "/shop", Effective: "ENABLED", Health: h}
+			if h != nil {
+				shop.Obstacles = eligibility.OfHealth(h.State, h.AllFailing)
+			}
+			return admin.Worker{Route: name, Status: "up", Usable: true, Contexts: []admin.Context{shop}}
 		}
 		rows := applicationsOf([]admin.Worker{worker("a", x.a), worker("b", x.b)})
 		var b strings.Builder

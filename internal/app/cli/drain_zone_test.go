@@ -103,19 +103,6 @@ func TestMaintenanceOfAZoneRespectsEarlierHolds(t *testing.T) {
 	runAgainst(s, "release --zone dc1 --wait --timeout 30s").want(t, 0, "w1 released, and accepts", "w2 is released, but all")
 }
 
-func TestZoneIsMarkedOnlyIfTheClusterCanRecordIt(t *testing.T) {
-	for schema, want := range map[uint16]bool{7: false, 8: true} {
-		var status admin.Status
-		status.Cluster.Schema = schema
-		g, output := stubs{on(admin.GetStatus, status)}.connect()
-		target := holdTarget{group: workerGroup{zone: "dc1"}}
-		err := target.markForZone(t.Context(), g)
-		if err != nil || target.ForZone != want || strings.Contains(fmt.Sprint(output), "upgrade finalize") == want {
-			t.Errorf("schema %d: marked %t, %v, %q", schema, target.ForZone, err, output)
-		}
-	}
-}
-
 // startBackend returns the address of a server that responds to every request with 200.
 func startBackend(t *testing.T) string {
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))

@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/servertest"
 )
 
@@ -26,10 +25,4 @@ func TestDryRunsChangeNothing(t *testing.T) {
 
 	wantHolds(t, s, "w", "w1/shop")
 	wantText(t, s.Status(t).Workers.Total, "2")
-}
-
-func TestDryRunIsNotSentToAReplicaThatCouldIgnoreIt(t *testing.T) {
-	old := stubs{on(admin.GetStatus, admin.Status{Cluster: admin.Cluster{Schema: dryRunSchema - 1}})}
-	const refusal = "quorate: ... so nothing was sent\n  Upgrade ...\n"
-	runStubbed(t, []stubbedCommand{{"release w1 --dry-run", old, 1, refusal}, {"workers remove w1 --dry-run", old, 1, refusal}})
 }

@@ -48,11 +48,11 @@ func (s *eventScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.responses = s.responses[1:]
 	switch response {
 	case "401":
-		http.Error(w, `{"detail": "no such token"}`, http.StatusUnauthorized)
+		http.Error(w, `{"code": "unauthorized", "detail": "no such token"}`, http.StatusUnauthorized)
 	case tokenUnverified:
 		http.Error(w, `{"code": "token_unverified", "detail": "this replica is not ready"}`, http.StatusUnauthorized)
 	case "503":
-		http.Error(w, `{"detail": "starting"}`, http.StatusServiceUnavailable)
+		http.Error(w, `{"code": "unavailable", "detail": "starting"}`, http.StatusServiceUnavailable)
 	default:
 		io.WriteString(w, response)
 	}

@@ -169,7 +169,7 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
 	h := d.Hold
-	holdsLosingVersion := h != nil && (h.ByRollout || isUnmarkedLoss(h))
+	holdsLosingVersion := h != nil && h.ByRollout
 	if op != releaseIntent && holdsLosingVersion {
 		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
 	}

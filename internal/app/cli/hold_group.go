@@ -112,7 +112,7 @@ func (w workerGroup) emptyError(scope string, others []string) error {
 	return fmt.Errorf("--zone: no worker of %s is in the zone %q; it has workers in %s", scope, w.zone, textfmt.Some(others, 10))
 }
 
-// zonesOf returns the names in shared.zones. Replicas of earlier releases lack that setting.
+// zonesOf returns the names in shared.zones.
 func zonesOf(settings admin.SharedKeys) (names []string, err error) {
 	var zones []struct{ Name string }
 	for _, k := range settings.Keys {

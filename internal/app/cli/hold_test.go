@@ -45,7 +45,7 @@ func TestReleaseWaitsForAWorkerThatIsStarting(t *testing.T) {
 	if _, err := (&releaser{g: g, wait: true}).releaseEach(t.Context(), []string{"w1"}); err != nil {
 		t.Error(err)
 	}
-	wantText(t, new(releaser).staysOut(&admin.Readiness{Route: "w1"}, keptHolds{}, g.knownWorkers(t.Context())), "false")
+	wantText(t, new(releaser).staysOut(&admin.Readiness{Route: "w1"}, g.knownWorkers(t.Context())), "false")
 	wantText(t, output, "quorate: warning: release: lb1: refused; waiting for it to register\n")
 }
 

@@ -123,25 +123,6 @@ func (i *holdTarget) checkOneBalancer(g *globals, workers []admin.Worker, servin
 	return nil
 }
 
-// zoneHoldsSchema is the first schema version that records which holds were set for a zone.
-const zoneHoldsSchema = 8
-
-// markForZone sets i.ForZone if the target is in a zone, and the cluster can record that.
-func (i *holdTarget) markForZone(ctx context.Context, g *globals) error {
-	if i.group.zone == "" {
-		return nil
-	}
-	s, _, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
-	if err != nil {
-		return err
-	}
-	i.ForZone = s.Cluster.Schema >= zoneHoldsSchema
-	if !i.ForZone {
-		g.printWarning("until `quorate upgrade finalize`, the release of a zone also ends earlier drains and holds of its workers")
-	}
-	return nil
-}
-
 // warnAboutWorkersWithoutZone names the relevant workers that --zone leaves out although they may be in the zone.
 func warnAboutWorkersWithoutZone(g *globals, workers []admin.Worker, isRelevant func(admin.Worker) bool) {
 	var names []string
@@ -236,9 +217,7 @@ func hasApplication(w admin.Worker, id appid.ID) bool {
 // hold. It stops at the first error. For a dry run, it prints the effect instead.
 func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, args []string, do func() error) error {
 	workers, err := i.selectWorkers(ctx, g, args, false)
-	if err == nil {
-		err = i.markForZone(ctx, g)
-	}
+	i.ForZone = i.group.zone != ""
 	if err == nil && op == drainIntent && i.group.zone != "" {
 		workers, err = i.withoutHeldWorkers(ctx, g, workers)
 	}

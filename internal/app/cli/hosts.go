@@ -63,9 +63,6 @@ func printHosts(w io.Writer, list *admin.Hosts) {
 		t.Add(h.Name, state)
 	}
 	t.Print(w)
-	if !list.Replicated {
-		fmt.Fprintln(w, "\nUntil you run `quorate upgrade finalize`, each replica has its own list,\nand loses the names without a worker when it restarts.")
-	}
 }
 
 func hostsForgetCommand(g *globals) *cobra.Command {

@@ -90,9 +90,7 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.markForZone(ctx, r.g); err != nil {
-		return err
-	}
+	r.ForZone = r.group.zone != ""
 	r.WorkerOnly = r.group.zone != "" && r.Path == "" // an application's own drain outlasts the maintenance of a zone
 	if err := r.checkPermission(ctx, r.g, releaseIntent, workers); err != nil {
 		return err
@@ -119,9 +117,12 @@ type releasedWorker struct {
 // release of their zone. With --wait, an unknown worker may still be starting, and is no error.
 func (r *releaser) releaseEach(ctx context.Context, workers []string) (released []releasedWorker, err error) {
 	var kept []string
-	status, _, _ := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{}) // only for older replicas and zones
+	var status admin.Status
+	if r.ForZone {
+		status, _, _ = admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
+	}
 	for _, r.worker = range workers {
-		raw, now, err := r.sendRelease(ctx, &status)
+		raw, now, err := r.send(ctx, r.g, releaseIntent)
 		switch {
 		case r.wait && statusCodeOf(err) == http.StatusNotFound:
 			r.g.printWarning(err.Error() + "; waiting for it to register")

@@ -68,7 +68,7 @@ func (w workerGroup) findRecords(ctx context.Context, g *globals, away []admin.A
 // workersAt returns the workers at an earlier time, or nil if the replica's history cannot provide them.
 func (g *globals) workersAt(ctx context.Context, t time.Time) []admin.Worker {
 	list, _, err := admin.ListWorkers.Call(ctx, g.client, admin.AtRequest{At: history.Moment{Time: t}.String()})
-	if err != nil || list.At == "" { // an older replica ignores the time
+	if err != nil {
 		return nil
 	}
 	return list.Workers

@@ -10,7 +10,7 @@ import (
 
 // previewEach prints what the release of each worker would end.
 func (r *releaser) previewEach(ctx context.Context, workers []string) error {
-	status, err := r.g.requireDryRuns(ctx)
+	status, _, err := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
 	if err != nil {
 		return fmt.Errorf("release: %w", err)
 	}
@@ -22,7 +22,7 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 		if r.siteBalancer != "" && now.Alias != "" {
 			r.Alias = now.Alias // a declared site is held under one of its names
 		}
-		kept, err := r.findKept(ctx, status)
+		kept, err := r.findKept(ctx)
 		if err != nil {
 			return fmt.Errorf("release: %w", err)
 		}
@@ -35,12 +35,9 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 }
 
 // findKept returns the drains and holds that would outlast the release of the whole worker.
-func (r *releaser) findKept(ctx context.Context, status *admin.Status) (keptHolds, error) {
+func (r *releaser) findKept(ctx context.Context) (keptHolds, error) {
 	if r.Path != "" || r.WorkerOnly {
 		return keptHolds{}, nil
-	}
-	if kept, _ := r.splitOlderHolds(status); kept.losing != nil {
-		return kept, nil
 	}
 	now, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: r.worker})
 	return keptHolds{now.Losing, now.Shields}, err

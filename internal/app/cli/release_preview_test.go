@@ -19,8 +19,7 @@ func TestPreviewOfAReleaseOmitsTheHoldsThatStay(t *testing.T) {
 }
 
 func TestPreviewOfAReleaseNeedsTheReadinessOnlyForAWholeWorker(t *testing.T) {
-	status := admin.Status{Cluster: admin.Cluster{Schema: dryRunSchema}}
-	replica := stubs{on(admin.GetStatus, status), on(admin.ReleaseWorker, "{}"), listing(shopWorker("w1"))}
+	replica := stubs{on(admin.GetStatus, "{}"), on(admin.ReleaseWorker, "{}"), listing(shopWorker("w1"))}
 	runStubbed(t, []stubbedCommand{
 		{"release w1 --dry-run", replica, 1, "quorate: release: lb1: refused\n"},
 		{"release w1 --dry-run --context /shop", replica, 0, "Dry run of the release of /shop of w1. The status lists no drain or hold that it would end.\n"},

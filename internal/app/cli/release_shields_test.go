@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -51,34 +49,15 @@ func TestWorkerWithOnlyALosingVersionIsExplained(t *testing.T) {
 func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
 	w := shopWorker("w1")
 	w.Contexts[0].Hold = &admin.Hold{Mode: "drain", ByRollout: true}
-	replica := func(responds *bool, ifReleased bool) stubs {
+	replica := func(responds *bool) stubs {
 		now := admin.Readiness{Route: "w1", Losing: []admin.LosingVersion{{Context: "/shop"}}, Responds: responds}
-		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now, admin.Readiness{Ready: ifReleased})}
+		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now)}
 	}
 	const released = "w1 is released...\n/shop stays out...\nTo return...\n"
 	const release = "release w1 --wait --timeout 1ns"
 	runStubbed(t, []stubbedCommand{
-		{release, replica(new(true), false), 0, released},
-		{release, replica(new(false), true), 1, "...does not respond to a probe\n"},
-		{release, replica(nil, true), 0, released},
-		{release, replica(nil, false), 1, "...not ready...\n"},
+		{release, replica(new(true)), 0, released},
+		{release, replica(new(false)), 1, "...does not respond to a probe\n"},
+		{release, replica(nil), 1, "...not ready...\n"},
 	})
-}
-
-func TestReleaseKeepsALosingVersionOutOnAnOlderReplica(t *testing.T) {
-	var status admin.Status
-	status.Cluster.Schema = olderSchema
-	status.Workers.Holds = []admin.Intent{
-		{Route: "w1", Context: "/", Hold: admin.Hold{Mode: "drain"}},
-		{Route: "w1", Context: "/api", Hold: admin.Hold{Mode: "drain"}},
-		{Route: "w1", Context: "/shop", Hold: admin.Hold{Mode: "drain", By: "rollout", Reason: "rolled back"}},
-	}
-	var isAPIReleased atomic.Bool
-	releaseAPI := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isAPIReleased.Store(true)
-		respond(w, r, "{}")
-	})
-	replica := stubs{on(admin.GetStatus, status), listing(shopWorker("w1")), on(admin.ReleaseWorker, ifSent("worker_only", "{}"), ifSent(`"/api"`, releaseAPI), 409)}
-	runStubbed(t, []stubbedCommand{{"release w1", replica, 0, "w1 released...\n/shop stays out of service: rolled back.\nTo return...\n/ stays out of service...\nTo release...\n"}})
-	wantText(t, isAPIReleased.Load(), "true")
 }

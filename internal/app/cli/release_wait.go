@@ -22,22 +22,14 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		return err
 	}
 	wait := readinessWait{g: r.g, path: r.awaited.Path, aliases: map[string]string{}, timeout: r.timeout}
-	atRelease := map[string]keptHolds{}
-	keptOn := func(now *admin.Readiness) keptHolds {
-		if now.Losing == nil && now.Shields == nil { // an older replica reports neither
-			return atRelease[now.Route]
-		}
-		return keptHolds{now.Losing, now.Shields}
-	}
 	if r.Path == "" {
 		wait.staysOut = func(now *admin.Readiness, workers []admin.Worker) bool {
-			return r.staysOut(now, keptOn(now), workers) && r.responds(ctx, now)
+			return now.Responds != nil && *now.Responds && r.staysOut(now, workers)
 		}
 	}
 	var names []string
 	for _, w := range released {
 		names = append(names, w.name)
-		atRelease[w.name] = w.kept
 		wait.aliases[w.name] = r.awaited.Alias
 	}
 	began := time.Now()
@@ -59,7 +51,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 			mayHaveSites = slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.HasSites })
 			r.warnIfOutsideSites(worker, list.Workers)
 		}
-		return r.g.printResult(raw, "%s %s.%s", r, result, keptOn(now).describe())
+		return r.g.printResult(raw, "%s %s.%s", r, result, keptHolds{now.Losing, now.Shields}.describe())
 	})
 }
 
@@ -118,7 +110,8 @@ func (r *releaser) awaits(c *admin.Context) bool {
 
 // staysOut reports whether a worker is back, and the release has kept all awaited applications out of service.
 // They will accept no new sessions, however long the command waits.
-func (r *releaser) staysOut(now *admin.Readiness, kept keptHolds, workers []admin.Worker) bool {
+func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
+	kept := keptHolds{now.Losing, now.Shields}
 	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == now.Route })
 	if at < 0 || workers[at].Hold != nil {
 		return false
@@ -128,7 +121,7 @@ func (r *releaser) staysOut(now *admin.Readiness, kept keptHolds, workers []admi
 		if !r.awaits(&c) {
 			continue
 		}
-		isKept := c.Hold != nil && (r.WorkerOnly || kept.covers(&c) || isUnmarkedLoss(c.Hold))
+		isKept := c.Hold != nil && (r.WorkerOnly || kept.covers(&c))
 		if !isKept || c.Obstacles&(eligibility.Down|eligibility.Unreachable|eligibility.Silent) != 0 {
 			return false
 		}
@@ -144,14 +137,4 @@ func (k keptHolds) covers(c *admin.Context) bool {
 	}
 	return slices.ContainsFunc(k.losing, func(v admin.LosingVersion) bool { return selects(v.Alias, v.Context) }) ||
 		slices.ContainsFunc(k.shields, func(s admin.Shield) bool { return selects(s.Alias, s.Context) })
-}
-
-// responds reports whether a worker that is not ready has just passed a probe. An older replica probes it only
-// if its drains are disregarded.
-func (r *releaser) responds(ctx context.Context, now *admin.Readiness) bool {
-	if now.Responds != nil {
-		return *now.Responds
-	}
-	probed, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: now.Route, IfReleased: true})
-	return err == nil && probed.Ready
 }

@@ -24,7 +24,7 @@ func TestWaitEndsOnlyForALosingVersionWhoseWorkerIsBack(t *testing.T) {
 		r := releaser{awaited: holdTarget{Alias: "a.example", Path: "/shop"}}
 		now := admin.Readiness{Route: "old", Losing: []admin.LosingVersion{{Context: "/shop", Alias: c.losingAlias}}}
 		shop := admin.Context{Path: "/shop", Aliases: []string{"a.example", "www.a.example"}, Hold: &admin.Hold{}, Obstacles: eligibility.Held | c.obstacles}
-		if got := r.staysOut(&now, keptHolds{losing: now.Losing}, []admin.Worker{{Route: "old", Contexts: []admin.Context{shop}}}); got != c.want {
+		if got := r.staysOut(&now, []admin.Worker{{Route: "old", Contexts: []admin.Context{shop}}}); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

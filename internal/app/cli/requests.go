@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -155,12 +154,7 @@ func (g *globals) searchRequests(ctx context.Context, v url.Values) (requestlog.
 	if err := endpoint.DecodeQuery(v, &q); err != nil {
 		return requestlog.Result{}, nil, usageError{err}
 	}
-	res, raw, err := admin.SearchRequests.Call(ctx, g.client, q)
-	isUnclassified := func(r requestlog.Request) bool { return r.Kind == outcome.Unknown }
-	if err == nil && len(q.Outcome) > 0 && slices.ContainsFunc(res.Requests, isUnclassified) {
-		err = errors.New("--outcome needs a replica of version 0.6.0 or later: use --status 5xx instead")
-	}
-	return res, raw, err
+	return admin.SearchRequests.Call(ctx, g.client, q)
 }
 
 func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.Values) {

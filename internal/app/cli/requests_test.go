@@ -21,6 +21,5 @@ func TestRequestsExplainsFiltersThatCannotMatch(t *testing.T) {
 		{"requests", stubs{shop, none}, 0, "No requests match.\n"},
 		{"requests", found(outcome.Unknown), 0, table},
 		{"requests --outcome failed", found(outcome.Incomplete), 0, table},
-		{"requests --outcome failed", found(outcome.Unknown), 1, "quorate: --outcome needs a replica of version 0.6.0 or later...\n"},
 	})
 }

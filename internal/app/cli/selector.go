@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -13,8 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// splitSelector moves the host of a selector such as "shop.example/" to the value of --alias, which
-// replicas of earlier releases also accept.
+// splitSelector moves the host of a selector such as "shop.example/" to the value of --alias.
 func splitSelector(path, alias *string) error {
 	id := appid.Parse(*path)
 	if id.Host == "" {
@@ -50,9 +48,6 @@ func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer str
 		return unchanged, nil
 	}
 	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
-	if statusCodeOf(err) == http.StatusNotFound { // an older replica has no declared sites
-		return unchanged, nil
-	}
 	return site, err
 }
 

@@ -5,20 +5,19 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/proxy"
 )
 
 // While a standby worker is available, draining another worker does not cause requests to fail, so
-// no command may warn that it does. This also holds for older replicas, which do not send the
-// "usable" field.
+// no command may warn that it does.
 func TestStandbyCountsAsAvailable(t *testing.T) {
 	register := func(route string, load int) []fsm.Command {
 		name := fsm.JVMRoute(route)
@@ -29,7 +28,7 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 			{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: name, Load: load},
 		}
 	}
-	ask := func(older bool, extra ...fsm.Command) (contexts, workers, drain string) {
+	ask := func(extra ...fsm.Command) (contexts, workers, drain string) {
 		t.Helper()
 		commands := append(append(register("app-1", 100), register("app-2", 0)...), extra...)
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1_000_000, Commands: commands})
@@ -40,17 +39,11 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if older {
-			list = regexp.MustCompile(`,"usable":(true|false)`).ReplaceAll(list, nil)
-		}
-		if strings.Contains(string(list), `"usable"`) == older {
-			t.Fatalf("the answer is not that of the version: %s", list)
-		}
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == "POST" {
 				drain := admin.Drain{Route: "app-1"}
-				if workers := stateview.WorkersOf(proxy.TableOf(state), 1, time.UnixMilli(state.Time())); r.URL.Query().Has("dry_run") {
-					drain.Unserved = workers.Without("app-1", "", "")
+				if r.URL.Query().Has("dry_run") {
+					drain.Unserved = clusterstatus.View{Table: proxy.TableOf(state)}.UnservedWithout("app-1", "", "")
 				}
 				_ = json.NewEncoder(w).Encode(drain)
 				return
@@ -69,22 +62,20 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 	}
 	const warning = "/shop has no other available worker: new sessions will fail"
 	drained := fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "app-1", By: "ops"}
-	for what, older := range map[string]bool{"this version": false, "older version": true} {
-		contexts, workers, drain := ask(older, drained)
-		if !strings.Contains(contexts, "1 context, 1 accepting new sessions.") || !strings.Contains(contexts, "app-2: load factor 0: new sessions only if no other worker is available") {
-			t.Errorf("%s: contexts says\n%s", what, contexts)
-		}
-		if !strings.Contains(workers, "2 workers, 1 available.") {
-			t.Errorf("%s: workers says\n%s", what, workers)
-		}
-		if strings.Contains(drain, "warning") {
-			t.Errorf("%s: drain says\n%s", what, drain)
-		}
+	contexts, workers, drain := ask(drained)
+	if !strings.Contains(contexts, "1 context, 1 accepting new sessions.") || !strings.Contains(contexts, "app-2: load factor 0: new sessions only if no other worker is available") {
+		t.Errorf("contexts says\n%s", contexts)
+	}
+	if !strings.Contains(workers, "2 workers, 1 available.") {
+		t.Errorf("workers says\n%s", workers)
+	}
+	if strings.Contains(drain, "warning") {
+		t.Errorf("drain says\n%s", drain)
+	}
 
-		// Once the standby worker has stopped the context, drain must print the warning.
-		gone := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "app-2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}
-		if _, _, drain := ask(older, drained, gone); !strings.Contains(drain, warning) {
-			t.Errorf("%s: with the standby worker stopped drain says\n%s", what, drain)
-		}
+	// Once the standby worker has stopped the context, drain must print the warning.
+	gone := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "app-2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}
+	if _, _, drain := ask(drained, gone); !strings.Contains(drain, warning) {
+		t.Errorf("with the standby worker stopped drain says\n%s", drain)
 	}
 }

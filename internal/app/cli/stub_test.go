@@ -7,12 +7,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -45,7 +47,8 @@ func ifSent(text string, response any) http.HandlerFunc {
 func respond(w http.ResponseWriter, r *http.Request, response any) {
 	switch response := response.(type) {
 	case int:
-		http.Error(w, `{"detail": "refused"}`, response)
+		general := slices.IndexFunc(endpoint.Kinds, func(k endpoint.Kind) bool { return k.Status == response })
+		http.Error(w, fmt.Sprintf(`{"code": %q, "detail": "refused"}`, endpoint.Kinds[general].Code), response)
 	case string:
 		io.WriteString(w, response)
 	case http.HandlerFunc:
@@ -55,12 +58,18 @@ func respond(w http.ResponseWriter, r *http.Request, response any) {
 	}
 }
 
-// stubs is a replica from before shared.sites. It responds with 409 to the requests for which it has no stub.
+// resolveUndeclared responds to admin.ResolveSelector for a host that no site declares.
+func resolveUndeclared(w http.ResponseWriter, r *http.Request) {
+	q := r.URL.Query()
+	respond(w, r, admin.Selector{Host: appid.Parse(q.Get("context")).Host, Balancer: q.Get("balancer")})
+}
+
+// stubs is a replica without declared sites. It responds with 409 to the requests for which it has no stub.
 type stubs []stub
 
 func (all stubs) handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}, on(admin.ResolveSelector, http.StatusNotFound)}, all...) {
+	for _, s := range append(stubs{{"/", []any{http.StatusConflict}}, on(admin.ResolveSelector, http.HandlerFunc(resolveUndeclared))}, all...) {
 		var requests atomic.Int32
 		mux.HandleFunc(s.pattern, func(w http.ResponseWriter, r *http.Request) {
 			respond(w, r, s.responses[min(int(requests.Add(1)), len(s.responses))-1])

@@ -34,10 +34,6 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 		}
 		switch s.Step {
 		case "at":
-			if why.At == "" { // older replicas do not send the At field
-				fmt.Fprintf(w, "state    as of log index %s\n", s.Detail)
-				continue
-			}
 			fmt.Fprintf(w, "state    as of %s (log index %d)\n", timeIn(why.At, zone), why.Index)
 		case "answer":
 			if workers > maxWhyWorkers {

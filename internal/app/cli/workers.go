@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -61,9 +60,6 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string, spe
 	list, raw, err := admin.ListWorkers.Call(ctx, g.client, q)
 	if err != nil {
 		return withEarliestHint(err)
-	}
-	if at != "" && list.At == "" {
-		return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
 	}
 	if spelledList && mentionsWorker(&list, "list") {
 		g.printWarning("showing the worker named list; to list all workers, run `quorate workers`")
@@ -201,9 +197,6 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 
 // previewRemoval prints the effect of removing a worker.
 func (g *globals) previewRemoval(ctx context.Context, worker, reason string) error {
-	if _, err := g.requireDryRuns(ctx); err != nil {
-		return fmt.Errorf("workers remove: %w", err)
-	}
 	would, raw, err := admin.RemoveWorker.Call(ctx, g.client, admin.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
 	if err != nil {
 		return fmt.Errorf("workers remove: %w", err)

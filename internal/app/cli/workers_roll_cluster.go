@@ -129,9 +129,6 @@ func classify(err error, isUncertain bool) error {
 
 func (r rollCluster) Rolls(ctx context.Context) (admin.Rolls, error) {
 	list, _, err := admin.ListRolls.Call(ctx, r.g.client, endpoint.None{})
-	if statusCodeOf(err) == http.StatusNotFound { // release 0.4.0 has no such endpoint
-		return admin.Rolls{}, nil
-	}
 	return list, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -28,16 +29,12 @@ func anyProgram() string {
 	return "true"
 }
 
-// releasedMarker returns the reason with which release 0.4.0 drains a worker in a roll.
-func releasedMarker(path, next string) string {
-	return `workers roll of "` + path + `" (run 42, continue with --resume), address "10.0.0.1" port 8009, next "` + next + `"`
-}
-
 // A replica without a quorum can still list a run that has ended, so its status alone proves nothing.
 func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 	t.Parallel()
 	var status admin.Status
-	status.Workers.Holds = []admin.Intent{{Route: "w1", Hold: admin.Hold{Mode: "drain", Reason: releasedMarker("/shop", "")}}}
+	status.Workers.Holds = []admin.Intent{{Route: "w1", Hold: admin.Hold{Mode: "drain", Reason: "workers roll of /shop"}}}
+	ended := admin.Roll{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/shop", Run: 42}}, Workers: []admin.RollWorker{{Route: "w1", Stage: admin.RollUpdating}}}
 	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		switch {
@@ -45,6 +42,8 @@ func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 			http.Error(w, `{"code": "no_quorum", "detail": "the cluster has no leader"}`, http.StatusServiceUnavailable)
 		case r.URL.Path == admin.GetStatus.Path:
 			json.NewEncoder(w).Encode(status)
+		case r.URL.Path == admin.ListRolls.Path:
+			json.NewEncoder(w).Encode(admin.Rolls{Rolls: []admin.Roll{ended}})
 		default:
 			json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{}})
 		}
@@ -61,7 +60,7 @@ func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
 			switch {
 			case r.URL.Path == admin.ListWorkers.Path:
 				json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{{Route: "w1", Contexts: []admin.Context{{Path: "/shop"}}}}})
-			case r.Method == http.MethodGet:
+			case r.Method == http.MethodGet, strings.HasPrefix(r.URL.Path, admin.ListRolls.Path):
 				fmt.Fprint(w, "{}")
 			case attempts.Add(1) == 1:
 				http.Error(w, `{"code": "`+code+`", "detail": "no leader"}`, http.StatusServiceUnavailable)
@@ -152,13 +151,6 @@ func TestForcedRollSkipsRequestsButNoticesARelease(t *testing.T) {
 	cluster.force = true
 	wantText(t, cluster.AwaitDrain(t.Context(), target, time.Now()), released)
 	if err := cluster.AwaitRequests(t.Context(), target); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestReplicaWithoutRecordsHasNoRolls(t *testing.T) {
-	g, _ := stubs{on(admin.ListRolls, 404)}.connect()
-	if _, err := newRollCluster(&roller{g: g}).Rolls(t.Context()); err != nil {
 		t.Error(err)
 	}
 }

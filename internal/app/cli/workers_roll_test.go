@@ -233,14 +233,6 @@ func TestWorkersRoll(t *testing.T) {
 		wantHolds(t, s, "x", "x1")
 	})
 
-	t.Run("a run of release 0.4.0 is resumed", func(t *testing.T) {
-		addWorkers(t, s, "/old", "", "o1", "o2", "o3")
-		runAgainst(s, "drain o2 --no-wait", "--reason="+releasedMarker("/old", "o3")).want(t, 0)
-		runRoll(t, s, "--context /old", nil).wantOrder(t).want(t, 1, "has stopped at o2")
-		runRoll(t, s, "--context /old --resume", nil).wantOrder(t, "o2", "o3").want(t, 0)
-		wantHolds(t, s, "o")
-	})
-
 	t.Run("the status shows a stopped run until it is abandoned", func(t *testing.T) {
 		addWorkers(t, s, "/shown", "", "s1", "s2", "s3")
 		runRoll(t, s, "--context /shown --worker s1,s2", func(worker string) bool {

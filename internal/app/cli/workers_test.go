@@ -38,7 +38,6 @@ func TestWorkersShowsOnlyTheNamedWorker(t *testing.T) {
 func TestEarlierWorkersNeedAReplicaThatKnowsThem(t *testing.T) {
 	past := admin.Workers{Index: 7, At: "2026-11-24T21:00:00Z", VacantHosts: []string{"a.example"}}
 	runStubbed(t, []stubbedCommand{
-		{"workers --at 7", stubs{listing()}, 1, "quorate: this replica runs an older version that does not support --at...\n"},
 		{"workers --at 7", stubs{on(admin.ListWorkers, ifSent("at=7", past))}, 0,
 			"at index 7, 2026-11-24 21:00:00 UTC\nthe remembered host name a.example has no worker\n0 workers, 0 available\n"},
 	})

@@ -41,7 +41,7 @@ type AddressStatus struct {
 	Conflict  string `json:"conflict,omitempty"`  // the MAC address of another host that uses the address
 	Takes     int    `json:"takes,omitempty"`     // how often this process has acquired the address
 
-	// A standby reports what it finds on the address's network. Earlier versions report neither.
+	// A standby reports what it finds on the address's network.
 	HearsHolder  bool `json:"hears_holder,omitempty"`
 	MissesHolder bool `json:"misses_holder,omitempty"` // the standby's link works, but the holder does not respond on it
 }

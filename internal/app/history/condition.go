@@ -86,9 +86,6 @@ func ParseCondition(text string) (Condition, error) {
 	return Condition{program}, nil
 }
 
-// Holds reports whether the condition is true in state s, without observations.
-func (c Condition) Holds(s *fsm.State) (bool, error) { return c.evaluate(newStateCounts(s)) }
-
 func (c Condition) evaluate(n *stateCounts) (bool, error) {
 	out, err := expr.Run(c.program, n.buildEnv())
 	if err != nil {

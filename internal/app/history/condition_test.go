@@ -37,7 +37,7 @@ func TestConditionsEvaluateOnState(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		if got, err := holds.Holds(p.State); err != nil || got != want {
+		if got, err := holds.evaluate(newStateCounts(p.State)); err != nil || got != want {
 			t.Errorf("%s: %t, %v; want %t", text, got, err, want)
 		}
 	}

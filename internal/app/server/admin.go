@@ -44,7 +44,6 @@ func (s *Server) openAdmin() error {
 		Rollout:          s.describeRolloutWithWarnings,
 		Roll:             s.describeRoll,
 		Readiness:        s.workers.readiness,
-		ReadinessOf:      s.workers.readinessOf,
 		Traffic:          s.trafficHistory,
 		WorkersAt:        s.workersAt,
 		StatusAt:         s.statusAt,

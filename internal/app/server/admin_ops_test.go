@@ -62,12 +62,12 @@ func TestDrainStatusNamesTheHoldOfItsApplication(t *testing.T) {
 			f.commit(fsm.FromOperator, c.hold)
 			var held []string
 			for _, host := range []string{"", "a", "b"} {
-				if d := f.operator().drainStatusOf(t.Context(), c.worker, appid.ID{Host: host, Path: "/shop"}); d.Hold != nil && d.Hold.By == "ops" {
+				if d := f.operator().drainStatus(t.Context(), c.worker, appid.ID{Host: host, Path: "/shop"}); d.Hold != nil && d.Hold.By == "ops" {
 					held = append(held, host)
 				}
 			}
 			wantEqual(t, fmt.Sprintf("hold of worker %q for host %q", c.hold.Route, c.hold.Alias), held, c.heldHosts)
-			wantEqual(t, "hold of another path", f.operator().drainStatus(t.Context(), c.worker, "/other").Hold, nil)
+			wantEqual(t, "hold of another path", f.operator().drainStatus(t.Context(), c.worker, appid.ID{Path: "/other"}).Hold, nil)
 			c.hold.Op = fsm.OpRelease
 			f.commit(fsm.FromOperator, c.hold)
 		}
@@ -104,8 +104,7 @@ func TestAtomicProposalIsCheckedBeforeAndAfterItsCommit(t *testing.T) {
 		wantError(t, propose(empty, fsm.Command{Op: fsm.OpHold, Reason: strings.Repeat("x", fsm.MaxEntryBytes)}), "exceed the size limit")
 		wantEqual(t, "workers after the refusals", f.state().WorkerCount(), 0)
 
-		// The cluster has adopted the necessary schema since this state was read.
-		must(t, propose(fsm.New(), static("s1")))
+		must(t, propose(empty, static("s1")))
 
 		f.addWorker("w1")
 		same := static("w1")
@@ -142,7 +141,7 @@ func TestDrainStatusAddsTheRequestsOfPeers(t *testing.T) {
 		f.addWorker("w1", "a")
 		f.commit(fsm.FromOperator, fsm.Command{Op: fsm.OpDrain, Route: "w1"})
 		f.addPeer(raftnode.Report{Draining: []raftnode.Draining{{Route: "w1", Requests: 3}}})
-		got := f.operator().drainStatus(t.Context(), "w1", "")
+		got := f.operator().drainStatus(t.Context(), "w1", appid.ID{})
 		wantEqual(t, "drain", got, admin.Drain{Route: "w1", Hold: got.Hold, InFlight: 3, Silent: []string{}, Unconfirmed: []string{},
 			Sessions: &admin.DrainSessions{Partial: true, Timeout: 60}})
 	})

@@ -1,13 +1,11 @@
 package server
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/admin/console"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/status/statusline"
@@ -51,11 +49,8 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Requests: s.searchRequests,
 		Request:  s.findRequest,
 		Counters: s.collectCounters,
-		Drained: func(ctx context.Context, route, path string) admin.Drain {
-			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
-		},
-		DrainedOf: o.drainStatusOf,
-		Events:    s.handleEvents,
+		Drained:  o.drainStatus,
+		Events:   s.handleEvents,
 	}).Pages()
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -25,7 +24,6 @@ const (
 	topicClaims   = "claims"
 	topicDemand   = "demand"
 
-	topicVacantHosts  = "vacant-hosts"
 	topicObservations = "observations"
 )
 
@@ -42,8 +40,6 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return s.concurrency.Report(), nil
 	case topicDemand:
 		return s.proxy.Table().Locality().Report(time.Now()), nil
-	case topicVacantHosts:
-		return stateview.VacantHostsOf(s.proxy.Table()), nil
 	case topicAffected:
 		return s.affectedRequests(), nil
 	case topicObservations:

@@ -31,8 +31,6 @@ func TestPeerThatFailsQueriesIsNotIgnored(t *testing.T) {
 			return stateWithSchema(fsm.AutomaticSchema), 0, nil
 		}
 		_, err = o.finalizeUpgrade(t.Context(), "ops", "cli:ops", admin.FinalizeRequest{DryRun: true})
-		wantError(t, err, "lb2 did not report its remembered host names (busy)")
-		_, err = o.collectRoutingChanges(t.Context(), stateWithSchema(9))
 		wantError(t, err, "lb2 did not report its recent requests (busy)")
 
 		peer.stop()

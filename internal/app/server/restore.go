@@ -37,9 +37,6 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	if err != nil {
 		return admin.Restored{}, err
 	}
-	if now.Schema() < old.State.Schema() {
-		now = o.awaitAutomaticSchema(ctx, now)
-	}
 	if err := checkBackupSupported(now, old.State); err != nil {
 		return admin.Restored{}, admin.InvalidRequestError{Err: err}
 	}
@@ -80,12 +77,9 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	return out, nil
 }
 
-// checkBackupSupported returns an error if the backup has settings or workers that some replicas do
+// checkBackupSupported returns an error if the backup has settings that some replicas do
 // not support. Without them, the rest of the backup would route requests differently.
 func checkBackupSupported(now, backup *fsm.State) error {
-	if now.Schema() < 3 && len(sharedsettings.StaticWorkers(backup, "")) > 0 {
-		return errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")
-	}
 	if why := now.NotYet(&fsm.Command{Op: fsm.OpSettings, Settings: backup.Settings()}); why != "" {
 		return errors.New("the settings in the backup cannot be restored: " + why)
 	}

@@ -42,7 +42,7 @@ func TestRestartedWorkerCountsAsRunning(t *testing.T) {
 
 func TestRestoreReportsConcurrentRejection(t *testing.T) {
 	empty := statetest.Newest(t)
-	entry := empty.Toward(statetest.MustApply(t, empty, configAtPort(8080)))
+	entry := empty.PlanRestore(statetest.MustApply(t, empty, configAtPort(8080)), func(fsm.JVMRoute) bool { return false }).Commands
 	for i := range entry {
 		entry[i].ID[0] = byte(i + 1)
 	}
@@ -66,22 +66,13 @@ func TestRestoreReportsConcurrentRejection(t *testing.T) {
 
 func TestBackupWithNewerSettingsIsRefused(t *testing.T) {
 	settings := fsm.DefaultSettings()
-	settings.FloatingIPs = []string{"192.0.2.10"}
+	settings.Applications = []fsm.Application{{Context: "/shop", WaitWorker: new(5)}}
 	backup := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
-	older, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
-	if err := checkBackupSupported(older, backup); !strings.Contains(fmt.Sprint(err), "floating_ips") {
-		t.Errorf("schema version 3: %v", err)
+	older, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.AutomaticSchema})
+	if err := checkBackupSupported(older, backup); !strings.Contains(fmt.Sprint(err), "wait_worker") {
+		t.Errorf("before the finalization: %v", err)
 	}
 	if err := checkBackupSupported(statetest.Newest(t), backup); err != nil {
 		t.Error(err)
 	}
-}
-
-func TestOnlyBackupsWithStaticWorkersNeedSchema3(t *testing.T) {
-	static := configAtPort(8080)
-	static.Config.Fixed = true
-	backup := statetest.MustApply(t, statetest.Newest(t), static)
-	wantError(t, checkBackupSupported(stateWithSchema(2), backup), "the backup contains static workers")
-	must(t, checkBackupSupported(stateWithSchema(3), backup))
-	must(t, checkBackupSupported(stateWithSchema(2), statetest.Newest(t)))
 }

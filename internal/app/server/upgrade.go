@@ -2,27 +2,25 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/raftnode"
 )
 
-// awaitAutomaticSchema waits briefly for the schema version that a cluster adopts automatically. A new cluster
-// does that within a second.
-func (o operator) awaitAutomaticSchema(ctx context.Context, now *fsm.State) *fsm.State {
+// awaitRaise returns the state once it has fsm.AutomaticSchema. That takes about a second after the start of a new
+// cluster, or of one with older data, unless a member holds it up.
+func (o operator) awaitRaise(ctx context.Context) (*fsm.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for now.Schema() < fsm.AutomaticSchema && syncutil.Sleep(ctx, 20*time.Millisecond) == nil {
-		now = o.replica.State().State
+	for range syncutil.Every(ctx, 20*time.Millisecond) {
+		if s := o.replica.State().State; s.Schema() >= fsm.AutomaticSchema {
+			return s, nil
+		}
 	}
-	return now
+	return nil, &admin.Refused{Detail: "nothing was changed, because " + clusterstatus.DescribePendingRaise(o.replica.Members())}
 }
 
 // finalizeUpgrade raises the log schema to the newest version.
@@ -32,24 +30,11 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admi
 	if err != nil {
 		return out, err
 	}
-	now = o.awaitAutomaticSchema(ctx, now)
 	if out.From, out.To = now.Schema(), fsm.SchemaVersion; out.From == out.To {
 		return out, nil
 	}
-	if why := clusterstatus.WhyNotFinalize(o.replica.Members()); why != "" {
+	if why := clusterstatus.WhyNotRaise(o.replica.Members(), fsm.SchemaVersion); why != "" {
 		return out, &admin.Refused{Detail: why}
-	}
-	if !raftnode.AwaitsFinalization(now) {
-		return out, errors.New("the cluster has not reached log schema 4 yet. Run `quorate status` for details")
-	}
-	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
-	if !now.RemembersHosts() {
-		// The state lacks the names of the sites that are stopped at this moment.
-		names, err := o.collectVacantHosts(ctx)
-		if err != nil {
-			return out, err
-		}
-		raise.SetInitialHosts(names)
 	}
 	out.Routing, err = o.collectRoutingChanges(ctx, now)
 	if err != nil {
@@ -58,19 +43,7 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, q admi
 	if refusal := out.Routing.Refusal(); refusal != nil && !q.Force {
 		return out, refusal
 	}
+	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
 	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, q.DryRun)
 	return out, err
-}
-
-// collectVacantHosts returns the host names without a worker that any replica keeps in memory. A replica that
-// has restarted knows fewer than the others.
-func (o operator) collectVacantHosts(ctx context.Context) ([]string, error) {
-	lists, missing := queryAll[[]string](ctx, o.replica, topicVacantHosts, nil)
-	if len(missing) > 0 {
-		m := missing[0]
-		return nil, &admin.Refused{Detail: fmt.Sprintf("%s did not report its remembered host names (%s): try again", m.Replica, m.Error)}
-	}
-	names := slices.Concat(lists...)
-	slices.Sort(names)
-	return slices.Compact(names), nil
 }

@@ -81,12 +81,7 @@ func (w workerView) failedFor(c *fsm.Command) []fsm.JVMRoute { return w.view().F
 func (w workerView) reachabilityTest() func(fsm.JVMRoute) bool { return w.view().IsReachable }
 
 // readiness implements GET /api/v1/workers/{route}/ready.
-func (w workerView) readiness(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) admin.Readiness {
-	return w.readinessOf(ctx, r, appid.ID{Path: p}, ifReleased)
-}
-
-// readinessOf is like readiness. The selector can have a host.
-func (w workerView) readinessOf(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
+func (w workerView) readiness(ctx context.Context, r fsm.JVMRoute, id appid.ID, ifReleased bool) admin.Readiness {
 	waiting, silent := w.replica.AskReady(ctx, raftnode.ReadinessQuery{Route: r, Context: id.Path, Host: id.Host, IfReleased: ifReleased})
 	return admin.Readiness{Route: string(r), Context: string(id.Path), Ready: len(waiting) == 0, Waiting: waiting, Silent: append([]string{}, silent...)}
 }

@@ -118,14 +118,6 @@ func FirstRefusal(s *fsm.State, cmds []fsm.Command) error {
 	return nil
 }
 
-// DependsOnSchema reports whether the newest schema version would accept the commands or refuse
-// them for a different reason. If not, there is no point in waiting for a schema upgrade before
-// returning the refusal.
-func DependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
-	later := FirstRefusal(withNewestSchema(now), cmds)
-	return later == nil || later.Error() != refusal.Error()
-}
-
 func withNewestSchema(s *fsm.State) *fsm.State {
 	upgraded, _ := fsm.Preview(s, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	return upgraded

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 func TestSchema4KeysReachTheLog(t *testing.T) {
@@ -28,22 +26,6 @@ func TestSchema4KeysReachTheLog(t *testing.T) {
 	} {
 		if _, err := config.LoadShared("q.yaml", []byte("shared: {affinity: {"+affinity+"}}")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", affinity, err, want)
-		}
-	}
-}
-
-// During a rolling upgrade, a refused change waits for the new schema version only if that version
-// would lead to a different result.
-func TestDependsOnSchema(t *testing.T) {
-	state := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
-	newKey, invalid := fsm.DefaultSettings(), fsm.DefaultSettings()
-	newKey.Affinity.SameSite, invalid.Voters = "lax", 2
-	both := newKey
-	both.Voters = 2
-	for settings, want := range map[*fsm.Settings]bool{&newKey: true, &both: true, &invalid: false} {
-		cmds := []fsm.Command{{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: settings}}
-		if refusal := FirstRefusal(state, cmds); refusal == nil || DependsOnSchema(refusal, state, cmds) != want {
-			t.Errorf("refusal %v: want DependsOnSchema %t", refusal, want)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestPairErrorsNameTheCause(t *testing.T) {
 		"empty":               {"", key, "cert", "contains no PEM certificate"},
 	} {
 		files := map[string]string{"cert": write(t, "cert", c.cert), "key": write(t, "key", c.key)}
-		_, err := Pair(files["cert"], files["key"])
+		_, err := KeyPairFiles{Cert: files["cert"], Key: files["key"]}.Load()
 		if e, ok := errors.AsType[*PEMError](err); !ok || e.File != files[c.file] || !strings.Contains(e.Error(), c.want) {
 			t.Errorf("%s: %v, want %q about the %s file", name, err, c.want, c.file)
 		}
@@ -78,7 +78,7 @@ func TestNegativeSerialNumber(t *testing.T) {
 	der := bytes.Clone(c.TLS.Leaf.Raw)
 	const version3 = "\xa0\x03\x02\x01\x02" // DER version field; the serial number's tag, length and value follow it
 	der[bytes.Index(der, []byte(version3))+len(version3)+2] = 0x80
-	pair, err := Pair(write(t, "cert", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))), write(t, "key", string(c.KeyPEM())))
+	pair, err := KeyPairFiles{Cert: write(t, "cert", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))), Key: write(t, "key", string(c.KeyPEM()))}.Load()
 	if err != nil || pair.Leaf.SerialNumber.Sign() >= 0 {
 		t.Fatalf("no certificate with a negative serial number: %v", err)
 	}
@@ -90,7 +90,7 @@ func FuzzPair(f *testing.F) {
 	f.Add(c.KeyPEM(), c.CertPEM())
 	f.Add([]byte("\x30\x84"), c.TLS.Leaf.Raw)
 	f.Fuzz(func(t *testing.T, cert, key []byte) {
-		pair, err := Pair(write(t, "cert", string(cert)), write(t, "key", string(key)))
+		pair, err := KeyPairFiles{Cert: write(t, "cert", string(cert)), Key: write(t, "key", string(key))}.Load()
 		_, explained := errors.AsType[*PEMError](err)
 		_, unreadable := errors.AsType[*os.PathError](err)
 		if !explained && !unreadable && (err != nil || pair.Leaf == nil) {

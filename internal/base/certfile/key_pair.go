@@ -25,11 +25,6 @@ type KeyPairFiles struct {
 // ErrNoKey is returned if there is no key file and the certificate file contains no private key.
 var ErrNoKey = errors.New("contains no private key, so a key file is required")
 
-// Pair reads a certificate chain and its unencrypted private key.
-func Pair(certFile, keyFile string) (tls.Certificate, error) {
-	return KeyPairFiles{Cert: certFile, Key: keyFile}.Load()
-}
-
 // Load reads the files. It finds the certificate that belongs to the private key and orders its
 // chain. Every error names the file at fault and never includes the password. An error is a
 // *PEMError or an *fs.PathError, or wraps ErrNoKey.

@@ -39,6 +39,9 @@ type Spec struct {
 	// Local marks a change that concerns only the responding replica. All other changes, and their
 	// dry runs, need a quorum.
 	Local bool
+	// ChangesMembers marks a change of the Raft members. Unlike the others, it is possible while a member holds
+	// up the raise of an old log schema.
+	ChangesMembers bool
 	// Exclusive marks a query that gets 409 while another request to the same endpoint is running.
 	Exclusive bool
 

@@ -143,9 +143,6 @@ func TestCodeIsFoundThroughWrapping(t *testing.T) {
 	if CodeOf(coded) != NoQuorum || !errors.Is(coded, cause) || CodeOf(Errorf(Refused, "no")) != Refused || CodeOf(cause) != "" || CodeOf(nil) != "" {
 		t.Error("a code or a cause was lost or invented")
 	}
-	if GeneralCode(http.StatusServiceUnavailable) != Unavailable || GeneralCode(http.StatusTeapot) != "" {
-		t.Error("the general code of a status is wrong")
-	}
 }
 
 func TestLimitIsFormattedInTheLargestWholeUnit(t *testing.T) {

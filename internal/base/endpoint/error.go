@@ -100,16 +100,6 @@ func (c Code) kind() Kind {
 // Status returns the status code of the responses with the code c, which must be in Kinds.
 func (c Code) Status() int { return c.kind().Status }
 
-// GeneralCode returns the most general code with the given status, or "" if there is none.
-func GeneralCode(status int) Code {
-	for _, k := range Kinds {
-		if k.Status == status {
-			return k.Code
-		}
-	}
-	return ""
-}
-
 // WithCode returns an error that wraps err, and whose response has the given code.
 func WithCode(err error, code Code) error { return codedError{err, code} }
 

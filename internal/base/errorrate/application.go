@@ -6,7 +6,7 @@ import "github.com/quorate/quorate/internal/base/outcome"
 type Application struct {
 	// Context is the context path.
 	Context string `json:"context"`
-	// Host is the host name in the application's identity. Release 0.4.0 reports all sites at a path together.
+	// Host is the host name in the application's identity.
 	Host string `json:"host,omitempty"`
 	// Requests is the number of requests that were answered or have failed. Refusals and files are left out, so
 	// that they cannot hide an outage.
@@ -15,8 +15,6 @@ type Application struct {
 	Errors uint32 `json:"errors,omitempty"`
 	// Workers lists the workers that caused the latest errors.
 	Workers []string `json:"workers,omitempty"`
-
-	// Release 0.5.0 does not report the following fields.
 
 	// Outcomes counts all requests.
 	Outcomes outcome.Counts `json:"outcomes,omitzero"`
@@ -27,7 +25,7 @@ type Application struct {
 	// Streak is the number of primary requests that workers have failed since about the last served one, however long ago.
 	Streak uint32 `json:"streak,omitempty"`
 
-	// Background and Exempt are the parts of Outcomes in these classes. Release 0.6.0 does not report them.
+	// Background and Exempt are the parts of Outcomes in these classes.
 	Background outcome.Counts `json:"background,omitzero"`
 	Exempt     outcome.Counts `json:"exempt,omitzero"`
 }
@@ -52,10 +50,6 @@ func (a *Application) Classified() outcome.Classified {
 
 // Add adds the counts of one replica.
 func (m *Minute) Add(a *Application) {
-	if a.Outcomes.Total() == 0 {
-		m.Unclassified.OK += uint64(a.Requests - min(a.Errors, a.Requests))
-		m.Unclassified.Failed += uint64(a.Errors)
-	}
 	m.Requests.All.Add(a.Outcomes)
 	m.Requests.Background.Add(a.Background)
 	m.Requests.Exempt.Add(a.Exempt)

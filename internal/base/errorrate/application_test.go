@@ -26,9 +26,8 @@ func TestMinuteAddsEveryCountOfEveryReplica(t *testing.T) {
 	var got Minute
 	got.Add(&a)
 	got.Add(&a)
-	got.Add(&Application{Requests: 10, Errors: 3})
 	want := Minute{Requests: outcome.Classified{All: served(12), Background: served(4), Exempt: served(2)},
-		Unclassified: Sample{OK: 7, Failed: 3}, Unanswered: 6, Answered: 8, Streak: 10}
+		Unanswered: 6, Answered: 8, Streak: 10}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -1,8 +1,7 @@
 package errorrate
 
 // A Tally counts what the users of one version of an application have experienced. The numbers are
-// fractional after they have been weighted. Each request has one Result, but Slow includes Hung. Release 0.4.0
-// reports only the first two fields. Release 0.5.0 reports no redirects, and also counts errors as slow.
+// fractional after they have been weighted. Each request has one Result, but Slow includes Hung.
 type Tally struct {
 	Requests     float64 `json:"n,omitempty"`
 	Failures     float64 `json:"f,omitempty"` // see outcome.Kind.BlamesVersion

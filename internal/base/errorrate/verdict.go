@@ -42,7 +42,7 @@ const (
 // A Minute is what is known about an application in one minute.
 type Minute struct {
 	Requests outcome.Classified
-	// Unclassified has the further requests of releases that record no outcomes.
+	// Unclassified has the further requests of stored observations without outcomes.
 	Unclassified Sample
 
 	// The following facts are known only about the present.

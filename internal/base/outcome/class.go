@@ -16,7 +16,7 @@ const (
 // Classified counts requests by their kind and their class.
 type Classified struct {
 	All Counts
-	// Background and Exempt are parts of All. Releases before 0.7.0 count neither.
+	// Background and Exempt are parts of All.
 	Background, Exempt Counts
 }
 

@@ -35,7 +35,7 @@ type Claim struct {
 	Backlog
 }
 
-// A Backlog describes what the size of a demand does not show. Release 0.4.0 does not report it.
+// A Backlog describes what the size of a demand does not show.
 type Backlog struct {
 	Long   int `json:"long,omitempty"`   // the slots that requests have held for a second or more
 	Waited int `json:"waited,omitempty"` // the rounds for which the first session in the queue has waited

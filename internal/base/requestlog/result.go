@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 // A Result is the response to a query, of one replica or of all.
@@ -113,10 +111,6 @@ func Merge(q *Query, after string, parts []Result) Result {
 	all, totals := Result{Requests: []Request{}}, pathTotals{}
 	next, _ := url.ParseQuery(after)
 	for _, p := range parts {
-		if q.kinds != nil && len(p.Requests) > 0 && p.Requests[0].Kind == outcome.Unknown { // release 0.5.0 ignores the filter
-			all.Missing = append(all.Missing, Missing{Replica: p.Requests[0].Replica, Error: "its version does not record outcomes; filter by status instead"})
-			p.Requests, p.Matched = nil, 0
-		}
 		all.Requests = append(all.Requests, p.Requests...)
 		all.Matched += p.Matched
 		all.Estimated = all.Estimated || p.Estimated

@@ -108,7 +108,7 @@ func TestCertificatesIgnoreEditorArtifacts(t *testing.T) {
 	}
 	for how, save := range saved {
 		cert := write(t, "cert.pem", save(string(first.CertPEM())+string(second.CertPEM())))
-		pair, err := certfile.Pair(cert, write(t, "key.pem", save(string(first.KeyPEM()))))
+		pair, err := certfile.KeyPairFiles{Cert: cert, Key: write(t, "key.pem", save(string(first.KeyPEM())))}.Load()
 		if err != nil || len(pair.Certificate) != 2 || pair.Leaf == nil {
 			t.Errorf("%s: %d certificates, %v", how, len(pair.Certificate), err)
 		}

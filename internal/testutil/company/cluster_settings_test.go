@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -51,6 +52,7 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 	o.Unmet = func(*fsm.Settings) []string { return nil }
 	o.Doubts = func(*fsm.State, []fsm.Command) []string { return nil }
 	o.Hazards = sharedsettings.Hazards
+	o.Fixed.Hazards = func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil }
 	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []admin.SettingChange, error) {
 		return nil, nil, nil
 	}

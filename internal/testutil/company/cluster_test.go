@@ -155,20 +155,32 @@ func (c *cluster) adminConfig() admin.Config {
 		Settings: func(string) (admin.SharedKeys, error) {
 			return admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
 		},
-		Impact:      func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
-		Rollout:     func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
-		Roll:        func(r *fsm.Roll) admin.Roll { return stateview.RollOf(c.state(), r, nil) },
-		ReadinessOf: c.readiness,
-		Readiness: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) admin.Readiness {
-			return c.readiness(ctx, r, appid.ID{Path: p}, ifReleased)
+		Impact:    func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
+		Rollout:   func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
+		Roll:      func(r *fsm.Roll) admin.Roll { return stateview.RollOf(c.state(), r, nil) },
+		Readiness: c.readiness,
+		UnservedWithout: func(worker, path, alias string, others ...string) []string {
+			return c.view().UnservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
+		},
+		CheckKeep: func(*fsm.Command, int, []string) string { return "" },
+		CheckMove: func(*fsm.State, *fsm.Roll) string { return "" },
+		Shields:   func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
+		Responds:  func(context.Context, fsm.JVMRoute) bool { return true },
+		Failed:    func(*fsm.Command) []fsm.JVMRoute { return nil },
+		Traffic:   func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
+		Hosts:     func() admin.Hosts { return stateview.HostsOf(c.table) },
+		Versions: &admin.SettingsVersions{
+			Base:     func(string) (*fsm.State, uint64, error) { return c.state(), 0, nil },
+			Diff:     func(_, _ *fsm.State) string { return "" },
+			Check:    func([]byte, bool) error { return nil },
+			Warnings: func([]byte) []string { return nil },
 		},
 		Operate: c.withSettingsChanges(admin.Operations{
-			Read:      func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
-			Propose:   c.propose,
-			DrainedOf: c.drained,
-			Drained: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
-				return c.drained(ctx, r, appid.ID{Path: p})
-			},
+			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return c.state(), 0, nil },
+			Propose:       c.propose,
+			Drained:       c.drained,
+			ReadConfirmed: func(context.Context) (*fsm.State, error) { return c.state(), nil },
+			Unconfirmed:   func(context.Context, uint64) []string { return []string{} },
 		}),
 	}
 }

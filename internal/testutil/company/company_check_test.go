@@ -6,7 +6,7 @@ import "testing"
 
 var exceptions = []exception{
 	sharedWorkerCookie, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
-	repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName, needsFinalization,
+	repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName,
 }
 
 func TestCheckManyCompanies(t *testing.T) {

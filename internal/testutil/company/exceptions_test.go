@@ -14,8 +14,7 @@ const (
 	// See docs/limitations.md#deployments.
 	absentDuringRollout exception = "a worker that is absent during a rollout"
 	// A context stores one drain or hold. If an operator has set it, either mode can apply after a loss by name.
-	// Until an upgrade is finalized, that loss is not recorded at all.
-	// See docs/limitations.md#deployments and docs/mixed-versions.md#from-060-or-earlier.
+	// See docs/limitations.md#deployments.
 	lossBehindOwnDrain exception = "a loss by name where an operator has already drained the context"
 	// Releasing a worker keeps an operator's drain of a losing version, so that it outlasts the next rollout.
 	// See docs/deploying.md#the-next-release.
@@ -32,11 +31,6 @@ const (
 	// The maintenance of one host name leaves a worker with further names in service, so `release --wait` succeeds.
 	// See docs/sites.md#sites-by-alias.
 	maintenanceOfOneName exception = "the maintenance of one of several host names"
-	// Until an upgrade is finalized, a rollout that would affect another balancer is refused, and the release of a
-	// zone ends earlier holds too. A loser by name is released by a long absence, if its domain has lost in another balancer.
-	// A restart of the replica, and the finalization itself, lose the earlier departures.
-	// See docs/mixed-versions.md#from-060-or-earlier and docs/data-centers.md.
-	needsFinalization exception = "an upgrade that is not finalized"
 )
 
 func (w *world) except(e exception) { w.counts["exception: "+string(e)]++ }
@@ -54,26 +48,7 @@ func (w *world) allowHiddenLoss(x *instance) {
 	if x.own.most > inService && x.loss.most > inService {
 		w.allow(lossBehindOwnDrain, &x.own, x.own.and(x.loss))
 		w.allow(lossBehindOwnDrain, &x.loss, exactly(drained))
-		if w.isUpgrading {
-			w.allow(lossBehindOwnDrain, &x.loss, exactly(inService))
-		}
 	}
-}
-
-// confusionOf returns why a replica can mistake a neighbor's cookie for a session of a, or "".
-func confusionOf(a *application, cookies jar) exception {
-	for _, c := range cookies {
-		if c.issuer == nil || c.issuer.app == a || !c.isSentTo(a) {
-			continue
-		}
-		n := c.issuer.worker
-		for _, x := range n.instances {
-			if x.isUnseen && !x.isDeployed && (x.app == a || x == c.issuer) {
-				return needsFinalization
-			}
-		}
-	}
-	return ""
 }
 
 // allowReleaseOfAbsentLosers is called when a rollout of a to a domain has succeeded.
@@ -81,17 +56,6 @@ func (w *world) allowReleaseOfAbsentLosers(a *application) {
 	for _, x := range a.instances {
 		if !x.worker.isRunning {
 			w.allow(absentDuringRollout, &x.loss, x.app.lostDomains[x.worker.domain])
-		}
-	}
-}
-
-// allowExpiryOfLosers is called when a cluster with the previous schema forgets its absent workers.
-func (w *world) allowExpiryOfLosers() {
-	for _, n := range w.workers {
-		for _, x := range n.instances {
-			if twin := w.twinOf(x.app); !n.isRunning && twin != nil && twin.lostDomains[n.domain].most > inService {
-				w.allow(needsFinalization, &x.loss, x.app.lostDomains[n.domain])
-			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -312,7 +313,7 @@ func (k *campus) change(next estate, mayLoseClients bool) {
 func (k *campus) visitSites() (list []errorrate.Application) {
 	counts := map[appid.ID]errorrate.Application{}
 	for _, site := range k.model.sites {
-		requests := uint32(20)
+		requests := uint64(20)
 		if site.Balancer == "home" {
 			requests = 1000
 		}
@@ -330,10 +331,12 @@ func (k *campus) visitSites() (list []errorrate.Application) {
 			id := k.table.ApplicationOf(&request, &d)
 			count := counts[id]
 			count.Host, count.Context = id.Host, string(id.Path)
-			count.Requests += requests
 			if s.isBroken {
-				count.Errors += requests
+				count.Outcomes[outcome.WorkerError] += requests
+			} else {
+				count.Outcomes[outcome.Served] += requests
 			}
+			count.SetOutcomes(count.Outcomes)
 			counts[id] = count
 		}
 	}

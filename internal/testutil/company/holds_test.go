@@ -101,13 +101,10 @@ func (w *world) setZone(x *instance, m mode, waits bool) {
 		for _, n := range w.workers {
 			switch {
 			case n.zone != x.worker.zone:
-			case m == inService && w.isUpgrading:
-				w.except(needsFinalization)
-				n.own = exactly(m)
 			case m == inService:
 				n.byZone = exactly(m)
 			case !n.isRunning:
-			case w.isUpgrading || n.own.least > inService:
+			case n.own.least > inService:
 				n.own = n.own.and(exactly(m))
 			default:
 				n.byZone = n.byZone.and(exactly(m))

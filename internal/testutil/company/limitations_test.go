@@ -117,7 +117,7 @@ func TestRestoreDoesNotRegisterADroppedName(t *testing.T) {
 	c.startWorker("shop-blue", "localhost", "shop.example")
 	backup := c.snapshot()
 	c.reset(layout{})
-	c.mustApply(c.state().Toward(backup)...)
+	c.mustApply(c.state().PlanRestore(backup, func(fsm.JVMRoute) bool { return false }).Commands...)
 	c.wantWorkers("old.example", "shop-blue shop-green")
 	if c.state().Node("shop-blue").AsRegistered().Context("old.example", "/") != nil {
 		t.Error("the restore has registered the dropped name")

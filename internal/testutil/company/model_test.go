@@ -84,7 +84,6 @@ type instance struct {
 	own        restriction // set by an operator
 	loss       restriction // because its version has lost
 
-	isUnseen bool // its departure was lost, because the previous schema does not store it
 }
 
 func (x *instance) restriction() restriction {

@@ -13,26 +13,12 @@ import (
 func (w *world) restartReplica(*instance, options) {
 	w.note("the replica restarts from a snapshot")
 	w.cluster.table, w.cluster.updater = route.Compile(w.cluster.snapshot(), route.Options{}), route.Updater{}
-	if w.isUpgrading {
-		w.loseDepartures()
-	}
-}
-
-func (w *world) loseDepartures() {
-	for _, a := range w.apps {
-		for _, x := range a.instances {
-			x.isUnseen = !x.isDeployed
-		}
-	}
 }
 
 // wait lets the cluster forget the workers that have stopped. Their visitors close their browsers.
 func (w *world) wait(*instance, options) {
 	w.note("ten minutes pass")
 	w.browsers = slices.DeleteFunc(w.browsers, func(s session) bool { return !s.on.worker.isRunning })
-	if w.isUpgrading {
-		w.allowExpiryOfLosers()
-	}
 	for range 2 { // the record of a worker expires first, and then its domain
 		w.cluster.now = w.cluster.now.Add(5*time.Minute + time.Second)
 		w.cluster.mustApply(fsm.Command{Op: fsm.OpTick})
@@ -44,10 +30,6 @@ func (w *world) finalize(*instance, options) {
 		w.note("quorate upgrade finalize")
 		w.cluster.mustApply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 		w.isUpgrading = false
-		w.loseDepartures()
-		for _, n := range w.workers { // any earlier drain or hold can have been set for the zone
-			n.own, n.byZone = exactly(inService), n.own
-		}
 	}
 }
 
@@ -88,10 +70,6 @@ func (w *world) restore(*instance, options) {
 	w.renamings = w.backup.renamings
 	for _, n := range w.workers {
 		n.orders = w.backup.workers[n]
-		if w.backup.state.Schema() < w.cluster.state().Schema() { // the origin of its drains and holds is unknown
-			n.byZone = n.own
-			w.allow(needsFinalization, &n.own, exactly(inService))
-		}
 		if record := w.cluster.state().Node(fsm.JVMRoute(n.name)); !n.isRunning && record != nil && record.Removed == 0 {
 			w.unregister(n) // stands for the automatic removal
 		}

@@ -80,10 +80,6 @@ func (w *world) arrive(a, from *application, cookies jar) *instance {
 		w.counts[checkedForeign]++
 	}
 	x, received := w.request(a, cookies)
-	if e := confusionOf(a, cookies); e != "" {
-		w.except(e)
-		return x
-	}
 	switch shared := sharedInstance(a, cookies); {
 	case shared != nil && (shared.whyClosed() != "" || !shared.isAvailable()):
 		w.except(sharedWorkerCookie)

@@ -113,14 +113,9 @@ func (w *world) quorate(words ...string) (output string, err error) {
 	return output, err
 }
 
-// expectSuccess fails if a command that the manual allows has been refused. Before the finalization of an
-// upgrade, a refusal can name that as the way out.
+// expectSuccess fails if a command that the manual allows has been refused.
 func (w *world) expectSuccess(err error) {
-	switch {
-	case err == nil:
-	case w.isUpgrading && strings.Contains(err.Error(), "upgrade finalize"):
-		w.except(needsFinalization)
-	default:
+	if err != nil {
 		w.fail("a valid command is refused", "%v", err)
 	}
 }

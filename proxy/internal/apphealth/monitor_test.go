@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -92,7 +93,11 @@ func (r *rig) send(f *route.Request, broken ...string) string {
 	d.Begin()
 	defer d.End()
 	d.CountInZone(f)
-	d.Record(slices.Contains(broken, d.Node.Route))
+	result := outcome.Served
+	if slices.Contains(broken, d.Node.Route) {
+		result = outcome.NoResponse
+	}
+	d.RecordOutcome(result)
 	return d.Node.Route
 }
 

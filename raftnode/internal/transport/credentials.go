@@ -66,18 +66,9 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	return c, nil
 }
 
-// LoadCredentials loads an operator-provided certificate, key and CA from PEM files (the
+// CredentialsFor returns the credentials for an operator-provided certificate and the CA in a PEM file (the
 // cluster.tls settings). Validity is checked against the system clock. Any certificate from that CA
 // is accepted, so a peer's ID is taken from its Hello without verification.
-func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
-	leaf, err := certfile.Pair(certFile, keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("cluster certificate: %w", err)
-	}
-	return CredentialsFor(leaf, caFile)
-}
-
-// CredentialsFor is like LoadCredentials, for a certificate that is already loaded.
 func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
 	roots, err := certfile.Pool(caFile)
 	if err != nil {

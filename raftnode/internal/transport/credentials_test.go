@@ -2,11 +2,13 @@ package transport
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
@@ -32,7 +34,7 @@ func (o *operatorCA) issue(t *testing.T, host string, until time.Time) *Credenti
 	if err != nil {
 		t.Fatal(err)
 	}
-	creds, err := LoadCredentials(cert, key, filepath.Join(o.dir, "ca.pem"))
+	creds, err := loadCredentials(cert, key, filepath.Join(o.dir, "ca.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,13 +77,13 @@ func TestLoadCredentialsNamesTheFile(t *testing.T) {
 	o := newOperator(t)
 	o.issue(t, "lb1", time.Now().Add(time.Hour))
 	file := func(name string) string { return filepath.Join(o.dir, name) }
-	if _, err := LoadCredentials(file("none"), file("lb1-key.pem"), file("ca.pem")); err == nil || !strings.Contains(err.Error(), file("none")) {
+	if _, err := loadCredentials(file("none"), file("lb1-key.pem"), file("ca.pem")); err == nil || !strings.Contains(err.Error(), file("none")) {
 		t.Errorf("no certificate: %v", err)
 	}
-	if _, err := LoadCredentials(file("lb1.pem"), file("lb1-key.pem"), file("none")); err == nil || !strings.Contains(err.Error(), file("none")) {
+	if _, err := loadCredentials(file("lb1.pem"), file("lb1-key.pem"), file("none")); err == nil || !strings.Contains(err.Error(), file("none")) {
 		t.Errorf("no authority: %v", err)
 	}
-	if _, err := LoadCredentials(file("lb1.pem"), file("lb1-key.pem"), file("lb1-key.pem")); err == nil || !strings.Contains(err.Error(), file("lb1-key.pem")) {
+	if _, err := loadCredentials(file("lb1.pem"), file("lb1-key.pem"), file("lb1-key.pem")); err == nil || !strings.Contains(err.Error(), file("lb1-key.pem")) {
 		t.Errorf("a key as authority: %v", err)
 	}
 }
@@ -93,4 +95,12 @@ func TestNewCredentialsRefuses(t *testing.T) {
 	if _, err := NewCredentials("a", nil); err == nil {
 		t.Error("no secret was accepted")
 	}
+}
+
+func loadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
+	leaf, err := certfile.KeyPairFiles{Cert: certFile, Key: keyFile}.Load()
+	if err != nil {
+		return nil, fmt.Errorf("cluster certificate: %w", err)
+	}
+	return CredentialsFor(leaf, caFile)
 }

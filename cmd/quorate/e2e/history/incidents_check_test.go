@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
@@ -165,35 +163,6 @@ func TestCheckBundleExplainsWrongRule(t *testing.T) {
 	b.wantReplay("report", `/shop .* 180 refused`, `/shop: Refused 180 requests with 403 by shared\.rules\[0\]`,
 		under("Before and in its first minute:", "rules.*lockdown"))
 	b.wantReplay("why http://localhost/shop/", "403", "allow_clients")
-}
-
-// One of the replicas has release 0.5.0, which records no outcomes, but still reads the bundle.
-func TestCheckBundleExplainsSlowWorkerInAMixedCluster(t *testing.T) {
-	t.Parallel()
-	old := e2ekit.BuildCommit(t, e2ekit.Schema6Release)
-	c := e2ekit.NewCluster(t, localcluster.Config{})
-	c.Replicas[2].Command = func(cmd *exec.Cmd) { cmd.Path = old }
-	c.StartAll()
-	awaitObservation(c, "START", 0, 1, 2)
-	_, mcmp := c.Addresses()
-	e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "w1", Contexts: []string{"/shop"}, Balancers: mcmp,
-		Intercept: func(_ http.ResponseWriter, r *http.Request) bool {
-			if r.URL.Path == "/shop/" {
-				time.Sleep(outcome.SlowAfter + 100*time.Millisecond)
-			}
-			return false
-		}}).Register()
-	c.StartWorker("w2", "/shop")
-	for range 2 { // enough for an episode even if a minute ends in between
-		awaitShopStatus(c, http.StatusOK)
-	}
-
-	b := collectBundle(t, c)
-	b.wantReplay("report --context /shop", `/shop +60 +0 +\d+\+ .* 40 served, 20 unknown`, `: many slow responses\n.*Worker w1 stands out`)
-	out, err := exec.Command(old, "replay", "report", "-o", "json", "--dir", b.file).CombinedOutput()
-	if err != nil || !regexp.MustCompile(`"unaffected": ?1`).Match(out) || strings.Contains(string(out), "warnings") {
-		t.Errorf("the release's report: %v\n%s", err, out)
-	}
 }
 
 func TestCheckBundleExplainsBadCanary(t *testing.T) {

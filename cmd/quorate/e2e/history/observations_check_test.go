@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -126,51 +124,5 @@ func TestCheckDamagedObservationsLeaveAGap(t *testing.T) {
 				t.Errorf("the starts before and after the damage: %+v", starts)
 			}
 		})
-	}
-}
-
-// Release 0.4.0 has no observations. Neither version complains about that in a mixed cluster, and the release
-// ignores the files after a downgrade.
-func TestCheckObservationsAllowADowngrade(t *testing.T) {
-	t.Parallel()
-	old := e2ekit.BuildCommit(t, e2ekit.Schema5Release)
-	released := func(cmd *exec.Cmd) { cmd.Path = old }
-	c := e2ekit.NewCluster(t, localcluster.Config{})
-	for _, r := range c.Replicas {
-		r.Command = released
-	}
-	c.StartAll()
-	c.StartWorker("w1", "/shop")
-
-	c.UpgradeReplica(0)
-	c.UpgradeReplica(1)
-	awaitRecorded(c, "START", 2) // lb1 has asked both of the others for their observations
-	bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
-	_, out, errs := c.RunCLI(0, "doctor", "--config", c.Replicas[0].File, "--bundle", bundle)
-	t.Log(out, errs)
-	supportBundle{t, bundle}.wantReplay("report", `Observed by lb1, lb2\.`)
-
-	c.UpgradeReplica(2)
-	awaitObservation(c, "START", 2)
-	for i := range c.Replicas {
-		c.RestartWith(i, released)
-	}
-	c.CheckSameState()
-	e2ekit.CheckResponseStatus(t, c, "/shop/", 200)
-	verify := []string{"replay", "verify"}
-	for i, r := range c.Replicas {
-		c.StopReplica(i)
-		verify = append(verify, "--dir", r.Dir)
-		log, err := os.ReadFile(r.Log)
-		c.Must(err)
-		for line := range strings.Lines(string(log)) {
-			isComplaint := strings.Contains(line, `"level":"WARN"`) || strings.Contains(line, `"level":"ERROR"`)
-			if isComplaint && slices.ContainsFunc([]string{"observation", "topic", "query"}, func(word string) bool { return strings.Contains(line, word) }) {
-				t.Errorf("%s: %s", r.Name, line)
-			}
-		}
-	}
-	if out, err := exec.Command(old, verify...).CombinedOutput(); err != nil {
-		t.Errorf("replay verify of the release: %v\n%s", err, out)
 	}
 }

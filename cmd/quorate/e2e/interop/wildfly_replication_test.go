@@ -84,7 +84,7 @@ func waitHealthChecks(c *e2ekit.Cluster, routes ...string) {
 					return fmt.Errorf("%s is not registered", route)
 				}
 				for _, x := range w.Contexts {
-					if !w.ObstaclesOf(&x).Works() || x.Health != nil {
+					if !x.Obstacles.Works() || x.Health != nil {
 						return fmt.Errorf("%s: %+v", route, x)
 					}
 				}

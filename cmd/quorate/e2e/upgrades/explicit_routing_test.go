@@ -143,7 +143,7 @@ func (s changingSetUp) visit(c *loadgen.Client) {
 // remedy it changes no response either.
 func TestCheckFinalizationNamesEachChangeOfTheRouting(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, e2ekit.Schema9Release)
+	old := e2ekit.BuildCommit(t, e2ekit.Schema9Release)
 	for name, s := range changingSetUps {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -183,7 +183,7 @@ func TestCheckFinalizationNamesEachChangeOfTheRouting(t *testing.T) {
 			}
 
 			apply(s.remedy)
-			e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[e2ekit.Schema9Release])
+			e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput)
 			c.CheckSameState()
 			awaitAllWorkers()
 			t.Logf("figure: %s: %s", name, load.Stop())

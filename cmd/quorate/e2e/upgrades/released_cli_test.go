@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A releasedCommand is a command line of release 0.4.0, with its exit code and a part of its output.
+// A releasedCommand is a command line, with its exit code and a part of its output.
 // Words that start with @ are files in a temporary directory.
 type releasedCommand struct {
 	line string
@@ -55,7 +55,7 @@ var releasedCommands = []releasedCommand{
 	{"workers weight w1 100%", 0, "weight of 100%"},
 	{"workers roll --context /shop --dry-run -- true", 0, "w1, w2"},
 	{"workers roll --context /shop --idle 0s --settle 0s -- true", 0, "to 2 workers"},
-	{"workers add api --url http://127.0.0.1:1 --context /api --alias localhost --cookie ROUTE", 0, "api added"},
+	{"workers add api --url http://127.0.0.1:1 --context /api --alias localhost --affinity-cookie ROUTE", 0, "api added"},
 	{"workers add api --url http://127.0.0.1:1 --context /api --replace", 0, "api changed"},
 	{"workers remove api", 0, "api removed"},
 	{"contexts forget /gone", 1, "no outage"},
@@ -92,14 +92,14 @@ var releasedCommands = []releasedCommand{
 	{"replicas remove lb3", 0, "lb3 removed"},
 }
 
-// The CLI of a release works with this server, and this CLI with a server of that release.
+// The CLI of the previous release works with this server, and this CLI with a server of that release. The
+// release before it is not supported, but no command has a reason to fail there.
 func TestCheckUpgradeKeepsCommandsWorking(t *testing.T) {
 	t.Parallel()
-	forRecentReleases(t, func(t *testing.T, commit string) {
-		released := releasedBinary(t, commit)
-		t.Run("released CLI", func(t *testing.T) { runReleasedCommands(t, released, true) })
-		t.Run("released server", func(t *testing.T) { runReleasedCommands(t, released, false) })
-	})
+	previous, older := e2ekit.BuildCommit(t, previousRelease), e2ekit.BuildCommit(t, olderRelease)
+	t.Run("previous CLI", func(t *testing.T) { runReleasedCommands(t, previous, true) })
+	t.Run("previous server", func(t *testing.T) { runReleasedCommands(t, previous, false) })
+	t.Run("older server", func(t *testing.T) { runReleasedCommands(t, older, false) })
 }
 
 func runReleasedCommands(t *testing.T, released string, upgradeServers bool) {

@@ -15,15 +15,10 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// Release 0.4.0 keeps the progress of a roll in the reason of a drain, and later ones in a record. This CLI
-// continues such a roll at each stage of an upgrade.
+// This CLI continues a roll of the previous release at each stage of an upgrade.
 func TestCheckUpgradeResumesARoll(t *testing.T) {
 	t.Parallel()
-	forRecentReleases(t, resumeAtEachStage)
-}
-
-func resumeAtEachStage(t *testing.T, commit string) {
-	released := releasedBinary(t, commit)
+	released := e2ekit.BuildCommit(t, previousRelease)
 	upgrade := func(c *e2ekit.Cluster) {
 		for i := range c.Replicas {
 			c.UpgradeReplica(i)
@@ -34,7 +29,7 @@ func resumeAtEachStage(t *testing.T, commit string) {
 	t.Run("after finalizing", func(t *testing.T) {
 		resumeReleasedRoll(t, released, func(c *e2ekit.Cluster) {
 			upgrade(c)
-			e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
+			e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput)
 		})
 	})
 }
@@ -50,7 +45,6 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	for _, name := range []string{"w1", "w2", "w3", "w4"} {
 		c.StartWorker(name, "/shop")
 	}
-	e2ekit.AwaitCLI(t, c, "drain w1 --keep 1 --dry-run", 0) // waits for log schema 5
 	targets, _ := c.Addresses()
 	clients := loadgen.Start(t, loadgen.Config{Targets: targets, Clients: 20, Rate: 100, Failover: true, Visit: loadgen.Get("/shop/")})
 
@@ -91,11 +85,11 @@ func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Clus
 	}
 }
 
-// A version that release 0.5.0 has rolled back stays drained through the upgrade, the finalization and the restore
+// A version that the previous release has rolled back stays drained through the upgrade, the finalization and the restore
 // of that release's backup, and its unfinished roll continues.
 func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
 	t.Parallel()
-	resumeReleasedRoll(t, releasedBinary(t, e2ekit.Schema6Release), func(c *e2ekit.Cluster) {
+	resumeReleasedRoll(t, e2ekit.BuildCommit(t, previousRelease), func(c *e2ekit.Cluster) {
 		start := func(name, domain string) {
 			cfg := localcluster.WorkerConfig{Name: name, Contexts: []string{"/news"}, Registration: func(r *client.Config) { r.Node.Domain = domain }}
 			for _, r := range c.Replicas {

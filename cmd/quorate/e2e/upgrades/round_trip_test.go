@@ -17,17 +17,23 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// All three replicas of a release are upgraded, downgraded, upgraded again and finalized, while clients
+// All three replicas of the previous release are upgraded, downgraded, upgraded again and finalized, while clients
 // send requests and a worker registers contexts. No request fails, no session moves, and every replica
 // keeps every acknowledged change, whichever version wrote it to the log or to a snapshot.
 func TestCheckUpgradeDowngradeAndUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
-	forRecentReleases(t, testUpgradeRoundTrip)
+	t.Run("finalized", func(t *testing.T) { testUpgradeRoundTrip(t, previousRelease) })
+	t.Run("never finalized", func(t *testing.T) { testUpgradeRoundTrip(t, olderRelease) })
 }
 
-func testUpgradeRoundTrip(t *testing.T, commit string) {
-	c, clients := startReleasedCluster(t, commit, "cluster.snapshot_threshold=20")
-	released := c.Replicas[0].Command
+// testUpgradeRoundTrip starts with replicas of the previous release, in a cluster that the given one has formed.
+func testUpgradeRoundTrip(t *testing.T, formedBy string) {
+	t.Parallel()
+	c, clients := startReleasedCluster(t, formedBy, "cluster.snapshot_threshold=20")
+	released := releaseCommand(t, previousRelease)
+	for i := range c.Replicas {
+		c.RestartWith(i, released)
+	}
 	c.RegisterWorker("busy", e2ekit.StartStubWorkers(t, 1)[0])
 	stopRegistering := startRegisteringContexts(c, "busy")
 	defer stopRegistering()
@@ -43,10 +49,10 @@ func testUpgradeRoundTrip(t *testing.T, commit string) {
 			e2ekit.AwaitCLI(t, c, fmt.Sprintf("workers weight busy %d%% --reason %s", 10*len(reasons), reason), 0)
 		}
 	}
-	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput[commit])
+	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput)
 	clients.WaitRequests(400)
 	contexts := stopRegistering()
-	checkUpgraded(t, c, clients, commit)
+	checkUpgraded(t, c, clients, formedBy)
 
 	for i, r := range c.Replicas {
 		info := c.Info(i)

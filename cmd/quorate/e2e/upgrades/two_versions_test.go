@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -97,48 +96,6 @@ func buildNextVersion(t *testing.T) (binary, schema string) {
 			"func (c *cluster) read(r *reader) {\n\tif r.arrayLen() == 5 {\n\t\tdefer r.str()\n\t}\n",
 		},
 	}), schema
-}
-
-// While any replica runs a version that knows only schema 3, settings of schema 4 are rejected with
-// a message that explains what to do. They are accepted after the last upgrade.
-func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
-	testenv.SkipIfShort(t)
-	t.Parallel()
-	old := buildPatched(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "3"}})
-	c := e2ekit.NewCluster(t, localcluster.Config{}) // the CLI is the new version throughout
-	for _, r := range c.Replicas {
-		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
-	}
-	c.StartAll()
-	c.StartWorker("w1", "/shop")
-	file := filepath.Join(t.TempDir(), "rules.yaml")
-	c.WriteFile(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, rewrite_response: false}\n")
-	const reason = "shared.rules[1].rewrite_response is new: upgrade all replicas first"
-	for i := range c.Replicas {
-		for asked := range c.Replicas { // query every replica, whether upgraded or not
-			for _, more := range [][]string{nil, {"--dry-run"}} {
-				if code, out, errs := c.RunCLI(asked, append([]string{"config", "apply", file}, more...)...); code == 0 || !strings.Contains(errs, reason) {
-					t.Errorf("%d of 3 replicas are updated, %s is asked %v: exit %d\n%s%s", i, c.Replicas[asked].Name, more, code, out, errs)
-				}
-			}
-		}
-		c.Replicas[i].Command = func(cmd *exec.Cmd) { cmd.Path = e2ekit.Binary }
-		c.StopReplica(i)
-		c.StartReplica(i)
-		c.AwaitHealthy(0, 1, 2)
-	}
-	e2ekit.WaitFor(t, e2ekit.Timeout, "the cluster to take the rules", func() error {
-		if code, out, errs := c.RunCLI(0, "config", "apply", file); code != 0 {
-			return fmt.Errorf("exit %d: %s%s", code, out, errs)
-		}
-		return nil
-	})
-	c.CheckSameState()
-	for i, r := range c.Replicas {
-		if n := c.Metric(i, "quorate_state_differs"); n != 0 {
-			t.Errorf("%s: a state differs", r.Name)
-		}
-	}
 }
 
 // Runs two versions in one cluster under load: two replicas are upgraded and rolled back, then all

@@ -72,12 +72,7 @@ func (d *Deployment) offerStartOver() string {
 	return offer("To go back or deploy a correction, give your script that version", judged.rollCommand("--start-over"))
 }
 
-func (d *Deployment) offerAbandon(hasRecord bool) string {
-	if hasRecord {
-		return offer("To give up", d.abandonCommand())
-	}
-	return offer("To give up", d.releaseCommands()...)
-}
+func (d *Deployment) offerAbandon() string { return offer("To give up", d.abandonCommand()) }
 
 // offerRemedy returns the step that must precede any other after a failure, or "".
 func (d *Deployment) offerRemedy(failure error) string {
@@ -115,7 +110,7 @@ func (d *Deployment) advice(failure error) (text string) {
 	if withdrawn := namesOf(d.withdrawn()); withdrawn != nil {
 		text += "Still drained: " + strings.Join(withdrawn, ", ") + ".\n"
 	}
-	return text + d.offerRemedy(failure) + d.offerResume(failure) + d.offerMove(failure) + d.offerStartOver() + d.offerAbandon(d.isRecorded)
+	return text + d.offerRemedy(failure) + d.offerResume(failure) + d.offerMove(failure) + d.offerStartOver() + d.offerAbandon()
 }
 
 const ifNoRestart = "If your script does not restart the workers"
@@ -123,15 +118,6 @@ const ifNoRestart = "If your script does not restart the workers"
 // offerResume returns the ways to continue after a failure.
 func (d *Deployment) offerResume(failure error) string {
 	resume := d.rollCommand("--resume")
-	if !d.isRecorded && len(d.withdrawn()) == 0 { // no marker holds the progress
-		rest := *d
-		rest.Domain = ""
-		rest.Workers = namesOf(d.inStage(admin.RollPending, admin.RollDraining, admin.RollUpdating))
-		if rest.Workers == nil {
-			return "No worker is left to update.\n"
-		}
-		resume = rest.rollCommand()
-	}
 	if isAnyOf(failure, errHarm, errNoProof) && d.verdict.Harm+d.verdict.Doubt != "" && !d.SkipJudgement {
 		return offer("To judge this version again", resume) + offer("To continue regardless", resume.Switch("--skip-judgement", true))
 	}

@@ -145,10 +145,6 @@ func TestAdviceOffersOnlyWhatCanHelp(t *testing.T) {
 			"To judge this version again\nTo continue regardless\n" + goBack + "To give up\n"},
 		"error after a judgement": {judge, errBroken, "Already deployed: w1.\nStill drained: w2.\n" +
 			"To continue, once the fault is corrected\n" + goBack + "To give up\n"},
-		"all updated without a record": {func(d *Deployment) {
-			delete(d.workers, "w2")
-			d.isRecorded, d.workers["w1"].Stage = false, admin.RollUpdated
-		}, errBroken, "Already deployed: w1.\nNo worker is left to update.\n" + goBack},
 	} {
 		d := newFakeCluster("w1", "w2").deployment()
 		mustPlan(t, d)

@@ -31,7 +31,7 @@ func (d *Deployment) checkUndisturbed(ctx context.Context, w *worker) error {
 
 // withdraw drains or holds a worker.
 func (d *Deployment) withdraw(ctx context.Context, w *worker, c Change) error {
-	c.Target, c.Reason = d.targetOf(w), d.reasonFor(w)
+	c.Target, c.Reason = d.targetOf(w), reasonOf(d.Application)
 	err := d.Cluster.Change(ctx, c)
 	mayBeFirstHold := w.reason == "" && errors.Is(err, ErrUncertain)
 	if !c.DryRun && (err == nil || mayBeFirstHold) {

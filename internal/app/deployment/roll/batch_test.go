@@ -91,7 +91,7 @@ func TestDeploymentClaimsOnlyADrainThatMayHaveBeenApplied(t *testing.T) {
 		"uncertain takeover": {before: "earlier run", err: ErrUncertain, want: "earlier run"},
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
-			c.errs["drain w1"], d.isRecorded = test.err, true
+			c.errs["drain w1"] = test.err
 			w := &worker{RollWorker: admin.RollWorker{Route: "w1"}, reason: test.before}
 			if err := d.withdraw(t.Context(), w, Change{DryRun: test.isDryRun}); err != test.err || w.reason != test.want {
 				t.Errorf("got %v and the reason %q", err, w.reason)
@@ -101,19 +101,20 @@ func TestDeploymentClaimsOnlyADrainThatMayHaveBeenApplied(t *testing.T) {
 }
 
 func TestBatchEndsAtTheFirstRefusal(t *testing.T) {
-	steps := []string{"drain w1 keeping 1 patiently", "drain w2 keeping 1", "drain w3 keeping 1"}
+	steps := []string{"drain w1 keeping 1 patiently", "w1 is draining", "drain w2 keeping 1", "w2 is draining", "drain w3 keeping 1"}
 	for name, test := range map[string]struct {
 		at         int
 		cause      error
 		err, batch string
 	}{
 		"first refused":  {0, ErrRefused, "w1: " + ErrRefused.Error(), ""},
-		"second refused": {1, ErrRefused, "", "w1"},
-		"third refused":  {2, ErrRefused, "", "w1 w2"},
-		"second fails":   {1, errBroken, "w2: broken", ""},
+		"second refused": {2, ErrRefused, "", "w1"},
+		"third refused":  {4, ErrRefused, "", "w1 w2"},
+		"second fails":   {2, errBroken, "w2: broken", ""},
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
-			c.errs[steps[test.at]], c.rolls.Recorded, d.Parallel = test.cause, false, 3
+			c.errs[steps[test.at]], d.Parallel = test.cause, 3
+			c.record()
 			s := mustPlan(t, d)
 			batch, err := d.drainBatch(t.Context(), s, d.queue(s), true)
 			c.wantSteps(t, err, test.err, steps[:test.at+1]...)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -34,7 +35,7 @@ type fakeCluster struct {
 }
 
 func newFakeCluster(names ...string) *fakeCluster {
-	c := &fakeCluster{drainTime: drainTime, holds: map[string]admin.Hold{}, rolls: admin.Rolls{Recorded: true}, verdict: admin.RollVerdict{Judged: true}}
+	c := &fakeCluster{drainTime: drainTime, holds: map[string]admin.Hold{}, verdict: admin.RollVerdict{Judged: true}}
 	for _, name := range names {
 		c.add(name, "/shop")
 	}
@@ -126,11 +127,27 @@ func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
 			if isWithdrawn {
 				w.Contexts[i].Effective = "DISABLED"
 			}
+			w.Contexts[i].Obstacles |= obstaclesOf(&w, &w.Contexts[i])
 		}
 		list.Workers = append(list.Workers, w)
 	}
 	list.Rollouts = c.rollouts
 	return list, nil
+}
+
+// obstaclesOf returns the obstacles that a replica reports for a context with these other fields.
+func obstaclesOf(w *admin.Worker, c *admin.Context) eligibility.Obstacles {
+	o := eligibility.Down.If(w.Load < 0) |
+		eligibility.Stopped.If(c.Status == "STOPPED") |
+		eligibility.Disabled.If(c.Status == "DISABLED") |
+		eligibility.Unreachable.If(len(w.Reachable) > 0 && !slices.Contains(slices.Collect(maps.Values(w.Reachable)), true))
+	if h := w.Hold; h != nil {
+		o |= eligibility.Held.If(h.Mode == "hold") | eligibility.Drained.If(h.Mode != "hold")
+	}
+	if h := c.Health; h != nil && !h.Available {
+		o |= eligibility.OfHealth(h.State, h.AllFailing)
+	}
+	return o
 }
 
 func (c *fakeCluster) Holds(context.Context) (list []admin.Intent, err error) {
@@ -178,7 +195,7 @@ func (c *fakeCluster) Change(_ context.Context, change Change) error {
 func (c *fakeCluster) Rolls(context.Context) (admin.Rolls, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := admin.Rolls{Recorded: c.rolls.Recorded}
+	var list admin.Rolls
 	for _, r := range c.rolls.Rolls {
 		r.RollVerdict, r.Workers = c.verdict, slices.Clone(r.Workers)
 		list.Rolls = append(list.Rolls, r)
@@ -196,9 +213,6 @@ func (c *fakeCluster) StartRoll(ctx context.Context, q admin.RollStartRequest) e
 func (c *fakeCluster) UpdateRoll(_ context.Context, q admin.RollUpdateRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.rolls.Recorded {
-		return errors.New("the cluster stores no record")
-	}
 	r := &c.rolls.Rolls[0]
 	r.Failure, r.Since = q.Failure, time.Now()
 	for _, w := range q.Workers {

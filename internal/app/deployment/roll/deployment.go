@@ -21,15 +21,14 @@ type Deployment struct {
 	Cluster    Cluster
 	Output     Output
 
-	run        int64
-	isRecorded bool        // the cluster stores the progress
-	earlier    *admin.Roll // the record that this run replaces, or nil
-	workers    map[string]*worker
-	balancers  []string          // those whose workers take part; see selectBalancers
-	source     string            // the balancer that the workers leave for ToBalancer, or ""
-	hosts      map[string]bool   // see isOfSameSite
-	shortage   string            // the result of findShortage at the last poll
-	verdict    admin.RollVerdict // the latest judgement
+	run       int64
+	earlier   *admin.Roll // the record that this run replaces, or nil
+	workers   map[string]*worker
+	balancers []string          // those whose workers take part; see selectBalancers
+	source    string            // the balancer that the workers leave for ToBalancer, or ""
+	hosts     map[string]bool   // see isOfSameSite
+	shortage  string            // the result of findShortage at the last poll
+	verdict   admin.RollVerdict // the latest judgement
 }
 
 // A Result describes a deployment that is complete.
@@ -80,14 +79,14 @@ func (d *Deployment) Run(ctx context.Context) (result Result, err error) {
 	if _, err := d.plan(ctx); err != nil {
 		return result, err
 	}
-	if err := d.startRecord(ctx); err != nil {
+	if err := d.Cluster.StartRoll(ctx, d.startRequest()); err != nil {
 		return result, textfmt.WithHint(err, "Nothing was changed.\n"+offer("To try again", d.repeatCommand()))
 	}
 	result.Updated, err = d.updateAll(ctx)
 	if err != nil {
 		return result, d.stop(ctx, err)
 	}
-	if d.isRecorded && !d.SkipJudgement {
+	if !d.SkipJudgement {
 		result.Requests = &d.verdict.New
 	}
 	if err := d.endRecord(ctx, nil); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -103,12 +102,8 @@ var scenarios = map[string]struct {
 		})
 	}, nil, "w1: failed to read its drain or hold: no quorum", "w1", "w1"},
 	"a worker is absent when its hold is read": {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.holdErr = ErrAbsent }) }, nil, "", "w1 w2 w10", ""},
-	"an outlier before the finalization": {func(c *fakeCluster) {
-		c.rolls.Recorded = false
-		c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })
-	}, nil, "w1 is an outlier", "w1", "w1"},
-	"harm, but the old version is worse": {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse = true }), nil, "harms", "w1", "w2"},
-	"harm, and neither version works":    {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse, c.worker("w1").Load = true, -1 }), nil, "harms", "w1", ""},
+	"harm, but the old version is worse":       {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse = true }), nil, "harms", "w1", "w2"},
+	"harm, and neither version works":          {harmAfterFirst(func(c *fakeCluster) { c.verdict.OldIsWorse, c.worker("w1").Load = true, -1 }), nil, "harms", "w1", ""},
 	"harm, but no old worker serves": {harmAfterFirst(func(c *fakeCluster) {
 		c.worker("w2").Contexts[0].Health, c.holds["w10"] = outlier, admin.Hold{Mode: "hold", Reason: "repair"}
 	}), nil, "harms", "w1", "w10"},
@@ -134,7 +129,7 @@ var scenarios = map[string]struct {
 	}, nil, "w2 has the old version", "", ""},
 	"an application has one worker": {func(c *fakeCluster) { c.add("w3", "/shop", "/manager") }, nil, "/manager would have 0", "", ""},
 	"nothing to resume":             {func(*fakeCluster) {}, resume, "no earlier run", "", ""},
-	"the deadline passes without a record": {func(c *fakeCluster) { c.rolls.Recorded = false },
+	"the deadline passes during a drain": {func(*fakeCluster) {},
 		func(o *Options) { o.Deadline = drainTime + duringNextDrain }, "the deadline has passed", "w1", ""},
 }
 
@@ -168,9 +163,8 @@ func TestReleasedWorkerIsWatchedLongerIfItHasFewRequests(t *testing.T) {
 }
 
 // stoppedAtSecondWorker returns a cluster in which the command has failed for w2.
-func stoppedAtSecondWorker(t *testing.T, isRecorded bool) *fakeCluster {
+func stoppedAtSecondWorker(t *testing.T) *fakeCluster {
 	c := newFakeCluster("w1", "w2", "w3", "w4")
-	c.rolls.Recorded = isRecorded
 	c.onUpdate = func(worker string) error { return map[string]error{"w2": errors.New("failed")}[worker] }
 	c.want(t, c.run(t, func(o *Options) { o.Workers, o.Script, o.Artifacts = []string{"w1", "w2", "w3"}, "a", "war" }), "failed", "w1 w2", "w2")
 	c.onUpdate = nil
@@ -184,7 +178,7 @@ func TestResumeRemembersTheWorkersAndTheArchives(t *testing.T) {
 		{"a", "corrected", "w2 w1 w3", "w1 is updated again"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			cluster := stoppedAtSecondWorker(t, true)
+			cluster := stoppedAtSecondWorker(t)
 			cluster.want(t, cluster.run(t, nil), "has stopped at w2", "", "w2")
 			cluster.want(t, cluster.run(t, func(o *Options) { o.Resume, o.Script, o.Artifacts = true, c.script, c.artifacts }), "", c.updated, "")
 			if !strings.Contains(cluster.output.String(), c.output) || len(cluster.rolls.Rolls) > 0 {
@@ -196,7 +190,7 @@ func TestResumeRemembersTheWorkersAndTheArchives(t *testing.T) {
 
 func TestReleaseAbandonsAStoppedRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := stoppedAtSecondWorker(t, true)
+		c := stoppedAtSecondWorker(t)
 		delete(c.holds, "w2")
 		c.want(t, c.run(t, nil), "", "w1 w2 w3 w4", "")
 	})
@@ -211,21 +205,6 @@ func TestRunBetweenTwoWorkersIsNotReplacedUntilItHasGoneSilent(t *testing.T) {
 		<-time.After(silenceLimit)
 		c.want(t, c.run(t, nil), "", "w1 w2", "")
 	})
-}
-
-// Release 0.4.0 can resume such a run too, so the wording must not change.
-func TestMarkerHoldsTheProgressUntilTheFinalization(t *testing.T) {
-	marker := regexp.MustCompile(`^workers roll of "/shop" \(run \d+, continue with --resume\), address "w2" port 8009, next "w3"$`)
-	for _, isFinalized := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := stoppedAtSecondWorker(t, false)
-			if got := c.holds["w2"].Reason; !marker.MatchString(got) {
-				t.Errorf("the marker is %s", got)
-			}
-			c.rolls.Recorded = isFinalized
-			c.want(t, c.run(t, resume), "", "w2 w3 w4", "")
-		})
-	}
 }
 
 func TestRecordNamesAnInterrupt(t *testing.T) {
@@ -261,7 +240,7 @@ func TestResumeUpdatesAHarmfulWorkerOnlyIfThatCanChangeIt(t *testing.T) {
 			c.worker("w1").Load = -1
 			c.afterUpdate("w1", 0, func() { c.worker("w1").Load = 1 })
 		}, "w1 w2 w3"},
-		"release 0.5.0 has recorded its version as unknown": {func(c *fakeCluster, _ *Options) {
+		"its version is recorded as unknown": {func(c *fakeCluster, _ *Options) {
 			list := c.rolls.Rolls[0].Workers
 			list[slices.IndexFunc(list, func(w admin.RollWorker) bool { return w.Route == "w1" })].Stage = admin.RollUpdating
 		}, "w1 w2 w3"},
@@ -287,23 +266,20 @@ func TestResumeJudgesBeforeItTakesAnotherWorker(t *testing.T) {
 }
 
 func TestSkippedJudgementIsRecordedAndGivesNoEvidence(t *testing.T) {
-	for _, isRecorded := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newFakeCluster("w1", "w2")
-			c.rolls.Recorded = isRecorded
-			c.onUpdate = func(string) error { return errors.New("failed") }
-			c.want(t, c.run(t, skipJudgement), "failed", "w1", "w1")
-			if (isRecorded && !c.rolls.Rolls[0].SkipJudgement) || (!isRecorded && !strings.HasSuffix(c.holds["w1"].Reason, "without judgement")) {
-				t.Errorf("not recorded in %+v or %+v", c.rolls, c.holds)
-			}
-			d := c.deployment()
-			c.onUpdate, d.Resume, d.SkipJudgement = nil, true, true
-			result, err := d.Run(t.Context())
-			if err != nil || result != (Result{Updated: 2}) {
-				t.Errorf("got %+v, %v", result, err)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster("w1", "w2")
+		c.onUpdate = func(string) error { return errors.New("failed") }
+		c.want(t, c.run(t, skipJudgement), "failed", "w1", "w1")
+		if !c.rolls.Rolls[0].SkipJudgement {
+			t.Errorf("not recorded in %+v", c.rolls)
+		}
+		d := c.deployment()
+		c.onUpdate, d.Resume, d.SkipJudgement = nil, true, true
+		result, err := d.Run(t.Context())
+		if err != nil || result != (Result{Updated: 2}) {
+			t.Errorf("got %+v, %v", result, err)
+		}
+	})
 }
 
 func TestAbandonLeavesOnlyAHarmfulWorkerToTheNextRun(t *testing.T) {

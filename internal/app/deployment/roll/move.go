@@ -21,8 +21,6 @@ func (d *Deployment) planMove() error {
 	switch {
 	case d.ToBalancer == "" || len(d.balancers) == 0: // plan reports that there is no worker
 		return nil
-	case !d.isRecorded:
-		return errors.New("--to-balancer: run `quorate upgrade finalize` first")
 	case len(d.balancers) > 1:
 		return d.ambiguityError(d.balancers)
 	case d.balancers[0] == d.ToBalancer:

@@ -121,7 +121,7 @@ func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
 		matched, err := d.Application.Select(deployments)
 		machines := workersNamedByMachine(deployments)
 		// A deployment that changes the aliases has two identities until it is complete.
-		isUnderWay := d.isRecorded && len(d.workers) > 0
+		isUnderWay := len(d.workers) > 0
 		switch {
 		case err != nil && machines != nil && d.Workers != nil && d.acceptsOutage():
 			// Each machine's name is an application, and the operator has selected them all.

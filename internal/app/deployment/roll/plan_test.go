@@ -1,7 +1,6 @@
 package roll
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -41,9 +40,6 @@ func wantPreview(t *testing.T, d *Deployment, want string) {
 
 func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 	const pending, updating, updated = admin.RollPending, admin.RollUpdating, admin.RollUpdated
-	marker := func(application, next string) admin.Hold {
-		return admin.Hold{Reason: fmt.Sprintf(markerFormat, application, 7, "w2", 8009, next)}
-	}
 	for name, test := range map[string]struct {
 		prepare func(*tracedCluster, *Deployment)
 		want    string
@@ -90,9 +86,6 @@ func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 		"record with another scope": {func(c *tracedCluster, d *Deployment) {
 			c.record(updated).OnlyContext, d.Resume = true, true
 		}, "--resume and --start-over require the same --only-context setting as the earlier run"},
-		"marker with another scope": {func(c *tracedCluster, d *Deployment) {
-			c.otherHolds, d.Resume = []admin.Intent{{Route: "w2", Context: "/shop", Hold: marker("/shop", "w3")}}, true
-		}, "--resume and --start-over require the same --only-context setting as the earlier run"},
 		"drain of an unrelated worker": {func(c *tracedCluster, d *Deployment) {
 			c.record(updated)
 			c.holds["w9"], d.Resume = ownDrain, true
@@ -101,9 +94,7 @@ func TestPlanSelectsAndOrdersTheWorkers(t *testing.T) {
 		"abandoned drain with another scope": {func(c *tracedCluster, _ *Deployment) {
 			c.otherHolds = []admin.Intent{{Route: "w3", Context: "/shop", Hold: ownDrain}}
 		}, "w1 w2 w3"},
-		"marker of the last worker":     {func(c *tracedCluster, d *Deployment) { c.holds["w2"], d.Resume = marker("/shop", ""), true }, "w2"},
-		"marker of another application": {func(c *tracedCluster, _ *Deployment) { c.holds["w9"] = marker("/blog", "") }, "w1 w2 w3"},
-		"incomplete marker":             {func(c *tracedCluster, _ *Deployment) { c.holds["w9"] = admin.Hold{Reason: `workers roll of "/shop"`} }, "w1 w2 w3"},
+		"drain of another application": {func(c *tracedCluster, _ *Deployment) { c.holds["w9"] = admin.Hold{Reason: "workers roll of /blog"} }, "w1 w2 w3"},
 	} {
 		runTraced(t, name, func(t *testing.T, c *tracedCluster, d *Deployment) {
 			c.worker("w2").Domain = "east"
@@ -166,13 +157,13 @@ func TestPathAloneSelectsSeveralSitesOnlyIfHostsAreIgnored(t *testing.T) {
 
 func TestWorkerThatRegistersLaterTakesPartOnlyWithTheSameSite(t *testing.T) {
 	runTraced(t, "three new workers", func(t *testing.T, c *tracedCluster, d *Deployment) {
-		c.rolls.Recorded = false
 		mustPlan(t, d)
+		c.record()
 		c.add("w4", "/blog")
 		c.add("w5", "/shop")
 		c.workers = append(c.workers, admin.Worker{Route: "w6", Contexts: shopsAt("b.example")})
 		_, err := d.refresh(t.Context())
-		c.wantSteps(t, err, "")
+		c.wantSteps(t, err, "", "w5 is pending")
 		c.wantOutput(t, "w5 has registered during the deployment, and is updated too.")
 	})
 }

@@ -14,29 +14,8 @@ import (
 )
 
 // The progress of a deployment is a record in the cluster's state, so that it can be resumed from any host.
-// A cluster before schema version 6 has no such record. There, as in release 0.4.0, the reason of each drain
-// is a marker that holds the progress.
 
-// markerFormat is that reason: the application, the run, the worker's address, which an unregistered worker
-// no longer has, and the worker with which to continue. Release 0.4.0 reads it too.
-const markerFormat = "workers roll of %q (run %d, continue with --resume), address %q port %d, next %q"
-
-// reasonFor returns the reason for a drain or hold of w.
-func (d *Deployment) reasonFor(w *worker) string {
-	if d.isRecorded {
-		return reasonOf(d.Application)
-	}
-	next := ""
-	if rest := slices.DeleteFunc(d.inStage(admin.RollPending), func(x *worker) bool { return x == w }); len(rest) > 0 {
-		next = rest[0].Route
-	}
-	marker := fmt.Sprintf(markerFormat, d.Application.String(), d.run, w.Host, w.Port, next)
-	if d.SkipJudgement {
-		marker += ", without judgement"
-	}
-	return marker
-}
-
+// reasonOf returns the reason of a deployment's drains and holds.
 func reasonOf(application appid.ID) string { return "workers roll of " + application.String() }
 
 // silenceLimit is how long a run that has no worker out of service can go without progress before it is
@@ -52,45 +31,40 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 	if err != nil {
 		return err
 	}
-	d.isRecorded = list.Recorded
 	if err := d.selectBalancers(s, list.Rolls, d.takesOver()); err != nil {
 		return err
 	}
 	if err := d.planMove(); err != nil {
 		return err
 	}
-	next, wasOnlyContext := d.loadMarkers(s, holds)
-	if d.earlier != nil {
-		d.loadHolds(holds)
-		wasOnlyContext = d.earlier.OnlyContext
+	if d.earlier == nil && d.Resume {
+		return textfmt.WithHint(errors.New("--resume: no earlier run has left a worker of "+d.Application.String()+" drained"),
+			offer("To update all workers", d.rollCommand()))
 	}
+	if d.earlier == nil {
+		return nil
+	}
+	d.loadHolds(holds)
 	refuse := func(err error) error {
-		d.OnlyContext = wasOnlyContext
-		return textfmt.WithHint(err, "Make sure that the other run has stopped.\n"+offer("To continue", d.rollCommand("--resume"))+d.offerStartOver()+d.offerAbandon(d.earlier != nil))
+		d.OnlyContext = d.earlier.OnlyContext
+		return textfmt.WithHint(err, "Make sure that the other run has stopped.\n"+offer("To continue", d.rollCommand("--resume"))+d.offerStartOver()+d.offerAbandon())
 	}
-	mayBeRunning := d.earlier != nil && d.earlier.Failure == ""
+	mayBeRunning := d.earlier.Failure == ""
 	isActive := mayBeRunning && time.Since(d.earlier.Since) < silenceLimit && !d.wasReleased()
 	switch withdrawn := namesOf(d.withdrawn()); {
 	case !d.takesOver() && withdrawn != nil:
 		return refuse(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(withdrawn, ", ")))
 	case !d.takesOver() && isActive:
 		return refuse(fmt.Errorf("another run is in progress, or was interrupted: %s", d.earlier.Progress()))
-	case !d.takesOver() && d.earlier != nil && d.earlier.ToBalancer != "": // this run would miss the moved workers
+	case !d.takesOver() && d.earlier.ToBalancer != "": // this run would miss the moved workers
 		return refuse(fmt.Errorf("another run is unfinished: %s", d.earlier.Progress()))
 	case !d.takesOver():
 		return nil
-	case (d.earlier != nil || withdrawn != nil) && d.OnlyContext != wasOnlyContext:
+	case d.OnlyContext != d.earlier.OnlyContext:
 		return refuse(errors.New("--resume and --start-over require the same --only-context setting as the earlier run"))
-	case d.earlier != nil:
-		d.resumeRecord(s)
-		return nil
-	case d.StartOver:
-		return nil
-	case withdrawn == nil:
-		return textfmt.WithHint(errors.New("--resume: no earlier run has left a worker of "+d.Application.String()+" drained"),
-			offer("To update all workers", d.rollCommand()))
 	}
-	return d.resumeMarkers(s, next)
+	d.resumeRecord(s)
+	return nil
 }
 
 // findRecorded returns a worker of the recorded run, or nil.
@@ -185,36 +159,6 @@ func (d *Deployment) resumeRecord(s *snapshot) {
 	}
 }
 
-// loadMarkers adds the workers whose drain has a marker. It returns the workers with which to continue,
-// and whether the drains are for the application only.
-func (d *Deployment) loadMarkers(s *snapshot, holds []admin.Intent) (next []string, isOnlyContext bool) {
-	for _, h := range holds {
-		var application, successor string
-		w := &worker{RollWorker: admin.RollWorker{Route: h.Route, Stage: admin.RollUpdating}, reason: h.Hold.Reason}
-		_, err := fmt.Sscanf(h.Hold.Reason, markerFormat, &application, new(int64), &w.Host, &w.Port, &successor)
-		if err != nil || !d.isInBalancer(s.byName[h.Route]) || !d.isSameApplication(appid.Parse(application), h.Route, s) {
-			continue
-		}
-		isOnlyContext = h.Context != ""
-		if x := s.byName[w.Route]; x != nil {
-			w.Alias = d.aliasOn(x)
-		}
-		d.workers[w.Route], next = w, append(next, textfmt.NonEmpty(successor)...)
-	}
-	return next, isOnlyContext
-}
-
-// resumeMarkers adds the workers that precede those with which to continue, as updated.
-func (d *Deployment) resumeMarkers(s *snapshot, next []string) error {
-	selected, err := d.selectFrom(s)
-	for _, x := range selected {
-		if d.workers[x.Route] == nil && (next == nil || textfmt.Natural(x.Route, slices.MinFunc(next, textfmt.Natural)) < 0) {
-			d.workers[x.Route] = d.newWorker(x, admin.RollUpdated)
-		}
-	}
-	return err
-}
-
 func (d *Deployment) key() admin.RollKey {
 	return admin.RollKey{Context: d.path(), Alias: d.Application.Host, Run: d.run}
 }
@@ -225,17 +169,6 @@ func recordsOf(workers []*worker) []admin.RollWorkerRequest {
 		list[i].RollWorker = w.RollWorker
 	}
 	return list
-}
-
-// startRecord stores the plan.
-func (d *Deployment) startRecord(ctx context.Context) error {
-	if !d.isRecorded {
-		if !d.SkipJudgement {
-			d.Output.Printf("Note: until the upgrade is finalized, the new version is judged only by health checks and outlier detection.")
-		}
-		return nil
-	}
-	return d.Cluster.StartRoll(ctx, d.startRequest())
 }
 
 func (d *Deployment) startRequest() admin.RollStartRequest {
@@ -252,7 +185,7 @@ func (d *Deployment) setStage(ctx context.Context, stage string, workers ...*wor
 	for _, w := range workers {
 		w.Stage = stage
 	}
-	if !d.isRecorded || len(workers) == 0 {
+	if len(workers) == 0 {
 		return nil
 	}
 	return d.Cluster.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: d.key(), Workers: recordsOf(workers)})
@@ -266,10 +199,7 @@ func (d *Deployment) hasNoProgress() bool {
 
 // endRecord deletes the record, or stores why the deployment has stopped if there is something to resume.
 func (d *Deployment) endRecord(ctx context.Context, failure error) error {
-	switch {
-	case !d.isRecorded:
-		return nil
-	case failure == nil || d.hasNoProgress():
+	if failure == nil || d.hasNoProgress() {
 		return d.Cluster.EndRoll(ctx, admin.RollEndRequest{RollKey: d.key()})
 	}
 	firstLine, _, _ := strings.Cut(failure.Error(), "\n")
@@ -304,7 +234,6 @@ func (d *Deployment) Abandon(ctx context.Context) (withdrawn []string, advice st
 	if d.earlier == nil {
 		return nil, "", errors.New("--abandon: there is no record of a run for " + d.title())
 	}
-	d.isRecorded = true
 	d.Application = d.earlier.ID()
 	d.run = d.earlier.Run
 	d.OnlyContext = d.earlier.OnlyContext

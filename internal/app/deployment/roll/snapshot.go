@@ -50,7 +50,7 @@ func fault(w *admin.Worker, c *admin.Context) string {
 	case c == nil:
 		return "it is not deployed"
 	}
-	why := w.ObstaclesOf(c).WhyNot(eligibility.Obstacles.Works)
+	why := c.Obstacles.WhyNot(eligibility.Obstacles.Works)
 	if why != "" && c.Health != nil {
 		why += ": " + c.Health.Reason
 	}
@@ -59,12 +59,12 @@ func fault(w *admin.Worker, c *admin.Context) string {
 
 // isAvailable reports whether a context, which can be nil, is available.
 func isAvailable(w *admin.Worker, c *admin.Context) bool {
-	return c != nil && w.ObstaclesOf(c).IsAvailable()
+	return c != nil && c.Obstacles.IsAvailable()
 }
 
 // accepts reports whether a context is available, and not only because its health check is ignored.
 func accepts(w *admin.Worker, c *admin.Context) bool {
-	return isAvailable(w, c) && !w.ObstaclesOf(c).Has(eligibility.CheckIgnored)
+	return isAvailable(w, c) && !c.Obstacles.Has(eligibility.CheckIgnored)
 }
 
 // serves reports whether a context, which can be nil, works and is neither an outlier nor out of service.

@@ -55,8 +55,7 @@ var errTakenOver = errors.New("another command has taken over or ended the deplo
 
 func (d *Deployment) report(ctx context.Context) (r report, err error) {
 	r.snapshot, err = d.snapshot(ctx)
-	if err != nil || !d.isRecorded {
-		r.RollVerdict = d.judgeByOutliers(r.snapshot)
+	if err != nil {
 		return r, err
 	}
 	list, err := d.Cluster.Rolls(ctx)
@@ -69,17 +68,6 @@ func (d *Deployment) report(ctx context.Context) (r report, err error) {
 	}
 	r.RollVerdict = list.Rolls[at].RollVerdict
 	return r, nil
-}
-
-// judgeByOutliers stands in for the judgement of a cluster that has no record of the deployment.
-func (d *Deployment) judgeByOutliers(s *snapshot) admin.RollVerdict {
-	for _, w := range d.inStage(admin.RollUpdated) {
-		c := contextOf(s.byName[w.Route], d.path(), w.Alias)
-		if c != nil && c.Health != nil && c.Health.State != "failing" {
-			return admin.RollVerdict{Judged: true, Harm: w.Route + " is an outlier: " + c.Health.Reason}
-		}
-	}
-	return admin.RollVerdict{Judged: true}
 }
 
 // poll returns a report, or else why there is none. The error is set only if the deployment must stop.

@@ -41,18 +41,6 @@ func TestWatchToleratesHarmlessFaults(t *testing.T) {
 	})
 }
 
-func TestAbsentOrFailingWorkerIsNoOutlier(t *testing.T) {
-	c := newFakeCluster("w1", "w2")
-	c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "failing"}
-	d := c.deployment()
-	s := mustPlan(t, d)
-	delete(s.byName, "w2")
-	d.workers["w1"].Stage, d.workers["w2"].Stage = admin.RollUpdated, admin.RollUpdated
-	if got := d.judgeByOutliers(s); !got.Judged || got.Harm != "" {
-		t.Errorf("got %+v", got)
-	}
-}
-
 func TestShortWatchWaitsForOutstandingRequests(t *testing.T) {
 	const later = 5*time.Second - time.Millisecond
 	for name, x := range map[string]struct {

@@ -6,7 +6,6 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -63,26 +62,13 @@ type trial struct {
 func (c *Controller) Run(ctx context.Context) error {
 	for range syncutil.Every(ctx, time.Second) {
 		for _, command := range c.evaluate(time.Now()) {
-			if err := c.carryOut(ctx, command); err != nil && ctx.Err() == nil {
+			command.Origin = fsm.FromSystem
+			if err := c.Propose(ctx, command); err != nil && ctx.Err() == nil {
 				c.Log.Warn("failed to change a rollout", "context", string(command.Rollout.Path), "error", err)
 			}
 		}
 	}
 	return nil
-}
-
-// carryOut proposes a transition, and then the holds that complete it.
-func (c *Controller) carryOut(ctx context.Context, transition fsm.Command) error {
-	transition.Origin = fsm.FromSystem
-	holds := c.State().HoldsAfterRollback(transition)
-	if err := c.Propose(ctx, transition); err != nil {
-		return err
-	}
-	var errs []error
-	for _, hold := range holds {
-		errs = append(errs, c.Propose(ctx, hold))
-	}
-	return errors.Join(errs...)
 }
 
 // Progress returns the progress of r. Once its analysis has ended, the figures are those of its record.

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"context"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -299,42 +298,6 @@ func TestRecordAloneCanShowThatAWorkerIsDown(t *testing.T) {
 		n := &fsm.Node{Route: "green", Load: load}
 		if got := new(health).conditionOf(n, &fsm.Context{Status: fsm.Enabled}); got != want {
 			t.Errorf("load factor %d: got %v, want %v", load, got, want)
-		}
-	}
-}
-
-func TestAutomaticRollbackKeepsAnotherBalancersLoserOutBeforeFinalization(t *testing.T) {
-	state, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 7})
-	apply := func(command fsm.Command) {
-		var result fsm.Result
-		state, result = fsm.Preview(state, command)
-		if result.Code != fsm.OK {
-			t.Fatalf("%s: %s", command.Op, result.Mess)
-		}
-	}
-	c := Controller{State: func() *fsm.State { return state }, Propose: func(_ context.Context, command fsm.Command) error {
-		apply(command)
-		return nil
-	}}
-	for _, w := range []fsm.JVMRoute{"prod-blue", "prod-green", "stage-blue", "stage-green"} {
-		balancer, domain, _ := strings.Cut(string(w), "-")
-		apply(fsm.Command{Op: fsm.OpConfig, Route: w, Config: &fsm.NodeConfig{Type: "http", Host: string(w), Port: 8080, Balancer: balancer, Domain: domain}})
-		apply(fsm.Command{Op: fsm.OpEnable, Route: w, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
-		apply(fsm.Command{Op: fsm.OpStatus, Route: w, Load: 100})
-	}
-	byName := fsm.Rollout{Path: "/shop", Balancer: "prod", NewWorkers: []fsm.JVMRoute{"prod-green"}, Plan: fsm.DefaultRolloutPlan()}
-	apply(byName.Command(fsm.RolloutStart, fsm.Figures{}))
-	apply(state.Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{}))
-	apply(state.Rollout("/shop").Command(fsm.RolloutFinish, fsm.Figures{}))
-	toDomain := fsm.Rollout{Path: "/shop", Balancer: "stage", Domain: "green", Plan: fsm.RolloutPlan{Steps: []int{100}, HoldOnFailure: true}}
-	apply(toDomain.Command(fsm.RolloutStart, fsm.Figures{}))
-
-	if err := c.carryOut(t.Context(), state.Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})); err != nil {
-		t.Fatal(err)
-	}
-	for w, want := range map[fsm.JVMRoute]fsm.HoldMode{"prod-green": fsm.HoldDrain, "stage-green": fsm.HoldAll} {
-		if h := state.Node(w).Context("", "/shop").Hold; h.Mode != want || !h.IsByRollout() {
-			t.Errorf("%s has the hold %+v", w, h)
 		}
 	}
 }

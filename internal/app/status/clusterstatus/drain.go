@@ -38,8 +38,7 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftno
 	return &admin.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
 }
 
-// drainingOf returns what a replica reports about a drain, or nil. Release 0.4.0 reports all sites at a
-// path together.
+// drainingOf returns what a replica reports about a drain, or nil.
 func drainingOf(report *raftnode.Report, r fsm.JVMRoute, id appid.ID) *raftnode.Draining {
 	for i := range report.DrainingHosts {
 		if d := &report.DrainingHosts[i]; d.Route == r && d.Host == id.Host && d.Context == id.Path {

@@ -147,8 +147,8 @@ func TestRolloutListsTheOtherApplicationsOfOnlyItsNewWorkers(t *testing.T) {
 	wantEqual(t, "applications", stateview.RolloutsOf(s)[0].OtherApplications, []string{"a.example/", "b.example/billing"})
 }
 
-func TestExposureIsOnlyANoticeDuringAnUpgradeAndNeverUnhealthy(t *testing.T) {
-	for schema, isProblem := range map[uint16]bool{7: false, 8: true} {
+func TestExposureIsAProblemButNeverUnhealthy(t *testing.T) {
+	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
 		formed := scenario{{Op: fsm.OpSchema, Version: schema}, {Op: fsm.OpForm, ClusterID: "ours"}}
 		commands := append(formed, blueAndGreen("/", "/billing").rollOut(t, "/billing")...)
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Time: 3000, Commands: commands})
@@ -157,7 +157,7 @@ func TestExposureIsOnlyANoticeDuringAnUpgradeAndNeverUnhealthy(t *testing.T) {
 		}
 		s := Build(inputOf(state))
 		isNotice := slices.ContainsFunc(s.Notices, func(text string) bool { return strings.Contains(text, "quorate drain green") })
-		if (len(s.Problems) > 0) != isProblem || isNotice == isProblem || !s.Cluster.Healthy {
+		if len(s.Problems) == 0 || isNotice || !s.Cluster.Healthy {
 			t.Errorf("schema %d: problems %v, notices %q, healthy %v", schema, s.Problems, s.Notices, s.Cluster.Healthy)
 		}
 	}

@@ -7,11 +7,14 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
 func shopErrors(errors, requests uint32) []errorrate.Application {
-	return []errorrate.Application{{Context: "/shop", Requests: requests, Errors: errors, Workers: []string{"w1"}}}
+	a := errorrate.Application{Context: "/shop", Workers: []string{"w1"}}
+	a.SetOutcomes(outcome.Counts{outcome.Served: uint64(requests - errors), outcome.WorkerError: uint64(errors)})
+	return []errorrate.Application{a}
 }
 
 func TestFailingApplicationIsJudgedByAllReplicas(t *testing.T) {
@@ -20,13 +23,13 @@ func TestFailingApplicationIsJudgedByAllReplicas(t *testing.T) {
 		lb1, lb2 []errorrate.Application
 		want     string
 	}{
-		"too few errors":              {shop, shopErrors(5, 5), shopErrors(4, 4), ""},
-		"enough errors together":      {shop, shopErrors(5, 5), shopErrors(5, 5), "/shop is failing: 10 of 10 requests failed in the last minute, most recently on w1"},
-		"exactly 5%":                  {shop, shopErrors(10, 10), shopErrors(0, 190), "/shop is failing: 10 of 200 requests failed in the last minute, most recently on w1"},
-		"less than 5%":                {shop, shopErrors(10, 10), shopErrors(0, 191), ""},
-		"lb2 runs an earlier release": {shop, shopErrors(10, 20), nil, "/shop is failing: 10 of 20 requests failed in the last minute, most recently on w1"},
-		"no worker is available":      {shop.down("w1").down("w2"), shopErrors(10, 10), nil, ""},
-		"taken out of service":        {shop.operator(fsm.OpHold, "", "/shop"), shopErrors(10, 10), nil, ""},
+		"too few errors":         {shop, shopErrors(5, 5), shopErrors(4, 4), ""},
+		"enough errors together": {shop, shopErrors(5, 5), shopErrors(5, 5), "/shop is failing: 10 of 10 requests failed in the last minute, most recently on w1; the worker responded with 5xx"},
+		"exactly 5%":             {shop, shopErrors(10, 10), shopErrors(0, 190), "/shop is failing: 10 of 200 requests failed in the last minute, most recently on w1; the worker responded with 5xx"},
+		"less than 5%":           {shop, shopErrors(10, 10), shopErrors(0, 191), ""},
+		"lb2 has no requests":    {shop, shopErrors(10, 20), nil, "/shop is failing: 10 of 20 requests failed in the last minute, most recently on w1; the worker responded with 5xx"},
+		"no worker is available": {shop.down("w1").down("w2"), shopErrors(10, 10), nil, ""},
+		"taken out of service":   {shop.operator(fsm.OpHold, "", "/shop"), shopErrors(10, 10), nil, ""},
 	} {
 		in := inputOf(c.state(t))
 		in.Members[0].Report.Applications, in.Members[1].Report.Applications = c.lb1, c.lb2
@@ -73,7 +76,8 @@ func TestFailingApplicationDoesNotFlapNearTheThreshold(t *testing.T) {
 func TestOutageBehindARuleHidesFailuresOnlyIfItIsComplete(t *testing.T) {
 	for isPartial, want := range map[bool]int{false: 0, true: 1} {
 		a := analyze(inputOf(shop.state(t)))
-		a.Members[0].Report.Applications = []errorrate.Application{{Context: "/shop", Host: "a.example", Requests: 10, Errors: 10}}
+		a.Members[0].Report.Applications = shopErrors(10, 10)
+		a.Members[0].Report.Applications[0].Host = "a.example"
 		a.status.Workers.Unavailable = []admin.Unavailable{{Context: "/shop", Hosts: []string{"a.example"}, Rule: "shared.rules[0]", Partial: isPartial}}
 		a.judgeApplications()
 		wantEqual(t, "failing applications", len(a.status.Workers.Failing), want)
@@ -84,7 +88,7 @@ func TestAffectedApplicationIsVisibleButNoProblem(t *testing.T) {
 	in := inputOf(shop.state(t))
 	in.Members[0].Report.Applications = shopErrors(20, 1000)
 	s := Build(in)
-	wantEqual(t, "affected", s.Workers.Affected, []admin.FailingApplication{{Context: "/shop", Requests: 1000, Errors: 20, Workers: []string{"w1"}, Since: testTime.UTC()}})
+	wantEqual(t, "affected", s.Workers.Affected, []admin.FailingApplication{{Context: "/shop", Requests: 1000, Errors: 20, Cause: outcome.WorkerError, Workers: []string{"w1"}, Since: testTime.UTC()}})
 	wantEqual(t, "clients", s.Clients, problem.ClientsAffected)
 	wantEqual(t, "exit code 0", s.Cluster.Healthy && len(s.Problems) == 0, true)
 }

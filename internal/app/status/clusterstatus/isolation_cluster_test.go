@@ -46,12 +46,15 @@ func startModelCluster(t *testing.T) *modelCluster {
 		CheckKeep: func(command *fsm.Command, keep int, others []string) string {
 			return c.input().CheckKeep(command, keep, others)
 		},
+		UnservedWithout: func(_, _, _ string, _ ...string) []string { return nil },
+		Shields:         func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
 		Operate: admin.Operations{
-			Read: func(context.Context) (*fsm.State, time.Duration, error) { return c.input().State, 0, nil },
+			ReadConfirmed: func(context.Context) (*fsm.State, error) { return c.input().State, nil },
+			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return c.input().State, 0, nil },
 			Propose: func(_ context.Context, command fsm.Command) (fsm.Result, uint64, error) {
 				return c.apply(command)[0], 1, nil
 			},
-			Drained:     func(context.Context, fsm.JVMRoute, fsm.Path) admin.Drain { return admin.Drain{} },
+			Drained:     func(context.Context, fsm.JVMRoute, appid.ID) admin.Drain { return admin.Drain{} },
 			Unconfirmed: func(context.Context, uint64) []string { return nil },
 		},
 	})

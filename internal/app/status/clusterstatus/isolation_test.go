@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/outcome"
 )
 
 var isolationSequences = flag.Uint64("sequences", 200, "the number of sequences for TestSitesDoNotInterfere")
@@ -108,8 +109,8 @@ func (s modelSite) failRequests(c *modelCluster, w fsm.JVMRoute) {
 	d.Begin()
 	counted := c.requests[id]
 	counted.Context, counted.Host, counted.Workers = string(id.Path), id.Host, []string{string(w)}
-	counted.Requests += 10
-	counted.Errors += 10
+	counted.Outcomes[outcome.WorkerError] += 10
+	counted.SetOutcomes(counted.Outcomes)
 	c.requests[id] = counted
 }
 

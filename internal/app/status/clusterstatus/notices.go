@@ -1,33 +1,42 @@
 package clusterstatus
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode"
 )
 
-// upgradeNotices returns a notice if only finalizing remains.
+// upgradeNotices returns a notice if a member holds up the automatic raise of the log schema, or if only
+// finalizing remains.
 func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
-	if !raftnode.AwaitsFinalization(s) || WhyNotFinalize(members) != "" {
-		return nil
+	switch {
+	case s.ClusterID() == "" || s.Schema() == fsm.SchemaVersion:
+	case s.Schema() < fsm.AutomaticSchema && WhyNotRaise(members, fsm.AutomaticSchema) != "":
+		return []string{"Operators' changes are refused, because " + DescribePendingRaise(members) + "."}
+	case s.Schema() >= fsm.AutomaticSchema && WhyNotRaise(members, fsm.SchemaVersion) == "":
+		return []string{"The upgrade is not finalized, so you can still return to the previous release. To enable all new features, run `quorate upgrade finalize`."}
 	}
-	notice := "The upgrade is not finalized, so you can still return to the previous release. To enable all new features, run `quorate upgrade finalize`."
-	if !s.RemembersHosts() {
-		notice += " Until then, a replica that restarts can send the requests of a stopped site to another site."
-	}
-	return []string{notice}
+	return nil
 }
 
-// WhyNotFinalize names a member that may be unable to read the newest schema, or returns "".
-func WhyNotFinalize(members []raftnode.Member) string {
+// DescribePendingRaise explains why a cluster does not have fsm.AutomaticSchema yet, with the way out.
+func DescribePendingRaise(members []raftnode.Member) string {
+	why := cmp.Or(WhyNotRaise(members, fsm.AutomaticSchema), "Try again")
+	return fmt.Sprintf("the cluster has not moved to log schema %d yet. %s", fsm.AutomaticSchema, why)
+}
+
+// WhyNotRaise names a member that may be unable to read a schema version, or returns "".
+func WhyNotRaise(members []raftnode.Member, version uint16) string {
 	for _, m := range members {
+		name := cmp.Or(m.Name, m.ID)
 		switch {
 		case m.Self:
 		case !m.Reachable || m.Report.Stopping:
-			return m.Name + " is not running or not reachable, so its version is unknown: start it, or remove it from the cluster"
-		case m.Report.Schema < fsm.SchemaVersion:
-			return fmt.Sprintf("%s runs version %s: upgrade it first", m.Name, m.Report.Version)
+			return fmt.Sprintf("%s is not running or not reachable, so its version is unknown: start it, or remove it with `quorate replicas remove %[1]s`", name)
+		case m.Report.Schema < version:
+			return fmt.Sprintf("%s runs version %s: upgrade it first", name, m.Report.Version)
 		}
 	}
 	return ""

@@ -1,6 +1,8 @@
 package clusterstatus
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -22,7 +24,7 @@ func TestFinalizationNeedsEveryMemberRunningTheNewVersion(t *testing.T) {
 	} {
 		c.member.Name = "lb3"
 		members := []raftnode.Member{{Name: "lb2", Reachable: true, Report: upgraded}, c.member}
-		why := WhyNotFinalize(members)
+		why := WhyNotRaise(members, fsm.SchemaVersion)
 		if !strings.HasPrefix(why, c.want) || (why == "") != (c.want == "") {
 			t.Errorf("%s: the reason is %q, want %q", name, why, c.want)
 		}
@@ -34,7 +36,7 @@ func TestFinalizationNeedsEveryMemberRunningTheNewVersion(t *testing.T) {
 }
 
 func TestOnlyAnUnfinalizedUpgradeHasANotice(t *testing.T) {
-	for schema, want := range map[uint16]int{fsm.AutomaticSchema - 1: 0, fsm.AutomaticSchema: 1, fsm.SchemaVersion - 1: 1, fsm.SchemaVersion: 0} {
+	for schema, want := range map[uint16]int{fsm.AutomaticSchema - 1: 0, fsm.AutomaticSchema: 1, fsm.SchemaVersion: 0} {
 		if got := upgradeNotices(stateWithSchema(schema), nil); len(got) != want {
 			t.Errorf("schema %d: the notices are %q, want %d", schema, got, want)
 		}
@@ -42,16 +44,40 @@ func TestOnlyAnUnfinalizedUpgradeHasANotice(t *testing.T) {
 }
 
 func stateWithSchema(version uint16) *fsm.State {
-	return fsm.New().PreviewAll([]fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: version}})
+	return fsm.New().PreviewAll([]fsm.Command{
+		{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "cluster"},
+		{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: version},
+	})
 }
 
 func TestFinalizedClusterHasNoNotice(t *testing.T) {
 	wantEqual(t, "notices", upgradeNotices(stateWithSchema(fsm.SchemaVersion), []raftnode.Member{{Self: true}}), nil)
 }
 
-func TestNoticeWarnsWhileHostsAreNotRemembered(t *testing.T) {
-	got := upgradeNotices(stateWithSchema(fsm.AutomaticSchema), nil)
-	if len(got) != 1 || !strings.HasSuffix(got[0], "the requests of a stopped site to another site.") {
-		t.Errorf("got %q", got)
+func TestPendingRaiseHasANoticeOnlyIfAMemberHoldsItUp(t *testing.T) {
+	const unknown = " is not running or not reachable, so its version is unknown: start it, or remove it with `quorate replicas remove "
+	running := func(schema uint16) raftnode.Member {
+		return raftnode.Member{Name: "lb3", Reachable: true, Report: raftnode.Report{Schema: schema, Version: "1.0"}}
+	}
+	pending := fmt.Sprintf("the cluster has not moved to log schema %d yet. ", fsm.AutomaticSchema)
+	for name, c := range map[string]struct {
+		member raftnode.Member
+		why    string
+	}{
+		"this release":         {running(fsm.SchemaVersion), ""},
+		"the previous release": {running(fsm.AutomaticSchema), ""},
+		"an older release":     {running(fsm.AutomaticSchema - 1), "lb3 runs version 1.0: upgrade it first"},
+		"unreachable":          {raftnode.Member{ID: "4fec", Name: "lb3"}, "lb3" + unknown + "lb3`"},
+		"without a name":       {raftnode.Member{ID: "4fec"}, "4fec" + unknown + "4fec`"},
+	} {
+		members := []raftnode.Member{{Self: true}, c.member}
+		wantEqual(t, name+": the reason", WhyNotRaise(members, fsm.AutomaticSchema), c.why)
+		wantEqual(t, name+": the description", DescribePendingRaise(members), pending+cmp.Or(c.why, "Try again"))
+		var want []string
+		if c.why != "" {
+			want = []string{"Operators' changes are refused, because " + pending + c.why + "."}
+		}
+		wantEqual(t, name+": the notices", upgradeNotices(stateWithSchema(fsm.AutomaticSchema-1), members), want)
+		wantEqual(t, name+": the notices without a cluster", upgradeNotices(fsm.New(), members), nil)
 	}
 }

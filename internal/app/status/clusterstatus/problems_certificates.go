@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/tls/autotls"
 	"github.com/quorate/quorate/internal/app/tls/listenertls"
-	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -132,10 +131,7 @@ func expiryProblems(a *analysis) []admin.Problem {
 	for _, m := range a.Members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
-			since, isReported := m.Report.ExpiringSince[file]
-			if !isReported {
-				since = end.Add(-certfile.MaxExpiryWarning)
-			}
+			since := m.Report.ExpiringSince[file]
 			p := admin.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, a.Now), Since: since}
 			if end.Before(a.Now) && m.Reachable {
 				p.Cause = problem.CauseExpired

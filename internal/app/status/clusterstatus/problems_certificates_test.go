@@ -84,7 +84,8 @@ func TestReplicaThatServesCertificatesNeedsTheirSecret(t *testing.T) {
 func TestExpiredFilesOfAnUnreachableReplicaDoNotFailClients(t *testing.T) {
 	end := testTime.Add(-time.Minute)
 	files := map[string]time.Time{"a.pem": end}
-	a := reportsOf(nil, testTime, raftnode.Member{Name: "lb2", Report: raftnode.Report{Certificates: files, CRLs: files}})
+	since := map[string]time.Time{"a.pem": end.AddDate(0, 0, -14)}
+	a := reportsOf(nil, testTime, raftnode.Member{Name: "lb2", Report: raftnode.Report{Certificates: files, ExpiringSince: since, CRLs: files}})
 	wantEqual(t, "problems", a.detect([]detector{expiryProblems, crlProblems}), []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate a.pem expired 1m ago", Since: end.AddDate(0, 0, -14)},
 		{Code: problem.CRLExpires, Replica: "lb2", Detail: "CRL a.pem expired 1m ago", Since: end},

@@ -12,26 +12,11 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// exposureSchema is the schema version from which an exposure is a problem rather than a notice. The CLI of
-// release 0.6.0 treats the unknown code as a fault of the cluster, which would stop a rolling upgrade.
-const exposureSchema = 8
-
 // maxExposures limits the exposures that are described, because each remedy can examine all workers.
 const maxExposures = 10
 
 func exposureProblems(a *analysis) []admin.Problem {
-	if a.State.Schema() < exposureSchema {
-		return nil
-	}
 	return findExposures(a.State, a.Table, a.State.Nodes()).problems(a.State, a.Table)
-}
-
-// exposureNotices replaces exposureProblems until the upgrade is finalized.
-func exposureNotices(s *fsm.State, t *route.Table) []string {
-	if s.Schema() >= exposureSchema {
-		return nil
-	}
-	return findExposures(s, t, s.Nodes()).warnings(s, t)
 }
 
 // RolloutWarnings describes how new visitors bypass a rollout of s, with the remedies.

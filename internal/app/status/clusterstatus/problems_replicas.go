@@ -29,7 +29,7 @@ func localFailureProblems(a *analysis) (problems []admin.Problem) {
 
 // localDriftProblems returns a problem for each local setting or token file that differs between
 // reachable replicas. It compares only digests that were made with the same secret, and ignores
-// replicas that publish none for a key, such as older versions.
+// replicas that publish none for a key.
 func localDriftProblems(a *analysis) (problems []admin.Problem) {
 	type setting struct{ key, secret string }
 	replicas := map[setting]map[string][]string{} // by digest

@@ -38,7 +38,7 @@ func analyze(in *Input) *analysis {
 		Cluster:      describeCluster(in),
 		Replica:      describeSelf(in),
 		Replicas:     []admin.Replica{},
-		Notices:      slices.Concat(upgradeNotices(in.State, in.Members), exposureNotices(in.State, in.Table), unpublishedNotices(in.Members)),
+		Notices:      slices.Concat(upgradeNotices(in.State, in.Members), unpublishedNotices(in.Members)),
 		LastChange:   in.LastChange,
 		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
 		Certificates: in.Certificates,

@@ -117,9 +117,6 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 			for _, r := range reports {
 				recent := part(&r.Minute)[name]
 				sum.Add(recent, r.Minute.Seconds)
-				if recent.Outcomes.Total() == 0 { // from release 0.5.0
-					recent.Outcomes[outcome.Unknown] = uint64(recent.Requests)
-				}
 				outcomes.Add(recent.Outcomes)
 				excused += recent.Excused
 			}

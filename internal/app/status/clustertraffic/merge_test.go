@@ -104,14 +104,14 @@ func TestPastTrafficIsNotRedrawn(t *testing.T) {
 	}
 }
 
-func TestOutcomesOfAnOlderReplicaAreUnknown(t *testing.T) {
+func TestOutcomesOfAllReplicasAreAdded(t *testing.T) {
 	recent := hour.Recent{Requests: 10, Errors: 3, Outcomes: outcome.Counts{outcome.Served: 7, outcome.Incomplete: 3}}
 	own := hour.Report{Minute: hour.Minute{Seconds: 50, Sites: map[string]hour.Recent{"/shop": recent}}}
 	h := Merger{}.Merge(time.Now(), "lb1", own, []raftnode.Member{{ID: "2"}, {ID: "3"}}, map[string]json.RawMessage{
-		"2": []byte(`{"minute": {"seconds": 50, "sites": {"/shop": {"requests": 20, "errors": 2}}}}`),
+		"2": []byte(`{"minute": {"seconds": 50, "sites": {"/shop": {"requests": 20, "errors": 2, "outcomes": {"served": 18, "incomplete": 2}}}}}`),
 		"3": []byte(`{"minute": {"seconds": 50, "sites": {"/shop": {"requests": 1, "outcomes": {"served": 1}}}}}`),
 	})
-	want := outcome.Counts{outcome.Unknown: 20, outcome.Served: 8, outcome.Incomplete: 3}
+	want := outcome.Counts{outcome.Served: 26, outcome.Incomplete: 5}
 	if got := h.Recent.Sites["/shop"]; got.Outcomes != want || got.Errors != 0.1 {
 		t.Errorf("%+v", got)
 	}

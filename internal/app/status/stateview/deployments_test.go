@@ -66,10 +66,9 @@ func TestRolloutInDoubtCanBeOverruled(t *testing.T) {
 		progress       rollout.Progress
 		want           []string
 	}{
-		"in doubt":     {s, false, inDoubt, []string{"slow", "more requests", "quorate rollout resume /shop --skip-judgement"}},
-		"older schema": {fsm.New(), false, inDoubt, []string{"slow", "more requests", "quorate rollout promote /shop"}},
-		"overruled":    {s, true, inDoubt, []string{"", "", ""}},
-		"afterwards":   {s, true, rollout.Progress{Waiting: "the interval"}, []string{"", "the interval", ""}},
+		"in doubt":   {s, false, inDoubt, []string{"slow", "more requests", "quorate rollout resume /shop --skip-judgement"}},
+		"overruled":  {s, true, inDoubt, []string{"", "", ""}},
+		"afterwards": {s, true, rollout.Progress{Waiting: "the interval"}, []string{"", "the interval", ""}},
 	} {
 		r.SkipsJudgement = c.skipsJudgement
 		got := RolloutOf(c.state, r, c.progress)

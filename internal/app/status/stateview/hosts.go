@@ -12,7 +12,7 @@ import (
 // HostsOf lists the declared and the remembered host names of a routing table.
 func HostsOf(table *route.Table) admin.Hosts {
 	s := table.State()
-	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: s.RemembersHosts()}
+	out := admin.Hosts{Hosts: []admin.Host{}, Replicated: true}
 	declared, kept := DeclaredHostsOf(s), KeptHostsOf(s)
 	out.Sites = declared
 	for name, sites := range declared {

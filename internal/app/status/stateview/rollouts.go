@@ -88,12 +88,8 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	command := func(action string) textfmt.CommandLine {
 		return textfmt.Command("quorate", "rollout", action).Operands(appid.OfRollout(s, r).String()).Flag("--balancer", qualifier)
 	}
-	canSkip := s.NotYet(&fsm.Command{Op: fsm.OpRollout, Rollout: &fsm.Rollout{SkipsJudgement: true}}) == ""
-	switch {
-	case r.IsAnalyzed() && canSkip:
+	if r.IsAnalyzed() {
 		return command("resume").Switch("--skip-judgement", true)
-	case r.IsAnalyzed():
-		return command("promote")
 	}
 	start, p := command("start").Flag("--to", r.Domain), &r.Plan
 	if r.Domain == "" {
@@ -107,7 +103,7 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	}
 	return start.Flag("--steps", commaList(p.Steps)).Flag("--interval", (time.Duration(p.Interval)*time.Millisecond).String()).
 		Flag("--preview-clients", commaList(p.PreviewClients)).Flag("--preview-cookie", p.PreviewCookie).
-		Switch("--manual", r.Manual).Switch("--no-wait", r.Manual).Switch("--reuse-workers", true).Switch("--skip-judgement", canSkip)
+		Switch("--manual", r.Manual).Switch("--no-wait", r.Manual).Switch("--reuse-workers", true).Switch("--skip-judgement", true)
 }
 
 func commaList[T any](list []T) string {

@@ -26,7 +26,7 @@ func RollOf(s *fsm.State, r *fsm.Roll, v *rollout.Verdict) admin.Roll {
 		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit, SkipJudgement: r.SkipsJudgement,
 	}}
 	out.Balancer, out.ToBalancer = r.Balancer, r.ToBalancer
-	if names := s.BalancersOf(r); r.Balancer == "" && len(names) == 1 { // the record has none before schema version 8
+	if names := s.BalancersOf(r); r.Balancer == "" && len(names) == 1 { // a record from before schema version 8 has none
 		out.Balancer = names[0]
 	}
 	out.Qualifier = appid.Qualifier(s, out.ID(), out.Balancer)

@@ -42,7 +42,7 @@ func HasClusterProblem(s *admin.Status) bool {
 
 func failsClients(p admin.Problem) bool { return problem.For(p.Code, p.Cause).FailsClients() }
 
-// Clients derives the value of Status.Clients, which replicas of release 0.5.0 do not report.
+// Clients derives the value of Status.Clients.
 func Clients(s *admin.Status) string {
 	switch {
 	case slices.ContainsFunc(s.Problems, failsClients):
