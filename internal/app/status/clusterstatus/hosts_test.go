@@ -32,9 +32,6 @@ func TestFullHostListIsAProblem(t *testing.T) {
 	}
 }
 
-var withStaging = scenario{}.worker("w1", "production", "localhost", "/shop").worker("w2", "staging", "localhost", "/shop").
-	rules(fsm.Rule{Hosts: []string{"staging.example"}, Action: "route", Balancer: "staging"})
-
 func TestHostNameWithoutAWorkerIsAProblem(t *testing.T) {
 	running := scenario{}.worker("w1", "blue", "localhost,a.example", "/").worker("w2", "blue", "b.example", "/wiki")
 	stopped := running.app(fsm.OpRemove, "w1", "localhost,a.example", "/")
