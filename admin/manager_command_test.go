@@ -166,3 +166,16 @@ func TestManagerCommandNeedsAConfirmedState(t *testing.T) {
 		wantEqual(t, "the error", m.execute(t.Context(), "ops", query{}), memError("%s", want))
 	}
 }
+
+func TestManagerCommandWaitsForTheAutomaticRaise(t *testing.T) {
+	const obstacle = "lb3 is not running"
+	f := newClusterAt(t, fsm.AutomaticSchema-1)
+	a := f.openAPI(t, func(c *Config) {
+		c.Manager = f.managerConfig()
+		c.Manager.CheckNonce = false
+		c.Operate.AwaitRaise = func(context.Context) (*fsm.State, error) { return nil, &Refused{Detail: obstacle} }
+	})
+	r := a.call("GET "+ManagerPath+"?Cmd=STOP-APP&Range=NODE&JVMRoute=app-1", "")
+	wantEqual(t, "the message", r.Header().Get("Mess"), "MEM: "+obstacle)
+	wantEqual(t, "the proposed commands", len(f.commands()), 0)
+}

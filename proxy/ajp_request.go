@@ -155,7 +155,7 @@ func (k *ajpTransport) addRuleHeaders() {
 
 // addRuleAttributes appends the request attributes that rules set, except those with an empty value.
 func (k *ajpTransport) addRuleAttributes() {
-	for name, text := range k.x.matched.AJPAttributes() {
+	for name, text := range k.x.matched.AJPAttributes {
 		v := k.x.templateValues()
 		if value := text.Append(k.in[:0], &v); len(value) > 0 {
 			k.request.RequestAttribute(name, bytesconv.UnsafeString(value))

@@ -70,7 +70,7 @@ func (r *Replica) AskPresent(ctx context.Context) {
 }
 
 // exchangeWithAll fetches the reports of the given peers. Those that the predicate rejects receive an
-// empty report in return, which every version ignores.
+// empty report in return, which they ignore.
 func (r *Replica) exchangeWithAll(ctx context.Context, ids []string, sendTo func(id string) bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()

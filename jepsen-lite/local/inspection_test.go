@@ -14,13 +14,10 @@ func TestUnavailableApplicationIsFoundInTheStatus(t *testing.T) {
 		listed  []string
 		want    bool
 	}{
-		"the text omits it":    {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a, /b, /c and 1 more"}, []string{"/a", "/b", "/c", "/solo"}, true},
-		"the text has a host":  {admin.Problem{Code: unavailable, Context: "/a", Detail: "a.test/a, a.test/solo"}, []string{"/a", "/solo"}, true},
-		"another application":  {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a"}, []string{"/a"}, false},
-		"another problem":      {admin.Problem{Code: problem.FewWorkers, Context: "/solo"}, []string{"/solo"}, false},
-		"old release":          {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a, /solo: w1 down"}, nil, true},
-		"old release, first":   {admin.Problem{Code: unavailable, Context: "/solo"}, nil, true},
-		"old release, another": {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a, /solo2: w1 down"}, nil, false},
+		"the text omits it":   {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a, /b, /c and 1 more"}, []string{"/a", "/b", "/c", "/solo"}, true},
+		"the text has a host": {admin.Problem{Code: unavailable, Context: "/a", Detail: "a.test/a, a.test/solo"}, []string{"/a", "/solo"}, true},
+		"another application": {admin.Problem{Code: unavailable, Context: "/a", Detail: "/a"}, []string{"/a"}, false},
+		"another problem":     {admin.Problem{Code: problem.FewWorkers, Context: "/solo"}, []string{"/solo"}, false},
 	} {
 		var sums admin.WorkerSums
 		for _, path := range c.listed {

@@ -52,9 +52,10 @@ func (l *localRunner) visit(ctx context.Context, client *http.Client, r *localcl
 
 // isBackground reports whether a response must neither justify an alarm nor excuse a missing one.
 func isBackground(host, path string, status int) bool {
-	return (feature.IsUnpublished(host, path) && wasNotFound(status)) ||
-		(path == feature.ExemptPath && status == http.StatusInternalServerError) ||
-		(strings.HasSuffix(path, "/"+styleSheet) && status == http.StatusOK)
+	isUnpublished := feature.IsUnpublished(host, path) && wasNotFound(status)
+	isExempt := path == feature.ExemptPath && status == http.StatusInternalServerError
+	isStyleSheet := strings.HasSuffix(path, "/"+styleSheet) && status == http.StatusOK
+	return isUnpublished || isExempt || isStyleSheet
 }
 
 // wasNotFound reports whether a status is 404, or the 410 with which the operator can replace it.

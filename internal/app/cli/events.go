@@ -106,7 +106,7 @@ func (f *eventFilter) warnOfUnknownOps(g *globals) {
 }
 
 // wantsObservations reports whether to list observations. Without a request, they would add rows to the JSON
-// output of earlier releases.
+// output that scripts parse.
 func (f *eventFilter) wantsObservations(cmd *cobra.Command, output string) bool {
 	if cmd.Flags().Changed("observations") {
 		return f.observations

@@ -42,3 +42,15 @@ func TestFinalizationProposesTheNewestSchema(t *testing.T) {
 		t.Errorf("without a state: %v", err)
 	}
 }
+
+// A new cluster moves from the first schema straight to the newest.
+func TestWaitForTheRaiseEndsAtALaterSchema(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	s := startBlockingServer(t, "replica.drain_timeout=0s")
+	testenv.Eventually(t, "the newest schema", func() bool { return s.replica.State().State.Schema() == fsm.SchemaVersion })
+	state, err := operator{replica: s.replica}.awaitRaise(t.Context())
+	if err != nil || state.Schema() != fsm.SchemaVersion {
+		t.Errorf("got the error %v, want the state with schema %d", err, fsm.SchemaVersion)
+	}
+}

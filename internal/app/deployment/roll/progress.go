@@ -38,7 +38,7 @@ func (d *Deployment) loadProgress(ctx context.Context, s *snapshot, holds []admi
 		return err
 	}
 	if d.earlier == nil && d.Resume {
-		return textfmt.WithHint(errors.New("--resume: no earlier run has left a worker of "+d.Application.String()+" drained"),
+		return textfmt.WithHint(errors.New("--resume: no earlier run for "+d.Application.String()+" is on record"),
 			offer("To update all workers", d.rollCommand()))
 	}
 	if d.earlier == nil {

@@ -73,7 +73,7 @@ func TestFirstRuleProvidesEachValidAJPAttribute(t *testing.T) {
 		fsm.Rule{AJPAttributes: []fsm.Header{{Name: "a", Value: "1"}, {Name: "javax.servlet.include.path_info", Value: "/x"}, {Name: "c", Value: "${"}}},
 		fsm.Rule{AJPAttributes: []fsm.Header{{Name: "b", Value: "2"}, {Name: "a", Value: "2"}}})
 	var names []string
-	for name := range m.AJPAttributes() {
+	for name := range m.AJPAttributes {
 		names = append(names, name)
 	}
 	if !slices.Equal(names, []string{"a", "b"}) {

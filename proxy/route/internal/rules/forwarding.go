@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,13 +56,12 @@ func compileAJPAttributes(list []fsm.Header) (all []ajpAttribute) {
 
 // AJPAttributes yields the names and values of the request attributes for an AJP worker. Each is
 // taken from the first matching rule that sets the name.
-func (m *Matched) AJPAttributes() iter.Seq2[string, ruletext.Text] {
-	return func(yield func(string, ruletext.Text) bool) {
-		for _, r := range m.effective {
-			for _, a := range r.attributes {
-				if m.ruleForAttribute(a.name) == r && !yield(a.name, a.value) {
-					return
-				}
+// It is the iterator itself, because one that it returned would escape to the heap in package proxy.
+func (m *Matched) AJPAttributes(yield func(name string, value ruletext.Text) bool) {
+	for _, r := range m.effective {
+		for _, a := range r.attributes {
+			if m.ruleForAttribute(a.name) == r && !yield(a.name, a.value) {
+				return
 			}
 		}
 	}
