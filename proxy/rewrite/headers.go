@@ -140,6 +140,16 @@ func (all Headers) Drops(name string) bool {
 	return false
 }
 
+// mayConcern is a fast test whether a header line can have one of the names, by the position of its colon.
+func (all Headers) mayConcern(line []byte) bool {
+	for _, h := range all {
+		if n := len(h.Name); h.isPattern || (n < len(line) && line[n] == ':') {
+			return true
+		}
+	}
+	return false
+}
+
 // A lengthSet holds the lengths of header names, modulo 64. It rules out most names without a comparison.
 type lengthSet uint64
 
@@ -198,7 +208,7 @@ func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]
 		line := head[next:]
 		line = line[:bytes.IndexByte(line, '\n')+1]
 		switch {
-		case all.Drops(lineName(line)):
+		case all.mayConcern(line) && all.Drops(lineName(line)):
 			lines--
 		case next < end && end < len(head) && all.Edits(lineName(line)):
 		case to == next:
