@@ -318,7 +318,7 @@ func TestYAMLErrorLines(t *testing.T) {
 		{"log:\n  level: 'info\n\nmetrics: {}\n", "2: invalid YAML: found unexpected end of stream"},
 		{"log: {level: info\nmetrics: {}\n", "2: invalid YAML: did not find expected ',' or '}'"},
 		{"log:\n  level: *info\n", "2: invalid YAML: unknown anchor 'info' referenced; a value that starts with * must be quoted"},
-		{"log:\n  level: \xff\n", "2: invalid YAML: must be UTF-8 without control characters"},
+		{"log:\n  level: \xff\n", "2: invalid YAML: must be UTF-8, or UTF-16 with a byte order mark, without control characters"},
 		{"log: {}\n---\n- a\n b\n", "2: multiple YAML documents are not supported: merge them into one"},
 	} {
 		writeTestFile(t, "q.yaml", x.text, 0o644)

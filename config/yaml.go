@@ -48,7 +48,7 @@ func (l *loader) parseText(text []byte, decode func(top *yaml.Node)) {
 		return
 	}
 	if line := firstNonTextLine(text); line > 0 {
-		l.failWhole(l.linePosition(line, 0), "invalid YAML: must be UTF-8 without control characters")
+		l.failWhole(l.linePosition(line, 0), "invalid YAML: must be UTF-8, or UTF-16 with a byte order mark, without control characters")
 		return
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(text))

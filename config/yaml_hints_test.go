@@ -23,7 +23,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 	const (
 		tab   = "invalid YAML: the line is indented with a tab: YAML requires spaces"
 		slash = "1: invalid YAML: a backslash starts an escape sequence in double quotes, so use single quotes: "
-		utf16 = "1: invalid YAML: must be UTF-8 without control characters"
+		utf16 = "1: invalid YAML: must be UTF-8, or UTF-16 with a byte order mark, without control characters"
 		blank = "\n  contains the whitespace character U+00A0: replace it with a regular space"
 	)
 	for text, want := range map[string]string{
@@ -82,7 +82,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 		"l\x00o\x00g\x00:\x00 \x00{\x00}\x00":        utf16,
 		"\xff\xfel\x00o\x00g\x00:\x00":               "",
 		"\xfe\xff\x00l\x00o\x00g\x00:":               "",
-		"log:\n  # B\xfcro\n":                        "2: invalid YAML: must be UTF-8 without control characters",
+		"log:\n  # B\xfcro\n":                        "2: invalid YAML: must be UTF-8, or UTF-16 with a byte order mark, without control characters",
 		"log:\n\u00a0\u00a0level: info\n":            `2: "\u00a0\u00a0level": info: unknown setting` + blank,
 		"log:\n  level:\u00a0info\n":                 `2: log: "level:\u00a0info": must be a section (a YAML mapping)` + blank,
 		"log:\n  level: info\u00a0\n":                `2: log.level: "info\u00a0": must be debug, info, warn or error` + blank,

@@ -16,7 +16,7 @@ func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
 	case s.Schema() < fsm.AutomaticSchema && WhyNotRaise(members, fsm.AutomaticSchema) != "":
 		return []string{"Operators' changes are refused, because " + DescribePendingRaise(members) + "."}
 	case s.Schema() >= fsm.AutomaticSchema && WhyNotRaise(members, fsm.SchemaVersion) == "":
-		return []string{"The upgrade is not finalized, so you can still return to the previous release. To enable all new features, run `quorate upgrade finalize`."}
+		return []string{"The upgrade is not finalized, so you can still return to 0.8.0. To enable all new features, run `quorate upgrade finalize`."}
 	}
 	return nil
 }
