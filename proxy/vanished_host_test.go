@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"io"
 	"net"
 	"syscall"
 	"testing"
@@ -74,9 +75,10 @@ func TestBusyIsNotVanished(t *testing.T) {
 	release := make(chan bool)
 	arrived := make(chan bool, 1)
 	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		io.WriteString(c, okHead) // a request without any response would have its worker checked after a second
 		arrived <- true
 		<-release
-		return respondWith(okHead+"ok")(c, q)
+		return respondWith("ok")(c, q)
 	})
 	r.register("w1", w)
 	first := dial(t, r.addr)
