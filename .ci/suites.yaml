@@ -89,6 +89,7 @@ changes:
       - proxy/internal/apphealth
       - proxy/internal/outlier
       - internal/app/deadworkers
+      - internal/app/sessionapps
       - internal/base/appid
       - internal/base/connectivity
       - internal/base/dnscache

@@ -34,6 +34,12 @@ type Drain struct {
 	// Sessions is present if one of the applications has a
 	// [`session_timeout`](workers.md#draining-a-worker).
 	Sessions *DrainSessions `json:"sessions,omitempty"`
+	// UntimedSessions lists the contexts that have shown sessions, but have no `session_timeout`. The drain assumes
+	// 30 minutes for them.
+	UntimedSessions []string `json:"untimed_sessions,omitempty"`
+	// DrainedAfter is the value of `idle` at which the drain is complete: the one that is stored with it, or else the
+	// [default](workers.md#draining-a-worker).
+	DrainedAfter float64 `json:"drained_after"`
 	// Clients lists the clients that delay the drain the longest. It is omitted for the `view` and `deploy` roles.
 	Clients []DrainClient `json:"clients,omitempty"`
 	// Losing lists the worker's versions that stay out of service. Only the release of a worker has it.
@@ -61,7 +67,7 @@ func (d Drain) ActiveClients(idle time.Duration) []DrainClient {
 }
 
 // DrainedAfter is the default time without requests after which a draining worker is considered
-// drained, for applications without a session_timeout.
+// drained, for applications without sessions.
 const DrainedAfter = time.Minute
 
 // Over reports whether the drain is complete: no request is in flight, and none has been for at

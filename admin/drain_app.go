@@ -29,8 +29,8 @@ func checkContextPath(path string) error {
 	return nil
 }
 
-// appCommand builds the command for a request that checkAppChange has accepted. An omitted reason
-// or page keeps its current value, because the request may repeat a drain or follow it with a hold.
+// appCommand builds the command for a request that checkAppChange has accepted. An omitted
+// page keeps its current value, because the request may repeat a drain or follow it with a hold.
 func appCommand(st *fsm.State, op fsm.Op, q *IntentRequest) fsm.Command {
 	c := fsm.Command{Op: op, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op == fsm.OpRelease {
@@ -38,7 +38,6 @@ func appCommand(st *fsm.State, op fsm.Op, q *IntentRequest) fsm.Command {
 	}
 	apps := st.AppHolds()
 	if i := slices.IndexFunc(apps, func(h fsm.AppHold) bool { return h.Path == c.Context && h.Alias == fsm.Lower(c.Alias) }); i >= 0 {
-		q.Reason = cmp.Or(q.Reason, apps[i].Hold.Reason)
 		q.Page = cmp.Or(q.Page, apps[i].Page)
 	}
 	c.Page = q.Page

@@ -146,11 +146,6 @@ func TestSessionsAreDescribedWithTheirUncertainty(t *testing.T) {
 	wantEqual(t, "exact", exact.String(), "1 session seen within the session timeout (30m)")
 	wantEqual(t, "rough", rough.String(), "about 12 sessions seen within the session timeout (1m; partial count)")
 
-	untracked := func(paths ...string) string {
-		return Drain{Sessions: &DrainSessions{Untracked: paths}}.SessionWarning(time.Minute)
-	}
-	wantContains(t, untracked("/a", "/b", "/c"), "of /a, /b, /c is unknown")
-	wantContains(t, untracked("/a", "/b", "/c", "/d"), "of 4 applications is unknown")
 	wantEqual(t, "the warning after the timeout", Drain{Idle: 1800, Sessions: &exact}.SessionWarning(time.Second), "")
 }
 

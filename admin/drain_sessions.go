@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -31,34 +30,81 @@ func (s *DrainSessions) String() string {
 	return fmt.Sprintf("%s seen within the session timeout (%s%s)", count, textfmt.Duration(secondsToDuration(s.Timeout)), partial)
 }
 
-// DefaultIdle returns the time without requests after which the drain is complete, unless the
-// operator specifies one. It is the longest session timeout, and at least DrainedAfter if an
-// application has none.
-func (d Drain) DefaultIdle() time.Duration {
-	switch s := d.Sessions; {
-	case s == nil:
-		return DrainedAfter
-	case len(s.Untracked) > 0:
-		return max(secondsToDuration(s.Timeout), DrainedAfter)
-	default:
-		return secondsToDuration(s.Timeout)
+// assumedSessionTimeout applies to an application that has sessions, but no session_timeout. It is the default of
+// Tomcat, WildFly and Spring Boot.
+const assumedSessionTimeout = 30 * time.Minute
+
+// NoIdle is the value of IntentRequest.Idle for a drain that waits only for the requests in flight, because 0 there
+// selects no idle time.
+const NoIdle = 0.001
+
+// StoredIdle returns the idle time that an operator has stored with the drain, if there is one. h can be nil.
+func (h *Hold) StoredIdle() (idle time.Duration, isStored bool) {
+	if h == nil || h.Idle == 0 {
+		return 0, false
 	}
+	if h.Idle <= NoIdle {
+		return 0, true
+	}
+	return secondsToDuration(h.Idle), true
+}
+
+// RequiredIdle returns the time without requests after which the drain is complete.
+func (d Drain) RequiredIdle() time.Duration {
+	if idle, isStored := d.Hold.StoredIdle(); isStored {
+		return idle
+	}
+	return d.DefaultIdle()
+}
+
+// DefaultIdle returns the RequiredIdle of a drain for which no operator has chosen one. It is the longest session
+// timeout, and at least DrainedAfter if an application has none.
+func (d Drain) DefaultIdle() time.Duration {
+	timeout, _ := d.sessionTimeout()
+	if d.Sessions == nil || len(d.Sessions.Untracked) > 0 {
+		return max(timeout, DrainedAfter)
+	}
+	return timeout
+}
+
+// sessionTimeout returns the longest session timeout of the applications, or 0 if none has sessions.
+func (d Drain) sessionTimeout() (longest time.Duration, isAssumed bool) {
+	if d.Sessions != nil {
+		longest = secondsToDuration(d.Sessions.Timeout)
+	}
+	if len(d.UntimedSessions) > 0 && longest < assumedSessionTimeout {
+		return assumedSessionTimeout, true
+	}
+	return longest, false
+}
+
+// IdleReason returns the cause of RequiredIdle as a clause, or "" if it is the default for applications without sessions.
+func (d Drain) IdleReason() string {
+	if _, isStored := d.Hold.StoredIdle(); isStored {
+		return "that idle time is stored with the drain"
+	}
+	switch timeout, isAssumed := d.sessionTimeout(); {
+	case isAssumed && len(d.UntimedSessions) == 1:
+		return d.UntimedSessions[0] + " has sessions and no session_timeout"
+	case isAssumed:
+		return textfmt.Some(d.UntimedSessions, 3) + " have sessions and no session_timeout"
+	case timeout == d.DefaultIdle():
+		return "that is the session_timeout"
+	}
+	return ""
 }
 
 // SessionWarning explains why sessions can outlast a drain that waits for the given idle time. It
 // returns "" if none can.
 func (d Drain) SessionWarning(idle time.Duration) string {
-	const unset = "idle sessions may still exist, because the session timeout%s is unknown. Set session_timeout in shared.applications to wait for them"
-	switch s := d.Sessions; {
-	case s == nil:
-		return fmt.Sprintf(unset, "")
-	case len(s.Untracked) > 3:
-		return fmt.Sprintf(unset, fmt.Sprintf(" of %d applications", len(s.Untracked)))
-	case len(s.Untracked) > 0:
-		return fmt.Sprintf(unset, " of "+strings.Join(s.Untracked, ", "))
-	case max(idle, secondsToDuration(d.Idle)) < secondsToDuration(s.Timeout):
-		return fmt.Sprintf("idle sessions may still exist, because the idle time (%s) is shorter than session_timeout (%s)",
-			textfmt.Duration(idle), textfmt.Duration(secondsToDuration(s.Timeout)))
+	timeout, isAssumed := d.sessionTimeout()
+	if max(idle, secondsToDuration(d.Idle)) >= timeout {
+		return ""
 	}
-	return ""
+	name := "session_timeout"
+	if isAssumed {
+		name = "the assumed session timeout"
+	}
+	return fmt.Sprintf("idle sessions may still exist, because the idle time (%s) is shorter than %s (%s)",
+		textfmt.Duration(idle), name, textfmt.Duration(timeout))
 }

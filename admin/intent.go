@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -25,8 +26,9 @@ type IntentRequest struct {
 	// Timeout makes a drain wait up to this many seconds until it is complete. By default, the response is
 	// immediate.
 	Timeout float64 `json:"timeout,omitempty"`
-	// Idle is the number of seconds without requests after which a drain is complete. The default is
-	// `sessions.timeout` of the response, and at least 60 if an application has no `session_timeout`.
+	// Idle is the number of seconds without requests after which a drain is complete. It is stored with the drain.
+	// With 0, a repeated drain keeps its idle time, and a new one has the [default](workers.md#draining-a-worker).
+	// With 0.001, a drain waits only for the requests in flight.
 	Idle float64 `json:"idle,omitempty"`
 
 	// Keep makes the drain or hold of a worker fail with 409 if an application would have fewer available
@@ -128,11 +130,6 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 
 // intentCommands returns the commands for a drain, hold or release.
 func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *IntentRequest) []fsm.Command {
-	inheritsReason := q.Reason == "" && q.Context == "" && op != fsm.OpRelease
-	if i := st.Intent(route); i != nil && inheritsReason {
-		// Keep the reason when a drain is repeated or followed by a hold.
-		q.Reason = i.Hold.Reason
-	}
 	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op != fsm.OpRelease {
 		c.Alias = cmp.Or(aliasOfRolloutHold(st, &c), c.Alias)
@@ -140,16 +137,24 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 	if q.ForZone {
 		c.SetForZone()
 	}
-	switch {
-	case route == "":
+	if route == "" {
 		c = appCommand(st, op, q)
+	}
+	old := st.HoldReplacedBy(&c)
+	if op != fsm.OpRelease && !old.IsByRollout() { // keep the reason when a drain is repeated or followed by a hold
+		q.Reason = cmp.Or(q.Reason, old.Reason)
+	}
+	if op == fsm.OpDrain && st.StoresDrainIdle() {
+		c.SetIdle(cmp.Or(int64(math.Ceil(q.Idle*1000)), old.Idle))
+	}
+	switch {
 	case q.Keep > 0:
 		unavailable := s.cfg.Failed(&c)
 		for _, name := range q.Without {
 			unavailable = append(unavailable, resolveRoute(st, name))
 		}
 		c.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
-	case q.Context == "" && !q.WorkerOnly && !q.ForZone:
+	case op == fsm.OpRelease && q.Context == "" && !q.WorkerOnly && !q.ForZone:
 		return s.workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}
@@ -205,7 +210,11 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *IntentRequ
 	defer cancel()
 	for range syncutil.Every(ctx, time.Second) {
 		now := s.drained(ctx, r, q)
-		if now.Over(cmp.Or(secondsToDuration(q.Idle), now.DefaultIdle())) {
+		idle := now.RequiredIdle()
+		if _, isStored := now.Hold.StoredIdle(); !isStored && q.Idle > 0 { // the upgrade is not finalized
+			idle = secondsToDuration(q.Idle)
+		}
+		if now.Over(idle) {
 			return
 		}
 	}

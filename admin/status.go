@@ -419,6 +419,8 @@ type Hold struct {
 	Reason string    `json:"reason"` // the reason that the operator gave
 	Since  time.Time `json:"since"`  // when it began
 
+	Idle float64 `json:"idle,omitempty"` // the idle time of a drain in seconds, if an operator has chosen one
+
 	AllWorkers bool `json:"all_workers,omitempty"` // it covers the application on all workers, and cannot be released for just one
 	ByRollout  bool `json:"by_rollout,omitempty"`  // the version has lost a rollout, and stays out of service if the whole worker is released
 }

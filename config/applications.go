@@ -22,7 +22,7 @@ type Application struct {
 	SlowStart        time.Duration       `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
 	Balancing        string              `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	Locality         string              `key:"locality" default:"auto" oneof:"auto|off" doc:"Whether new sessions stay in the zone of their replica. auto: if there are shared.zones; off: use all zones alike"`
-	SessionTimeout   time.Duration       `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
+	SessionTimeout   time.Duration       `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: 30m if the application has shown sessions"`
 	AffinityCookie   string              `key:"affinity_cookie" also:"cookie|session_cookie" rule:"own_cookie" doc:"Name of a cookie that quorate sets, for applications whose session IDs contain no route"`
 	CookieDomain     string              `key:"affinity_cookie_domain" also:"cookie_domain" rule:"cookie_domain" doc:"Domain attribute of the affinity cookie, for sessions that span subdomains. Omit to limit the cookie to the request's host"`
 	RouteCookie      string              `key:"route_cookie" also:"stickysession|sticky_cookie" rule:"own_cookie" doc:"Name of the application's own cookie whose value has the route after a dot, such as AUTH_SESSION_ID. Omit to use the cookie that the application's workers register"`

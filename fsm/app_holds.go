@@ -103,7 +103,7 @@ func (t applier) saveAppHolds(list []AppHold) {
 			t.saveNode(next)
 		}
 	}
-	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: quoteReason(t.c.Reason)})
+	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: t.c.holdDetail()})
 }
 
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It

@@ -10,24 +10,39 @@ type commandMarks struct {
 	hidden    defeat // for a restore: the loss that the hold hides
 
 	isForOneVersion bool // see Command.SetForOneVersion
+
+	idle int64 // see Command.SetIdle
 }
 
 func (m *commandMarks) write(w *writer) {
-	w.arrayWithOptional(3, m.isForOneVersion)
+	optional := 0 // the optional elements are written up to the last one that is set
+	switch {
+	case m.idle != 0:
+		optional = 2
+	case m.isForOneVersion:
+		optional = 1
+	}
+	w.array(3 + optional)
 	w.bool(m.isForZone)
 	w.bool(m.hidden.isRollback)
 	w.int(int64(m.hidden.mode))
-	if m.isForOneVersion {
-		w.bool(true)
+	if optional > 0 {
+		w.bool(m.isForOneVersion)
+	}
+	if optional > 1 {
+		w.int(m.idle)
 	}
 }
 
 func (m *commandMarks) read(r *reader) {
-	more := r.arrayWithOptional(3)
+	optional := r.arrayWithUpTo(3, 2)
 	m.isForZone = r.bool()
 	m.hidden.isRollback = r.bool()
 	m.hidden.mode = HoldMode(r.boundedInt(int64(HoldAll)))
-	if more {
+	if optional > 0 {
 		m.isForOneVersion = r.bool()
+	}
+	if optional > 1 {
+		m.idle = r.int()
 	}
 }

@@ -28,6 +28,7 @@ type Hold struct {
 	Reason string
 	Since  int64 // leader time, Unix ms
 	All    bool  // set if the hold comes from an AppHold
+	Idle   int64 // see Command.SetIdle
 
 	owner  holdOwner
 	hidden loss // set if an operator's hold has the place of a rollout's

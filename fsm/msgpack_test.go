@@ -126,6 +126,7 @@ func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 		{5, configWith(func(c *NodeConfig) { c.KeepsBalancer = true })},
 		{6, Command{Op: OpRememberHosts}},
 		{6, Command{Op: OpForgetHosts}},
+		{10, Command{Op: OpDrain, marks: commandMarks{idle: 1}}},
 	} {
 		for version := uint16(1); version <= SchemaVersion; version++ {
 			if why := raisedState(t, version).NotYet(&c.command); (why == "") != (version >= c.since) {

@@ -6,8 +6,8 @@ import (
 )
 
 // An operator's commands for a worker or a context. They use Route, By and Reason, and optionally
-// Alias, Context and Page. An empty Route means all workers (see AppHold). See also Command.SetKeep
-// and Command.SetForZone.
+// Alias, Context and Page. An empty Route means all workers (see AppHold). See also Command.SetKeep,
+// Command.SetIdle and Command.SetForZone.
 const (
 	OpDrain   Op = 7 // stops new sessions
 	OpHold    Op = 8 // stops all requests
@@ -65,6 +65,8 @@ func (s *State) validateHold(c *Command) string {
 		return "Context field has bad value"
 	case len(c.Page) > MaxPage:
 		return "The page is too large"
+	case !c.hasValidIdle():
+		return "The idle time has a bad value"
 	}
 	return ""
 }
@@ -72,7 +74,7 @@ func (s *State) validateHold(c *Command) string {
 // applyHold applies an operator's drain or hold of a worker or a context. It replaces any earlier
 // drain or hold of the same target, even a stricter one.
 func (t applier) applyHold() {
-	want := Hold{Mode: HoldDrain, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
+	want := Hold{Mode: HoldDrain, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp(), Idle: t.c.marks.idle}
 	if t.c.Op == OpHold {
 		want.Mode = HoldAll
 	}
@@ -236,7 +238,7 @@ func (s *State) copyIntent(route JVMRoute) *Intent {
 // saveIntent is like storeIntent, and also adds the event of a drain, hold or release.
 func (t applier) saveIntent(i *Intent, n *Node) {
 	t.storeIntent(i, n)
-	t.addIntentEvent(quoteReason(t.c.Reason))
+	t.addIntentEvent(t.c.holdDetail())
 }
 
 func (t applier) addIntentEvent(detail string) {

@@ -28,6 +28,8 @@ func (h *Hold) write(w *writer) {
 	}
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case h.Idle != 0:
+		optional = 4
 	case h.hidden != (loss{}):
 		optional = 3
 	case h.owner != ownerUnrecorded:
@@ -49,13 +51,16 @@ func (h *Hold) write(w *writer) {
 	if optional > 2 {
 		h.hidden.write(w)
 	}
+	if optional > 3 {
+		w.int(h.Idle)
+	}
 }
 
 func (h *Hold) read(r *reader) {
 	if r.skipNil() {
 		return
 	}
-	optional := r.arrayWithUpTo(4, 3)
+	optional := r.arrayWithUpTo(4, 4)
 	h.Mode = HoldMode(r.boundedInt(int64(HoldAll)))
 	h.By = r.str()
 	h.Reason = r.str()
@@ -66,6 +71,9 @@ func (h *Hold) read(r *reader) {
 	}
 	if optional > 2 {
 		h.hidden.read(r)
+	}
+	if optional > 3 {
+		h.Idle = r.int()
 	}
 }
 

@@ -27,6 +27,8 @@ func (e *Entry) unsupportedField() string {
 // It returns "" if there is none. A new field needs a case here, unless it is a shared setting.
 func (c *Command) unsupportedField(version uint16) string {
 	switch op := c.Op.definition(); {
+	case c.marks.idle != 0 && version < drainIdleSchema:
+		return "the idle time of a drain is new: " + upgradeAdvice
 	case version < 9:
 		return c.unsupportedFieldBefore9(version)
 	case op.isTooNewFor(version):

@@ -32,6 +32,9 @@ func (t applier) mergeZoneHold(old, want Hold) Hold {
 	case t.isRestoring() || old.Mode == HoldNone:
 	case want.owner == ownerZone && old.owner != ownerZone:
 		old.Mode = max(old.Mode, want.Mode)
+		if old.Mode == want.Mode {
+			old.Idle = want.Idle
+		}
 		return old
 	case old.owner == ownerZone && old.Mode == want.Mode && old.Reason == want.Reason:
 		want.owner = ownerZone // the command only waits for the zone's drain

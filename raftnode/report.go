@@ -51,6 +51,9 @@ type Report struct {
 	// Applications holds the last minute's requests and errors of each context path that had requests.
 	Applications []errorrate.Application `json:"applications,omitempty"`
 
+	// Sessions has the time at which each application last showed a session, in Unix seconds.
+	Sessions map[string]int64 `json:"sessions,omitempty"`
+
 	Waiting map[string]int `json:"waiting,omitempty"` // the number of requests that wait for a worker, by application
 
 	Unpublished []Unpublished `json:"unpublished,omitempty"` // applications that this replica's clients keep asking for in vain

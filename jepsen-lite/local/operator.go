@@ -165,6 +165,9 @@ var intentEndpoints = map[string]endpoint.Endpoint[admin.WorkerIntentRequest, ad
 // intentOrder returns the order to drain, hold or release a worker, or one of its applications.
 func intentOrder(intent, route, app string) order {
 	q := admin.WorkerIntentRequest{Route: route, IntentRequest: admin.IntentRequest{Context: app, Reason: "jepsen-lite"}}
+	if intent == "drain" && app == "" {
+		q.Idle = 90
+	}
 	return order{strings.TrimSpace(intent + " " + route + " " + app), intentEndpoints[intent].Request(q)}
 }
 

@@ -75,10 +75,14 @@ func (o operator) holdWorker(ctx context.Context, who string) {
 		c.Context = shopPath
 	}
 	on := strings.TrimSpace(who + " " + string(c.Context))
+	release := c
+	release.Op = fsm.OpRelease
+	if c.Op == fsm.OpDrain && c.Context == "" {
+		c.SetIdle(90_000)
+	}
 	o.order(ctx, strings.ToLower(c.Op.String())+" "+on, c)
 	o.pause(500, 3000)
-	c.Op = fsm.OpRelease
-	o.order(ctx, "release "+on, c)
+	o.order(ctx, "release "+on, release)
 }
 
 // undoByRestore takes a backup, makes changes, and restores the backup. Nothing else undoes the

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // drain counts each session once across the replicas, and waits for session_timeout.
@@ -48,11 +50,6 @@ func TestDrainCountsSessions(t *testing.T) {
 		}
 	}
 	run("workers", "add", "w1", "--url", worker.URL, "--context", "/shop")
-	if got := run("drain", "w1", "--idle", "1ms"); !strings.Contains(got, "idle sessions may still exist") {
-		t.Errorf("without session_timeout: %s", got)
-	}
-	run("release", "w1")
-
 	setTimeout("1h")
 	for i := range 20 {
 		get(i, "/shop/login", "")
@@ -69,6 +66,8 @@ func TestDrainCountsSessions(t *testing.T) {
 		t.Errorf("with --idle: %s", got)
 	}
 
+	run("release", "w1") // the drain would keep its idle time
+
 	setTimeout("2s")
 	last := time.Now()
 	get(2, "/shop/", "S1.w1")
@@ -76,4 +75,34 @@ func TestDrainCountsSessions(t *testing.T) {
 	if !strings.Contains(got, "idle for 2s, no requests in flight; 0 sessions seen within the session timeout (2s).") || time.Since(last) < 2*time.Second {
 		t.Errorf("after %s: %s", time.Since(last), got)
 	}
+}
+
+// The replicas know of an application's sessions after all have restarted, and the one that saw them has not returned.
+func TestDrainRemembersSessionsWithoutATimeout(t *testing.T) {
+	t.Parallel()
+	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Set-Cookie", "JSESSIONID=S1.w1")
+	}))
+	defer worker.Close()
+	c := e2ekit.StartCluster(t)
+	c.WantOutput("workers add w1 --url "+worker.URL+" --context /shop", 0)
+	c.WantOutput("drain w1 --dry-run -o json", 0, `"drained_after":60`)
+	testenv.Eventually(t, "a session through lb3", func() bool {
+		status, _, _ := e2ekit.Get(c.Replicas[2].Traffic, "/shop/", "")
+		return status == http.StatusOK
+	})
+	testenv.Eventually(t, "lb1 to store what lb3 has seen", func() bool {
+		_, err := os.Stat(filepath.Join(c.Replicas[0].Dir, "sessions.json"))
+		return err == nil
+	})
+	for i := range c.Replicas {
+		c.KillReplica(i)
+	}
+	c.StartReplica(0)
+	c.StartReplica(1)
+	testenv.Eventually(t, "a drain", func() bool {
+		code, _, _ := c.RunCLI(0, "drain", "w1", "--no-wait")
+		return code == 0
+	})
+	c.WantOutput("drain w1 --no-wait -o json", 0, `"drained_after":1800`)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -120,6 +121,9 @@ func (d *demo) run(ctx context.Context) error {
 	}
 	var seen localcluster.Seen
 	if err = d.waitUntilReady(ctx); err == nil {
+		err = d.setSessionTimeout(ctx)
+	}
+	if err == nil {
 		d.printIntro(time.Since(start), os.Args[0])
 		seen = d.generateTraffic(ctx)
 	}
@@ -249,6 +253,20 @@ func (d *demo) waitUntilReady(ctx context.Context) error {
 			return fmt.Errorf("not ready after a minute: %s", missing)
 		}
 	}
+}
+
+// setSessionTimeout keeps a drain from waiting 30 minutes for the demo's short sessions. It leaves the applications
+// of an earlier run as they are. In a replica's configuration, the setting would conflict with the user's changes.
+func (d *demo) setSessionTimeout(ctx context.Context) error {
+	replica := d.cluster.Replicas[0]
+	settings, _, err := admin.GetSettings.Call(ctx, replica, admin.AtRequest{})
+	isSet := func(k admin.SharedKey) bool { return k.Key == "shared.applications" && k.Value != k.Default }
+	if err != nil || slices.ContainsFunc(settings.Keys, isSet) {
+		return err
+	}
+	const timeouts = "shared: {applications: [{context: /shop, session_timeout: 1m}, {context: /api, session_timeout: 1m}]}"
+	_, _, err = admin.ChangeSettings.Call(ctx, replica, admin.SettingsRequest{Configuration: []byte(timeouts)})
+	return err
 }
 
 // generateTraffic sends requests and prints progress until ctx is canceled. It returns the totals.

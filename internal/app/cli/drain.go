@@ -26,6 +26,7 @@ type drainer struct {
 	then          string
 	noWait        bool
 	hinted        bool // the user knows that Ctrl-C does not end the drain
+	explained     bool // the user knows why the wait is long
 	hasWaited     bool // waitUntilDrained has found the drain incomplete
 	g             *globals
 }
@@ -42,14 +43,15 @@ flight and no replica has sent it one for --idle. After --timeout the command
 exits with 1. The drain stays in effect until "quorate release", even if the
 worker restarts. --zone also warns if the quorum depends on the zone's replicas.
 
-With session_timeout in shared.applications, the command reports how many
-sessions were seen within that timeout, and waits for the timeout by default.
+By default, --idle is the longest session timeout of the applications. That is
+session_timeout in shared.applications, or 30m for one that has shown sessions.
+Without sessions, it is 1m. --idle is stored with the drain: repeat the command
+with another value to change it, also for commands that are already waiting.
 
 Warning: sessions that pause for longer than --idle are lost when you stop the
-worker, unless the application replicates them. To keep every session, set
-session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
+worker, unless the application replicates them.`,
 		Example: `  quorate drain app-3 --reason "kernel update"
-  quorate drain app-3 --idle 30m --timeout 8h --then hold
+  quorate drain app-3 --idle 1h --timeout 8h --then hold
   quorate drain --zone dc1 --context /shop --keep 1 --no-wait
   quorate drain --context /shop --then hold --page sorry.html`,
 		Args: d.validateArgs,
@@ -76,7 +78,7 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 
 // addDurationFlags adds --idle, and the flag with the given name for the timeout.
 func (d *drainer) addDurationFlags(c *cobra.Command, timeout string) {
-	c.Flags().DurationVar(&d.idle, "idle", 0, "time without requests after which the worker is considered drained (default: session_timeout, or else 1m)")
+	c.Flags().DurationVar(&d.idle, "idle", 0, "time without requests after which the worker is considered drained (default: session_timeout; else 30m with sessions, 1m without)")
 	c.Flags().DurationVar(&d.timeout, timeout, 0, "maximum time to wait for a drain (default: 4 times --idle, and at least 30m)")
 }
 
@@ -85,14 +87,17 @@ func (d *drainer) checkDurations(c *cobra.Command, timeout string) error {
 	if d.idle < 0 || (d.timeout <= 0 && c.Flags().Changed(timeout)) {
 		return usageError{errors.New("--idle must not be negative, and --" + timeout + " must be positive")}
 	}
+	if d.idleGiven {
+		d.IdleSeconds = max(d.idle.Seconds(), admin.NoIdle)
+	}
 	return nil
 }
 
-// limits returns the required idle time and the maximum time to wait. The defaults follow the
-// session timeout, which can change during the drain.
+// limits returns the required idle time and the maximum time to wait. Both can change during the drain.
 func (d *drainer) limits(now admin.Drain) (idle, timeout time.Duration) {
-	if idle = d.idle; !d.idleGiven {
-		idle = now.DefaultIdle()
+	idle = now.RequiredIdle()
+	if _, isStored := now.Hold.StoredIdle(); d.idleGiven && !isStored { // as for a hold, or before an upgrade is finalized
+		idle = d.idle
 	}
 	return idle, cmp.Or(d.timeout, max(30*time.Minute, 4*min(idle, math.MaxInt64/4)))
 }
@@ -227,6 +232,22 @@ func (d *drainer) printSessionWarning(now admin.Drain) {
 	}
 }
 
+// explainLongWait says once why a drain takes longer than one without sessions, unless the user has asked for that.
+func (d *drainer) explainLongWait(p *textfmt.Progress, now admin.Drain) {
+	idle, _ := d.limits(now)
+	if d.explained || idle <= admin.DrainedAfter || (d.idleGiven && idle == d.idle) {
+		return
+	}
+	advice := "set session_timeout in shared.applications, or use --idle"
+	if _, isStored := now.Hold.StoredIdle(); isStored || len(now.UntimedSessions) == 0 {
+		advice = "use --idle"
+	}
+	d.explained = true
+	p.End()
+	fmt.Fprintf(d.g.stderr, "%s must be idle for %s, because %s.\nFor a shorter wait, %s, as in `%s`.\n", d, textfmt.Duration(idle),
+		textfmt.Plain(now.IdleReason()), advice, d.commandLine("drain").Flag("--idle", "1m"))
+}
+
 // finish applies --then to a drain that is complete, and prints the result.
 func (d *startedDrain) finish(ctx context.Context) (err error) {
 	raw, now := d.raw, d.now
@@ -304,6 +325,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 			}
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w after %s: %s%s", d, errNotDrained, textfmt.Duration(timeout), d.describeProgress(*now, err), describeClients(*now, idle)), hint)
 		}
+		d.explainLongWait(p, *now)
 		// Print this hint on its own line, because the progress line is redrawn and must fit the
 		// terminal.
 		if !d.hinted {
@@ -358,8 +380,8 @@ func workerStopAdvice(now admin.Drain) string {
 		return "Do not stop the worker yet: " + textfmt.Plural(now.InFlight, "request", "requests") + " in flight."
 	case now.Hold.Mode == "hold":
 		return "No requests are in flight: the worker can be stopped now."
-	case now.Over(now.DefaultIdle()):
+	case now.Over(now.RequiredIdle()):
 		return "Drained: the worker can be stopped now. Idle for " + textfmt.Duration(idle) + "."
 	}
-	return fmt.Sprintf("Idle for %s. After %s the worker is considered drained and can be stopped.", textfmt.Duration(idle), textfmt.Duration(now.DefaultIdle()))
+	return fmt.Sprintf("Idle for %s. After %s the worker is considered drained and can be stopped.", textfmt.Duration(idle), textfmt.Duration(now.RequiredIdle()))
 }

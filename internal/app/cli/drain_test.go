@@ -45,7 +45,7 @@ func TestDrainOfSeveralWorkersNeedsAllIdleAtOnce(t *testing.T) {
 func TestDrainFailsIfItsHoldIsRefused(t *testing.T) {
 	idle := admin.Drain{Hold: &admin.Hold{Mode: "drain"}, Idle: 120}
 	runStubbed(t, []stubbedCommand{
-		{"drain w1 --then hold", stubs{on(admin.DrainWorker, idle), on(admin.GetWorkerDrain, idle)}, 1, "Note: ...\nquorate: hold: lb1: refused\n"},
+		{"drain w1 --then hold", stubs{on(admin.DrainWorker, idle), on(admin.GetWorkerDrain, idle)}, 1, "quorate: hold: lb1: refused\n"},
 	})
 }
 

@@ -27,10 +27,11 @@ type holdTarget struct {
 	Reason string
 	Page   string
 
-	Keep       int
-	Without    []string
-	WorkerOnly bool
-	ForZone    bool
+	IdleSeconds float64 // only for a drain
+	Keep        int
+	Without     []string
+	WorkerOnly  bool
+	ForZone     bool
 
 	group    workerGroup // selects the workers instead of arguments
 	allNames bool        // see forEachName
@@ -136,14 +137,20 @@ func (i *holdTarget) String() string {
 }
 
 // releaseCommandLine returns the command that ends a drain or hold of the target.
-func (i *holdTarget) releaseCommandLine() textfmt.CommandLine {
-	return textfmt.Command("quorate", "release").Operands(textfmt.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
+func (i *holdTarget) releaseCommandLine() textfmt.CommandLine { return i.commandLine("release") }
+
+// commandLine returns a subcommand with the arguments that select the target.
+func (i *holdTarget) commandLine(name string) textfmt.CommandLine {
+	return textfmt.Command("quorate", name).Operands(textfmt.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
 }
 
 // call requests op for the target.
 func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (admin.Drain, []byte, error) {
 	q := admin.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
 		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly, ForZone: i.ForZone}
+	if op == drainIntent {
+		q.Idle = i.IdleSeconds
+	}
 	if i.worker == "" {
 		return op.onApplication.Call(ctx, g.client, q)
 	}

@@ -107,8 +107,8 @@ func (g *globals) printStopAdvice(ctx context.Context, worker string) {
 	if err != nil || now.Hold == nil {
 		return
 	}
-	fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.DefaultIdle()))
-	if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
+	fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.RequiredIdle()))
+	if warning := now.SessionWarning(now.RequiredIdle()); warning != "" && now.Hold.Mode == "drain" {
 		fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
 	}
 }

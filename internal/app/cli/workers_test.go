@@ -43,12 +43,12 @@ func TestEarlierWorkersNeedAReplicaThatKnowsThem(t *testing.T) {
 	})
 }
 
-func TestStopAdviceWarnsOnlyOfUnknownSessions(t *testing.T) {
+func TestStopAdviceWarnsOnlyOfSessionsThatOutlastTheDrain(t *testing.T) {
 	const drained = "Drained: the worker can be stopped now. Idle for 2m.\n"
 	for want, progress := range map[string]admin.Drain{
 		"":      {},
 		drained: {Hold: &admin.Hold{Mode: "drain"}, Idle: 120, Sessions: &admin.DrainSessions{Timeout: 60}},
-		drained + "Note: idle sessions may still exist...\n": {Hold: &admin.Hold{Mode: "drain"}, Idle: 120},
+		drained + "Note: idle sessions may still exist...\n": {Hold: &admin.Hold{Mode: "drain", Idle: 60}, Idle: 120, UntimedSessions: []string{"/shop"}},
 	} {
 		g, output := stubs{on(admin.GetWorkerDrain, progress)}.connect()
 		g.printStopAdvice(t.Context(), "w1")

@@ -142,16 +142,22 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 	return append(list, contextChanges(a, b)...)
 }
 
-func sameHold(a, b fsm.Hold) bool { return a.Mode == b.Mode && a.Reason == b.Reason }
+func sameHold(a, b fsm.Hold) bool {
+	return a.Mode == b.Mode && a.Reason == b.Reason && a.Idle == b.Idle
+}
 
 func describeHold(h fsm.Hold) string {
 	if h.Mode == fsm.HoldNone {
 		return "released"
 	}
-	if h.Reason == "" {
-		return h.Mode.String()
+	text := h.Mode.String()
+	if h.Reason != "" {
+		text += fmt.Sprintf(" %q", h.Reason)
 	}
-	return fmt.Sprintf("%s %q", h.Mode, h.Reason)
+	if h.Idle != 0 {
+		text += fmt.Sprintf(" until idle for %ds", h.Idle/1000)
+	}
+	return text
 }
 
 // contextKey identifies a context of a worker. The first alias identifies the virtual host.

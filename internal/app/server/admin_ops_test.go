@@ -143,6 +143,6 @@ func TestDrainStatusAddsTheRequestsOfPeers(t *testing.T) {
 		f.addPeer(raftnode.Report{Draining: []raftnode.Draining{{Route: "w1", Requests: 3}}})
 		got := f.operator().drainStatus(t.Context(), "w1", appid.ID{})
 		wantEqual(t, "drain", got, admin.Drain{Route: "w1", Hold: got.Hold, InFlight: 3, Silent: []string{}, Unconfirmed: []string{},
-			Sessions: &admin.DrainSessions{Partial: true, Timeout: 60}})
+			Sessions: &admin.DrainSessions{Partial: true, Timeout: 60}, DrainedAfter: 60})
 	})
 }

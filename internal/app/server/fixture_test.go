@@ -110,7 +110,7 @@ func withRestartingLeader(t *testing.T, test func(*testing.T, *fixture), setting
 		f.network = memnet.New(time.Millisecond).Process("127.0.0.1")
 		f.replica = f.openInMemory(raftnode.Config{Name: "lb1", Dir: f.cfg.Replica.DataDir, Report: f.peerReport, Query: f.handlePeerQuery, OnApply: f.onApply})
 		f.cluster = wiring.Cluster{Replica: f.replica}
-		for _, open := range []func() error{f.openACME, f.openTraffic, f.openDeadWorkers, f.openMCMP, f.openFloatingIPs, f.openAdmin} {
+		for _, open := range []func() error{f.openACME, f.openTraffic, f.openDeadWorkers, f.openSessionApplications, f.openMCMP, f.openFloatingIPs, f.openAdmin} {
 			must(t, open())
 		}
 		f.accepting.Store(true)

@@ -66,6 +66,7 @@ func (s *Server) peerReport() raftnode.Report {
 	r.Provisional, r.Doubts = wiring.ProvisionalWorkers(table), s.mcmp.Doubts()
 	r.Obstacles = clusterstatus.ObstaclesToReport(table)
 	r.Draining = s.drainingReport(s.proxy.Draining())
+	r.Sessions = s.sessionApps.Current()
 	r.Waiting = s.waitingReport()
 	r.Unpublished, r.Unused = s.unpublishedReport()
 	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))

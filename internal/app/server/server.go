@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/logging"
+	"github.com/quorate/quorate/internal/app/sessionapps"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/app/tls/listenertls"
@@ -90,6 +91,7 @@ type Server struct {
 
 	deadWorkers     *deadworkers.Tracker
 	deadWorkersFile *deadworkers.File
+	sessionApps     *sessionapps.Memory
 
 	metricsListener *admin.Server // nil unless metrics.address is set
 
@@ -172,6 +174,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("mcmp", s.mcmp.Run)
 	running.run("dead workers", s.deadWorkers.Run)
 	running.run("list of dead workers", func(ctx context.Context) error { return runDetached(ctx, s.deadWorkersFile.Run) })
+	running.run("applications with sessions", func(ctx context.Context) error { return runDetached(ctx, s.rememberSessionApplications) })
 	running.run("floating IPs", s.floating.Run)
 	running.run("ACME", s.acme.manager.Run)
 	running.run("rollouts", s.rollouts.Run)
@@ -249,7 +252,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openDeadWorkers, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openDeadWorkers, s.openSessionApplications, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

@@ -18,6 +18,21 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
+// AddSessions adds to d what the members know about the sessions of its applications, and the resulting idle time.
+func AddSessions(d *admin.Drain, t *route.Table, members []raftnode.Member) {
+	r, id := fsm.JVMRoute(d.Route), appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}
+	d.Sessions = DrainSessions(t, r, id, members)
+	d.UntimedSessions = t.UntimedSessionsOf(r, id, func(name string) bool {
+		for i := range members {
+			if members[i].Report.Sessions[name] != 0 {
+				return true
+			}
+		}
+		return false
+	})
+	d.DrainedAfter = d.RequiredIdle().Seconds()
+}
+
 // DrainSessions merges the sessions that the members have seen on a worker or context. It returns
 // nil if none of the applications has a session_timeout.
 func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftnode.Member) *admin.DrainSessions {
@@ -167,8 +182,9 @@ func hasExpiredSince(state *fsm.State, id appid.ID, since time.Time) bool {
 }
 
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
-func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.DrainSessions) string {
-	d := admin.Drain{Route: string(n.Route), Sessions: sessions}
+func describeDrain(n *fsm.Node, members []raftnode.Member, t *route.Table) string {
+	d := admin.Drain{Route: string(n.Route), Hold: stateview.HoldOf(n.Hold)}
+	AddSessions(&d, t, members)
 	AddDraining(&d, []fsm.JVMRoute{n.Route}, members, 0, 0)
 	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
 	switch {
@@ -176,10 +192,10 @@ func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.Drain
 		return strings.Join(d.Partitioned, ", ") + " may still send requests"
 	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
 		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
-	case len(d.Unconfirmed) == 0 && d.Over(d.DefaultIdle()):
+	case len(d.Unconfirmed) == 0 && d.Over(d.RequiredIdle()):
 		return "empty, " + quiet
-	case sessions != nil:
-		return quiet + ", " + sessions.String()
+	case d.Sessions != nil:
+		return quiet + ", " + d.Sessions.String()
 	}
 	return quiet
 }

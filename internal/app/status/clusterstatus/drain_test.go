@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/sessioncount"
+	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -31,7 +32,7 @@ func TestDescribeDrainCoversAllReplicas(t *testing.T) {
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second), says("lb2", 3, 0)}, "3 requests in flight"},
 		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second)}, "0 requests in flight"},
 	} {
-		if got := describeDrain(&fsm.Node{Route: "w1", Hold: fsm.Hold{Mode: c.mode}}, c.members, nil); got != c.want {
+		if got := describeDrain(&fsm.Node{Route: "w1", Hold: fsm.Hold{Mode: c.mode}}, c.members, proxy.TableOf(fsm.New())); got != c.want {
 			t.Errorf("%s, want %s", got, c.want)
 		}
 	}

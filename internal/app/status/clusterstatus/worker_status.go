@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/status/stateview"
-	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/health"
@@ -199,7 +198,7 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 	}
 	isOutOfService := status == route.StatusDraining || status == route.StatusHeld
 	if isOutOfService && n.Hold.Mode != fsm.HoldNone { // the hold applies to the entire worker, not to one context
-		why += "; " + describeDrain(n, w.Members, DrainSessions(w.Table, n.Route, appid.ID{}, w.Members))
+		why += "; " + describeDrain(n, w.Members, w.Table)
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":

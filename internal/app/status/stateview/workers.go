@@ -154,7 +154,8 @@ func HoldOf(h fsm.Hold) *admin.Hold {
 	if h.Mode == fsm.HoldNone {
 		return nil
 	}
-	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(), AllWorkers: h.All, ByRollout: h.IsByRollout()}
+	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(),
+		Idle: float64(h.Idle) / 1000, AllWorkers: h.All, ByRollout: h.IsByRollout()}
 }
 
 // weightOf returns the weight override of i in its API form, or nil if there is none.
