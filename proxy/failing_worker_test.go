@@ -108,7 +108,8 @@ func TestAJPSessionWaitsForAPausedWorkerAndLeavesAFrozenOne(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	const pooled = 3
-	r := startProxy(t, impatient)
+	// A request that has waited for a second has its worker checked. That check must outlast the request.
+	r := startProxy(t, func(c *Config) { impatient(c); c.Upstream.Health.Timeout = c.Upstream.ResponseTimeout })
 	var arrived, ignored atomic.Int64
 	w1 := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
 		arrived.Add(1)
@@ -117,7 +118,7 @@ func TestAJPSessionWaitsForAPausedWorkerAndLeavesAFrozenOne(t *testing.T) {
 		}
 		return c.writePackets(ajptest.Head(200), ajptest.Body("w1"), ajptest.End)
 	})
-	r.register("w1", w1.worker, isAJP, func(n *fsm.NodeConfig) { n.Ping = 1000 })
+	r.register("w1", w1.worker, isAJP, func(n *fsm.NodeConfig) { n.Ping = 500 })
 	r.startPausable("w2")
 	var clients sync.WaitGroup
 	for range pooled {
@@ -137,7 +138,8 @@ func TestAJPSessionWaitsForAPausedWorkerAndLeavesAFrozenOne(t *testing.T) {
 		t.Errorf("the request waited on %d pooled connections, want 1", ignored.Load())
 	}
 
-	w1.setPingHandler(func(*ajpConn) bool { return true })
+	// Pooled connections are closed, so that the request waits only once.
+	w1.setPingHandler(func(c *ajpConn) bool { return c.nth == 0 })
 	if got := r.get("/", sessionOfW1); got.StatusCode != 504 {
 		t.Errorf("without an unanswered check, got %d, want 504", got.StatusCode)
 	}
