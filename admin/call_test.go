@@ -98,8 +98,8 @@ func TestErrorsOfCallbacksGetACode(t *testing.T) {
 		want endpoint.Error
 	}{
 		{cause, endpoint.Error{Code: "unavailable", Summary: "not available"}},
-		{InvalidRequestError{"at", cause}, endpoint.Error{Code: "invalid_request", Summary: "bad request", Field: "at"}},
-		{InvalidRequestError{"shared", endpoint.WithCode(cause, endpoint.MaskedSecret)}, endpoint.Error{Code: "masked_secret", Summary: "bad request", Field: "shared"}},
+		{InvalidRequestError{Field: "at", Err: cause}, endpoint.Error{Code: "invalid_request", Summary: "bad request", Field: "at"}},
+		{InvalidRequestError{Field: "shared", Err: endpoint.WithCode(cause, endpoint.MaskedSecret)}, endpoint.Error{Code: "masked_secret", Summary: "bad request", Field: "shared"}},
 		{&Refused{Detail: "cause", Hint: "wait"}, endpoint.Error{Code: "refused", Summary: "refused", Hint: "wait"}},
 		{fmt.Errorf("%w", &Refused{Detail: "cause", Unknown: true}), endpoint.Error{Code: "not_found", Summary: "not found"}},
 		{endpoint.WithCode(&Refused{Detail: "cause"}, endpoint.SettingsChanged), endpoint.Error{Code: "settings_changed", Summary: "refused"}},

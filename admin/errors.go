@@ -14,6 +14,7 @@ import (
 // parameter or field.
 type InvalidRequestError struct {
 	Field string // empty if the error concerns the whole body
+	Line  int    // the line of a configuration; 0 if it is unknown, or Err has it
 	Err   error
 }
 
@@ -73,6 +74,7 @@ func errorResponse(err error) *endpoint.Error {
 	}
 	response := endpoint.Errorf(code, "%v", err).In(field)
 	response.Hint, response.Earliest = hint, EarliestMoment(err)
+	response.Line = invalid.Line
 	return response
 }
 

@@ -24,6 +24,8 @@ type SettingsVersions struct {
 	Warnings func(text []byte) []string
 	// Complete adds the default of each shared setting that a configuration omits.
 	Complete func(text []byte) ([]byte, error)
+	// KeepSecrets implements SettingsRequest.KeepSecrets for a request body.
+	KeepSecrets func(text []byte, now *fsm.State) []byte
 	// TextAt returns the configuration with all shared settings at a point in time.
 	TextAt func(moment string) (text []byte, warnings []string, err error)
 	// History returns the latest changes.
@@ -71,6 +73,9 @@ type SettingsRequest struct {
 	IfIndex *string `query:"if_index" json:"-"`
 	// RevertTo applies the settings at this point in time, instead of a body.
 	RevertTo *string `query:"revert_to" json:"-"`
+	// KeepSecrets restores the secrets in each line of the body that is an unchanged list item from
+	// `GET /api/v1/settings`. It requires `if_index` and the `admin` role.
+	KeepSecrets bool `query:"keep_secrets" json:"-"`
 
 	// Configuration has the settings to change in its `shared` section. All others keep their values.
 	Configuration []byte `body:"application/yaml,application/json" json:"-"`
@@ -83,6 +88,9 @@ func (q *SettingsRequest) validate() error {
 	if q.RevertTo != nil && (*q.RevertTo == "" || len(q.Configuration) > 0) {
 		return invalidField("revert_to", "revert_to requires an index or a time, and no body")
 	}
+	if q.KeepSecrets && q.IfIndex == nil {
+		return invalidField("keep_secrets", "keep_secrets requires if_index: pass the index from GET /api/v1/settings")
+	}
 	return checkReason(q.Reason)
 }
 
@@ -90,6 +98,11 @@ func (q *SettingsRequest) validate() error {
 const maxSettingsAttempts = 10
 
 func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
+	if q.KeepSecrets {
+		if err := s.restoreSecrets(c, q); err != nil {
+			return Settings{}, err
+		}
+	}
 	text, doubts, err := s.requestedSettings(c, q)
 	if err != nil {
 		return Settings{}, historyError(err)
@@ -113,6 +126,19 @@ func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
 		out.Unconfirmed = c.unconfirmed(out.Index)
 		return out, nil
 	}
+}
+
+// restoreSecrets replaces the masks in the body of q. Errors and warnings quote the body, so this is
+// only for those who may learn the secrets.
+func (s *Server) restoreSecrets(c *call, q *SettingsRequest) error {
+	if c.user.role != roleAdmin {
+		return invalidField("keep_secrets", "keep_secrets requires the admin role: omit it, and send the secrets")
+	}
+	st, _, err := s.cfg.Versions.Base(*q.IfIndex)
+	if err == nil {
+		q.Configuration = s.cfg.Versions.KeepSecrets(q.Configuration, st)
+	}
+	return err
 }
 
 func isGuardFailure(err error) bool {

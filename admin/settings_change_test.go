@@ -179,6 +179,20 @@ func TestIfIndexRefusesAChangeOfOutdatedSettings(t *testing.T) {
 	a.call("POST /api/v1/settings?if_index=5", "410").wantStatus(200)
 }
 
+func TestKeepSecretsAppliesTheRestoredBody(t *testing.T) {
+	a := newSettingsAPI(t)
+	a.cfg.Versions.KeepSecrets = func([]byte, *fsm.State) []byte { return []byte("421") }
+	a.call("POST /api/v1/settings?keep_secrets=true", "*").wantRejected(400, "keep_secrets")
+	viewer := &call{user: caller{role: roleView}}
+	if err := a.restoreSecrets(viewer, &SettingsRequest{IfIndex: new("5")}); err == nil {
+		t.Error("the view role has restored secrets, which errors can quote")
+	}
+	a.call("POST /api/v1/settings?keep_secrets=true&if_index=5", "*").wantStatus(200)
+	if got := a.cluster.state().Settings().NoContextStatus; got != 421 {
+		t.Errorf("the setting is %d, want 421", got)
+	}
+}
+
 func TestPruneAppliesTheCompletedSettings(t *testing.T) {
 	a := newSettingsAPI(t)
 	a.cfg.Versions.Complete = func([]byte) ([]byte, error) { return []byte("421"), nil }

@@ -33,7 +33,7 @@ type WhyRequest struct {
 func ReadQuestion(v url.Values) (WhyRequest, error) {
 	var q WhyRequest
 	if invalid, ok := errors.AsType[*endpoint.ParameterError](endpoint.DecodeQuery(v, &q)); ok {
-		return q, InvalidRequestError{invalid.Name, invalid.Rule}
+		return q, InvalidRequestError{Field: invalid.Name, Err: invalid.Rule}
 	}
 	err := q.validate()
 	return q, err
@@ -53,7 +53,7 @@ func (q *WhyRequest) validate() error {
 	}
 	for _, line := range q.Headers {
 		if err := CheckHeader(line); err != nil {
-			return InvalidRequestError{"header", err}
+			return InvalidRequestError{Field: "header", Err: err}
 		}
 	}
 	return nil

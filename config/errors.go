@@ -20,6 +20,12 @@ type Error struct {
 // String returns PLACE: KEY: VALUE: RULE, and the advice on further, indented lines.
 func (e Error) String() string { return e.Place + ": " + e.Message() }
 
+// Line returns the line in Place, or 0 if the value is not from a file.
+func (e Error) Line() int {
+	line, _ := strconv.Atoi(e.Place[strings.LastIndex(e.Place, ":")+1:])
+	return line
+}
+
 // Message is like String, but omits Place.
 func (e Error) Message() string {
 	var b strings.Builder

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -184,6 +185,24 @@ func (a *actionDialog) setWorkerStage() {
 	case hold != nil && hold.Mode == a.Do:
 		a.Stage = "running"
 	}
+}
+
+// Seen identifies the part of the state that the action would replace or build on. The script does
+// not submit a form if that part has changed; see dialog_conflicts.js.
+func (a *actionDialog) Seen() string {
+	switch {
+	case a.Rollout != nil && (a.Do == "rollout-pause" || a.Do == "rollout-rollback"):
+		return fmt.Sprint(a.Rollout.ID) // a further step must not delay these
+	case a.Rollout != nil:
+		return fmt.Sprint(a.Rollout.ID, " ", a.Rollout.Progress())
+	case a.Do == "weight" && a.Known != nil && a.Known.Weight != nil:
+		return fmt.Sprint(a.Known.Weight.Percent)
+	case a.Do == "weight":
+		return ""
+	case a.Now.Hold != nil:
+		return fmt.Sprint(a.Now.Hold.Mode, " ", a.Now.Hold.Since.UnixMilli(), a.Also)
+	}
+	return strings.Join(a.Also, " ")
 }
 
 // apiRequest returns the method and URL that the script sends to the API. The script adds the body.

@@ -26,6 +26,12 @@ function closeDialog() {
   followDialog()
 }
 
+// dismissDialog closes the dialog, unless the user wants to keep an edited value.
+function dismissDialog() {
+  const isEdited = actDialog.querySelector('form[data-edited], .earlier:not([hidden])')
+  if (!isEdited || confirm('Discard your change?')) closeDialog()
+}
+
 // placeOf returns the function that opens the next page after a form is submitted: in the dialog if
 // the form is inside it. Call it before submitting, because a live update can remove the form
 // before the response arrives.
@@ -56,6 +62,7 @@ function followDialog() {
   })
   actStream.addEventListener('open', () => { silent.textContent = '' })
   actStream.addEventListener('error', () => {
+    if (actNew) actDialog.firstChild.replaceChildren() // the previous page
     silent.textContent = `${document.body.dataset.replica} is not responding. Any drain or hold that you have already started stays in effect.`
     if (!actDialog.open) actDialog.showModal()
   })
@@ -78,32 +85,44 @@ function remembered(name) {
   }
 }
 
-// sendChange sends a change to the API and returns the response. An error is shown next to the
-// invalid field.
-async function sendChange(form, request, body) {
-  if (form.ariaBusy) return null
-  const [method, path] = request.split(' ')
-  const name = form.elements.by?.value ?? ''
-  const wrong = form.querySelector('[role=alert]')
-  let answer = {}
-  wrong.textContent = ''
+// whileBusy marks a form as busy until a request has completed, and returns its result.
+async function whileBusy(form, request) {
   form.ariaBusy = 'true'
-  remembered(name)
   try {
-    const headers = { 'X-Quorate-Request': '1', 'X-Quorate-Console': encodeURIComponent(name) }
-    const response = await fetch(path, { method, headers, body })
-    answer = await response.json()
-    if (response.ok) return answer
-  } catch {
-    answer.detail = `${document.body.dataset.replica} did not respond, so the change may or may not have been applied. Check the current state before you retry.`
+    return await request()
   } finally {
     form.ariaBusy = null
   }
-  const field = form.elements[answer.field] ?? form.elements.value
-  wrong.textContent = [answer.detail, answer.hint].filter(Boolean).join('. ')
+}
+
+// sendChange sends a change to the API. It returns the response as either { answer } or { error }.
+function sendChange(form, request, body) {
+  const [method, path] = request.split(' ')
+  const name = form.elements.by?.value ?? ''
+  const headers = { 'X-Quorate-Request': '1', 'X-Quorate-Console': encodeURIComponent(name) }
+  form.querySelector('[role=alert]').textContent = ''
+  remembered(name)
+  return whileBusy(form, async () => {
+    try {
+      const response = await fetch(path, { method, headers, body })
+      const answer = await response.json()
+      return response.ok ? { answer } : { error: answer }
+    } catch {
+      const detail = `${document.body.dataset.replica} did not respond, so the change may or may not have been applied`
+      return { error: { detail, hint: 'Check the current state before you retry.' } }
+    }
+  })
+}
+
+// showError shows an error of the API and marks the invalid field. The data-hint of that field
+// replaces a hint that is meant for the command line.
+function showError(form, error) {
+  const field = form.elements[error.field] ?? form.elements.value
+  const message = form.querySelector('[role=alert]')
+  message.textContent = [error.detail, error.hint && (field?.dataset.hint ?? error.hint)].filter(Boolean).join('. ')
   field?.setAttribute('aria-invalid', 'true')
   field?.focus()
-  return null
+  message.scrollIntoView({ block: 'nearest' })
 }
 
 // shellWord quotes an argument so that a shell passes it on unchanged. Together with shellArguments
@@ -125,7 +144,7 @@ function shellArguments(pairs) {
 function fieldValue(field) {
   if (field.dataset.body === 'boolean') return field.value === 'true'
   if (field.dataset.body === 'number') return Number(field.value)
-  if (field.dataset.body === 'numbers') return field.value.split(/[\s,]+/).filter(Boolean).map(Number)
+  if (field.dataset.body === 'numbers') return field.value.split(/[\s,%]+/).filter(Boolean).map(word => isNaN(word) ? word : Number(word))
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)
   return field.dataset.body === 'url' && /^[\w.-]+:\d+$/.test(field.value) ? 'http://' + field.value : field.value
 }
@@ -152,7 +171,7 @@ document.addEventListener('click', e => {
     getSelection().selectAllChildren(code) // fallback: the clipboard API requires HTTPS
     navigator.clipboard?.writeText(code.textContent).then(() => { button.textContent = 'Copied' }, () => {})
   } else if (button?.matches('dialog > .close')) {
-    closeDialog()
+    dismissDialog()
   }
 })
 
@@ -160,6 +179,7 @@ document.addEventListener('input', e => {
   const form = e.target.form
   if (!form?.querySelector('.command')) return
   e.target.removeAttribute('aria-invalid')
+  if ('merge' in e.target.dataset) form.dataset.edited = ''
   for (const wrong of form.querySelectorAll('[role=alert]')) wrong.textContent = '' // the error referred to the old input
   showCommand(form)
 })
@@ -168,13 +188,25 @@ document.addEventListener('submit', async e => {
   const form = e.target
   if (!form.dataset.send) return
   e.preventDefault()
-  const wish = [...form.querySelectorAll('[data-body]')].filter(field => field.value).map(field => [field.name, fieldValue(field)])
+  if (form.ariaBusy) return
   const open = placeOf(form)
-  if (!await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))) return
+  if (!await currentForm(form)) return
+  const wish = [...form.querySelectorAll('[data-body]')].filter(field => field.value).map(field => [field.name, fieldValue(field)])
+  const { error } = await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))
+  if (error) {
+    showError(form, error)
+    return
+  }
   const about = [...new FormData(form), ['done', '1']].filter(([name, value]) => value && !['by', 'page', 'reason'].includes(name))
   open('/act?' + new URLSearchParams(about))
 })
 
+// A browser ignores the refusal of a repeated cancel event, so Escape must not cause one.
+document.addEventListener('keydown', e => {
+  if (e.key !== 'Escape' || !actDialog.open) return
+  e.preventDefault()
+  dismissDialog()
+})
 actDialog.addEventListener('cancel', closeDialog)
 document.addEventListener('visibilitychange', followDialog)
 

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -19,12 +18,6 @@ type comparePage struct {
 	More    int // number of omitted changes
 	Between []eventRow
 	Earlier string // point in time from which older events can be listed; set if Between is truncated
-}
-
-// DiffLines returns the lines of the change of the shared settings, without the two of its header.
-func (p comparePage) DiffLines() []string {
-	lines := slices.Collect(strings.Lines(p.SettingsDiff))
-	return lines[min(2, len(lines)):]
 }
 
 // changeGroup holds the changes to one worker, or the cluster-wide changes.

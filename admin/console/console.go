@@ -66,6 +66,9 @@ type Config struct {
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 
+	// SettingsHistory is as admin.SettingsVersions.History.
+	SettingsHistory func(limit int, withDiff bool) admin.SettingsHistory
+
 	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
 	Request  func(ctx context.Context, id string) (admin.RequestReport, error)
@@ -108,6 +111,7 @@ func (c *Console) pageTable() []page {
 		{"compare", "/compare", "Compare", "history", c.loadCompare},
 		{"settings", "/settings", "Settings", "settings", c.loadSettings},
 		{"setting_dialog", "/settings/change", "Change a shared setting", "settings", c.loadSettingDialog},
+		{"settings_undo", "/settings/undo", "Undo a change of the settings", "settings", c.loadSettingsUndo},
 		{"action_dialog", "/act", "Action", "", c.loadActionDialog},
 	}
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -54,4 +55,12 @@ func (a *actionDialog) setRolloutStage(s admin.Status) {
 	if a.Done || (a.Rollout == nil && a.Do != "rollout-start") {
 		a.Stage = "done"
 	}
+}
+
+// Promotion returns the label of the button that promotes the rollout.
+func (a *actionDialog) Promotion() string {
+	if r := a.Rollout; r.Step < len(r.Steps) {
+		return fmt.Sprintf("Promote to %d%%", r.Steps[r.Step])
+	}
+	return "Complete the rollout"
 }

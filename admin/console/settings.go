@@ -1,7 +1,6 @@
 package console
 
 import (
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -14,7 +13,8 @@ import (
 type settingsPage struct {
 	Index  uint64
 	Groups []settingGroup
-	Differ []string // replicas whose configuration file has different values
+	Latest *admin.SettingsEntry // the change that can be undone; nil if there is none
+	Differ []string             // replicas whose configuration file has different values
 }
 
 // settingGroup holds the settings of one section.
@@ -41,6 +41,9 @@ func (c *Console) loadSettings(q *request) (any, error) {
 		return nil, err
 	}
 	s := &settingsPage{Index: all.Index}
+	if q.At == "" {
+		s.Latest = c.latestSettingsChange()
+	}
 	differ := map[string]bool{}
 	for _, k := range all.Keys {
 		title := "General"
@@ -81,36 +84,4 @@ func newSettingRow(k admin.SharedKey) settingRow {
 		x.First = append(x.First, line)
 	}
 	return x
-}
-
-// settingDialog is the dialog that edits one setting.
-type settingDialog struct {
-	admin.SharedKey
-	Done  bool   // the setting has just been changed
-	Fixed string // why the setting cannot be edited in the console
-}
-
-// maxEditableBytes is the length of the longest value that the form can edit.
-const maxEditableBytes = 64 << 10
-
-func (c *Console) loadSettingDialog(q *request) (any, error) {
-	all, err := c.Settings("")
-	if err != nil {
-		return nil, err
-	}
-	name := q.URL.Query().Get("key")
-	at := slices.IndexFunc(all.Keys, func(k admin.SharedKey) bool { return k.Key == name })
-	if at < 0 {
-		return nil, admin.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + name)}
-	}
-	s := &settingDialog{SharedKey: all.Keys[at], Done: q.URL.Query().Has("done")}
-	switch {
-	case !q.May("admin"):
-		s.Fixed = "Changing a setting requires the admin role, but you have the " + q.Role + " role."
-	case s.Secrets:
-		s.Fixed = "This setting contains passwords or tokens, which the console does not display. To change it, edit the configuration file and apply it:"
-	case len(s.Value) > maxEditableBytes:
-		s.Fixed = "This value is too long to edit in the console. To change it, edit the configuration file and apply it:"
-	}
-	return s, nil
 }

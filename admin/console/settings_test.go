@@ -7,8 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// The page shows each shared setting with its description. Long lists are abbreviated, and values
-// with secrets cannot be edited.
+// The page shows each shared setting with its description. Long lists are abbreviated.
 func TestSettingsPage(t *testing.T) {
 	rules := admin.SharedKey{Key: "shared.rules", List: true, Value: strings.Repeat("- {action: reject}\n", 9000), Meaning: "What happens"}
 	keys := []admin.SharedKey{
@@ -29,11 +28,25 @@ func TestSettingsPage(t *testing.T) {
 	assertPageContains(t, base+"/settings/change?key=shared.rules", "This value is too long to edit in the console.")
 	rules.Value, rules.Secrets = "- {to: \"http://*@a/\"}\n", true
 	keys[2] = rules
-	assertPageContains(t, base+"/settings/change?key=shared.rules", "This setting contains passwords or tokens, which the console does not display.")
-	if _, body := get(t, base+"/settings/change?key=shared.rules"); strings.Contains(body, "<textarea") {
-		t.Error("a value without its secrets can be sent back")
-	}
+	assertPageContains(t, base+"/settings/change?key=shared.rules", "data-secrets", "<textarea")
 	if code, _ := get(t, base+"/settings/change?key=shared.nothing"); code != 400 {
 		t.Errorf("an unknown key: %d", code)
+	}
+}
+
+func TestOnlyTheLatestChangeOfTheSettingsCanBeUndone(t *testing.T) {
+	past := admin.SettingsHistory{Changes: []admin.SettingsEntry{{Index: 7, Source: "console:<ann>", Summary: "rules 0 -> 1"}}}
+	base := startConsole(t, func(c *Config) {
+		c.Settings = func(string) (admin.SharedKeys, error) { return admin.SharedKeys{}, nil }
+		c.SettingsHistory = func(int, bool) admin.SettingsHistory { return past }
+	}).URL
+	assertPageContains(t, base+"/settings", "/settings/undo?index=7", "console:&lt;ann&gt;")
+	assertPageContains(t, base+"/settings/undo?index=7", `data-index="7" data-revert="6"`)
+	if _, body := get(t, base+"/settings/undo?index=5"); strings.Contains(body, "<form") || !strings.Contains(body, "Only the latest change") {
+		t.Errorf("an earlier change: %s", body)
+	}
+	past.Complete = true
+	if _, body := get(t, base+"/settings"); strings.Contains(body, "Undo") {
+		t.Error("the formation of the cluster can be undone")
 	}
 }

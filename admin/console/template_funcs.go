@@ -3,6 +3,7 @@ package console
 import (
 	"html/template"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ var templateFuncs = template.FuncMap{
 	"plural":     formatPlural,
 	"lower":      strings.ToLower,
 	"marked":     renderBackticks,
+	"diffLines":  diffLines,
 	"earliest":   admin.EarliestMoment,
 	"address":    func(path string) string { return (&url.URL{Path: path}).String() },
 }
@@ -40,6 +42,12 @@ func renderBackticks(text string) template.HTML {
 		b.WriteString(part)
 	}
 	return template.HTML(b.String())
+}
+
+// diffLines returns the lines of a unified diff, without the two of its header.
+func diffLines(diff string) []string {
+	lines := slices.Collect(strings.Lines(diff))
+	return lines[min(2, len(lines)):]
 }
 
 // absoluteTime renders a timestamp, which the page's JavaScript converts to the user's time zone.

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/proxy/health"
 )
 
@@ -49,7 +50,9 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 	switch {
 	case known && sharedsettings.SameWorker(is, w):
 	case known && !replace:
-		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
+		refusal := endpoint.Errorf(endpoint.Refused, "%s already exists with the URL %s", w.Name, is.URL).In("name")
+		refusal.Hint = "To change it, use --replace (API: ?replace=true)"
+		return out, refusal
 	case cookie != nil:
 		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.AffinityCookie, cookie.Name)}
 	default:

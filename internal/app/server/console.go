@@ -51,6 +51,8 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Counters: s.collectCounters,
 		Drained:  o.drainStatus,
 		Events:   s.handleEvents,
+
+		SettingsHistory: s.settingsHistory,
 	}).Pages()
 }
 

@@ -24,6 +24,8 @@ func (s *Server) settingsVersions() *admin.SettingsVersions {
 		Complete: s.settingsBodies.Complete,
 		TextAt:   s.settingsTextAt,
 		History:  s.settingsHistory,
+
+		KeepSecrets: sharedsettings.KeepSecrets,
 	}
 }
 

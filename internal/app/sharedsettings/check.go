@@ -96,6 +96,7 @@ func InvalidKeyError(err error) error {
 	if all, ok := errors.AsType[config.Errors](err); ok {
 		first := all.List[0]
 		bad.Field = first.Key
+		bad.Line = first.Line()
 		bad.Err = errors.New(first.Message())
 	}
 	return bad

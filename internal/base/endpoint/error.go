@@ -16,6 +16,7 @@ type Error struct {
 	Hint    string `json:"hint"`   // a suggested remedy, if any
 
 	Earliest string   `json:"earliest,omitempty"` // for the code `before_history`: the start of the history
+	Line     int      `json:"line,omitempty"`     // the invalid line of a configuration, unless `detail` lists several errors with their lines
 	Notes    []string `json:"notes,omitempty"`    // further lines for people, such as where each replica has looked for a request ID
 }
 

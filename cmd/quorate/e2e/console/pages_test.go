@@ -39,6 +39,7 @@ func consolePages(before uint64) [][2]string {
 		{"compare", "/compare?from=" + moment},
 		{"settings", "/settings"},
 		{"setting", "/settings/change?key=shared.rules"},
+		{"undo", "/settings/undo?index=" + moment},
 		{"drain", "/act?do=drain&worker=app-1"},
 		{"draining", "/act?do=drain&worker=app-2"},
 		{"add", "/act?do=add"},

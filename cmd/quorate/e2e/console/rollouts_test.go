@@ -25,8 +25,8 @@ func TestCheckConsoleRollout(t *testing.T) {
 	b.click("Start a rollout…")
 	b.fill("Application", "/shop")
 	b.fill("Domain of the new version", "green")
-	b.fill("Steps in percent (100 is blue/green)", "20, 100")
-	b.waitText("quorate rollout start /shop --to green")
+	b.fill("Steps in percent (100 is blue/green)", "20%, 100%")
+	b.waitText("quorate rollout start /shop --to green --steps 20,100")
 	b.audit("rollout-start")
 	b.click("Start a rollout")
 	b.waitText("The rollout is running at 0%")
@@ -39,7 +39,7 @@ func TestCheckConsoleRollout(t *testing.T) {
 	for _, step := range [][3]string{
 		{"Pause…", "Pause the rollout", "paused at 20%"},
 		{"Resume…", "Resume the rollout", "running at 20%"},
-		{"Promote…", "Promote the rollout", "running at 100%"},
+		{"Promote…", "Promote to 100%", "running at 100%"},
 		{"Roll back…", "Roll back the rollout", "rolled back from green"},
 	} {
 		b.click(step[0])

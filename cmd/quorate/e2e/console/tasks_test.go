@@ -141,7 +141,7 @@ func TestCheckConsoleJobs(t *testing.T) {
 	b.checkNoErrors("the daily jobs")
 }
 
-// delayResponses delays fetch responses until a live update has removed the dialog's form, as can
+// delayResponses delays the responses to changes until a live update has removed the dialog's form, as can
 // happen on a busy host.
 func (b *tab) delayResponses() {
 	b.t.Helper()
@@ -149,7 +149,7 @@ func (b *tab) delayResponses() {
 		const send = fetch
 		window.fetch = async (...all) => {
 			const answer = await send(...all)
-			while (document.querySelector('dialog form')) await new Promise(done => setTimeout(done, 10))
+			while (all[1].method && document.querySelector('dialog form')) await new Promise(done => setTimeout(done, 10))
 			return answer
 		}
 	}`)

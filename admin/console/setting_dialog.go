@@ -1,0 +1,59 @@
+package console
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// settingDialog is the dialog that edits one setting.
+type settingDialog struct {
+	admin.SharedKey
+	Index uint64 // the log index of the state that has this value
+	Seen  string // identifies the value; see dialog_conflicts.js
+	Done  string // the log index of the change, if the setting has just been changed
+	Fixed string // why the setting cannot be edited in the console
+
+	Since []admin.SettingsEntry // in a conflict, the changes since the dialog was opened
+}
+
+// maxEditableBytes is the length of the longest value that the form can edit.
+const maxEditableBytes = 64 << 10
+
+func (c *Console) loadSettingDialog(q *request) (any, error) {
+	all, err := c.Settings("")
+	if err != nil {
+		return nil, err
+	}
+	v := q.URL.Query()
+	at := slices.IndexFunc(all.Keys, func(k admin.SharedKey) bool { return k.Key == v.Get("key") })
+	if at < 0 {
+		return nil, admin.InvalidRequestError{Field: "key", Err: errors.New("unknown shared setting " + v.Get("key"))}
+	}
+	s := &settingDialog{SharedKey: all.Keys[at], Index: all.Index, Done: v.Get("done")}
+	s.Seen = fmt.Sprintf("%x", sha256.Sum256([]byte(s.Value)))
+	switch {
+	case !q.May("admin"):
+		s.Fixed = "Changing a setting requires the admin role, but you have the " + q.Role + " role."
+	case len(s.Value) > maxEditableBytes:
+		s.Fixed = "This value is too long to edit in the console. To change it, edit the configuration file and apply it:"
+	}
+	if since, err := strconv.ParseUint(v.Get("since"), 10, 64); err == nil && v.Get("seen") != s.Seen {
+		s.Since = c.settingsChangesAfter(since)
+	}
+	return s, nil
+}
+
+// settingsChangesAfter returns the latest changes after a log index, with their diffs.
+func (c *Console) settingsChangesAfter(index uint64) []admin.SettingsEntry {
+	const limit = 10
+	return slices.DeleteFunc(c.SettingsHistory(limit, true).Changes, func(e admin.SettingsEntry) bool { return e.Index <= index })
+}
+
+// TakesWordList reports whether the value is either auto or a list of words, which fits on one line.
+func (s *settingDialog) TakesWordList() bool { return strings.HasPrefix(s.Takes, "auto or list") }
