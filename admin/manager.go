@@ -112,6 +112,11 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	hasWrongNonce := m.CheckNonce && subtle.ConstantTimeCompare([]byte(q["nonce"]), []byte(m.nonce)) != 1
 	isCrossSiteChange := isCrossSite(r) && q.changesState()
 	if hasWrongNonce || isCrossSiteChange {
+		if q.command() != "" && isBrowser(r) {
+			m.serveError(w, http.StatusForbidden, "Command ignored",
+				"The link is from another site, another replica, or from before this replica's restart. Continue, and use the link on the current page.")
+			return
+		}
 		q = query{}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
@@ -125,7 +130,7 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case what != "": // also for HEAD, because scripts use curl -I
 		user, err := m.authorize(w, r, permission{role: roleFor(what)})
 		if err != nil {
-			writeError(w, err)
+			m.refuse(w, r, err)
 			return
 		}
 		if err := m.execute(ctx, user.name, q); err != nil {
@@ -136,9 +141,36 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.serveError(w, http.StatusOK, "Command failed", err.Error())
 			return
 		}
+		if isBrowser(r) { // which would repeat the command on reload or Back
+			http.Redirect(w, r, m.linkWithoutCommand(q), http.StatusSeeOther)
+			return
+		}
 	}
 	m.setRefresh(w, q)
-	m.serveNodes(ctx, w)
+	m.forRole(callerOf(r).role).serveNodes(ctx, w)
+}
+
+// forRole returns the same page, without the links to commands if the role may not use them.
+func (m *manager) forRole(role string) *manager {
+	other := *m
+	other.AllowCmd = m.AllowCmd && roleRank[role] >= roleRank[roleDrain]
+	return &other
+}
+
+// refuse responds to a command for which the role is too low.
+func (m *manager) refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if !isBrowser(r) {
+		writeError(w, err)
+		return
+	}
+	w.Header().Del("WWW-Authenticate") // the token is valid, and a prompt would hide the reason
+	m.serveError(w, http.StatusForbidden, "Command refused", err.Error())
+}
+
+// isBrowser reports whether a browser is loading the response as a page. Scripts get httpd's responses,
+// without redirects. Sec-Fetch-Mode is missing without TLS, and some libraries accept text/html.
+func isBrowser(r *http.Request) bool {
+	return r.Header.Get("Sec-Fetch-Mode") == "navigate" || r.Header.Get("Upgrade-Insecure-Requests") == "1"
 }
 
 // setSecurityHeaders forbids scripts, external resources, framing, caching and the Referer header.

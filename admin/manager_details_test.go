@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -122,4 +123,28 @@ func TestSingleControlCharacterIsEscaped(t *testing.T) {
 func TestManagerAcceptsAnEmptyPlaceForTheNonce(t *testing.T) {
 	a := newManagerAPI(t, new(bytes.Buffer), func(*Manager) {})
 	wantEqual(t, "the reply", a.call("GET "+ManagerPath+"?&Cmd=INFO", "").Body.String(), "INFO\n")
+}
+
+func TestManagerRedirectsOnlyBrowsersAfterACommand(t *testing.T) {
+	page := newFakeCluster(t).startManager(t, nil)
+	nonce := "?nonce=" + fetchNonce(t, page)
+	for _, c := range []struct {
+		header, value, query string
+		location             string
+	}{
+		{"Accept", "text/html", "", ""},
+		{"Sec-Fetch-Mode", "cors", "", ""},
+		{"Sec-Fetch-Mode", "navigate", "", ManagerPath + nonce},
+		{"Upgrade-Insecure-Requests", "1", "&refresh=5", ManagerPath + nonce + "&refresh=5"},
+	} {
+		r, _ := http.NewRequest(http.MethodGet, page+nonce+"&Cmd=STOP-APP&Range=NODE&JVMRoute=app-1"+c.query, nil)
+		r.Header.Set(c.header, c.value)
+		r.Close = true
+		response, err := http.DefaultTransport.RoundTrip(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		wantEqual(t, "the location with "+c.header+": "+c.value, response.Header.Get("Location"), c.location)
+	}
 }

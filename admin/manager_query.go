@@ -68,6 +68,14 @@ func (m *manager) linkTo(pairs ...string) string {
 	return link
 }
 
+// linkWithoutCommand returns the link to the page that shows the result of the command in q.
+func (m *manager) linkWithoutCommand(q query) string {
+	if seconds, ok := q["refresh"]; ok {
+		return m.linkTo("refresh", seconds)
+	}
+	return m.linkTo()
+}
+
 // hrefAttribute returns the attribute for a result of linkTo, whose values are already percent-encoded.
 // The template would write &amp;, which scripts do not decode.
 func hrefAttribute(link string) template.HTMLAttr {

@@ -231,7 +231,7 @@ func TestManagerHeaders(t *testing.T) {
 		switch name, attributes, _ := strings.Cut(element, " "); {
 		case slices.Contains([]string{"script", "link", "img", "iframe", "form", "object", "base"}, name):
 			t.Errorf("a strict page has no %s", name)
-		case attributes != "" && attributes != "href":
+		case attributes != "" && attributes != "href" && element != "meta name content":
 			t.Errorf("unexpected attributes: %s", element)
 		}
 	}

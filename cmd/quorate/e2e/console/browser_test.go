@@ -166,6 +166,18 @@ func (b *tab) waitFor(what string, check func() error) {
 	}
 }
 
+// waitTrue waits until a JavaScript function returns true.
+func (b *tab) waitTrue(what, function string, args ...any) {
+	b.t.Helper()
+	b.waitFor(what, func() error {
+		done, err := evalJS[bool](b, function, args...)
+		if err == nil && !done {
+			err = errors.New("not yet")
+		}
+		return err
+	})
+}
+
 // waitTitle waits until the page with the given title has loaded.
 func (b *tab) waitTitle(title string) {
 	b.t.Helper()
@@ -192,13 +204,7 @@ const liveUpdateHook = `window.EventSource = class extends EventSource {
 // updates.
 func (b *tab) waitLiveUpdate() {
 	b.t.Helper()
-	b.waitFor("news of the replica", func() error {
-		done, err := evalJS[bool](b, "() => Boolean(window.hasNews || document.body.dataset.at || document.querySelector('#main > [role=alert]'))")
-		if err == nil && !done {
-			err = errors.New("there is none")
-		}
-		return err
-	})
+	b.waitTrue("news of the replica", "() => Boolean(window.hasNews || document.body.dataset.at || document.querySelector('#main > [role=alert]'))")
 }
 
 // visibleText returns the text of the page with whitespace collapsed.
@@ -233,13 +239,8 @@ func (b *tab) waitTextGone(text string) {
 // waitRow waits until a single table row or list item contains all texts.
 func (b *tab) waitRow(texts ...string) {
 	b.t.Helper()
-	b.waitFor(fmt.Sprintf("a row with %q", texts), func() error {
-		found, err := evalJS[bool](b, `texts => [...document.querySelectorAll('tr, li')].some(row => texts.every(text => row.innerText.replace(/\s+/g, ' ').includes(text)))`, texts)
-		if err == nil && !found {
-			err = errors.New("there is none")
-		}
-		return err
-	})
+	b.waitTrue(fmt.Sprintf("a row with %q", texts),
+		`texts => [...document.querySelectorAll('tr, li')].some(row => texts.every(text => row.innerText.replace(/\s+/g, ' ').includes(text)))`, texts)
 }
 
 // clickScript clicks the element that has the given accessible name and is in a row containing the
@@ -264,13 +265,7 @@ const clickScript = `(name, beside) => {
 
 func (b *tab) click(name string, beside ...string) {
 	b.t.Helper()
-	b.waitFor(fmt.Sprintf("a place to click on %q %q", name, beside), func() error {
-		done, err := evalJS[bool](b, clickScript, name, beside)
-		if err == nil && !done {
-			err = errors.New("there is none, or it is covered")
-		}
-		return err
-	})
+	b.waitTrue(fmt.Sprintf("an uncovered place to click on %q %q", name, beside), clickScript, name, beside)
 	b.clicks++
 }
 
