@@ -113,10 +113,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.setForgetStage(list.Outages)
 		return a, nil
 	}
-	id := appid.ID{Path: fsm.Path(a.Context)}
-	if a.Worker == "" {
-		id.Host = fsm.Lower(a.Alias)
-	}
+	id := appid.ID{Host: fsm.Lower(a.Alias), Path: fsm.Path(a.Context)}
 	if a.Do != "add" {
 		a.Now = c.Drained(q.Context(), fsm.JVMRoute(a.Worker), id)
 	}

@@ -317,7 +317,7 @@ func TestDialogShowsTheTrafficAndTheLossesOfItsTarget(t *testing.T) {
 		"context=/":                           {admin.Drain{Context: "/"}, nil},
 		"context=/&alias=B.example":           {admin.Drain{Context: "/", Alias: "b.example"}, nil},
 		"worker=w1":                           {admin.Drain{Route: "w1"}, []string{"/", "a.example/api"}},
-		"worker=w1&context=/&alias=b.example": {admin.Drain{Route: "w1", Context: "/"}, []string{"b.example/"}},
+		"worker=w1&context=/&alias=b.example": {admin.Drain{Route: "w1", Context: "/", Alias: "b.example"}, []string{"b.example/"}},
 	} {
 		q := requestFor("/act?do=drain&"+query, admin.Status{}, admin.Workers{Workers: []admin.Worker{worker}})
 		q.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) admin.Drain {

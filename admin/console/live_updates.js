@@ -42,7 +42,9 @@ function renew(part, html) {
   next.innerHTML = html
   if (part === lost && part.querySelector('a') && !next.querySelector('a')) return // a restarted replica does not know its peers yet
   showTimes(next)
+  const focused = document.activeElement
   become(part, next)
+  if (document.activeElement === document.body) focused.focus({ preventScroll: true }) // moving a row takes its focus
 }
 
 // become updates an element in place to match another. Unchanged nodes are kept, which preserves
@@ -122,6 +124,7 @@ function age(seconds) {
 setInterval(() => {
   listen()
   showTimes(main)
+  showTimes(actDialog)
 }, 1000)
 document.addEventListener('visibilitychange', listen)
 const menu = document.querySelector('.top nav') // scrolls horizontally on a phone

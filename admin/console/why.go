@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -91,7 +92,7 @@ func (c *Console) loadWhy(q *request) (any, error) {
 	y.splitSteps()
 	if q.At == "" && !y.Good && y.Answer.Context != "" {
 		list := c.Workers()
-		y.suggestRemedies(&list)
+		y.suggestRemedies(&list, c.Status().Workers.Holds, strings.ToLower(cmp.Or(hostport.Host(question.Host), question.Host)))
 	}
 	return y, nil
 }
@@ -163,14 +164,12 @@ func (y *whyPage) Key() string {
 	return fmt.Sprintf("%t%08x", y.Good, crc32.ChecksumIEEE([]byte(all)))
 }
 
-// suggestRemedies lists the actions that would let the request reach a worker again.
-func (y *whyPage) suggestRemedies(list *admin.Workers) {
+// suggestRemedies lists the actions that would let the request for a host reach a worker again.
+func (y *whyPage) suggestRemedies(list *admin.Workers, holds []admin.Intent, host string) {
 	const limit = 5
 	path := y.Answer.Context
-	for _, x := range list.Applications {
-		if x.Context == path {
-			y.Next = append(y.Next, advice{Context: path, Alias: x.Alias, Release: true, Text: "was " + describeHold(&x.Hold) + " on all workers."})
-		}
+	if x := y.Answer.Hold; x != nil {
+		y.Next = append(y.Next, advice{Context: x.Context, Alias: x.Alias, Release: true, Text: "was " + describeHold(&x.Hold) + " on all workers."})
 	}
 	for _, c := range y.Workers {
 		i := slices.IndexFunc(list.Workers, func(w admin.Worker) bool { return w.Route == c.Name })
@@ -178,16 +177,17 @@ func (y *whyPage) suggestRemedies(list *admin.Workers) {
 			continue
 		}
 		w := &list.Workers[i]
-		at := slices.IndexFunc(w.Contexts, func(c admin.Context) bool { return c.Path == path })
-		if at < 0 {
+		own := contextAt(w, host, path)
+		if own == nil {
 			continue
 		}
 		x := advice{Worker: w.Route}
-		switch own := w.Contexts[at]; {
+		switch {
 		case w.Hold != nil:
 			x.Release, x.Text = true, "was "+describeHold(w.Hold)+"."
 		case own.Hold != nil && !own.Hold.AllWorkers:
 			x.Context = path
+			x.Alias = releaseOf(holds, w, own).Alias
 			x.Release = true
 			x.Text = "was " + describeHold(own.Hold) + "."
 		case w.Status == "suspect", !w.Usable && w.Status != "up" && w.Status != "standby":

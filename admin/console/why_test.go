@@ -91,7 +91,7 @@ func TestRemedyBlamesTheWorkerOnlyIfItsStatusIsTheCause(t *testing.T) {
 		w := admin.Worker{Route: "w1", Status: status, Usable: status == "slow", Contexts: []admin.Context{{Path: "/shop", Status: "STOPPED"}}}
 		y := whyPage{Answer: new(admin.Why), Workers: make([]candidate, 1)}
 		y.Answer.Context, y.Workers[0].Name = "/shop", "w1"
-		y.suggestRemedies(&admin.Workers{Workers: []admin.Worker{w}})
+		y.suggestRemedies(&admin.Workers{Workers: []admin.Worker{w}}, nil, "")
 		if len(y.Next) != 1 || !strings.HasPrefix(y.Next[0].Text, want) {
 			t.Errorf("%s: got %+v, want %q", status, y.Next, want)
 		}

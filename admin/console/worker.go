@@ -22,10 +22,17 @@ type workerPage struct {
 	Next       string // suggested next step
 	Removes    bool   // the user may remove the worker
 	Replicas   []replicaView
-	Charts     *charts     // nil in a historical view
-	Table      []workerApp // applications that match the search
+	Charts     *charts        // nil in a historical view
+	Table      []workerAppRow // applications that match the search
 	Search     search
 	Pager      pager
+}
+
+// workerAppRow is an application on a worker's page, with the targets of its buttons.
+type workerAppRow struct {
+	workerApp
+	Alias   string       // the host name for a drain or hold
+	Release admin.Intent // set if the application has a drain or hold
 }
 
 // replicaView is one replica's view of a worker.
@@ -77,7 +84,15 @@ func (c *Console) loadWorker(q *request) (any, error) {
 		}
 	}
 	slices.SortStableFunc(fit, func(a, b workerApp) int { return textfmt.Natural(a.Path, b.Path) })
-	p.Table, p.Pager = paginate(q, fit, maxWorkerApps)
+	fit, p.Pager = paginate(q, fit, maxWorkerApps)
+	holds := c.Status().Workers.Holds
+	for _, app := range fit {
+		row := workerAppRow{workerApp: app, Alias: distinguishingHost(p.Worker, app.Context)}
+		if app.Hold != nil {
+			row.Release = releaseOf(holds, p.Worker, app.Context)
+		}
+		p.Table = append(p.Table, row)
+	}
 	return p, nil
 }
 

@@ -1,0 +1,54 @@
+package console
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// A worker can have the same path on several sites. An action without a host name would cover all of
+// them, and a release without one would also end the holds of other sites.
+
+// distinguishingHost returns the host name of a worker's application if the worker has its path on
+// several sites, and otherwise "".
+func distinguishingHost(w *admin.Worker, c *admin.Context) string {
+	for i := range w.Contexts {
+		if other := &w.Contexts[i]; other != c && other.Path == c.Path {
+			return c.Host
+		}
+	}
+	return ""
+}
+
+// releaseOf returns the drain or hold to release for a worker's application, which must have one.
+func releaseOf(holds []admin.Intent, w *admin.Worker, c *admin.Context) admin.Intent {
+	target := admin.Intent{Route: w.Route, Context: c.Path, Alias: c.Host, Hold: *c.Hold}
+	if c.Hold.AllWorkers {
+		target.Route = ""
+	}
+	for _, h := range holds {
+		switch {
+		case h.Route != target.Route || h.Context != c.Path:
+		case slices.Contains(c.Aliases, h.Alias):
+			return h
+		case h.Alias == "":
+			target.Alias = ""
+		}
+	}
+	return target
+}
+
+// contextAt returns the application of a worker that a request for a host and context path reaches, or
+// nil. If no site has the host, it returns the first with the path.
+func contextAt(w *admin.Worker, host, path string) (found *admin.Context) {
+	for i := range w.Contexts {
+		switch c := &w.Contexts[i]; {
+		case c.Path != path:
+		case slices.Contains(c.Aliases, host):
+			return c
+		case found == nil:
+			found = c
+		}
+	}
+	return found
+}

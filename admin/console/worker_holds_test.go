@@ -1,0 +1,27 @@
+package console
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func TestReleaseCoversOnlyTheSiteOfItsRow(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		allWorkers bool
+		holds      []admin.Intent
+		want       string
+	}{
+		{"two sites", true, []admin.Intent{{Context: "/app", Alias: "b.example"}, {Context: "/app", Alias: "www.a.example"}}, " www.a.example"},
+		{"all sites", true, []admin.Intent{{Context: "/app"}}, " "},
+		{"all sites and this one", true, []admin.Intent{{Context: "/app"}, {Context: "/app", Alias: "a.example"}}, " a.example"},
+		{"all sites of the worker", false, []admin.Intent{{Route: "w1", Context: "/app"}}, "w1 "},
+		{"not listed yet", false, []admin.Intent{{Route: "w2", Context: "/app"}, {Route: "w1", Context: "/other"}}, "w1 a.example"},
+	} {
+		app := admin.Context{Path: "/app", Host: "a.example", Aliases: []string{"a.example", "www.a.example"}, Hold: &admin.Hold{AllWorkers: c.allWorkers}}
+		if got := releaseOf(c.holds, &admin.Worker{Route: "w1"}, &app); got.Route+" "+got.Alias != c.want {
+			t.Errorf("%s: got %+v, want %q", c.name, got, c.want)
+		}
+	}
+}
