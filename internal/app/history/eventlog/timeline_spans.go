@@ -13,10 +13,15 @@ import (
 // this replica's observations, oldest first.
 func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
+	var term uint64 // of the last span
 	for _, v := range seen {
 		endsObserving := v.Op == observation.Shutdown || v.Op == observation.Unobserved
 		n := len(list)
 		isLastOpen := n > 0 && list[n-1].To == nil
+		isKnown := isLastOpen && v.Op == "LEADER" && v.Term == term && v.Peer == list[n-1].Name
+		if isKnown { // a replica that has started reports what another has observed before
+			continue
+		}
 		if isLastOpen && (v.Op == "LEADER" || endsObserving) {
 			list[n-1].To = new(v.Time)
 		}
@@ -24,6 +29,7 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 			continue
 		}
 		list = append(list, admin.Span{Name: v.Peer, Detail: v.Detail, From: v.Time})
+		term = v.Term
 	}
 	return overlappingSpans(list, from, to)
 }

@@ -114,9 +114,9 @@ func (r *Reader) At(t time.Time) Picture {
 	p, since := Picture{}, map[string]time.Time{}
 	for _, f := range r.filesIn(t, t) {
 		c := r.contentsOf(f)
-		for i := range c.stretches {
-			if s := &c.stretches[i]; s.Contains(t) && !s.From.Before(since[s.Replica]) {
-				p[s.Replica], since[s.Replica] = c.conditionsAt(s, t), s.From
+		for _, s := range c.stretches {
+			if s.Contains(t) && r.spanOf(c, s).Contains(t) && !s.From.Before(since[s.Replica]) {
+				p[s.Replica], since[s.Replica] = c.conditionsAt(&s, t), s.From
 			}
 		}
 	}
@@ -165,8 +165,9 @@ func (r *Reader) Last() (last time.Time) {
 func (r *Reader) Spans(from, to time.Time) (spans []Span) {
 	var all []Span
 	for _, f := range r.filesIn(from, to) {
-		for _, s := range r.contentsOf(f).stretches {
-			all = append(all, s.Span)
+		c := r.contentsOf(f)
+		for _, s := range c.stretches {
+			all = append(all, r.spanOf(c, s))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Span) int { return cmp.Or(textfmt.Natural(a.Replica, b.Replica), a.From.Compare(b.From)) })
@@ -216,7 +217,7 @@ func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Eve
 				spansEnd = e.Time.Add(fileSpan)
 				spans = r.Spans(e.Time, spansEnd.Add(grace))
 			}
-			isWanted := e.Replica == replica || (!IsOfObserver(&e) && e.Replica == observerAt(spans, replica, e.Time))
+			isWanted := e.Replica == replica || (!IsOfObserver(&e) && e.Replica == observerOf(&e, spans, replica))
 			if isWanted && IsListed(&e) && !yield(e) {
 				return
 			}
@@ -224,14 +225,15 @@ func (r *Reader) EventsOf(replica string, from, to time.Time) iter.Seq[admin.Eve
 	}
 }
 
-// observerAt returns the preferred replica if it was observing at a time, and otherwise the first that was.
-// A replica that is about to start counts as observing, because it then reports all conditions.
-func observerAt(spans []Span, preferred string, t time.Time) (replica string) {
+// observerOf returns the preferred replica if it was observing at the time of e, and otherwise the first that was.
+// A replica that is about to start counts as observing, because it then reports all conditions. That does not
+// apply to its own outage and to elections, whose times it cannot know.
+func observerOf(e *admin.Event, spans []Span, preferred string) (replica string) {
 	for _, s := range spans {
-		if s.Replica == preferred {
+		if s.Replica == preferred && !followsFromOutage(e, preferred) {
 			s.From = s.From.Add(-grace)
 		}
-		if s.Contains(t) && (replica == "" || s.Replica == preferred) {
+		if s.Contains(e.Time) && (replica == "" || s.Replica == preferred) {
 			replica = s.Replica
 		}
 	}

@@ -126,8 +126,8 @@ func TestEventsOfAReplicaOmitOthersWhileItObserves(t *testing.T) {
 		break // the loop panics if the iterator continues
 	}
 	spans := []Span{{"lb1", epoch, second(90)}, {"lb2", second(60), second(90)}}
-	wantEqual(t, "just before its start", observerAt(spans, "lb2", second(55)), "lb2")
-	wantEqual(t, "for an unknown replica", observerAt(spans, "lb3", second(70)), "lb1")
+	wantEqual(t, "just before its start", observerOf(&admin.Event{Time: second(55)}, spans, "lb2"), "lb2")
+	wantEqual(t, "for an unknown replica", observerOf(&admin.Event{Time: second(70)}, spans, "lb3"), "lb1")
 }
 
 func TestMinutesOverlapThePeriod(t *testing.T) {
