@@ -216,6 +216,14 @@ func (s *State) Barred(replicaID string) bool {
 	return ok
 }
 
+// BarredReplicas returns the IDs of the replicas that have been removed permanently.
+func (s *State) BarredReplicas() (ids []string) {
+	for r := range s.barred.all() {
+		ids = append(ids, *r.value)
+	}
+	return ids
+}
+
 // Remembered returns the domain of a worker that was removed within the last five minutes of leader
 // time.
 func (s *State) Remembered(r JVMRoute) (domain string, ok bool) {

@@ -87,7 +87,7 @@ func (c *Console) loadCompare(q *request) (any, error) {
 	return p, err
 }
 
-// observedChanges lists the differences that are not in the Raft log: the leader, and the
+// observedChanges lists the differences that are not in the Raft log: the leader, new replicas, and the
 // reachability of replicas and workers.
 func observedChanges(before, after *admin.Status) (list []admin.Difference) {
 	add := func(route, detail string) {
@@ -99,6 +99,9 @@ func observedChanges(before, after *admin.Status) (list []admin.Difference) {
 	}
 	reachability := map[bool]string{true: "reachable", false: "unreachable"}
 	for _, a := range after.Replicas {
+		if len(before.Replicas) > 0 && !slices.ContainsFunc(before.Replicas, func(b admin.Replica) bool { return b.ID == a.ID }) {
+			list = append(list, admin.Difference{Change: "added", Detail: "replica " + a.Name})
+		}
 		if slices.ContainsFunc(before.Replicas, func(b admin.Replica) bool { return b.Name == a.Name && b.Reachable != a.Reachable }) {
 			add("", "replica "+a.Name+": "+reachability[!a.Reachable]+" -> "+reachability[a.Reachable])
 		}

@@ -25,6 +25,8 @@ type Change struct {
 	load    bool     // only the load factor changed; see IsLoad
 	address string   // the floating IP address whose holder changed
 	host    string   // the host name that was forgotten
+	setting string   // the key of the setting that changed
+	replica string   // the ID of the replica that was removed
 
 	anyWorker bool // the route of its event does not matter
 }
@@ -49,7 +51,10 @@ func (c *Change) MadeBy(e *admin.Event) bool {
 	matchesContext := e.Context == c.Context || e.Context == ""
 	matchesAddress := c.address == "" || strings.HasPrefix(e.Detail, c.address+" ")
 	matchesHost := c.host == "" || e.Alias == c.host
-	return matchesWorker && matchesContext && matchesAddress && matchesHost && slices.Contains(c.ops, e.Op)
+	matchesSetting := c.setting == "" || e.Op != fsm.EventSettings || strings.Contains(", "+e.Detail, ", "+c.setting+" ")
+	matchesReplica := c.replica == "" || e.Detail == c.replica
+	matchesSubject := matchesAddress && matchesHost && matchesSetting && matchesReplica
+	return matchesWorker && matchesContext && matchesSubject && slices.Contains(c.ops, e.Op)
 }
 
 // Changes lists the differences between two states: first the settings, then the holds on all
@@ -57,7 +62,11 @@ func (c *Change) MadeBy(e *admin.Event) bool {
 func Changes(a, b *fsm.State) []Change {
 	list := []Change{}
 	for _, d := range a.Settings().Differences(b.Settings()) {
-		list = append(list, Change{Change: "changed", Detail: d, ops: bySettings})
+		key, _, _ := strings.Cut(d, " ")
+		list = append(list, Change{Change: "changed", Detail: d, ops: bySettings, setting: key})
+	}
+	for _, id := range slices.DeleteFunc(b.BarredReplicas(), a.Barred) {
+		list = append(list, Change{Change: "removed", Detail: "replica " + textfmt.ShortID(id), ops: []string{fsm.EventBar}, replica: id})
 	}
 	list = append(list, floatingIPChanges(a, b)...)
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)

@@ -29,6 +29,7 @@ func TestChangesDescribeWhatACommandDid(t *testing.T) {
 		change, reversed string // the first difference in each direction
 	}{
 		{fsm.Command{Op: fsm.OpWeight, Route: "w1", Load: 50}, "changed w1: weight 100% -> 50%", "changed w1: weight 50% -> 100%"},
+		{fsm.BanReplica("0123456789abcdef", "lb3"), "removed : replica 01234567", ""},
 		{fsm.ForgetHosts("old.example"), "removed : remembered host name old.example", ""},
 		{fsm.Command{Op: fsm.OpExpire, Route: "w3"}, "changed /wiki: outage on localhost started", "changed /wiki: outage on localhost ended"},
 		{before.FloatingIPs()[0].AssignCommand("lb2"), "changed : floating IP 192.0.2.1 (none) -> lb2", "changed : floating IP 192.0.2.1 lb2 -> (none)"},
@@ -42,6 +43,20 @@ func TestChangesDescribeWhatACommandDid(t *testing.T) {
 		wantEqual(t, "change", describeFirst(Changes(before, after)), c.change)
 		wantEqual(t, "reversed", describeFirst(Changes(after, before)), c.reversed)
 		wantEqual(t, "no change", describeFirst(Changes(after, after)), "")
+	}
+}
+
+func TestChangedSettingIsMadeOnlyByAnEventThatNamesIt(t *testing.T) {
+	before := shopState(t)
+	settings := *before.Settings()
+	settings.NoContextStatus = 410
+	change := Changes(before, statetest.MustApply(t, before, fsm.Command{Op: fsm.OpSettings, Settings: &settings}))[0]
+	for detail, want := range map[string]bool{
+		"no_context_status 404 -> 410":                         true,
+		"use_alias auto -> true, no_context_status 404 -> 410": true,
+		`rules 0 -> 1 ("no_context_status is next")`:           false,
+	} {
+		wantEqual(t, detail, change.MadeBy(&admin.Event{Op: fsm.EventSettings, Detail: detail}), want)
 	}
 }
 
