@@ -16,12 +16,13 @@
     range.min = from
     range.max = to
     range.step = Math.max(1, Math.round((to - from) / 720))
-    range.value = at || to
-    tell()
+    // The timeline ends in the future. Now is the first step there, so that one step back is in the past.
+    range.value = at || Number(from) + Math.ceil((Date.now() / 1000 - from) / range.step) * range.step
+    tell(!at)
   }
 
   const isNow = () => range.value * 1000 > Date.now()
-  function tell() { range.setAttribute('aria-valuetext', isNow() ? 'now' : clock.format(range.value * 1000)) }
+  function tell(now) { range.setAttribute('aria-valuetext', now ? 'now' : clock.format(range.value * 1000)) }
 
   range.addEventListener('input', () => {
     const url = new URL(location.href)
@@ -31,7 +32,7 @@
       url.searchParams.set('at', new Date(range.value * 1000).toISOString())
       url.searchParams.set('end', range.max) // keep the timeline in place while the slider moves
     }
-    tell()
+    tell(isNow())
     wanted = url.href
     if (!loading) load()
   })
@@ -70,9 +71,27 @@
     return (minutes < 0 ? '-' : '+') + two(minutes / 60) + ':' + two(minutes % 60)
   }
 
-  // asShown parses a time copied from a page, such as 8:59:18 AM UTC. Any other input (an index,
-  // 10m, a time with an offset) is returned unchanged.
+  // printedAs returns the latest time within a year that the pages print as the given text, or null.
+  // Names and their order depend on the user's language, so it formats candidates instead of parsing.
+  function printedAs(text) {
+    const words = printed => printed.replace(/\s+/g, ' ').trim()
+    const [, ...time] = [...text.matchAll(/\b(\d\d?)[:.](\d\d)[:.](\d\d)\b/g)].at(-1) ?? []
+    if (!time.length) return null
+    const now = new Date()
+    for (let days = 0; days <= 366; days++) {
+      const first = new Date(now.getFullYear(), now.getMonth(), now.getDate() - days, ...time)
+      const repeated = new Date(first.getTime() + 3600_000) // at the end of daylight saving time
+      const found = [repeated, first].find(date => date <= now && [today, clock].some(format => words(format.format(date)) === words(text)))
+      if (found) return found
+    }
+    return null
+  }
+
+  // asShown parses a time copied from a page, such as 19:23:30 CET, or one such as 8:59:18 AM. Any
+  // other input (an index, 10m, a time with an offset) is returned unchanged.
   function asShown(typed) {
+    const printed = printedAs(typed)
+    if (printed) return printed.toISOString()
     const text = typed.replaceAll('\u202f', ' ') // some browsers put this space before AM
     if (!/^[A-Z][a-z]{2} \d|\d [AP]M/.test(text)) return typed
     const dated = /\d{4}/.test(text)
