@@ -242,11 +242,11 @@ func (c *Console) servePage(w http.ResponseWriter, r *http.Request, p *page) {
 	h.Set("Vary", "Accept")
 	q := &request{Request: r, Console: c, Page: *p, At: r.URL.Query().Get("at")}
 	q.User, q.Role = admin.UserOf(r)
-	id := cmp.Or(r.URL.Query().Get("id"), r.URL.Query().Get("url"))
+	id := strings.TrimSpace(cmp.Or(r.URL.Query().Get("id"), r.URL.Query().Get("url")))
 	selectsRequest := p.Name == "requests" && id != ""
-	asksAboutRequest := p.Name == "why" && requestlog.LooksLikeID(strings.TrimSpace(id))
+	asksAboutRequest := p.Name == "why" && requestlog.LooksLikeID(id)
 	if selectsRequest || asksAboutRequest {
-		http.Redirect(w, r, q.RequestURL(strings.TrimSpace(id)), http.StatusSeeOther)
+		http.Redirect(w, r, q.RequestURL(id), http.StatusSeeOther)
 		return
 	}
 	q.resolveMoment()

@@ -47,6 +47,14 @@ func LooksLikeID(text string) bool { return usualID.MatchString(text) }
 // FindInAccessLog searches an access log in the JSON format, and its uncompressed rotated files, for a
 // request. It returns nil if there is none. The result still contains the secrets of its line.
 func FindInAccessLog(ctx context.Context, file, id string) (*Request, error) {
+	r, err := findExactly(ctx, file, id)
+	if _, isULID := TimeOf(id); r == nil && isULID && id != strings.ToUpper(id) { // quorate's own IDs are in upper case
+		return findExactly(ctx, file, strings.ToUpper(id))
+	}
+	return r, err
+}
+
+func findExactly(ctx context.Context, file, id string) (*Request, error) {
 	start, dated := TimeOf(id)
 	// A request can end in the file after the one in which it started.
 	names := append(rotatedSince(file, start), file)

@@ -59,7 +59,7 @@ func TestUnusualRequestsOutlastSuccessfulOnes(t *testing.T) {
 	for query, want := range map[string]string{
 		"id=0": "", "status=5xx": "1", "status=404,504": "21", "slower=1s": "3", "worker=w2": "4", "until=2026-11-24T21:00:00.002Z": "21",
 		"status=4xx&client=10.0.0.0/8": "2", "status=4xx&client=10.0.0.8": "", "status=4xx&context=/shop/": "2", "status=4xx&context=/api": "",
-		"status=4xx&path=/a": "", "path=/grö": "2", "status=4xx&replica=lb2": "", "status=4xx&since=1s": "", "limit=1": "21999",
+		"status=4xx&path=/a": "", "path=/grö": "2", "path=/grö?q": "2", "status=4xx&replica=lb2": "", "status=4xx&since=1s": "", "limit=1": "21999",
 	} {
 		if got := idsOf(l.Search(mustParse(t, query, epoch.Add(time.Minute)))); got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)
@@ -157,7 +157,7 @@ func TestFollowingNeitherRepeatsNorSkips(t *testing.T) {
 }
 
 func TestInvalidQueries(t *testing.T) {
-	for _, text := range []string{"status=5x", "status=50xx", "status=0xx", "status=99", "status=500,", "context=shop", "path=a", "client=host", "slower=2", "slower=-1s",
+	for _, text := range []string{"status=5x", "status=50xx", "status=0xx", "status=99", "status=500,", "context=shop", "path=a", "path=?a", "client=host", "slower=2", "slower=-1s",
 		"since=noon", "until=5m&since=1m", "top=size", "limit=0", "limit=1001", "in_flight=maybe", "after=lb1%3Dnow", "in_flight=true&top=time", "top=time&after=start"} {
 		v, _ := url.ParseQuery(text)
 		_, err := ParseQuery(v, "lb1", epoch)
@@ -226,7 +226,7 @@ func TestFindInAccessLog(t *testing.T) {
 		t.Errorf("an ID without a time must be found in the newest file first: %+v, %v", r, err)
 	}
 	for _, id := range []string{idOf(0), idOf(1), idOf(555), idOf(900), idOf(1001), idOf(1500), idOf(1999), "old"} {
-		if r, err := FindInAccessLog(t.Context(), file, id); r == nil || r.ID != id || r.Worker != "w1" || r.Safe().Path != "/a" {
+		if r, err := FindInAccessLog(t.Context(), file, strings.ToLower(id)); r == nil || r.ID != id || r.Worker != "w1" || r.Safe().Path != "/a" {
 			t.Errorf("%s: got %+v, %v", id, r, err)
 		}
 	}

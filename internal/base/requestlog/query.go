@@ -98,10 +98,11 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 		}
 		return require(path[0] == '/', "must be a context path such as /shop, or have a host name, as in shop.example/")
 	case "path":
+		value, _, _ = strings.Cut(value, "?") // records have no query
 		if q.path = strings.TrimSuffix(value, ellipsis); !strings.Contains(value, "%") {
 			q.encodedPath = (&url.URL{Path: q.path}).EscapedPath()
 		}
-		return require(value[0] == '/', "must start with a slash")
+		return require(strings.HasPrefix(value, "/"), "must start with a slash")
 	case "status":
 		return require(q.addStatuses(value), "must be status codes or classes, such as 504 or 4xx,5xx")
 	case "outcome":
@@ -201,7 +202,7 @@ func parseTime(value string, now time.Time) (time.Time, error) {
 func (q *Query) Matches(r *Request) bool {
 	end := r.End()
 	switch {
-	case q.elsewhere, q.ID != "" && r.ID != q.ID,
+	case q.elsewhere, q.ID != "" && !strings.EqualFold(r.ID, q.ID),
 		q.statuses != nil && !slices.ContainsFunc(q.statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }),
 		q.kinds != nil && !slices.Contains(q.kinds, r.Kind),
 		q.onlyJudged && r.IsExcused(),
