@@ -211,7 +211,7 @@ func (a *application) describeRequests() (parts []string) {
 	f := a.failing
 	switch {
 	case f != nil && f.Errors > 0:
-		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
+		parts = append(parts, describeErrors(a.failingRate(), f.Workers))
 		if f.Primary {
 			parts = append(parts, "background traffic is left out")
 		}
@@ -227,6 +227,18 @@ func (a *application) describeRequests() (parts []string) {
 		parts = append(parts, errorrate.DescribeBadMinutes(f.BadMinutes))
 	}
 	return parts
+}
+
+// failingRate returns the figures that explain the verdict. The pages show the last minute's error rate
+// beside the explanation, so that is preferred to the verdict's, which has another period and omits causes that
+// have ended. It does not apply if the verdict has left out background traffic, or counts requests without a response.
+func (a *application) failingRate() admin.Rate {
+	f := a.failing
+	countsUnanswered := f.Cause == outcome.Abandoned || f.Cause == outcome.NoResponse
+	if a.Recent.Errors == 0 || f.Primary || countsUnanswered {
+		return admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}
+	}
+	return a.Recent.Rate
 }
 
 func describeErrors(rate admin.Rate, workers []string) string {

@@ -81,3 +81,21 @@ func TestDescriptionOfRequestsSaysWhatWasLeftOut(t *testing.T) {
 	failing.failing.BadMinutes = 1
 	wantEqual(t, "a verdict", failing.describeRequests()[1:], []string{"background traffic is left out", errorrate.DescribeBadMinutes(1)})
 }
+
+func TestReasonHasTheErrorRateThatIsShownBesideIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		cause   outcome.Kind
+		primary bool
+		errors  float64
+		want    string
+	}{
+		"a cause has ended":       {errors: 99, want: "99%"},
+		"no figures yet":          {want: "76%"},
+		"only primary requests":   {primary: true, errors: 9, want: "76%"},
+		"requests that still run": {cause: outcome.NoResponse, errors: 1, want: "76%"},
+	} {
+		a := application{failing: &verdict{FailingApplication: admin.FailingApplication{Requests: 100, Errors: 76, Cause: c.cause, Primary: c.primary}}}
+		a.Recent.Requests, a.Recent.Errors = 100, c.errors
+		wantEqual(t, name, a.describeRequests()[0], c.want+" of the application's requests fail")
+	}
+}

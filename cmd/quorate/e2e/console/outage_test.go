@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -121,4 +122,23 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	b.click("Forget")
 	b.waitText("/news was forgotten")
 	b.waitTextGone("/news is down")
+}
+
+// The verdict no longer counts the requests that found no worker, once there is one again.
+func TestCheckConsoleShowsOneErrorRateForAnApplication(t *testing.T) {
+	t.Parallel()
+	c := startSingle(t)
+	c.StartWorker("app-1", "/shop")
+	fail := func(requests, status int) {
+		for range requests {
+			e2ekit.CheckResponseStatus(t, c, "/shop/?do=status&code=500", status)
+		}
+	}
+	c.Must(expectOutput(c, 0, "draining", "drain", "app-1", "--no-wait"))
+	fail(30, http.StatusServiceUnavailable)
+	c.Must(expectOutput(c, 0, "released", "release", "app-1"))
+	fail(70, http.StatusInternalServerError)
+	b := startBrowser(t)
+	b.open(c.Replicas[0].Admin, "/")
+	b.waitRow("/shop", "100% of the application's requests fail", "100% errors")
 }
