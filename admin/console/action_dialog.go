@@ -237,12 +237,14 @@ func (a *actionDialog) Command() [3]string {
 	return [3]string{before, flags, after}
 }
 
-// Quiet returns the time without requests after which the worker is considered drained.
+// Quiet returns the time without requests after which the worker is considered drained. Until an
+// upgrade from 0.8.0 is finalized, the user's choice is not stored, and only the dialog's URL has it.
 func (a *actionDialog) Quiet() time.Duration {
-	if d, err := time.ParseDuration(a.Fields.Get("idle")); err == nil && d > 0 {
+	_, isStored := a.Now.Hold.StoredIdle()
+	if d, err := time.ParseDuration(a.Fields.Get("idle")); !isStored && err == nil && d > 0 {
 		return d
 	}
-	return a.Now.DefaultIdle()
+	return a.Now.RequiredIdle()
 }
 
 // Clients returns the clients that keep the drain waiting.
@@ -253,10 +255,11 @@ func (a *actionDialog) SessionWarning() string { return a.Now.SessionWarning(a.Q
 
 // DefaultIdle returns the label of the default idle time.
 func (a *actionDialog) DefaultIdle() string {
-	if a.Now.Sessions == nil {
-		return "1 minute"
+	idle := textfmt.Duration(a.Now.DefaultIdle())
+	if reason := a.Now.IdleReason(); reason != "" {
+		return idle + " (" + reason + ")"
 	}
-	return textfmt.Duration(a.Now.DefaultIdle()) + " (from session_timeout)"
+	return idle + " (default)"
 }
 
 // drainProgress is the progress of a drain, formatted for display.

@@ -140,13 +140,18 @@ function shellArguments(pairs) {
   return words.map(word => ' ' + shellWord(word)).join('')
 }
 
-// fieldValue returns the value of a field for the API: a string, a boolean, a number or a list.
+// fieldValue returns the value of a field: a string, a boolean, a number or a list.
 function fieldValue(field) {
   if (field.dataset.body === 'boolean') return field.value === 'true'
   if (field.dataset.body === 'number') return Number(field.value)
   if (field.dataset.body === 'numbers') return field.value.split(/[\s,%]+/).filter(Boolean).map(word => isNaN(word) ? word : Number(word))
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)
   return field.dataset.body === 'url' && /^[\w.-]+:\d+$/.test(field.value) ? 'http://' + field.value : field.value
+}
+
+// bodyValue is like fieldValue, but converts a duration such as 5m to the seconds that the API takes.
+function bodyValue(field) {
+  return field.dataset.body === 'minutes' ? parseInt(field.value) * 60 : fieldValue(field)
 }
 
 // showCommand updates the equivalent command with the user's input.
@@ -191,7 +196,7 @@ document.addEventListener('submit', async e => {
   if (form.ariaBusy) return
   const open = placeOf(form)
   if (!await currentForm(form)) return
-  const wish = [...form.querySelectorAll('[data-body]')].filter(field => field.value).map(field => [field.name, fieldValue(field)])
+  const wish = [...form.querySelectorAll('[data-body]')].filter(field => field.value).map(field => [field.name, bodyValue(field)])
   const { error } = await sendChange(form, form.dataset.send, JSON.stringify(Object.fromEntries(wish)))
   if (error) {
     showError(form, error)

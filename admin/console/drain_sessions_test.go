@@ -15,4 +15,8 @@ func TestDrainDialogWaitsForSessionTimeout(t *testing.T) {
 	if !a.Empty() || a.SessionWarning() == "" {
 		t.Errorf("with a shorter idle time: drained: %t, warning %q", a.Empty(), a.SessionWarning())
 	}
+	a.Now.Hold = &admin.Hold{Mode: "drain", Idle: 300}
+	if p := a.Progress(); a.Empty() || p.Quiet != "5m" {
+		t.Errorf("with a stored idle time: drained: %t, progress %+v", a.Empty(), p)
+	}
 }

@@ -64,3 +64,14 @@ func (a *actionDialog) Promotion() string {
 	}
 	return "Complete the rollout"
 }
+
+// LeftOut returns the workers of the version that a finish does not choose, or nil for other actions.
+func (a *actionDialog) LeftOut() []string {
+	switch {
+	case a.Do != "rollout-finish":
+		return nil
+	case a.Rollout.State == "rolled_back":
+		return a.Rollout.New.Workers
+	}
+	return a.Rollout.Old.Workers
+}

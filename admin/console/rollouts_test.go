@@ -70,3 +70,11 @@ func TestOnlyTheOverrulingDialogSkipsTheJudgement(t *testing.T) {
 		`name="skip_judgement" value="true" data-body="boolean"`, "quorate rollout resume --skip-judgement /shop")
 	assertPageLacks(t, url+"/act?do=rollout-resume&context=/shop", "skip_judgement")
 }
+
+func TestFinishNamesTheWorkersOfTheOtherVersion(t *testing.T) {
+	for state, want := range map[string]string{"complete": "blue1", "running": "blue1", "rolled_back": "green1"} {
+		a := actionDialog{Do: "rollout-finish", Rollout: &admin.Rollout{State: state}}
+		a.Rollout.Old.Workers, a.Rollout.New.Workers = []string{"blue1"}, []string{"green1"}
+		wantEqual(t, state, a.LeftOut(), []string{want})
+	}
+}

@@ -51,6 +51,8 @@ func TestCheckConsoleRollout(t *testing.T) {
 	b.waitText("rolled back by")
 	b.audit("rollout-rolled-back")
 	b.click("Finish…")
+	b.waitText("app-2 will get no new sessions of /shop")
+	b.audit("rollout-finish")
 	b.click("Finish the rollout")
 	b.waitText("The rollout was finished")
 	b.click("Close")
