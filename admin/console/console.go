@@ -66,7 +66,7 @@ type Config struct {
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 
-	// SettingsHistory is as admin.SettingsVersions.History.
+	// SettingsHistory is like admin.SettingsVersions.History, but can omit old changes.
 	SettingsHistory func(limit int, withDiff bool) admin.SettingsHistory
 
 	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.

@@ -52,7 +52,7 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Drained:  o.drainStatus,
 		Events:   s.handleEvents,
 
-		SettingsHistory: s.settingsHistory,
+		SettingsHistory: s.recentSettingsHistory,
 	}).Pages()
 }
 

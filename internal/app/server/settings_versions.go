@@ -89,7 +89,25 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 // settingsHistory implements admin.SettingsVersions.History.
 func (s *Server) settingsHistory(limit int, withDiff bool) admin.SettingsHistory {
 	events, whole := s.eventLog.Between(0, s.replica.State().Index)
-	out := admin.SettingsHistory{Changes: []admin.SettingsEntry{}, Complete: whole}
+	changes, hasMore := s.settingsChangesIn(events, limit, withDiff)
+	out := admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
+	if !whole && !hasMore {
+		out.Start = s.eventLog.HistoryStart()
+	}
+	return out
+}
+
+// recentSettingsHistory is like settingsHistory, but does not search the archive, because an open page of the
+// console calls it every second.
+func (s *Server) recentSettingsHistory(limit int, withDiff bool) admin.SettingsHistory {
+	events, whole := s.eventLog.Recent()
+	changes, hasMore := s.settingsChangesIn(events, limit, withDiff)
+	return admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
+}
+
+// settingsChangesIn returns the first changes of the settings among events, and whether there are more.
+func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff bool) (changes []admin.SettingsEntry, hasMore bool) {
+	changes = []admin.SettingsEntry{}
 	for len(events) > 0 {
 		n := 1
 		for n < len(events) && events[n].Index == events[0].Index {
@@ -107,16 +125,12 @@ func (s *Server) settingsHistory(limit int, withDiff bool) admin.SettingsHistory
 				entry.Diff = diff
 			}
 		}
-		if len(out.Changes) == limit {
-			out.Complete = false
-			return out
+		if len(changes) == limit {
+			return changes, true
 		}
-		out.Changes = append(out.Changes, entry)
+		changes = append(changes, entry)
 	}
-	if !whole {
-		out.Start = s.eventLog.HistoryStart()
-	}
-	return out
+	return changes, false
 }
 
 // diffOfEntry returns the change of the shared settings in a log entry, if the history has both states.

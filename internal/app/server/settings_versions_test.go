@@ -52,6 +52,7 @@ func TestEarlierSettingsCanBeListedComparedAndRestored(t *testing.T) {
 		if latest := f.settingsHistory(1, false); latest.Complete || len(latest.Changes) != 1 || latest.Changes[0].Diff != "" {
 			t.Errorf("the latest change is %+v", latest)
 		}
+		wantEqual(t, "the recent history", f.recentSettingsHistory(10, true), f.settingsHistory(10, true))
 		for moment, want := range map[string]string{first: "a revert does not change shared.voters, which was 1 and stays 3", second: ""} {
 			_, warnings, err := f.settingsTextAt(moment)
 			must(t, err)

@@ -200,6 +200,14 @@ func (l *recentEvents) countUpTo(index uint64) int {
 	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
 }
 
+// Recent is like Between for the whole history, but returns only the events that are in memory.
+func (l *Log) Recent() (events []admin.Event, whole bool) {
+	news := l.eventCache.snapshot()
+	events = slices.Clone(news.events)
+	slices.Reverse(events)
+	return events, news.whole
+}
+
 // Between returns the non-routine events of the entries with after < index <= to, newest first. The
 // boolean result reports whether the list is complete.
 func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
