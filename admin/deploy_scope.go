@@ -46,6 +46,9 @@ func (s deployScope) checkCommand(c *fsm.Command) string {
 		return s.checkWorker(c.Route)
 	case isIntent:
 		return s.checkApplication(c.Alias, c.Context)
+	case c.Op == fsm.OpLiveVersion:
+		v := c.LiveVersion()
+		return s.checkOwner("live version", v.Alias+string(v.Path), v.Balancer)
 	case !isDeployment:
 		return "this change concerns the whole cluster; ask an operator"
 	case c.Op == fsm.OpRollout:

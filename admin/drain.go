@@ -44,8 +44,6 @@ type Drain struct {
 	Clients []DrainClient `json:"clients,omitempty"`
 	// Losing lists the worker's versions that stay out of service. Only the release of a worker has it.
 	Losing []LosingVersion `json:"losing,omitempty"`
-	// Shields lists the drains and holds that stay in effect for these versions. Only the release of a worker has it.
-	Shields []Shield `json:"shields,omitempty"`
 	// Returned lists the losing versions that the release of a worker's application has returned to service.
 	Returned []LosingVersion `json:"returned,omitempty"`
 }

@@ -215,8 +215,8 @@ var (
 		AdmitsDeploy: true,
 	}
 
-	// ReleaseWorker returns a drained or held worker to service. A version that has lost a rollout returns only
-	// if the request names its application.
+	// ReleaseWorker returns a drained or held worker to service. It does not change which version of an
+	// application is [live](deploying.md#the-live-version).
 	ReleaseWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
 		Name: "ReleaseWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/release", Role: roleDrain, DryRunRole: roleView,
 		AdmitsDeploy: true,
@@ -302,7 +302,7 @@ var (
 
 // Rollout
 var (
-	// ListRollouts lists the rollouts with their figures.
+	// ListRollouts lists the rollouts with their figures, and the live versions.
 	ListRollouts = endpoint.Endpoint[endpoint.None, Rollouts]{
 		Name: "ListRollouts", Method: http.MethodGet, Path: "/api/v1/rollouts", Role: roleView,
 	}
@@ -340,9 +340,15 @@ var (
 		AdmitsDeploy: true,
 	}
 
-	// FinishRollout ends a rollout, and leaves the losing version drained.
+	// FinishRollout ends a rollout. Unless it was rolled back, its new version becomes the live one.
 	FinishRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
 		Name: "FinishRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/finish", Role: roleAdmin,
+		AdmitsDeploy: true,
+	}
+
+	// SetLiveVersion names the workers that get the new sessions of an application, without a rollout.
+	SetLiveVersion = endpoint.Endpoint[LiveVersionRequest, LiveVersionResult]{
+		Name: "SetLiveVersion", Method: http.MethodPost, Path: "/api/v1/rollouts/set-live", Role: roleAdmin,
 		AdmitsDeploy: true,
 	}
 )

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -121,9 +120,6 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	result := s.drained(c.request.Context(), route, q).visibleTo(c.user)
 	if op == fsm.OpRelease && route != "" {
 		result.setLosingVersions(c.state, route, commands)
-		if q.Context == "" {
-			result.Shields = s.cfg.Shields(c.state, route)
-		}
 	}
 	return result, nil
 }
@@ -158,23 +154,6 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		return s.workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}
-}
-
-// aliasOfRolloutHold returns the alias under which a rollout has drained or held the one context that c
-// selects, or "". A command with another alias, or without one, would add a second hold, which the next
-// rollout would not end.
-func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
-	n, i := st.Node(c.Route), st.EffectiveIntent(c.Route)
-	if n == nil || (c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1) {
-		return ""
-	}
-	selected := n.Context(c.Alias, c.Context)
-	for _, h := range i.Contexts {
-		if h.Hold.IsByRollout() && selected != nil && n.Context(h.Alias, h.Path) == selected {
-			return h.Alias
-		}
-	}
-	return ""
 }
 
 const keepAdvice = "; start, repair or release another worker first, or lower --keep"

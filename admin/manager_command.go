@@ -166,7 +166,7 @@ func (s *Server) workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.
 	if op != fsm.OpRelease {
 		return out
 	}
-	return append(out, s.contextReleases(st, r)...)
+	return append(out, contextReleases(st, r)...)
 }
 
 // contextCommands returns the commands for contexts of one virtual host.

@@ -26,8 +26,8 @@ type RolloutRequest struct {
 	// Deadline is the number of seconds after which the rollout is rolled back, unless it is complete. 0 means
 	// no deadline.
 	Deadline float64 `json:"deadline,omitempty"`
-	// ReuseWorkers lets running workers that have lost an earlier rollout take part without deploying the
-	// application again.
+	// ReuseWorkers lets the rollout start although its workers have not registered the application anew
+	// since their version was replaced or rolled back.
 	ReuseWorkers bool `json:"reuse_workers,omitempty"`
 	// SkipJudgement lets the rollout continue despite harm or doubt.
 	SkipJudgement bool `json:"skip_judgement,omitempty"`
@@ -60,22 +60,15 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 
 // rollout returns the requested rollout, with the defaults of its application.
 func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
-	r := &fsm.Rollout{Path: contextPath(q.Context), Alias: fsm.Lower(q.Alias), Domain: q.To, Manual: q.Manual}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.ToWorkers))) {
-		if name == "" || len(name) > fsm.MaxRoute || strings.ContainsFunc(name, unicode.IsSpace) {
-			return nil, invalidField("to_workers", "to_workers has %q, which is not a worker name", name)
-		}
-		r.NewWorkers = append(r.NewWorkers, fsm.JVMRoute(name))
+	r, err := q.target()
+	if err != nil {
+		return nil, err
 	}
 	if (q.To == "") == (r.NewWorkers == nil) {
 		return nil, invalidField("to", "specify either the domain of the new version (to) or its workers (to_workers)")
 	}
-	deployments, err := q.selectDeployments(st, r)
+	deployments, err := q.selectApplication(st, r)
 	if err != nil {
-		return nil, err
-	}
-	limitToSite(st, r, deployments)
-	if err := cmp.Or(checkNewWorkers(st, r), checkListedSites(st, r, deployments)); err != nil {
 		return nil, err
 	}
 	r.ReusesWorkers = q.ReuseWorkers
@@ -87,6 +80,28 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 		r.Plan = fsm.DefaultRolloutPlan()
 	}
 	return r, q.override(&r.Plan)
+}
+
+// target returns a rollout with the names in q.
+func (q *RolloutRequest) target() (*fsm.Rollout, error) {
+	r := &fsm.Rollout{Path: contextPath(q.Context), Alias: fsm.Lower(q.Alias), Domain: q.To, Manual: q.Manual}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.ToWorkers))) {
+		if name == "" || len(name) > fsm.MaxRoute || strings.ContainsFunc(name, unicode.IsSpace) {
+			return nil, invalidField("to_workers", "to_workers has %q, which is not a worker name", name)
+		}
+		r.NewWorkers = append(r.NewWorkers, fsm.JVMRoute(name))
+	}
+	return r, nil
+}
+
+// selectApplication restricts r to the one application that q names, and returns its deployments.
+func (q *RolloutRequest) selectApplication(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
+	deployments, err := q.selectDeployments(st, r)
+	if err != nil {
+		return nil, err
+	}
+	limitToSite(st, r, deployments)
+	return deployments, cmp.Or(checkNewWorkers(st, r), checkListedSites(st, r, deployments))
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.

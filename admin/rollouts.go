@@ -17,7 +17,8 @@ import (
 
 // Rollouts is the response to GET /api/v1/rollouts.
 type Rollouts struct {
-	Rollouts []Rollout `json:"rollouts"` // all rollouts that have not been finished
+	Rollouts     []Rollout     `json:"rollouts"`                // all rollouts that have not been finished
+	LiveVersions []LiveVersion `json:"live_versions,omitempty"` // the results of earlier rollouts
 }
 
 // Rollout is a canary or blue/green deployment that has not been finished.
@@ -61,7 +62,7 @@ type RolloutPlan struct {
 	Interval         *float64 `json:"interval"`           // the minimum duration of a step, in seconds
 	MinRequests      *int     `json:"min_requests"`       // the minimum number of requests to the new version in a step
 	MaxErrorIncrease *float64 `json:"max_error_increase"` // how far the new version's error rate can exceed the old one's, from 0 to 1
-	OnFailure        *string  `json:"on_failure"`         // what a rollback does to the new version: `drain` or `hold`
+	OnFailure        *string  `json:"on_failure"`         // whether the new version keeps its sessions after a rollback (`drain`), or not (`hold`)
 	PreviewClients   []string `json:"preview_clients"`    // the networks of testers, whose sessions start on the new version
 	PreviewCookie    *string  `json:"preview_cookie"`     // a cookie, as `NAME=VALUE`, that marks a tester
 }
@@ -162,7 +163,7 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 	if err != nil {
 		return Rollouts{}, err
 	}
-	list := Rollouts{[]Rollout{}}
+	list := Rollouts{Rollouts: []Rollout{}, LiveVersions: LiveVersionsOf(st)}
 	for _, x := range st.Rollouts() {
 		list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
 	}
@@ -279,7 +280,7 @@ func rolloutHint(st *fsm.State) string {
 	if len(st.Rollouts()) > 0 {
 		return "Run `quorate rollout status` for the commands to continue and to go back"
 	}
-	return "Workers of the new version serve without a rollout. If they are drained, run `quorate release WORKER --context APPLICATION`"
+	return "Run `quorate rollout status` to see which workers have the live version, and `quorate rollout set-live` to change that without a rollout"
 }
 
 // RolloutResult is the response to an action on a rollout.

@@ -20,12 +20,12 @@ const startToBlue = `{"context": "localhost/shop", "to": "blue", "steps": [50, 1
 
 func TestRolloutGoesThroughItsSteps(t *testing.T) {
 	a := newTestAPI(t, nil)
-	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{[]Rollout{}})
+	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{Rollouts: []Rollout{}})
 	want := decodeReply[RolloutResult](a.call("POST /api/v1/rollouts/start", startToBlue), 200)
 	started := a.cluster.state().Rollout("/shop")
 	wantEqual(t, "the result", want, RolloutResult{Rollout: describeRollout(nil, started), Index: 7, Unconfirmed: unconfirmed})
 	wantEqual(t, "the author and the reason", []string{started.By, started.Reason}, []string{"ops", "version 2"})
-	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{[]Rollout{want.Rollout}})
+	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{Rollouts: []Rollout{want.Rollout}})
 
 	for _, c := range []struct {
 		action, state string
@@ -42,7 +42,9 @@ func TestRolloutGoesThroughItsSteps(t *testing.T) {
 	}
 	want.State, want.Waiting = "finished", ""
 	wantBody(a.call("POST /api/v1/rollouts/finish", `{"context": "/shop"}`), want)
-	wantBody(a.call("GET /api/v1/rollouts", ""), Rollouts{[]Rollout{}})
+	list := decodeReply[Rollouts](a.call("GET /api/v1/rollouts", ""), 200)
+	wantEqual(t, "the rollouts", list.Rollouts, []Rollout{})
+	wantEqual(t, "the live workers and the others", [][]string{list.LiveVersions[0].Workers, list.LiveVersions[0].Others}, [][]string{{"app-1", "app-2"}, {"app-3"}})
 }
 
 func TestRollbackRecordsTheFiguresAndTheReason(t *testing.T) {
@@ -173,21 +175,6 @@ func TestRolloutsAtOnePathAreToldApart(t *testing.T) {
 	wantEqual(t, "the second", act("pause", `{"context": "b.example/wiki"}`), "b.example paused")
 }
 
-func TestHoldTakesTheAliasOfARolloutOnlyForTheSameContext(t *testing.T) {
-	a := newTestAPI(t, nil)
-	for _, worker := range []fsm.JVMRoute{"w1", "w2"} {
-		a.cluster.addWorker(t, worker, "shop", "a.example", "/wiki")
-	}
-	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: "w2", Aliases: []string{"a.example"}, Contexts: []fsm.Path{"/blog"}})
-	a.call("POST /api/v1/rollouts/start", `{"context": "/wiki", "to_workers": ["w2"]}`).wantStatus(200)
-	a.call("POST /api/v1/rollouts/rollback", `{"context": "/wiki"}`).wantStatus(200)
-	a.call("POST /api/v1/rollouts/finish", `{"context": "/wiki"}`).wantStatus(200)
-	for _, c := range []struct{ path, alias string }{{"/blog", ""}, {"/wiki", "a.example"}} {
-		r := a.call("POST /api/v1/workers/w2/hold", `{"context": "`+c.path+`"}`).wantStatus(200)
-		wantEqual(t, "the alias for "+c.path, r.commands[0].Alias, c.alias)
-	}
-}
-
 func TestRolloutCanStartWithoutJudgement(t *testing.T) {
 	a := newTestAPI(t, nil)
 	a.call("POST /api/v1/rollouts/start", `{"context": "localhost/shop", "to": "blue", "skip_judgement": true}`).wantStatus(200)
@@ -219,6 +206,6 @@ func TestRefusedRolloutActionPointsToTheStatus(t *testing.T) {
 	wantContains(t, a.call("POST /api/v1/rollouts/finish", `{"context": "/api"}`).wantRejected(404, "context").Detail, "known names: /shop")
 }
 
-func TestRefusalWithoutARolloutAdvisesARelease(t *testing.T) {
-	wantContains(t, rolloutHint(newFakeCluster(t).state()), "quorate release")
+func TestRefusalWithoutARolloutAdvisesTheLiveVersion(t *testing.T) {
+	wantContains(t, rolloutHint(newFakeCluster(t).state()), "quorate rollout set-live")
 }

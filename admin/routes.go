@@ -88,6 +88,7 @@ func (s *Server) apiRoutes() []route {
 		serve(s, PromoteRollout, s.changeRollout(fsm.RolloutPromote)),
 		serve(s, RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
 		serve(s, FinishRollout, s.changeRollout(fsm.RolloutFinish)),
+		serve(s, SetLiveVersion, s.setLiveVersion),
 
 		serve(s, ListRolls, s.listRolls),
 		serve(s, StartRoll, s.startRoll),

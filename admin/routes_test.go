@@ -147,6 +147,8 @@ func exampleRequest(pattern string) (method, target, body string) {
 		}
 	case "/api/v1/tokens/revoke":
 		body = `{"name": "bob"}`
+	case "/api/v1/rollouts/set-live":
+		body = `{"context": "/api", "all": true}`
 	case "/api/v1/rollouts/start":
 		body = `{"context": "/api", "to": "blue"}`
 	case "/api/v1/rollouts/pause", "/api/v1/rollouts/resume", "/api/v1/rollouts/promote", "/api/v1/rollouts/rollback", "/api/v1/rollouts/finish":
@@ -224,6 +226,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"POST /api/v1/rollouts/resume":                 {"admin", ""},
 	"POST /api/v1/rollouts/promote":                {"admin", ""},
 	"POST /api/v1/rollouts/rollback":               {"drain", ""},
+	"POST /api/v1/rollouts/set-live":               {"admin", ""},
 	"POST /api/v1/rollouts/finish":                 {"admin", ""},
 	"GET /api/v1/rolls":                            {"view", ""},
 	"POST /api/v1/rolls/start":                     {"drain", "view"},

@@ -81,8 +81,6 @@ type Config struct {
 	CheckKeep func(c *fsm.Command, keep int, others []string) string
 	// CheckMove returns why a rolling deployment of a state must not move its workers, or "".
 	CheckMove func(*fsm.State, *fsm.Roll) string
-	// Shields returns the drains and holds that keep visitors from a worker's losing versions.
-	Shields func(*fsm.State, fsm.JVMRoute) []Shield
 	// Responds probes a worker from this replica.
 	Responds func(context.Context, fsm.JVMRoute) bool
 

@@ -50,7 +50,6 @@ func minimalConfig() Config {
 		Impact:           func(_, _ *fsm.State) []string { return nil },
 		CheckKeep:        func(*fsm.Command, int, []string) string { return "" },
 		CheckMove:        func(*fsm.State, *fsm.Roll) string { return "" },
-		Shields:          func(*fsm.State, fsm.JVMRoute) []Shield { return nil },
 		Responds:         func(context.Context, fsm.JVMRoute) bool { return true },
 		Failed:           func(*fsm.Command) []fsm.JVMRoute { return nil },
 		Roll:             func(*fsm.Roll) Roll { return Roll{} },

@@ -34,12 +34,13 @@ type Status struct {
 
 	Zones *Zones `json:"zones,omitempty"` // the zones; absent without `shared.zones`
 
-	FloatingIPs  []FloatingIP      `json:"floating_ips,omitempty"` // the floating IP addresses
-	Certificates []Certificate     `json:"certificates,omitempty"` // the TLS certificates
-	Rollouts     []Rollout         `json:"rollouts,omitempty"`     // the rollouts
-	Rolls        []Roll            `json:"rolls,omitempty"`        // the unfinished rolling deployments
-	Waiting      []WaitingRequests `json:"waiting,omitempty"`      // the requests that [wait for a worker](routing.md#waiting-for-a-worker), summed over the reachable replicas
-	Concurrency  []overload.Usage  `json:"concurrency,omitempty"`  // the applications with [limits](overload.md), summed over the reachable replicas
+	FloatingIPs  []FloatingIP      `json:"floating_ips,omitempty"`  // the floating IP addresses
+	Certificates []Certificate     `json:"certificates,omitempty"`  // the TLS certificates
+	Rollouts     []Rollout         `json:"rollouts,omitempty"`      // the rollouts
+	LiveVersions []LiveVersion     `json:"live_versions,omitempty"` // the results of earlier rollouts
+	Rolls        []Roll            `json:"rolls,omitempty"`         // the unfinished rolling deployments
+	Waiting      []WaitingRequests `json:"waiting,omitempty"`       // the requests that [wait for a worker](routing.md#waiting-for-a-worker), summed over the reachable replicas
+	Concurrency  []overload.Usage  `json:"concurrency,omitempty"`   // the applications with [limits](overload.md), summed over the reachable replicas
 
 	At    *Moment  `json:"at,omitempty"`    // the requested point in time; only with the parameter `at`
 	Notes []string `json:"notes,omitempty"` // caveats about an earlier status
@@ -300,10 +301,11 @@ type Workers struct {
 	Shortages   []Shortage    `json:"shortages,omitempty"`   // the items of `shared.applications` with too few workers
 	Unavailable []Unavailable `json:"unavailable,omitempty"` // the applications whose clients [cannot start a session](applications.md#availability)
 
-	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
-	VacantHosts []string     `json:"vacant_hosts,omitempty"` // the remembered host names that no worker had; only with the parameter `at`
-	Rollouts    []Rollout    `json:"rollouts,omitempty"`     // the rollouts, without the figures of a step in progress
-	Rolls       []Roll       `json:"rolls,omitempty"`        // the unfinished rolling deployments, without their judgement; only for an earlier state
+	FloatingIPs  []FloatingIP  `json:"floating_ips,omitempty"`  // set only by `quorate replay state`
+	VacantHosts  []string      `json:"vacant_hosts,omitempty"`  // the remembered host names that no worker had; only with the parameter `at`
+	Rollouts     []Rollout     `json:"rollouts,omitempty"`      // the rollouts, without the figures of a step in progress
+	LiveVersions []LiveVersion `json:"live_versions,omitempty"` // the results of earlier rollouts
+	Rolls        []Roll        `json:"rolls,omitempty"`         // the unfinished rolling deployments, without their judgement; only for an earlier state
 
 	Zones *Zones `json:"zones,omitempty"` // the workers of each zone; only for an earlier state
 
@@ -422,7 +424,7 @@ type Hold struct {
 	Idle float64 `json:"idle,omitempty"` // the idle time of a drain in seconds, if an operator has chosen one
 
 	AllWorkers bool `json:"all_workers,omitempty"` // it covers the application on all workers, and cannot be released for just one
-	ByRollout  bool `json:"by_rollout,omitempty"`  // the version has lost a rollout, and stays out of service if the whole worker is released
+	ByRollout  bool `json:"by_rollout,omitempty"`  // a rollout has set it before the upgrade from 0.8.0 was finalized
 }
 
 // Context is an application on one of a worker's virtual hosts.
@@ -433,7 +435,8 @@ type Context struct {
 	Path      string   `json:"path"`                   // the context path
 	Status    string   `json:"status"`                 // the status that the worker last reported: `ENABLED`, `DISABLED` or `STOPPED`
 	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none
-	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain or hold is stricter
+	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain, a hold or the live version is stricter
+	NotLive   bool     `json:"not_live,omitempty"`     // the worker does not have the [live version](deploying.md#the-live-version)
 	Requests  int64    `json:"requests"`               // the requests in flight on this replica
 
 	// SitePath is the path of the [declared site](sites.md#sites-that-share-workers-or-paths) that the context

@@ -20,11 +20,10 @@ type Readiness struct {
 	Waiting map[string]string `json:"waiting"` // the reason of each replica that cannot use the worker, by replica name
 	Silent  []string          `json:"silent"`  // the replicas that did not respond
 
-	Losing  []LosingVersion `json:"losing,omitempty"`  // the worker's versions that stay out of service
-	Shields []Shield        `json:"shields,omitempty"` // the drains and holds that stay in effect for these versions
+	Losing []LosingVersion `json:"losing,omitempty"` // the worker's versions that stay out of service
 
 	// Responds is the result of a new probe by this replica. It is present if the worker is not ready, and
-	// only its applications have drains or holds.
+	// only its applications are out of service.
 	Responds *bool `json:"responds,omitempty"`
 }
 
@@ -64,7 +63,6 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	}
 	result := s.cfg.Readiness(c.request.Context(), route, id, q.IfReleased)
 	result.Losing = losingVersions(state, route)
-	result.Shields = s.cfg.Shields(state, route)
 	mayProbe := !result.Ready && !q.IfReleased
 	if mayProbe && hasOnlyContextHolds(state.Node(route)) {
 		ctx, cancel := context.WithTimeout(c.request.Context(), probeTimeout)
@@ -77,9 +75,10 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 // probeTimeout keeps a frozen worker from delaying the response until the client gives up.
 const probeTimeout = 3 * time.Second
 
-// hasOnlyContextHolds reports whether a worker, which can be nil, is released but has a drained or held application.
+// hasOnlyContextHolds reports whether a worker, which can be nil, is released but has an application that
+// is drained, held or not live.
 func hasOnlyContextHolds(n *fsm.Node) bool {
-	isHeld := func(c fsm.Context) bool { return c.Hold.Mode != fsm.HoldNone }
+	isHeld := func(c fsm.Context) bool { return max(c.Hold.Mode, c.NotLive) != fsm.HoldNone }
 	hasHeld := func(v fsm.VHost) bool { return slices.ContainsFunc(v.Contexts, isHeld) }
 	return n != nil && n.Hold.Mode == fsm.HoldNone && slices.ContainsFunc(n.VHosts, hasHeld)
 }

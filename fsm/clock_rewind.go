@@ -48,6 +48,11 @@ func (s *State) rewindClock(now int64, r *Result) {
 			s.putRollout(&r)
 		}
 	}
+	for _, old := range s.liveVersions {
+		if v := *old; clampTimes(now, &v.Since) {
+			s.putLiveVersion(&v)
+		}
+	}
 	for _, old := range s.lostDomains {
 		if d := *old; clampTimes(now, &d.since) {
 			s.putLostDomain(&d)

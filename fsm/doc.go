@@ -67,7 +67,7 @@
 //	departure*.go            contexts that have left their workers
 //	app_holds.go, keep.go    holds on all workers; drains that must leave other workers
 //	rollout*.go, scope.go    rollouts, and the application that one concerns
-//	lost_versions.go         the drains that follow from a domain that has lost a rollout
+//	live_version.go          the workers that can start the sessions of an application
 //	slow_start.go            the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
 //	legacy_*.go              retired code, for earlier schema versions and the upgrades from them

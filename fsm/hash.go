@@ -42,25 +42,26 @@ func (a hashSum) hash() (h Hash) {
 // Record kinds, as used in digests and snapshots. They are part of the stored format, so a letter
 // must never be reused.
 const (
-	kindCluster    = 'c'
-	kindTime       = 't'
-	kindSettings   = 's'
-	kindNode       = 'n'
-	kindBalancer   = 'b'
-	kindIntent     = 'i'
-	kindTombstone  = 'm'
-	kindBarred     = 'x'
-	kindApps       = 'a'
-	kindOutcome    = 'd'
-	kindOutage     = 'o'
-	kindFloating   = 'f'
-	kindACME       = 'e'
-	kindRollout    = 'r'
-	kindToken      = 'k'
-	kindHost       = 'h'
-	kindLostDomain = 'l'
-	kindRoll       = 'p'
-	kindDepartures = 'g'
+	kindCluster     = 'c'
+	kindTime        = 't'
+	kindSettings    = 's'
+	kindNode        = 'n'
+	kindBalancer    = 'b'
+	kindIntent      = 'i'
+	kindTombstone   = 'm'
+	kindBarred      = 'x'
+	kindApps        = 'a'
+	kindOutcome     = 'd'
+	kindOutage      = 'o'
+	kindFloating    = 'f'
+	kindACME        = 'e'
+	kindRollout     = 'r'
+	kindToken       = 'k'
+	kindHost        = 'h'
+	kindLostDomain  = 'l'
+	kindLiveVersion = 'v'
+	kindRoll        = 'p'
+	kindDepartures  = 'g'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -153,6 +154,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, r := range s.rollouts {
 		visit(kindRollout, string(r.Path), r.write)
+	}
+	for _, v := range s.liveVersions {
+		visit(kindLiveVersion, string(v.Path), v.write)
 	}
 	for _, d := range s.lostDomains {
 		visit(kindLostDomain, string(d.path), d.write)

@@ -87,6 +87,10 @@ type Context struct {
 	// Unconfirmed is nonzero for a stopped context of which the worker may still run another version. It changes
 	// with each request for a confirmation, and requires schema version 8. See Command.SetForOneVersion.
 	Unconfirmed int64
+
+	// NotLive restricts a context that the LiveVersion of its application excludes, as a Hold of that mode
+	// would. It requires schema version 10.
+	NotLive HoldMode
 }
 
 // A Linger is a context that a worker had when it was removed. It serves nothing while the worker

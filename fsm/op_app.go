@@ -106,7 +106,7 @@ func (t applier) applyApp() {
 		t.setListedStatuses(n.AsRegistered())
 	}
 	if t.c.Op == OpEnable {
-		t.updateRolloutHolds(n)
+		t.noteEnabledContexts(n)
 	}
 	t.endServedOutages(t.liveNode())
 	if t.c.Op == OpEnable {
@@ -341,7 +341,7 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 		// on, this requires that no lingering context is left.
 		n.Resync = false
 	}
-	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 || len(t.lostDomains) > 0 {
+	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 || len(t.liveVersions)+len(t.lostDomains) > 0 {
 		t.imposeHolds(n)
 	}
 	return failed

@@ -143,19 +143,6 @@ func (t applier) ownerOfHold() holdOwner {
 	return ownerOperator
 }
 
-// derivedHold returns the hold that the domain of n imposes on the one context that the command selects, if any.
-func (t applier) derivedHold(n *Node) Hold {
-	lost := t.lostDomainsOn(n, t.c.Alias, t.c.Context)
-	if lost == nil || t.isRestoring() {
-		return Hold{}
-	}
-	selectsSeveral := t.c.Alias == "" && n.countVHostsWith(t.c.Context) > 1
-	if selectsSeveral {
-		return Hold{}
-	}
-	return lost[0].hold(lost[0].since)
-}
-
 // applyRelease ends a drain or hold of a worker or a context. The worker need not be registered.
 func (t applier) applyRelease() {
 	if t.targetsAllWorkers(t.c) {
@@ -209,14 +196,6 @@ func (t applier) applyRelease() {
 	}
 	t.saveIntent(i, n)
 	t.forgetReleasedDomain(n)
-}
-
-// LosingHolds returns the drains and holds that keep versions that have lost a rollout out of service on a
-// worker, sorted by path. Unlike EffectiveIntent, it includes those that an operator's own hold hides.
-func (s *State) LosingHolds(route JVMRoute) []ContextHold {
-	i := s.copyIntent(route)
-	i.Contexts = i.rolloutHolds()
-	return s.withDerivedHolds(i).Contexts
 }
 
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.
@@ -274,8 +253,8 @@ func (i *Intent) isByOperator() bool {
 	return i.Weight != (Weight{}) || i.Hold != (Hold{}) || slices.ContainsFunc(i.Contexts, func(h ContextHold) bool { return !h.Hold.IsByRollout() })
 }
 
-// imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must
-// be a copy.
+// imposeHolds applies the worker's Intent, the cluster-wide application holds and the live versions to
+// n, which must be a copy.
 func (s *State) imposeHolds(n *Node) {
 	if n.registered == nil && s.hasSites(n.Config.Balancer) {
 		return // holds name the sites, so they wait for resolveSites
@@ -289,9 +268,12 @@ func (s *State) imposeHolds(n *Node) {
 		v := &n.VHosts[k]
 		for j := range v.Contexts {
 			v.Contexts[j].Hold = s.effectiveHold(n, i, v.Aliases, v.Contexts[j].Path)
+			v.Contexts[j].NotLive = s.liveRestriction(n, v.Aliases, v.Contexts[j].Path)
 		}
 	}
-	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool { return s.effectiveHold(n, i, l.Aliases, l.Path).Mode == HoldAll })
+	n.Linger = slices.DeleteFunc(n.Linger, func(l Linger) bool {
+		return s.effectiveHold(n, i, l.Aliases, l.Path).Mode == HoldAll || s.liveRestriction(n, l.Aliases, l.Path) == HoldAll
+	})
 	if len(n.Linger) == 0 {
 		n.Linger = nil
 	}

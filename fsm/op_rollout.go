@@ -102,7 +102,7 @@ func (t applier) applyRollout() {
 
 func (t applier) startRollout(action RolloutAction) string {
 	r := rolloutFields.clone(t.c.Rollout)
-	previous := t.rivalsOf(&r)
+	previous := t.rolloutsOf(r.scope())
 	for _, old := range previous {
 		if old.State != RolloutRolledBack {
 			return "the previous rollout is " + old.String() + "; it must first be rolled back, or reach 100% and be finished"
@@ -121,6 +121,9 @@ func (t applier) startRollout(action RolloutAction) string {
 	case !t.isAvailable(&r, OldVersion) && !t.isRepair(&r):
 		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
+	if why := t.checkLiveVersions(&r); why != "" {
+		return why
+	}
 	r.ID = t.timestamp()
 	r.State = RolloutRunning
 	r.Step = 0
@@ -132,20 +135,11 @@ func (t applier) startRollout(action RolloutAction) string {
 	}
 	for _, old := range previous {
 		r.ID = max(r.ID, old.ID+1)
-		t.withdrawLosers(new(*old), true) // its workers may have registered after the rollback
 	}
-	if !r.ReusesWorkers {
-		t.holdUntilDeployed(&r)
-	}
-	if r.Domain != "" {
-		t.forgetLostDomain(r.scope(), r.Domain)
-	}
-	t.makeRoomFor(&r, previous)
-	t.recordVersions(&r)
-	if t.Schema() < versionsSchema || r.ReusesWorkers {
-		for _, i := range t.Intents() {
-			t.releaseRolloutHolds(&r, i.Route)
-		}
+	if t.HasLiveVersions() {
+		t.makeRoomFor(&r, previous)
+	} else {
+		t.replaceLosers(&r, previous)
 	}
 	steps := make([]string, len(r.Plan.Steps))
 	for i, percent := range r.Plan.Steps {
@@ -167,7 +161,13 @@ func (t applier) isAvailable(r *Rollout, v Version) bool {
 
 // isDeployed reports whether a registered worker has a version of the application of r.
 func (s *State) isDeployed(r *Rollout, v Version) bool {
-	return slices.ContainsFunc(s.Nodes(), func(n *Node) bool { return n.Removed == 0 && r.VersionOf(n) == v && r.ContextOn(n) != nil })
+	return slices.ContainsFunc(s.Nodes(), func(n *Node) bool {
+		c := r.ContextOn(n)
+		if n.Removed != 0 || r.VersionOf(n) != v || c == nil {
+			return false
+		}
+		return v == NewVersion || c.NotLive == HoldNone
+	})
 }
 
 // makeRoomFor deletes the rollouts that r replaces, and makes its ID unique among those at its path.
@@ -201,7 +201,9 @@ func (t applier) promote(r Rollout) string {
 	from := r.Percent()
 	r.Step++
 	r.Since = t.Time()
-	t.recordVersions(&r)
+	if !t.HasLiveVersions() {
+		t.recordVersions(&r)
+	}
 	t.saveRollout(&r, strconv.Itoa(from)+"% -> "+strconv.Itoa(r.Percent())+"%; "+r.Figures.String())
 	return ""
 }
@@ -239,7 +241,11 @@ func (t applier) rollBack(r Rollout) string {
 	r.By = t.c.By
 	r.Reason = t.c.Reason
 	r.Figures = t.c.Rollout.Figures
-	t.withdrawLosers(&r, false)
+	if t.HasLiveVersions() {
+		t.excludeTarget(&r)
+	} else {
+		t.withdrawLosers(&r, false)
+	}
 	t.saveRollout(&r, RolledBack+" at "+strconv.Itoa(r.stepPercent())+"%; "+r.Figures.String())
 	return ""
 }
@@ -256,7 +262,12 @@ func (t applier) finishRollout(r Rollout) string {
 	case !t.isAvailable(&r, NewVersion):
 		return "no worker of " + r.Target() + " is available"
 	}
-	t.withdrawLosers(&r, true)
+	switch {
+	case !t.HasLiveVersions():
+		t.withdrawLosers(&r, true)
+	case r.State != RolloutRolledBack:
+		t.setLive(r.scope(), r.target())
+	}
 	t.dropRollout(&r)
 	t.addRolloutEvent(&r, "finished at "+strconv.Itoa(r.Percent())+"%")
 	return ""
@@ -283,30 +294,36 @@ func (r *Rollout) CanUse(n *Node) bool {
 	if c == nil || n.Load < 0 {
 		return false
 	}
+	if c.NotLive != HoldNone {
+		if r.VersionOf(n) != NewVersion {
+			return false
+		}
+		c = new(*c)
+		c.NotLive = HoldNone // as it is while r runs
+	}
 	// An application that is held on all workers is expected back on both versions.
 	return n.Effective(c) == EffEnabled || c.Hold.All
 }
 
-// recordVersions adds the workers that have the application to r.OldWorkers and r.NewWorkers.
-func (s *State) recordVersions(r *Rollout) {
-	var lists [NewVersion + 1][]JVMRoute
-	for v, known := range [...][]JVMRoute{OldVersion: r.OldWorkers, NewVersion: r.NewWorkers} {
-		for _, route := range known {
-			// A worker can return in another domain.
-			if n := s.registeredNode(route); n == nil || r.VersionOf(n) == Version(v) {
-				lists[v] = append(lists[v], route)
+// noteEnabledContexts is called after a worker has enabled contexts, with its earlier record.
+func (t applier) noteEnabledContexts(old *Node) {
+	n := t.liveNode()
+	if n == nil || len(t.liveVersions)+len(t.rollouts)+len(t.lostDomains) == 0 {
+		return
+	}
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		if !t.c.Whole && !shareAlias(n.sourceOf(v).Aliases, t.c.Aliases) {
+			continue
+		}
+		for _, c := range v.Contexts {
+			switch {
+			case !t.c.Whole && !slices.Contains(t.c.Contexts, c.Path):
+			case t.HasLiveVersions():
+				t.noteDeployment(old, n, v.Aliases, c.Path)
+			case t.Schema() >= versionsSchema:
+				t.updateRolloutHolds(old, n, v.Aliases, c.Path)
 			}
 		}
-	}
-	for _, n := range s.Nodes() {
-		if r.ContextOn(n) != nil {
-			lists[r.VersionOf(n)] = append(lists[r.VersionOf(n)], n.Route)
-		}
-	}
-	r.OldWorkers = slices.Compact(slices.Sorted(slices.Values(lists[OldVersion])))
-	r.NewWorkers = slices.Compact(slices.Sorted(slices.Values(lists[NewVersion])))
-	if s.Schema() >= derivedSchema && r.Domain != "" {
-		domains := slices.DeleteFunc(slices.Concat(r.oldDomains, s.domainsOf(r.OldWorkers)), func(d string) bool { return d == r.Domain })
-		r.oldDomains = slices.Compact(slices.Sorted(slices.Values(domains)))
 	}
 }

@@ -69,6 +69,9 @@ func (t applier) applySchema() {
 	if was < explicitSchema && c.Schema >= explicitSchema {
 		t.startExplicitRouting()
 	}
+	if was < liveVersionsSchema && c.Schema >= liveVersionsSchema {
+		t.convertLosingVersions()
+	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)
 	}

@@ -81,6 +81,7 @@ func init() {
 		OpForgetHosts:   &forgetHostsOp,
 		opLostDomain:    &lostDomainOp,
 		OpRoll:          &rollOp,
+		OpLiveVersion:   &liveVersionOp,
 	}
 	for _, op := range operations {
 		if op != nil && op.payload != nil && !slices.Contains(payloadCodecs, op.payload) {

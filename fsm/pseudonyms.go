@@ -168,6 +168,9 @@ func (s *State) Renamed(n Names) *State {
 	for _, r := range s.rollouts {
 		c.putRollout(new(rolloutFields.withPseudonyms(r, n)))
 	}
+	for _, v := range s.liveVersions {
+		c.putLiveVersion(new(liveVersionFields.withPseudonyms(v, n)))
+	}
 	for _, d := range s.lostDomains {
 		c.putLostDomain(new(lostDomainFields.withPseudonyms(d, n)))
 	}

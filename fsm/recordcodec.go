@@ -289,6 +289,8 @@ func (v *VHost) read(r *reader) {
 func (c *Context) write(w *writer) {
 	optional := 0
 	switch {
+	case c.NotLive != HoldNone:
+		optional = 3
 	case c.Unconfirmed != 0:
 		optional = 2
 	case c.Ramp != Ramp{}:
@@ -304,10 +306,13 @@ func (c *Context) write(w *writer) {
 	if optional > 1 {
 		w.int(c.Unconfirmed)
 	}
+	if optional > 2 {
+		w.int(int64(c.NotLive))
+	}
 }
 
 func (c *Context) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 2)
+	optional := r.arrayWithUpTo(3, 3)
 	c.Path = Path(r.internedStr())
 	c.Status = Status(r.boundedInt(int64(Stopped)))
 	c.Hold.read(r)
@@ -316,6 +321,9 @@ func (c *Context) read(r *reader) {
 	}
 	if optional > 1 {
 		c.Unconfirmed = r.int()
+	}
+	if optional > 2 {
+		c.NotLive = HoldMode(r.boundedInt(int64(HoldAll)))
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 //     the remembered domains of absent workers do not change. ACME records and remembered host
 //     names are added if missing.
 //   - Rollouts do not change either, so that no rollback is undone. Missing ones are added, and are
-//     paused if they were running. If an application has had a rollout since the backup, the drains of
-//     its losing version do not change. Neither do the records of rolling deployments.
+//     paused if they were running. If an application has had a rollout since the backup, its live
+//     version does not change. Neither do the records of rolling deployments.
 type Restore struct {
 	Commands []Command // intended for one entry; the state accepts each of them
 	Changes  []string  // one line for each change, except for added ACME records
@@ -30,7 +30,7 @@ type Restore struct {
 // PlanRestore plans the restore of a backup into s, which must have at least AutomaticSchema. The backup
 // can have any schema version. The isRunning callback reports whether a registered worker is running.
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
-	backup = withLostDomains(backup)
+	backup = s.withLiveVersions(withLostDomains(backup))
 	scratch := *s
 	r := restorePlanner{state: &scratch, original: s, backup: backup, running: newTree[bool](), sessions: newTree[*Balancer](), holdErrors: newTree[string]()}
 	r.laterReleases = findLaterReleases(s, backup)
@@ -60,6 +60,7 @@ func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restor
 	r.restoreOutages()
 	r.restoreACME()
 	r.restoreRollouts()
+	r.restoreLiveVersions()
 	r.dropOutdatedLostDomains()
 	r.restoreLostDomains()
 	r.skipTokens()

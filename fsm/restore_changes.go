@@ -28,7 +28,7 @@ func describeChanges(before, after *State) (lines []string) {
 			lines = append(lines, "+ "+d.String()+after.balancerNote(d.scope))
 		}
 	}
-	return slices.Concat(lines, describeWorkerChanges(before, after), describeHoldChanges(before, after),
+	return slices.Concat(lines, describeLiveVersionChanges(before, after), describeWorkerChanges(before, after), describeHoldChanges(before, after),
 		describeOutagesOnlyIn(before, after, "-"), describeOutagesOnlyIn(after, before, "+"), describeDeletedACME(before, after))
 }
 

@@ -7,13 +7,18 @@ import (
 
 // Which version of an application is live is not a setting that a restore can undo, because the
 // workers of an earlier release are usually gone. If an application has had a rollout since the backup,
-// its rollouts, lost domains and rollout drains therefore stay as they are.
+// its rollouts and its live version therefore stay as they are.
 
 // findLaterReleases returns the applications that have had a rollout transition since the backup.
 func findLaterReleases(s, backup *State) (later []scope) {
 	for _, r := range s.rollouts {
 		if backup.RolloutByID(r.Path, r.ID) == nil && r.Since > backup.Time() {
 			later = append(later, r.scope())
+		}
+	}
+	for _, v := range s.liveVersions {
+		if v.Since > backup.Time() {
+			later = append(later, v.scope())
 		}
 	}
 	for _, d := range s.lostDomains {
@@ -87,43 +92,13 @@ func (r *restorePlanner) restoreRollouts() {
 		if want.State == RolloutRunning {
 			want.State = RolloutPaused
 		}
-		switch rivals := r.state.rivalsOf(&want); {
+		switch rivals := r.state.rolloutsOf(want.scope()); {
 		case len(rivals) == 0 && r.hasLaterRelease(want.scope()):
 			r.skipIf(what, laterRelease)
 		case len(rivals) == 0:
 			r.skipIf(what, r.add(want.Command(rolloutRestore, Figures{})))
 		case rivals[0].ID != want.ID || rivals[0].Percent() != want.Percent():
 			r.skipIf(what, "the current rollout stays "+rivals[0].String())
-		}
-	}
-}
-
-// dropOutdatedLostDomains deletes the lost domains that had returned to service by the time of the backup. The
-// restore of an older backup leaves such records, which would drain the version that this one has in service.
-func (r *restorePlanner) dropOutdatedLostDomains() {
-	if r.backup.Schema() < derivedSchema { // such a backup has no lost domains
-		return
-	}
-	for _, d := range slices.Clone(r.state.lostDomains) {
-		_, isInBackup := r.backup.findLostDomain(d)
-		if isInBackup || d.since >= r.backup.Time() || r.hasLaterRelease(d.scope) {
-			continue
-		}
-		what := "release of the " + d.String() + r.state.balancerNote(d.scope)
-		r.skipIf(what, r.add(Command{Op: opLostDomain, payload: &lostDomain{scope: d.scope, domain: d.domain}}))
-	}
-}
-
-// restoreLostDomains adds the lost domains that the state lacks.
-func (r *restorePlanner) restoreLostDomains() {
-	for _, d := range r.backup.lostDomains {
-		what := d.String() + r.backup.balancerNote(d.scope)
-		switch _, exists := r.state.findLostDomain(d); {
-		case exists:
-		case r.hasLaterRelease(d.scope):
-			r.skipIf(what, laterRelease)
-		default:
-			r.skipIf(what, r.add(Command{Op: opLostDomain, payload: d}))
 		}
 	}
 }

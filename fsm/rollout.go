@@ -15,9 +15,9 @@ type Rollout struct {
 	Balancer string
 	Unnamed  bool // only virtual hosts without site names, by guessSiteNames, take part; requires schema version 6
 
-	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. With a domain,
-	// NewWorkers and OldWorkers record who had the application at any transition, so that the losing
-	// version can be drained even where it is stopped. Both lists are sorted.
+	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. The old version is
+	// the LiveVersion without these workers. Before schema version 10, NewWorkers and OldWorkers also record
+	// who had the application at any transition. Both lists are sorted.
 	Domain                 string
 	NewWorkers, OldWorkers []JVMRoute
 
@@ -26,11 +26,11 @@ type Rollout struct {
 
 	// These fields require schema version 6.
 	Deadline      int64 // leader time at which it is rolled back unless it is complete, or 0
-	ReusesWorkers bool  // the running workers of the new version need not deploy the application again
+	ReusesWorkers bool  // it can start although its workers are in LiveVersion.Outdated
 
 	// These fields require schema version 7.
 	SkipsJudgement bool     // neither harm nor doubt stops the rollout
-	oldDomains     []string // with a Domain: the sorted domains of OldWorkers
+	oldDomains     []string // with a Domain, before schema version 10: the sorted domains of OldWorkers
 
 	ID       int64 // distinguishes the rollouts of a path
 	State    RolloutState
@@ -86,6 +86,17 @@ const (
 // count as each other's workers.
 const sitesSchema = 6
 
+// versionsSchema is the schema version from which the state remembers the versions that have lost, and
+// the progress of rolling deployments.
+const versionsSchema = 6
+
+// derivedSchema is the schema version from which holds record their owner, and the drain of a losing version
+// follows from its domain.
+const derivedSchema = 7
+
+// RolledBack starts the event detail of a rollback.
+const RolledBack = "rolled back"
+
 // maxRollouts is the maximum number of unfinished rollouts.
 const maxRollouts = 100
 
@@ -133,6 +144,12 @@ func (s *State) RolloutOn(n *Node, aliases []string, p Path) *Rollout {
 	return nil
 }
 
+// isRolloutTarget reports whether that context has the new version of a rollout that has not been rolled back.
+func (s *State) isRolloutTarget(n *Node, aliases []string, p Path) bool {
+	r := s.RolloutOn(n, aliases, p)
+	return r != nil && r.State != RolloutRolledBack && r.VersionOf(n) == NewVersion
+}
+
 func (s *State) findRollout(app scope) (int, bool) {
 	return slices.BinarySearchFunc(s.rollouts, app, func(r *Rollout, app scope) int { return s.compareKeys(r.scope(), app) })
 }
@@ -145,14 +162,14 @@ func (s *State) describeRollout(r *Rollout) string {
 	return "rollout of " + string(r.Path) + s.balancerNote(r.scope())
 }
 
-// rivalsOf returns the rollouts that cannot exist beside r, because they concern the same application.
-func (s *State) rivalsOf(r *Rollout) (rivals []*Rollout) {
-	for _, other := range s.RolloutsAt(r.Path) {
-		if s.isSameApplication(r.scope(), other.scope()) {
-			rivals = append(rivals, other)
+// rolloutsOf returns the rollouts that concern the same application as a scope. A new one cannot exist beside them.
+func (s *State) rolloutsOf(app scope) (list []*Rollout) {
+	for _, r := range s.RolloutsAt(app.path) {
+		if s.isSameApplication(app, r.scope()) {
+			list = append(list, r)
 		}
 	}
-	return rivals
+	return list
 }
 
 // Withholds reports whether a rollout keeps new sessions away from the context at p of n, on the
@@ -186,7 +203,7 @@ func (r *Rollout) Covers(balancer string, aliases []string) bool {
 	return r.scope().covers(balancer, aliases)
 }
 
-// VersionOf returns the version of a worker that r covers.
+// VersionOf returns the side of a worker that r covers. On the old side, only the contexts that are live take part.
 func (r *Rollout) VersionOf(n *Node) Version { return r.VersionIn(n.Route, n.Config.Domain) }
 
 // VersionIn is like VersionOf, for the worker with a route and a domain.
@@ -201,23 +218,17 @@ func (r *Rollout) VersionIn(route JVMRoute, domain string) Version {
 	return OldVersion
 }
 
-// ContextOn returns the context with which n takes part in r, or nil.
+// ContextOn returns the context of n that r covers, or nil.
 func (r *Rollout) ContextOn(n *Node) *Context { return r.scope().contextOn(n) }
 
 // Target describes the workers of the new version, as in "green" or "app-3, app-4".
-func (r *Rollout) Target() string {
-	const limit = 5
+func (r *Rollout) Target() string { return r.target().String() }
+
+func (r *Rollout) target() WorkerSet {
 	if r.Domain != "" {
-		return r.Domain
+		return WorkerSet{Domains: []string{r.Domain}}
 	}
-	var names []string
-	for _, route := range r.NewWorkers[:min(len(r.NewWorkers), limit)] {
-		names = append(names, string(route))
-	}
-	if more := len(r.NewWorkers) - limit; more > 0 {
-		return strings.Join(names, ", ") + " and " + strconv.Itoa(more) + " more"
-	}
-	return strings.Join(names, ", ")
+	return WorkerSet{Names: r.NewWorkers}
 }
 
 // String describes the progress, as in "paused at 25% to green".

@@ -12,7 +12,7 @@ type RolloutPlan struct {
 	Interval         int64 // the minimum duration of a step, in ms
 	MinRequests      int   // the minimum number of requests to the new version in a step
 	MaxErrorIncrease int   // the limit of the new version's error rate above the old one's, in parts per million
-	HoldOnFailure    bool  // a rollback holds the new version instead of draining it
+	HoldOnFailure    bool  // a rollback also moves the sessions of the new version
 
 	// Testers start their sessions on the new version, even at 0%.
 	PreviewClients []string // networks

@@ -81,6 +81,7 @@ func (s *State) IsInOtherBalancer(p Path, alias, balancer string) bool {
 	}
 	return slices.ContainsFunc(s.rollouts, func(r *Rollout) bool { return isOther(r.scope()) }) ||
 		slices.ContainsFunc(s.rolls, func(r *Roll) bool { return isOther(r.scope()) }) ||
+		slices.ContainsFunc(s.LiveVersionsAt(p), func(v *LiveVersion) bool { return !v.IncludesAll() && isOther(v.scope()) }) ||
 		slices.ContainsFunc(s.lostDomains, func(d *lostDomain) bool { return isOther(d.scope) })
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Drains, holds, rollouts and losing versions name their application by a host. A change of shared.sites moves
+// Drains, holds, rollouts and live versions name their application by a host. A change of shared.sites moves
 // each of them to the host that then selects the same contexts. If there is none, the change is refused.
 
 // A siteChange carries the records of a state over to other settings.
@@ -34,7 +34,7 @@ func (s *State) carryRecordsOver(settings *Settings) (refusal string) {
 			appendAt(&c.workers, n.Config.Balancer, r)
 		}
 	}
-	orphan := cmp.Or(c.checkRolls(), c.moveRollouts(), c.moveLostDomains(), c.moveIntents(), c.moveAppHolds(), c.checkApplications())
+	orphan := cmp.Or(c.checkRolls(), c.moveRollouts(), c.moveLiveVersions(), c.moveLostDomains(), c.moveIntents(), c.moveAppHolds(), c.checkApplications())
 	if orphan != "" {
 		return "shared.sites: this change conflicts with " + orphan
 	}
@@ -104,32 +104,36 @@ func (c *siteChange) moveRollouts() (orphan string) {
 	return ""
 }
 
-func (c *siteChange) moveLostDomains() (orphan string) {
-	var moved []*lostDomain
-	for _, d := range c.before.lostDomains {
-		s := c.succession(d.balancer, d.path)
-		heirs := s.follow(d.scope)
+func (c *siteChange) moveLiveVersions() (orphan string) {
+	refusal := func(v *LiveVersion) string {
+		return "the " + c.before.describeLiveVersion(v) + "; add or remove one site or name at a time, or first stop the workers " +
+			"of other versions and run `quorate rollout set-live " + v.Alias + string(v.Path) + " --balancer " + v.Balancer + " --all`"
+	}
+	var moved []*LiveVersion
+	for _, v := range c.before.liveVersions {
+		s := c.succession(v.Balancer, v.Path)
+		heirs := s.follow(v.scope())
 		switch {
-		case slices.Equal(heirs, []scope{d.scope}):
+		case slices.Equal(heirs, []scope{v.scope()}):
 			continue
-		case len(heirs) == 0 && s.onlyRemovesSites():
+		case len(heirs) == 0 && (s.onlyRemovesSites() || v.IncludesAll()):
 			continue // it applies again if the site returns
 		case len(heirs) == 0:
-			return "the " + d.String() + c.before.balancerNote(d.scope) + "; add or remove one site or name at a time, " +
-				"or first end the drain of that version with `quorate release WORKER --context " + d.alias + string(d.path) + "`"
+			return refusal(v)
 		}
-		c.next.dropLostDomain(d)
+		c.next.dropLiveVersion(v)
 		for _, app := range heirs {
-			moved = append(moved, &lostDomain{app, d.defeat, d.domain, d.since})
+			heir := *v
+			heir.Alias, heir.Unnamed = app.alias, app.unnamed
+			moved = append(moved, &heir)
 		}
 	}
-	for _, d := range moved {
-		if at, exists := c.next.findLostDomain(d); !exists || c.next.lostDomains[at].mode < d.mode {
-			c.next.putLostDomain(d)
+	for _, v := range moved {
+		other := c.next.copyLiveVersion(v.scope())
+		if !v.Target.IsEmpty() && !other.Target.IsEmpty() && !v.Target.equal(other.Target) {
+			return refusal(v)
 		}
-	}
-	if len(c.next.lostDomains) > maxLostDomains {
-		return "the limit on losing versions, which each new site of their workers inherits; add the names to an existing site instead"
+		c.next.putLiveVersion(v.mergedWith(other))
 	}
 	return ""
 }

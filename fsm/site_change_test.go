@@ -80,7 +80,7 @@ func TestChangeOfSitesMustNotOrphanALosingDomain(t *testing.T) {
 	s = actIn(t, s, "prod", RolloutRollBack, RolloutFinish)
 	withProdSites(t, s) // the workers show which application the sites were
 	s = forgetWorker(t, forgetWorker(t, s, "prod-blue"), "prod-green")
-	wantSiteConflict(t, s, prodSites(s), "`quorate release WORKER --context a.example/shop`")
+	wantSiteConflict(t, s, prodSites(s), "`quorate rollout set-live a.example/shop --balancer prod --all`")
 }
 
 func TestMaintenanceFollowsItsSite(t *testing.T) {
@@ -162,9 +162,10 @@ func TestRestoreOfOtherSitesKeepsALaterLoser(t *testing.T) {
 
 func TestDeploymentEndsALossWhateverAliasesTheWorkerOfASiteRegisters(t *testing.T) {
 	s := loseIn(t, withProdSites(t, stages(t, SchemaVersion), "a.example"), "prod")
-	s = mustAccept(t, s, startIn("prod"))
-	wantDrained(t, s, "prod-green")
-	wantDrained(t, deployInStage(t, s, "prod-green"))
+	if _, result := Preview(s, startIn("prod")); !strings.Contains(result.Mess, "still runs on prod-green") {
+		t.Errorf("before the deployment: %q", result.Mess)
+	}
+	wantDrained(t, mustAccept(t, deployInStage(t, s, "prod-green"), startIn("prod")))
 }
 
 func TestMergedSitesKeepTheStricterHold(t *testing.T) {

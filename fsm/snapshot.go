@@ -166,6 +166,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindRollout:
 		return decodeRecord(value, (*Rollout).read, s.putRollout)
+	case kindLiveVersion:
+		return decodeRecord(value, (*LiveVersion).read, s.putLiveVersion)
 	case kindLostDomain:
 		return decodeRecord(value, (*lostDomain).read, s.putLostDomain)
 	case kindRoll:

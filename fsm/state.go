@@ -35,6 +35,7 @@ type State struct {
 	outages          outageList                    // sorted by path
 	departures       departureRecords              // hashed from departuresSchema on
 	rollouts         []*Rollout                    // sorted by path
+	liveVersions     []*LiveVersion                // sorted by path, alias and balancer
 	lostDomains      []*lostDomain                 // sorted by path, domain, alias and balancer
 	rolls            []*Roll                       // sorted by path and alias
 	tokens           []*Token                      // sorted by name
@@ -255,7 +256,7 @@ func (n *Node) Effective(c *Context) Effective {
 	if c.Unconfirmed != 0 {
 		reported = EffDisabled // another version may have sessions
 	}
-	return max(reported, n.Hold.Mode.effectiveStatus(), c.Hold.Mode.effectiveStatus())
+	return max(reported, n.Hold.Mode.effectiveStatus(), c.Hold.Mode.effectiveStatus(), c.NotLive.effectiveStatus())
 }
 
 // EffectiveLinger returns the effective status of the lingering contexts of n, which is never

@@ -200,12 +200,12 @@ func (s *State) replaceRollout(r *Rollout, keep bool) {
 	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(r.Path), (*Rollout).write, r, keep)
 }
 
-func (s *State) putLostDomain(d *lostDomain)  { s.replaceLostDomain(d, true) }
-func (s *State) dropLostDomain(d *lostDomain) { s.replaceLostDomain(d, false) }
+func (s *State) putLiveVersion(v *LiveVersion)  { s.replaceLiveVersion(v, true) }
+func (s *State) dropLiveVersion(v *LiveVersion) { s.replaceLiveVersion(v, false) }
 
-func (s *State) replaceLostDomain(d *lostDomain, keep bool) {
-	at, had := s.findLostDomain(d)
-	s.lostDomains = replaceRecord(s, s.lostDomains, at, had, kindLostDomain, string(d.path), (*lostDomain).write, d, keep)
+func (s *State) replaceLiveVersion(v *LiveVersion, keep bool) {
+	at, had := s.findLiveVersion(v.scope())
+	s.liveVersions = replaceRecord(s, s.liveVersions, at, had, kindLiveVersion, string(v.Path), (*LiveVersion).write, v, keep)
 }
 
 func (s *State) putRoll(r *Roll)  { s.replaceRoll(r, true) }

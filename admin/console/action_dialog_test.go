@@ -54,8 +54,7 @@ func newFakeCluster(t *testing.T, more ...fsm.Command) *fakeCluster {
 		Drained: f.drainStatus, UnservedWithout: f.unservedWithout, Counters: noCounters,
 	}).Pages()
 	f.url = startAdmin(t, admin.Config{Console: pages, Workers: workers, UnservedWithout: f.unservedWithout,
-		Impact:  func(_, _ *fsm.State) []string { return nil },
-		Shields: func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
+		Impact: func(_, _ *fsm.State) []string { return nil },
 		Members: admin.Membership{
 			Remove: func(_ context.Context, name string) (admin.Removed, error) { return admin.Removed{Name: name}, nil },
 			Transfer: func(_ context.Context, name string) (admin.TransferResult, error) {

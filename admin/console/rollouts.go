@@ -9,18 +9,19 @@ import (
 
 // rolloutsPage is the content of the Rollouts page.
 type rolloutsPage struct {
-	Rollouts []admin.Rollout `json:"rollouts"`
-	Rolls    []admin.Roll    `json:"rolls,omitempty"`
+	Rollouts     []admin.Rollout     `json:"rollouts"`
+	Rolls        []admin.Roll        `json:"rolls,omitempty"`
+	LiveVersions []admin.LiveVersion `json:"live_versions,omitempty"`
 }
 
 // loadRollouts returns the rollouts and the rolling deployments, now or at the time being viewed.
 func (c *Console) loadRollouts(q *request) (any, error) {
 	if q.At == "" {
 		s := c.Status()
-		return rolloutsPage{s.Rollouts, s.Rolls}, nil
+		return rolloutsPage{s.Rollouts, s.Rolls, s.LiveVersions}, nil
 	}
 	s, err := c.StatusAt(q.At)
-	return rolloutsPage{s.Rollouts, s.Rolls}, err
+	return rolloutsPage{s.Rollouts, s.Rolls, s.LiveVersions}, err
 }
 
 // RolloutAction returns the action on a rollout, such as "pause", or "" if the dialog has another purpose.

@@ -175,12 +175,14 @@ func (r *workerRow) Where() string {
 	return strings.Join(list, ", ")
 }
 
-// Losses describes the worker's versions that have lost a rollout, or returns "".
+// Losses describes the worker's versions that a rollout has replaced or rolled back, or returns "".
 func (r *workerRow) Losses() string {
 	var list []string
 	for _, c := range r.Contexts {
 		if c.Hold != nil && c.Hold.ByRollout {
 			list = append(list, c.Host+c.Path+" was "+c.Hold.Reason)
+		} else if c.NotLive {
+			list = append(list, c.Host+c.Path+" is not the live version")
 		}
 	}
 	return textfmt.Some(list, 3)

@@ -38,6 +38,6 @@
       become: false
       register: release
 
-    - name: Show the result, with any version that has lost a rollout and stays out of service
+    - name: Show the result, with any version that is not live and gets no new sessions
       ansible.builtin.debug:
         var: release.stdout_lines

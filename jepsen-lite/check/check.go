@@ -65,7 +65,7 @@ var Checks = []Check{
 	{"beliefs", "soon after a partition and after the last fault, the stored registrations equal what each running worker believes", checkBeliefs},
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
-	{"sites", "a request for a stopped or moving site never reaches another site, a rollout affects only its own site and balancer, a site keeps its cookie name, and a losing version gets no new sessions", checkSites},
+	{"sites", "a request for a stopped or moving site never reaches another site, a rollout affects only its own site and balancer, a site keeps its cookie name, and a version that is not live gets no new sessions", checkSites},
 	{"declared-sites", "the requests of a declared site reach only its balancer, and no others do, whatever the aliases, sessions and faults", checkDeclaredSites},
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},

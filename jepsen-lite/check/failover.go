@@ -74,7 +74,7 @@ type weightChange struct {
 func findWeightChanges(log []Entry) (all []weightChange) {
 	for i := range log {
 		for _, c := range log[i].Commands {
-			if (c.Op == fsm.OpWeight || c.Op == fsm.OpRollout) && c.Changed {
+			if (c.Op == fsm.OpWeight || c.Op == fsm.OpRollout || c.Op == fsm.OpLiveVersion) && c.Changed {
 				all = append(all, weightChange{c.Who, i})
 			}
 		}

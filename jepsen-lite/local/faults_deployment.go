@@ -31,7 +31,7 @@ var deploymentFaults = []Fault{
 		inject: (*localRunner).rollBadVersion, unsupported: func(c Config) error { return cmp.Or(requireShell(), requireOneVersion(c)) }},
 	{Name: "bad-rollout", Text: "quorate rollout start deploys a version that fails, hangs or cuts off responses, and the leader is killed meanwhile",
 		inject: (*localRunner).rollOutBadRelease, unsupported: requireOneVersion},
-	{Name: "next-release", Text: "a version loses a rollout, and keeps running through a restore, a leader's crash and the next rollout to its domain",
+	{Name: "next-release", Text: "a replaced version keeps running through a release, a restore and a leader's crash, until its workers get the next one",
 		inject: (*localRunner).releaseTwice, unsupported: requireOneVersion},
 	{Name: "neighbors", Text: "staging and production deploy at the same time, beside applications with the same domains or another cookie name, and the leader is killed",
 		inject: (*localRunner).deployBesideNeighbors, unsupported: func(c Config) error { return cmp.Or(requireOneVersion(c), requireFeature(feature.Staging)(c)) }},
@@ -96,7 +96,24 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 		_, err = l.killLeader(ctx)
 	}
 	l.inspect(ctx, w)
-	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.insist(ctx, l.rng, intentOrder("release", w.Name, feature.Shop)))
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.endLiveVersions(ctx),
+		l.insist(ctx, l.rng, intentOrder("release", w.Name, feature.Shop))) // before finalization, the rollout has drained it
+}
+
+// endLiveVersions lets all workers get new sessions again.
+func (l *localRunner) endLiveVersions(ctx context.Context) error {
+	if err := l.awaitCaughtUp(ctx); err != nil {
+		return err
+	}
+	list, _, err := admin.ListRollouts.Call(ctx, l.cluster.Running()[0], endpoint.None{})
+	for _, v := range list.LiveVersions {
+		err = errors.Join(err, l.insist(ctx, l.rng, setLiveOrder(admin.LiveVersionRequest{Context: v.Application, Balancer: v.Balancer, All: true})))
+	}
+	return err
+}
+
+func setLiveOrder(q admin.LiveVersionRequest) order {
+	return order{"set-live " + q.Context, admin.SetLiveVersion.Request(q)}
 }
 
 func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {

@@ -160,27 +160,39 @@ func (s newsSite) deployBadVersion(ctx context.Context, method string, v version
 }
 
 // releaseTwice rolls out to green and then to blue. In between, the first version must get no session,
-// whether it runs on an old or a new worker.
+// whether it runs on an old or a new worker. Finally, an operator goes back to green.
 func (l *localRunner) releaseTwice(ctx context.Context) (string, error) {
 	const blue1, blue2, green1 = "news-blue1", "news-blue2", "news-green1"
 	return newsApp, l.withNewsSite(ctx, []string{blue1, green1}, func(s newsSite) error {
+		startOrder := func(domain string) order {
+			return order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
+				RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})}
+		}
 		start := func(domain string) error {
-			return s.insist(ctx, s.rng, order{"start " + newsApp, admin.StartRollout.Request(admin.RolloutRequest{Context: newsApp, To: domain, SkipJudgement: s.rng.IntN(2) == 0,
-				RolloutPlan: admin.RolloutPlan{Steps: []int{100}, Interval: new(float64), MinRequests: new(int)}})})
+			return errors.Join(s.insist(ctx, s.rng, startOrder(domain)), s.awaitFirstSteps(ctx))
+		}
+		startTooEarly := func() error {
+			if s.sendOrder(ctx, s.rng, startOrder("blue")) {
+				return errors.New("a rollout to the replaced version has started")
+			}
+			return nil
 		}
 		finish := func() error { return s.insist(ctx, s.rng, finishNewsRollout) }
-		killAt := s.rng.IntN(6)
+		killAt := s.rng.IntN(8)
 		for i, step := range []struct {
 			do   func() error
-			want string // the only worker that may get new sessions afterwards
+			want string // the workers that may get new sessions afterwards
 		}{
-			{func() error { return errors.Join(start("green"), s.awaitFirstSteps(ctx)) }, green1},
+			{func() error { return start("green") }, green1},
 			{finish, green1},
-			{func() error { return s.releaseAndRestore(ctx, blue1) }, green1},
+			{func() error { return s.restoreAfter(ctx, intentOrder("release", blue1, newsPath)) }, green1},
 			{func() error { return s.deploy(ctx, goodVersion, blue2) }, green1}, // with the first version
-			{func() error { return start("blue") }, green1},
-			{func() error { return errors.Join(s.deploy(ctx, goodVersion, blue2), s.awaitFirstSteps(ctx)) }, blue2},
-			{finish, blue2},
+			{startTooEarly, green1},
+			{func() error { return errors.Join(s.deploy(ctx, goodVersion, blue1, blue2), start("blue")) }, blue1 + " " + blue2},
+			{finish, blue1 + " " + blue2},
+			{func() error {
+				return s.restoreAfter(ctx, setLiveOrder(admin.LiveVersionRequest{Context: newsApp, To: "green"}))
+			}, green1},
 		} {
 			err := step.do()
 			if err == nil && i == killAt {
@@ -207,19 +219,19 @@ func (s newsSite) abortRollout(ctx context.Context) error {
 	return s.insist(ctx, s.rng, finishNewsRollout)
 }
 
-// releaseAndRestore returns the losing version to service, and undoes that with a backup.
-func (s newsSite) releaseAndRestore(ctx context.Context, loser string) error {
+// restoreAfter sends an order, and restores a backup from before it.
+func (s newsSite) restoreAfter(ctx context.Context, o order) error {
 	restore, err := s.backUp(ctx)
 	if err != nil {
 		return err
 	}
-	if err := s.insist(ctx, s.rng, intentOrder("release", loser, newsPath)); err != nil {
+	if err := s.insist(ctx, s.rng, o); err != nil {
 		return err
 	}
 	return restore()
 }
 
-// expectServer starts sessions at each replica once all have caught up. Only the named worker may serve them.
+// expectServer starts sessions at each replica once all have caught up. Only the named workers may serve them.
 func (s newsSite) expectServer(ctx context.Context, want string) error {
 	if err := s.awaitCaughtUp(ctx); err != nil {
 		return err

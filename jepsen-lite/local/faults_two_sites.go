@@ -102,8 +102,9 @@ func (l *localRunner) startPortals(ctx context.Context) (workers []*worker, err 
 	return workers, l.awaitRoutable(ctx, workers...)
 }
 
-// removePortals ends the drains that the rollouts and the operator have left, and shuts the workers down.
-func (l *localRunner) removePortals(ctx context.Context, workers []*worker) (err error) {
+// removePortals ends the live versions and the drains that are left, and shuts the workers down.
+func (l *localRunner) removePortals(ctx context.Context, workers []*worker) error {
+	err := l.endLiveVersions(ctx)
 	for _, w := range workers {
 		err = errors.Join(err, l.insist(ctx, l.rng, intentOrder("release", w.Name, w.spec.App)))
 		leaving := time.Now()

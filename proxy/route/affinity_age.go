@@ -104,7 +104,7 @@ func (e *selection) ownAcceptsNewSessions() bool {
 		return false
 	}
 	t := e.rolloutAt(string(c.context.Path))
-	return t == nil || !t.startsNoSessionsOn(c.node)
+	return t == nil || !t.startsNoSessionsOn(c.node.Record())
 }
 
 // appendLastUse appends a Set-Cookie value and a line feed if the time of last use of d.Node is due for

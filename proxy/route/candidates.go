@@ -78,6 +78,9 @@ func (c *candidate) describe(now int64) Candidate {
 	x.Why = string(c.context.Path) + " is " + c.status.String()
 	x.Reason = x.Why
 	if of := c.contextRecord(); of != nil {
+		if of.NotLive != fsm.HoldNone {
+			x.Why = describeNotLive(of)
+		}
 		x.applyHold(&of.Hold, of.Path, now)
 	}
 	return x

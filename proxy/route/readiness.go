@@ -44,8 +44,8 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 			if path != "" && !id.Selects(v.Aliases, c.Path) {
 				continue
 			}
-			if path == "" && blocks(c.Hold) {
-				continue // the whole worker does not wait for a context that is drained or held
+			if path == "" && (blocks(c.Hold) || c.NotLive != fsm.HoldNone) {
+				continue // the whole worker does not wait for a context that is drained, held or not live
 			}
 			name := id.Host + string(c.Path)
 			o := obstacles(&v, &c).AssumingReachable() // the proxy probes the worker again
@@ -56,6 +56,8 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 				ready = append(ready, Deployment{w.node, x.context, v.ID, x.status == enabled, w.balancer, x.aliases})
 			case record.Load < 0:
 				return nil, "has not reported a load factor yet"
+			case c.NotLive != fsm.HoldNone && !ifReleased:
+				return nil, describeNotLive(&c)
 			case o.Has(eligibility.Withheld) && !ifReleased:
 				return nil, "the rollout of " + name + " is " + t.state.RolloutOn(record, v.Aliases, c.Path).String()
 			case h.BlocksNewSessions():
@@ -74,8 +76,11 @@ func (t *Table) UnreadyOf(r fsm.JVMRoute, id appid.ID, ifReleased bool) (ready [
 	return ready, ""
 }
 
-// whyNoApplication returns why a worker has no application in service. It names a losing version first.
+// whyNoApplication returns why a worker has no application in service. It names a version that is not live first.
 func (t *Table) whyNoApplication(n *fsm.Node) string {
+	if c := firstNotLive(n); c != nil {
+		return describeNotLive(c)
+	}
 	for _, h := range t.state.LosingHolds(n.Route) {
 		if n.Context(h.Alias, h.Path) != nil {
 			name := h.Alias + string(h.Path)

@@ -70,13 +70,14 @@ func TestUnreadyIgnoresDrainsOnlyIfAsked(t *testing.T) {
 	}
 }
 
-func TestUnreadyNamesALosingVersionAndItsWayBack(t *testing.T) {
+func TestUnreadyNamesAVersionThatIsNotLive(t *testing.T) {
 	w := startRollout(t, 1)
 	w.act(t, fsm.RolloutRollBack)
 	w.act(t, fsm.RolloutFinish)
-	got := w.describeReadiness("", false)
-	if !strings.HasPrefix(got, "/shop stays out of service (") || !strings.HasSuffix(got, "`quorate release w1 --context /shop`") {
-		t.Errorf("got %q", got)
+	for _, path := range []fsm.Path{"", "/shop"} {
+		if got := w.describeReadiness(path, false); got != "its version of /shop is not live: no new sessions" {
+			t.Errorf("%q: got %q", path, got)
+		}
 	}
 }
 

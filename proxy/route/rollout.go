@@ -10,7 +10,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 
@@ -221,32 +220,12 @@ func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
 // redirects a client whose session has expired, which would be endless if anything else selected it.
 func (d *Decision) IsDraining() bool {
 	t := d.assignment.trial
-	return d.byRoute && (d.disabled || (t != nil && t.startsNoSessionsOn(d.Node)))
+	return d.byRoute && (d.disabled || (t != nil && t.startsNoSessionsOn(d.Node.Record())))
 }
 
 // startsNoSessionsOn reports whether t is a rollout that sends all new sessions to the other version.
-func (t *trial) startsNoSessionsOn(n *Node) bool {
-	return t.rollout != nil && !t.isSplit && t.versionOf(n) != newVersionIf(t.rollout.Percent() == 100)
-}
-
-// hasLostRollout reports whether the session's worker runs a version that has lost a rollout of the
-// request's application. Its domain then has no future, so the session must be able to leave it.
-func (e *selection) hasLostRollout(path string) bool {
-	aliases := e.table.state.LosingAliases(fsm.JVMRoute(e.route), e.balancer.Name, fsm.Path(path))
-	return slices.ContainsFunc(aliases, func(alias string) bool { return !e.isOfAnotherSite(alias) })
-}
-
-// isOfAnotherSite reports whether an alias belongs only to virtual hosts that the request cannot reach.
-func (e *selection) isOfAnotherSite(alias string) (isKnown bool) {
-	for i := range e.hostGroups {
-		if g := &e.hostGroups[i]; alias != "" && g.aliases.has(hostname.NormalizeAlias(alias)) {
-			if e.filter.admits(g) {
-				return false
-			}
-			isKnown = true
-		}
-	}
-	return isKnown
+func (t *trial) startsNoSessionsOn(n *fsm.Node) bool {
+	return t.rollout != nil && !t.isSplit && t.rollout.VersionOf(n) != newVersionIf(t.rollout.Percent() == 100)
 }
 
 // isWithheld reports whether a rollout keeps new sessions away from x, even if no other worker is available.

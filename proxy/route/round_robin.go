@@ -166,7 +166,7 @@ func (e *selection) loadCursor() cursor {
 // share a cursor, so that many quiet ones do not all start with the first worker. Each version and each
 // zone has its own, and so have the requests that are diverted from outliers.
 func (e *selection) cursorKey() uint64 {
-	key := 1 + uint64(e.version)
+	key := 1 + uint64(e.version) + 4*uint64(e.neighbors.version)
 	for i := range e.hostGroups {
 		if p := &e.hostGroups[i]; e.filter.admits(p) {
 			key += p.setHash

@@ -73,7 +73,9 @@ func TestNextRolloutStartsWithoutOutcomes(t *testing.T) {
 	w := startRollout(t, 1)
 	w.complete(pathRequest("/shop"), true)
 	w.act(t, fsm.RolloutRollBack)
-	w.apply(t, w.state.Rollout("/shop").Command(fsm.RolloutStart, fsm.Figures{}))
+	again := *w.state.Rollout("/shop")
+	again.ReusesWorkers = true
+	w.apply(t, again.Command(fsm.RolloutStart, fsm.Figures{}))
 	if got := w.stepOutcomes(t).Old.All(); got.Requests != 0 {
 		t.Errorf("got %v", got)
 	}

@@ -98,6 +98,9 @@ func (n *Node) reachableStatusAndReason() (status, why string) {
 	case n.deniesAll():
 		return statusForLoad(n.load), eligibility.DeniesAll.WhyNot(eligibility.Obstacles.CanServe)
 	case n.enabled == 0:
+		if c := firstNotLive(n.Record()); c != nil {
+			return statusForLoad(n.load), describeNotLive(c)
+		}
 		return statusForLoad(n.load), "no enabled application"
 	case n.slow:
 		return StatusSlow, "responds slowly to health checks; it keeps its sessions, and new sessions prefer other workers"

@@ -50,6 +50,7 @@ var flagNames = map[string]nameSource{
 	"agent --scheme":         words("http", "https", "ajp"),
 	"demo --replicas":        words("1", "3", "5", "7"),
 	"replay report --output": words("text", "json", "html"),
+	"rollout set-live --to":  domainNames,
 	"rollout start --to":     domainNames,
 }
 
@@ -72,6 +73,7 @@ var argumentNames = map[string][]nameSource{
 	"rollout promote":    {rolloutPaths},
 	"rollout resume":     {rolloutPaths},
 	"rollout rollback":   {rolloutPaths},
+	"rollout set-live":   {contextPaths},
 	"rollout start":      {contextPaths},
 	"rollout status":     {rolloutPaths},
 	"tokens add":         {words()},

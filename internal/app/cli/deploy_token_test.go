@@ -170,6 +170,7 @@ func foreignChanges(backup string) []foreignChange {
 		{"POST /api/v1/rollouts/promote", "", billing, 200},
 		{"POST /api/v1/rollouts/rollback", "", billing, 200},
 		{"POST /api/v1/rollouts/finish", "", billing, 200},
+		{"POST /api/v1/rollouts/set-live", "", `{"context": "portal.example/billing", "all": true}`, 200},
 
 		{"POST /api/v1/settings", "", `shared: {no_context_status: 410}`, 200},
 		{"POST /api/v1/workers", "", `{"name": "static", "url": "http://127.0.0.1:1", "contexts": ["/static"]}`, 200},

@@ -100,7 +100,7 @@ func TestMaintenanceOfAZoneRespectsEarlierHolds(t *testing.T) {
 	runAgainst(s, "hold --zone dc1 --context /shop").want(t, 0)
 	wantHolds(t, s, "w", "w1/shop", "w2/shop")
 	runAgainst(s, "drain w2 --context /api --no-wait").want(t, 0)
-	runAgainst(s, "release --zone dc1 --wait --timeout 30s").want(t, 0, "w1 released, and accepts", "w2 is released, but all")
+	runAgainst(s, "release --zone dc1 --wait --timeout 30s").want(t, 0, "w1 released, and accepts", "w2 is released, but none")
 }
 
 // startBackend returns the address of a server that responds to every request with 200.

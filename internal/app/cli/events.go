@@ -193,7 +193,7 @@ func detailOf(e *admin.Event) string {
 	if e.Op == observation.Problem || e.Op == observation.Solved {
 		detail = strings.Join(textfmt.NonEmpty(e.Code, detail), ": ")
 	}
-	aliasLimitsScope := e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout || e.Op == fsm.EventRoll
+	aliasLimitsScope := e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout || e.Op == fsm.EventRoll || e.Op == fsm.EventLiveVersion
 	switch {
 	case e.Alias != "" && (e.Op == observation.Unavailable || e.Op == observation.Available):
 		return "on " + e.Alias + ": " + detail

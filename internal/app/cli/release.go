@@ -36,9 +36,9 @@ func releaseCommand(g *globals) *cobra.Command {
 		Short:      "Return a drained or held worker or application to service",
 		GroupID:    groupChange,
 		Long: `Routing again follows the state that the worker reports, so a context that the
-worker has disabled stays disabled. A version that has lost a rollout stays out
-of service unless --context names it. --zone keeps the drains and holds that
-an operator has set without --zone.
+worker has disabled stays disabled. A version that a rollout has replaced or
+rolled back stays out of service; see quorate rollout set-live. --zone keeps the
+drains and holds that an operator has set without --zone.
 
 With --wait, the command returns when the worker accepts new sessions on every
 replica and has passed its health checks. After --timeout it exits with 1.
@@ -110,7 +110,7 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 type releasedWorker struct {
 	name string
 	raw  []byte
-	kept keptHolds
+	kept losingVersions
 }
 
 // releaseEach releases the workers until the first error. The result omits those whose own hold outlasts the
@@ -136,7 +136,7 @@ func (r *releaser) releaseEach(ctx context.Context, workers []string) (released 
 		for _, v := range now.Returned {
 			r.g.printWarning(fmt.Sprintf("this releases %s%s of %s, a version that was %s", v.Alias, v.Context, r.worker, v.Reason))
 		}
-		released = append(released, releasedWorker{r.worker, raw, keptHolds{now.Losing, now.Shields}})
+		released = append(released, releasedWorker{r.worker, raw, losingVersions(now.Losing)})
 	}
 	if kept == nil {
 		return released, nil
@@ -174,10 +174,15 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 		r.worker = w.name
 		earlier, kept := r.holdsIn(&before), ""
 		if r.Path == "" {
-			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.worker != "" && w.kept.has(x.Path) })
+			earlier = slices.DeleteFunc(earlier, func(x holdTarget) bool { return x.worker != "" && w.kept.drained().has(x.Path) })
 			kept = w.kept.describe()
+		} else if notLive := w.kept.notLiveOf(&r.holdTarget); len(notLive) > 0 && slices.ContainsFunc(earlier, r.releaseCovers) {
+			kept = notLive.describe()
+		} else if len(notLive) > 0 { // the command has had no effect
+			releaseErr = cmp.Or(releaseErr, notLive.errorFor(w.name))
+			continue
 		}
-		done, more := r.describeRelease(earlier, listErr == nil && kept == "")
+		done, more := r.describeRelease(earlier, listErr == nil && len(w.kept.drained()) == 0)
 		if err := r.g.printResult(w.raw, "%s %s: %s.%s%s", r, done, r.describeService(after), more, kept); err != nil {
 			return err
 		}
@@ -185,24 +190,38 @@ func (r *releaser) releaseAndReport(ctx context.Context, workers []string) error
 	return releaseErr
 }
 
-// keptHolds are the drains and holds that outlast the release of a whole worker.
-type keptHolds struct {
-	losing  []admin.LosingVersion
-	shields []admin.Shield
+// losingVersions are the applications of a worker that stay out of service after its release.
+type losingVersions []admin.LosingVersion
+
+// drained returns those that a rollout has drained, as it does until the upgrade is finalized. The release of
+// the whole worker keeps these drains.
+func (k losingVersions) drained() losingVersions {
+	return slices.DeleteFunc(slices.Clone(k), func(v admin.LosingVersion) bool { return !v.Drained })
 }
 
-func (k keptHolds) has(path string) bool {
-	return slices.ContainsFunc(k.losing, func(v admin.LosingVersion) bool { return v.Context == path }) ||
-		slices.ContainsFunc(k.shields, func(s admin.Shield) bool { return s.Context == path })
+// notLiveOf returns those that the target's --context selects, and that no release can return to service.
+func (k losingVersions) notLiveOf(i *holdTarget) losingVersions {
+	return slices.DeleteFunc(slices.Clone(k), func(v admin.LosingVersion) bool {
+		isOtherSite := i.Alias != "" && v.Alias != "" && !strings.EqualFold(i.Alias, v.Alias)
+		return v.Drained || v.Context != i.Path || isOtherSite
+	})
+}
+
+func (k losingVersions) has(path string) bool {
+	return slices.ContainsFunc(k, func(v admin.LosingVersion) bool { return v.Context == path })
+}
+
+// errorFor returns the error of a release that was meant to return the first version to service on a worker.
+func (k losingVersions) errorFor(worker string) error {
+	v := k[0]
+	return textfmt.WithHint(fmt.Errorf("release: %s%s gets no new sessions on %s, because %s", v.Alias, v.Context, worker, v.Reason),
+		"Start a rollout to that worker, or run `"+v.Command+"`")
 }
 
 // describe returns further lines with the applications that stay out of service, and their way back.
-func (k keptHolds) describe() (lines string) {
-	for _, v := range k.losing {
+func (k losingVersions) describe() (lines string) {
+	for _, v := range k {
 		lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
-	}
-	for _, s := range k.shields {
-		lines += fmt.Sprintf("\n%s%s stays out of service: its new visitors could reach the losing version of %s.\nTo release it anyway: %s", s.Alias, s.Context, s.Losing, s.Command)
 	}
 	return lines
 }

@@ -35,20 +35,20 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 }
 
 // findKept returns the drains and holds that would outlast the release of the whole worker.
-func (r *releaser) findKept(ctx context.Context) (keptHolds, error) {
+func (r *releaser) findKept(ctx context.Context) (losingVersions, error) {
 	if r.Path != "" || r.WorkerOnly {
-		return keptHolds{}, nil
+		return nil, nil
 	}
 	now, _, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: r.worker})
-	return keptHolds{now.Losing, now.Shields}, err
+	return losingVersions(now.Losing), err
 }
 
 // describeEnding lists those of the cluster's drains and holds that the release would end.
-func (r *releaser) describeEnding(holds []admin.Intent, kept keptHolds) string {
+func (r *releaser) describeEnding(holds []admin.Intent, kept losingVersions) string {
 	var ended []string
 	for _, h := range holds {
 		held := holdTarget{worker: h.Route, Path: h.Context, Alias: h.Alias}
-		if r.releaseCovers(held) && !kept.includes(h) {
+		if r.releaseCovers(held) && !kept.drained().includes(h) {
 			ended = append(ended, fmt.Sprintf("\n- %s: %s", &held, holdNote(&h.Hold)))
 		}
 	}
@@ -62,7 +62,7 @@ func (r *releaser) describeEnding(holds []admin.Intent, kept keptHolds) string {
 }
 
 // includes reports whether h is one of the holds. The status omits the alias if the worker has one site at the path.
-func (k keptHolds) includes(h admin.Intent) bool {
+func (k losingVersions) includes(h admin.Intent) bool {
 	if h.Alias == "" {
 		return k.has(h.Context)
 	}

@@ -11,7 +11,7 @@ func TestPreviewOfAReleaseOmitsTheHoldsThatStay(t *testing.T) {
 		{Route: "w1", Context: "/shop", Alias: "a.example", Hold: admin.Hold{Mode: "drain"}},
 		{Route: "w1", Context: "/shop", Alias: "b.example", Hold: admin.Hold{Mode: "drain"}},
 	}
-	kept := keptHolds{losing: []admin.LosingVersion{{Context: "/shop", Alias: "a.example"}}}
+	kept := losingVersions{{Context: "/shop", Alias: "a.example", Drained: true}, {Context: "/shop", Alias: "b.example"}}
 	r := &releaser{holdTarget: holdTarget{worker: "w1"}}
 	wantText(t, r.describeEnding(holds, kept), "It would end:\n- b.example/shop of w1: drain...")
 	r.ForZone = true

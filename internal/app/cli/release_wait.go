@@ -29,6 +29,9 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 	}
 	var names []string
 	for _, w := range released {
+		if notLive := w.kept.notLiveOf(&r.holdTarget); len(notLive) > 0 {
+			return notLive.errorFor(w.name)
+		}
 		names = append(names, w.name)
 		wait.aliases[w.name] = r.awaited.Alias
 	}
@@ -39,9 +42,9 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 		r.worker = worker
 		result := "released, and accepts new sessions after " + textfmt.Duration(time.Since(began))
 		if !now.Ready && r.waitFor != "" {
-			result = "is released, but " + r.waitFor + " is still held or draining"
+			result = "is released, but " + r.waitFor + " gets no new sessions"
 		} else if !now.Ready {
-			result = "is released, but all its applications are still held or draining"
+			result = "is released, but none of its applications gets new sessions"
 		} else if caveat := maintenance(worker); caveat != "" {
 			result = "is released and ready after " + textfmt.Duration(time.Since(began))
 			r.g.printWarning(caveat)
@@ -51,7 +54,7 @@ func (r *releaser) releaseAndWait(ctx context.Context, workers []string) error {
 			mayHaveSites = slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.HasSites })
 			r.warnIfOutsideSites(worker, list.Workers)
 		}
-		return r.g.printResult(raw, "%s %s.%s", r, result, keptHolds{now.Losing, now.Shields}.describe())
+		return r.g.printResult(raw, "%s %s.%s", r, result, losingVersions(now.Losing).describe())
 	})
 }
 
@@ -111,7 +114,7 @@ func (r *releaser) awaits(c *admin.Context) bool {
 // staysOut reports whether a worker is back, and the release has kept all awaited applications out of service.
 // They will accept no new sessions, however long the command waits.
 func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
-	kept := keptHolds{now.Losing, now.Shields}
+	kept := losingVersions(now.Losing)
 	at := slices.IndexFunc(workers, func(w admin.Worker) bool { return w.Route == now.Route })
 	if at < 0 || workers[at].Hold != nil {
 		return false
@@ -121,7 +124,7 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 		if !r.awaits(&c) {
 			continue
 		}
-		isKept := c.Hold != nil && (r.WorkerOnly || kept.covers(&c))
+		isKept := kept.covers(&c) || (c.Hold != nil && r.WorkerOnly)
 		if !isKept || c.Obstacles&(eligibility.Down|eligibility.Unreachable|eligibility.Silent) != 0 {
 			return false
 		}
@@ -131,10 +134,9 @@ func (r *releaser) staysOut(now *admin.Readiness, workers []admin.Worker) bool {
 }
 
 // covers reports whether one of the holds applies to c, and not to another site at the same path.
-func (k keptHolds) covers(c *admin.Context) bool {
+func (k losingVersions) covers(c *admin.Context) bool {
 	selects := func(alias, path string) bool {
 		return appid.ID{Host: alias, Path: fsm.Path(path)}.Selects(c.Aliases, fsm.Path(c.Path))
 	}
-	return slices.ContainsFunc(k.losing, func(v admin.LosingVersion) bool { return selects(v.Alias, v.Context) }) ||
-		slices.ContainsFunc(k.shields, func(s admin.Shield) bool { return selects(s.Alias, s.Context) })
+	return slices.ContainsFunc(k, func(v admin.LosingVersion) bool { return selects(v.Alias, v.Context) })
 }

@@ -153,6 +153,7 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	printUnregisteredWeights(out, list.AwayWeights)
 	printApplicationHolds(out, list.Applications)
 	printRolloutLines(out, list.Rollouts)
+	printTruncatedList(out, describeIdleVersions(list.LiveVersions, liveVersionLine))
 	printRollLines(out, list.Rolls)
 	return err
 }

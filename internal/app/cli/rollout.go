@@ -20,7 +20,7 @@ func rolloutCommand(g *globals) *cobra.Command {
 		Long: `A rollout sends a growing percentage of an application's new sessions to the
 workers of a new version. Existing sessions stay on their version. The cluster
 advances the rollout and rolls it back, so no command needs to keep running.
-Without a subcommand, it lists the rollouts.`,
+Without a subcommand, it lists the rollouts and the live versions.`,
 		Example: `  quorate rollout start /shop --to green
   quorate rollout
   quorate rollout rollback /shop
@@ -34,7 +34,8 @@ Without a subcommand, it lists the rollouts.`,
 		rolloutActionCommand(g, admin.ResumeRollout, "resume", "Continue a rollout that is paused or in doubt"),
 		rolloutActionCommand(g, admin.PromoteRollout, "promote", "Begin the next step now"),
 		rolloutActionCommand(g, admin.RollBackRollout, "rollback", "Send all new sessions to the old version again"),
-		rolloutActionCommand(g, admin.FinishRollout, "finish", "End a rollout, and leave the losing version drained"))
+		rolloutActionCommand(g, admin.FinishRollout, "finish", "End a rollout, and keep its result until the next one"),
+		rolloutSetLiveCommand(g))
 	return c
 }
 
@@ -47,8 +48,9 @@ func rolloutStartCommand(g *globals) *cobra.Command {
 		Long: `APPLICATION is a context path such as /shop, or a host name and a path such as
 shop.example/. The host name is required if several sites have the path.
 
-Start the rollout before the new version's workers, so that they receive no
-sessions too early. The flags override "rollout" in shared.applications.
+Start an application's first rollout before the new version's workers, so that
+they receive no sessions too early. For a later one, first deploy to the idle
+workers. The flags override "rollout" in shared.applications.
 
 The command waits, and exits with 0 when the rollout is complete, or with 1
 after a rollback. Ctrl-C only stops waiting.`,
@@ -71,7 +73,7 @@ after a rollback. Ctrl-C only stops waiting.`,
 	cookie := f.String("preview-cookie", "", "cookie that marks a tester, as `NAME=VALUE`")
 	f.BoolVar(&q.Manual, "manual", false, "advance only with quorate rollout promote")
 	deadline := f.Duration("deadline", 0, "roll back unless the rollout is complete after this time (default: none)")
-	f.BoolVar(&q.ReuseWorkers, "reuse-workers", false, "use running workers that lost an earlier rollout, without a new deployment")
+	f.BoolVar(&q.ReuseWorkers, "reuse-workers", false, "roll out what runs on these workers, although it was replaced or rolled back")
 	f.BoolVar(&q.SkipJudgement, "skip-judgement", false, "continue even if the new version seems to harm its users")
 	f.BoolVar(&noWait, "no-wait", false, "start the rollout and return immediately")
 	f.StringVar(&q.Reason, "reason", "", "`TEXT` to record in the history")

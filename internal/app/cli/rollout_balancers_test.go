@@ -34,9 +34,9 @@ func TestBalancersHaveSeparateRollouts(t *testing.T) {
 		runAgainst(s, "rollout rollback "+stage).want(t, 0, "(balancer stage): rolled back")
 		runAgainst(s, "rollout status --wait "+stage).want(t, 1, "rolled back")
 		runAgainst(s, "rollout promote "+prod).want(t, 0, "100% to green")
-		runAgainst(s, "rollout finish "+prod).want(t, 0, "out of service on prod-blue")
-		runAgainst(s, "rollout finish "+app).want(t, 0, "out of service on stage-green")
-		wantHolds(t, s, "", "prod-blue/shop", "stage-green/shop")
+		runAgainst(s, "rollout finish "+prod).want(t, 0, "No new sessions for prod-blue")
+		runAgainst(s, "rollout finish "+app).want(t, 0, "No new sessions for stage-green")
+		wantNotLive(t, s, "prod-blue/shop", "stage-green/shop")
 	}
 }
 

@@ -55,10 +55,17 @@ func (g *globals) showRollouts(ctx context.Context, args []string, balancer stri
 	if err == nil && len(list) == 0 && balancer != "" {
 		err = g.checkBalancerExists(ctx, balancer)
 	}
+	var live []admin.LiveVersion
+	if err == nil && !wait {
+		live, err = g.liveVersionsAt(ctx, id, selected)
+	}
 	switch {
 	case err != nil:
 		return err
 	case len(list) == 0 && len(args) > 0:
+		if g.output != "json" {
+			printLiveVersions(g.stdout, live)
+		}
 		return fmt.Errorf("rollout status: no rollout of %s", appid.InBalancer(strconv.Quote(args[0]), balancer))
 	case wait && len(list) > 1:
 		var choices []string
@@ -69,13 +76,14 @@ func (g *globals) showRollouts(ctx context.Context, args []string, balancer stri
 	case wait:
 		return g.followRollout(ctx, &list[0])
 	case g.output == "json":
-		return g.printJSON(admin.Rollouts{Rollouts: list})
+		return g.printJSON(admin.Rollouts{Rollouts: list, LiveVersions: live})
 	case len(list) == 0:
 		fmt.Fprintln(g.stdout, appid.InBalancer("There are no rollouts", balancer)+".")
 	}
 	for i := range list {
 		fmt.Fprintln(g.stdout, describeRollout(&list[i]))
 	}
+	printLiveVersions(g.stdout, live)
 	return nil
 }
 
@@ -178,7 +186,7 @@ func describeRollout(r *admin.Rollout) string {
 		if r.Percent == 0 {
 			losers = r.New
 		}
-		line := fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", rolloutTitle(r), workers(losers))
+		line := fmt.Sprintf("Rollout of %s finished. No new sessions for %s.", rolloutTitle(r), workers(losers))
 		return strings.Join(append([]string{line}, r.Warnings...), "\n")
 	}
 	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}

@@ -106,7 +106,7 @@ func TestFollowingARolloutIgnoresItsSuccessor(t *testing.T) {
 		if err := g.followRollout(t.Context(), &r); err != nil {
 			t.Error(err)
 		}
-		wantText(t, output, "Rollout of /shop: paused ...\nlb1: refused\nRollout of /shop finished. The application stays out of service on old.\n")
+		wantText(t, output, "Rollout of /shop: paused ...\nlb1: refused\nRollout of /shop finished. No new sessions for old.\n")
 	})
 }
 
@@ -124,7 +124,7 @@ func TestRolloutShowsOtherApplicationsAndWarningsOnce(t *testing.T) {
 			}
 		}
 		r.State = "finished"
-		wantText(t, describeRollout(&r), "...out of service on new.\nWarning: exposed.")
+		wantText(t, describeRollout(&r), "...No new sessions for new.\nWarning: exposed.")
 	})
 }
 

@@ -30,7 +30,7 @@ func TestRolloutCommands(t *testing.T) {
 				OnFailure: new("hold"), PreviewClients: []string{"192.0.2.1/32"}, PreviewCookie: new("qa=1")},
 		} {
 			var got admin.Rollout
-			result := runAgainst(s, "rollout start /flags --to-workers flags-new --manual --reason v2 --no-wait -o json "+flags)
+			result := runAgainst(s, "rollout start /flags --to-workers flags-new --manual --reuse-workers --reason v2 --no-wait -o json "+flags)
 			result.decode(t, &got)
 			if !reflect.DeepEqual(got.RolloutPlan, want) || got.Target != "flags-new" || !got.Manual || got.Reason != "v2" {
 				t.Errorf("with %q: %s", flags, result.stdout)
@@ -60,11 +60,11 @@ func TestRolloutCommands(t *testing.T) {
 			{"promote /shop", "running at 100%", "rollout promote /shop"},
 			{"promote /shop", "complete at 100%", "rollout finish /shop"},
 			{"status /shop --wait", "complete at 100%", "rollout rollback /shop"},
-			{"finish /shop", "finished", "out of service on shop-old"},
+			{"finish /shop", "finished", "No new sessions for shop-old"},
 		} {
 			runAgainst(s, "rollout "+step.command).want(t, 0, step.progress, step.next)
 		}
-		wantHolds(t, s, "shop", "shop-old/shop")
+		wantNotLive(t, s, "shop-old/shop")
 	})
 
 	t.Run("waiting for a rollout that is finished ends with its result", func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestRolloutCommands(t *testing.T) {
 		if len(list.Rollouts) != 1 || list.Rollouts[0].State != "rolled_back" {
 			t.Errorf("the rollouts are %+v", list.Rollouts)
 		}
-		runAgainst(s, "rollout finish /bad").want(t, 0, "out of service on bad-new")
+		runAgainst(s, "rollout finish /bad").want(t, 0, "No new sessions for bad-new")
 	})
 }
 

@@ -56,7 +56,7 @@ func TestSitesAtOnePathHaveSeparateRollouts(t *testing.T) {
 	runAgainst(s, "rollout status sso.example/ --wait").want(t, 1, "rolled back")
 	runAgainst(s, "rollout finish git.example/").want(t, 0, "Rollout of git.example/ finished")
 	runAgainst(s, "rollout finish /").want(t, 0, "Rollout of sso.example/ finished")
-	wantHolds(t, s, "", "git-1/", "sso-2/")
+	wantNotLive(t, s, "git-1/", "sso-2/")
 }
 
 func TestRolloutIgnoresASiteThatRegistersLater(t *testing.T) {
@@ -69,7 +69,7 @@ func TestRolloutIgnoresASiteThatRegistersLater(t *testing.T) {
 		s.AddWorker(t, servertest.Worker{Name: "sso-1", Contexts: []string{"/"}, Alias: "localhost,sso.example"})
 		runAgainst(s, "rollout promote /").want(t, 0, "Old version (git-1)")
 		runAgainst(s, "rollout finish /").want(t, 0)
-		wantHolds(t, s, "", "git-1/")
+		wantNotLive(t, s, "git-1/")
 	}
 }
 
@@ -186,24 +186,6 @@ func TestChangesNameTheApplicationsThatBecomeUnavailable(t *testing.T) {
 	runAgainst(s, apply("[]")).want(t, 0)
 	wantImpact("restore --yes "+backup, "git.example/")
 	wantImpact("workers remove sso-1", "sso.example/")
-}
-
-// This is the blue/green procedure of the manual, which names no host.
-func TestWaitingForARolloutsDrainDoesNotOutlastTheNextRollout(t *testing.T) {
-	s := servertest.Start(t)
-	for _, name := range []string{"blue", "green"} {
-		s.AddWorker(t, servertest.Worker{Name: name, Domain: name, Contexts: []string{"/shop"}, Alias: "localhost,shop.example"})
-	}
-	runAgainst(s, "rollout start /shop --to green --steps 100 --manual --no-wait").want(t, 0)
-	runAgainst(s, "rollout promote /shop").want(t, 0)
-	runAgainst(s, "rollout finish /shop").want(t, 0)
-	runAgainst(s, "drain --domain blue --context /shop --idle 0s").want(t, 0)
-	wantHolds(t, s, "", "blue/shop")
-	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait").want(t, 0, "blue may still run the version that has lost")
-	wantHolds(t, s, "", "blue/shop")
-	runAgainst(s, "rollout rollback /shop").want(t, 0)
-	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait --reuse-workers").want(t, 0)
-	wantHolds(t, s, "")
 }
 
 func TestResumedRollLeavesAnotherSiteOfTheWorkerInService(t *testing.T) {

@@ -167,6 +167,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 			fmt.Fprintln(w, rolloutCommands(&r))
 		}
 	}
+	printTruncatedList(w, describeIdleVersions(s.LiveVersions, describeLiveVersion))
 	printRollLines(w, s.Rolls)
 	printTruncatedList(w, s.Notices)
 	if isStandalone(s) {

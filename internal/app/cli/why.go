@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
@@ -234,6 +236,10 @@ its routing and the events around it. This requires the drain role.`,
 				for _, release := range losingReleases(&why, g.knownWorkers(cmd.Context())) {
 					fmt.Fprintln(g.stdout, "To return a version that has lost a rollout:", release)
 				}
+			}
+			if why.Status != nil && *why.Status == http.StatusServiceUnavailable && why.Context != "" && q.At == "" {
+				live, _ := g.liveVersionsAt(cmd.Context(), appid.ID{Host: q.Host, Path: fsm.Path(why.Context)}, "") // an error only omits the advice
+				printTruncatedList(g.stdout, describeIdleVersions(live, describeLiveVersion))
 			}
 			if len(args) == 1 && slices.ContainsFunc(g.knownWorkers(cmd.Context()), func(w admin.Worker) bool { return w.Route == args[0] }) {
 				show := textfmt.Command("quorate", "workers").Operands(args[0])

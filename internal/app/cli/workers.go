@@ -125,6 +125,7 @@ func filterByWorker(list *admin.Workers, name string) error {
 	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
 	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
 	list.Applications, list.Rollouts = nil, nil
+	list.LiveVersions = nil
 	return nil
 }
 
@@ -324,6 +325,7 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	printRefused(w, list.Refused)
 	printApplicationHolds(w, list.Applications)
 	printRolloutLines(w, list.Rollouts)
+	printTruncatedList(w, describeIdleVersions(list.LiveVersions, liveVersionLine))
 	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x admin.Worker) bool { return x.Status == route.StatusStandby }) {
 		fmt.Fprintln(w, "In a rollout, the old version keeps its share even if it has only standbys.")
 	}
@@ -393,6 +395,9 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
 		if k.Health != nil {
 			t.Note(k.Health.Reason)
+		}
+		if k.NotLive {
+			t.Note("This is not the live version; see `quorate rollout status`.")
 		}
 		if k.Hold != nil {
 			i := holdTarget{worker: x.Route, Path: k.Path}

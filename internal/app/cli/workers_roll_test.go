@@ -262,7 +262,7 @@ func TestWorkersRoll(t *testing.T) {
 		runAgainst(s, "rollout start /both --to canary --manual --no-wait").want(t, 0)
 		runRoll(t, s, "--context /both", nil).wantOrder(t).want(t, 1, "r1 has the old version in the rollout")
 		runAgainst(s, "rollout rollback /both").want(t, 0)
-		runRoll(t, s, "--context /both --domain canary", nil).wantOrder(t, "r3", "r4").want(t, 0, "/both stays drained by rollout")
+		runRoll(t, s, "--context /both --domain canary", nil).wantOrder(t, "r3", "r4").want(t, 0, "/both gets no new sessions there")
 	})
 
 	t.Run("an only worker needs --allow-outage", func(t *testing.T) {

@@ -282,7 +282,8 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 	return list
 }
 
-// rolloutChanges lists the rollouts that started, changed or were finished between two states.
+// rolloutChanges lists the rollouts that started, changed or were finished between two states, and the
+// live versions that changed.
 func rolloutChanges(a, b *fsm.State) (list []Change) {
 	add := func(r *fsm.Rollout, detail string) {
 		detail = appid.InBalancer(detail, appid.RolloutQualifier(b, r))
@@ -299,6 +300,12 @@ func rolloutChanges(a, b *fsm.State) (list []Change) {
 			add(r, r.String())
 		} else if old.String() != r.String() {
 			add(r, old.String()+" -> "+r.String())
+		}
+	}
+	for _, v := range b.LiveVersions() {
+		if was := a.LiveVersionBefore(v).String(); was != v.String() {
+			detail := appid.InBalancer(was+" -> "+v.String(), appid.Qualifier(b, appid.ID{Host: v.Alias, Path: v.Path}, v.Balancer))
+			list = append(list, Change{Change: "changed", Context: string(v.Path), Detail: strings.Join(textfmt.NonEmpty("live version", v.Alias, detail), " "), ops: []string{fsm.EventLiveVersion}})
 		}
 	}
 	return list

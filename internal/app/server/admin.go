@@ -38,7 +38,6 @@ func (s *Server) openAdmin() error {
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
 		CheckMove:        clusterstatus.CheckMove,
-		Shields:          s.shields,
 		Responds:         s.proxy.Responds,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRolloutWithWarnings,

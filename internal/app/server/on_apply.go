@@ -125,6 +125,8 @@ func logEvent(log *slog.Logger, before *fsm.State, a raftnode.Applied, c *fsm.Co
 		message, args = "host name forgotten", []any{"alias", v.Alias, "by", c.By, "reason", c.Reason, "index", a.Index}
 	case fsm.EventRoll:
 		message, args = "rolling deployment changed", []any{"context", string(v.Context), "alias", v.Alias, "what", v.Detail, "by", c.By, "index", a.Index}
+	case fsm.EventLiveVersion:
+		message, args = "live version changed", []any{"context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "what", v.Detail, "by", c.By, "index", a.Index}
 	case fsm.EventRollout:
 		message, args = "rollout changed", []any{"context", string(v.Context), "alias", v.Alias, "what", v.Detail, "by", c.By, "index", a.Index}
 		if strings.HasPrefix(v.Detail, fsm.RolledBack) {

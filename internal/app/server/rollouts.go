@@ -38,6 +38,7 @@ func (s *Server) observeRollouts() rollout.Observation {
 		HasLeader: s.replica.HasLeader(),
 		Failed:    view.FailedByApplication(),
 		Unproven:  view.UnprovenByApplication(),
+		Entrances: view.Table.EntrancesOf,
 		IsWarming: func(r fsm.JVMRoute, p fsm.Path) bool {
 			return view.Table.SlowStart(r, time.Now().UnixMilli())[string(p)] > 0
 		},
@@ -63,9 +64,4 @@ func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) admi
 // describeRoll describes a rolling deployment, with the judgement of its updated workers.
 func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
 	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
-}
-
-// shields implements admin.Config.Shields.
-func (s *Server) shields(st *fsm.State, r fsm.JVMRoute) []admin.Shield {
-	return clusterstatus.Shields(st, s.proxy.Table(), r)
 }

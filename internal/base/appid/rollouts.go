@@ -16,6 +16,14 @@ func OfRollout(s *fsm.State, r *fsm.Rollout) ID {
 	return ID{r.Alias, r.Path}
 }
 
+// OfLiveVersion returns the selector for a live version of s.
+func OfLiveVersion(s *fsm.State, v *fsm.LiveVersion) ID {
+	if v.Alias == "" && slices.ContainsFunc(s.LiveVersionsAt(v.Path), func(other *fsm.LiveVersion) bool { return other.Alias != "" }) {
+		return ID{DefaultHost, v.Path}
+	}
+	return ID{v.Alias, v.Path}
+}
+
 // InBalancer returns the name of an application for messages, with a balancer unless that is "".
 func InBalancer(name, balancer string) string {
 	if balancer == "" {

@@ -142,6 +142,7 @@ func InRecord(n *fsm.Node, c *fsm.Context) Obstacles {
 		Disabled.If(c.Status == fsm.Disabled) |
 		Held.If(n.Hold.Mode == fsm.HoldAll || c.Hold.Mode == fsm.HoldAll) |
 		Drained.If(n.Hold.Mode == fsm.HoldDrain || c.Hold.Mode == fsm.HoldDrain) |
+		Withheld.If(c.NotLive != fsm.HoldNone) |
 		Standby.If(n.Load == 0)
 }
 

@@ -164,7 +164,6 @@ func (c *cluster) adminConfig() admin.Config {
 		},
 		CheckKeep: func(*fsm.Command, int, []string) string { return "" },
 		CheckMove: func(*fsm.State, *fsm.Roll) string { return "" },
-		Shields:   func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
 		Responds:  func(context.Context, fsm.JVMRoute) bool { return true },
 		Failed:    func(*fsm.Command) []fsm.JVMRoute { return nil },
 		Traffic:   func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },

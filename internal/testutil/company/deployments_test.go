@@ -8,27 +8,36 @@ import (
 
 // The operations in this file follow deploying.md.
 
-// startRollout starts a rollout to the worker of x, or to its domain.
+// groupOf returns the worker of x or its domain, and the flags that name it.
+func (w *world) groupOf(x *instance, o options) (group, []string) {
+	g, words := group{domain: x.worker.domain}, []string{"--to", x.worker.domain}
+	if o.byName {
+		g, words = group{workers: []string{x.worker.name}}, []string{"--to-workers", x.worker.name}
+	}
+	return g, appendIf(words, w.twinOf(x.app) != nil, "--balancer "+x.app.balancer)
+}
+
+// startRollout starts a rollout to the worker of x, or to its domain. The rollouts of the previous schema
+// version have a test of their own, in upgrade_test.go.
 func (w *world) startRollout(x *instance, o options) {
 	a := x.app
 	if a.canary.isActive() || !a.isDeployed() {
 		return
 	}
-	c := &canary{onFailure: o.mode(), seen: map[*instance]bool{}}
-	words := []string{"rollout start", w.selectorOf(a), "--manual --no-wait --steps 50,100"}
-	if o.byName {
-		c.workers = []string{x.worker.name}
-		words = append(words, "--to-workers", x.worker.name)
-	} else {
-		c.domain = x.worker.domain
-		words = append(words, "--to", c.domain)
-	}
-	words = appendIf(words, w.twinOf(a) != nil, "--balancer "+a.balancer)
+	w.finalize(x, o)
+	target, flags := w.groupOf(x, o)
+	c := &canary{group: target, onFailure: o.mode()}
+	words := append([]string{"rollout start", w.selectorOf(a), "--manual --no-wait --steps 50,100"}, flags...)
 	words = appendIf(words, o.reuses, "--reuse-workers")
 	words = appendIf(words, o.holds, "--on-failure hold")
 	output, err := w.quorate(words...)
-	hasOldVersion := a.has(func(x *instance) bool { return x.isAvailable() && !x.isWithheld() && !c.isNew(x) })
-	if hasOldVersion {
+	hasOldVersion := a.has(func(x *instance) bool { return x.isAvailable() && !c.isNew(x) })
+	switch revives := !o.reuses && a.has(func(x *instance) bool { return x.isDeployed && x.isOutdated && c.isNew(x) }); {
+	case revives && err == nil:
+		w.fail("a rollout revives an earlier version", "%s", output)
+	case revives:
+		w.counts[checkedRevival]++
+	case hasOldVersion:
 		w.expectSuccess(err)
 	}
 	if err != nil {
@@ -37,24 +46,32 @@ func (w *world) startRollout(x *instance, o options) {
 	if !hasOldVersion && strings.Contains(output, " at 50%") { // a rollout that repairs an outage skips 0%
 		c.percent = 50
 	}
-	if a.canary != nil {
-		w.withdrawLosers(a)
-	}
 	a.canary = c
-	a.transitions++
-	a.noteDeployed()
-	delete(a.lostDomains, c.domain)
-	for _, x := range a.instances {
-		switch {
-		case !c.isNew(x):
-		case !x.isDeployed:
-			w.allow(absentDuringRollout, &x.loss, exactly(inService))
-		case o.reuses:
-			x.loss = exactly(inService)
-		default:
-			w.allowHiddenLoss(x)
-		}
+}
+
+// setLive names the live version without a rollout.
+func (w *world) setLive(x *instance, o options) {
+	a := x.app
+	if a.canary != nil || !x.isDeployed {
+		return
 	}
+	w.finalize(x, o)
+	target, flags := w.groupOf(x, o)
+	live := &target
+	if o.reuses {
+		live, flags = nil, append([]string{"--all"}, flags[2:]...)
+	}
+	_, err := w.quorate(append([]string{"rollout set-live", w.selectorOf(a), "--force"}, flags...)...)
+	w.expectSuccess(err)
+	a.replaceLiveVersion(live)
+}
+
+func (a *application) replaceLiveVersion(live *group) {
+	for _, x := range a.instances {
+		isReplaced := live != nil && !live.has(x)
+		x.isOutdated = isReplaced && x.isDeployed && (x.loss() == inService || x.isOutdated)
+	}
+	a.versions = versions{live: live}
 }
 
 func appendIf(words []string, condition bool, word string) []string {
@@ -66,22 +83,11 @@ func appendIf(words []string, condition bool, word string) []string {
 
 func (a *application) isDeployed() bool { return a.has(func(x *instance) bool { return x.isDeployed }) }
 
-func (a *application) noteDeployed() {
-	for _, x := range a.instances {
-		a.canary.seen[x] = a.canary.seen[x] || x.isDeployed
-	}
-}
-
-// changeRollout runs an action, and reports whether it has succeeded. It names the balancer only if it must.
+// changeRollout runs an action, and reports whether it has succeeded.
 func (w *world) changeRollout(a *application, action string, mustSucceed bool) bool {
-	twin := w.twinOf(a)
-	isAmbiguous := twin != nil && (twin.canary != nil || twin.isUnknown)
-	_, err := w.quorate(appendIf([]string{"rollout", action, w.selectorOf(a)}, isAmbiguous, "--balancer "+a.balancer)...)
+	_, err := w.quorate(appendIf([]string{"rollout", action, w.selectorOf(a)}, w.twinOf(a) != nil, "--balancer "+a.balancer)...)
 	if mustSucceed {
 		w.expectSuccess(err)
-	}
-	if err == nil {
-		a.noteDeployed()
 	}
 	return err == nil
 }
@@ -103,9 +109,13 @@ func (w *world) rollBack(x *instance, _ options) {
 		return
 	}
 	ok := w.changeRollout(a, "rollback", a.hasOldVersion(c))
-	if ok {
-		c.isRolledBack, c.percent = true, 0
-		w.withdrawLosers(a)
+	if !ok {
+		return
+	}
+	c.isRolledBack, c.percent = true, 0
+	a.rolledBack = append(slices.Clip(a.rolledBack), rolledBack{c.group, c.onFailure})
+	for _, x := range a.instances {
+		x.isOutdated = x.isDeployed && (x.isOutdated || c.isNew(x))
 	}
 }
 
@@ -118,62 +128,11 @@ func (w *world) finish(x *instance, _ options) {
 	if !ok {
 		return
 	}
-	if c.isRolledBack || a.isDeployed() { // without workers, neither version loses
-		w.withdrawLosers(a)
-	}
-	if !c.isRolledBack && c.domain == "" {
-		w.reopenDomainsOfWinners(a)
+	hasWorkers := a.has(func(x *instance) bool { return x.isDeployed && x.loss() == inService })
+	if !c.isRolledBack && hasWorkers { // otherwise, nothing changes
+		a.replaceLiveVersion(&c.group)
 	}
 	a.canary = nil
-}
-
-// reopenDomainsOfWinners ends the earlier loss of a domain in which a listed worker has won.
-func (w *world) reopenDomainsOfWinners(a *application) {
-	for _, x := range a.instances {
-		if a.canary.isNew(x) && a.lostDomains[x.worker.domain].most > inService {
-			w.reopenDomain(x)
-		}
-	}
-}
-
-// withdrawLosers follows "The next release".
-func (w *world) withdrawLosers(a *application) {
-	a.transitions++
-	c, loss := a.canary, exactly(drained)
-	if c.isRolledBack {
-		loss = exactly(c.onFailure)
-	} else if c.domain != "" {
-		w.allowReleaseOfAbsentLosers(a)
-	}
-	for _, x := range a.instances {
-		if c.isNew(x) != c.isRolledBack {
-			continue
-		}
-		domain, result := x.worker.domain, loss
-		isDomainSeen := c.domain != "" && a.has(func(y *instance) bool { return c.seen[y] && y.worker.domain == domain })
-		if !c.isRolledBack && !c.seen[x] && !isDomainSeen {
-			w.allow(absentDuringRollout, &result, exactly(inService))
-		}
-		hadLost := x.loss.most > inService
-		x.loss = w.addLoss(x.loss, result)
-		if c.domain != "" {
-			a.lostDomains[domain] = w.addLoss(a.lostDomains[domain], result)
-		} else {
-			w.allowHiddenLoss(x)
-		}
-		if !hadLost && x.loss.least > inService {
-			a.defeats++
-		}
-	}
-}
-
-// addLoss returns the restriction of a version that may have lost before.
-func (w *world) addLoss(earlier, loss restriction) restriction {
-	both := earlier.and(loss)
-	if earlier.most > inService && earlier != loss {
-		w.allow(repeatedLoss, &both, exactly(drained))
-	}
-	return both
 }
 
 // planRoll checks which workers a rolling deployment would update. Package deploymatrix tests the updates.

@@ -4,7 +4,7 @@
 // workers. Each step acts on the real CLI, admin API, state machine and routing table, in one process, and
 // on a model of what the manual promises. After each step, visitors with cookies request every application:
 //
-//   - New visitors reach exactly the workers that are in service, and never a version that has lost.
+//   - New visitors reach exactly the workers that are in service, and never a version that is not live.
 //   - Another application's cookies change nothing.
 //   - A session stays on its worker, or fails over within its domain.
 //

@@ -22,8 +22,9 @@ func release(set setter) operation {
 func (w *world) setMode(m mode, target string, waits bool, updateModel func()) {
 	words := appendIf([]string{m.command(), target}, m == drained, "--no-wait")
 	output, err := w.quorate(appendIf(words, waits, "--wait --timeout 1ns")...)
-	// A wait can fail after the release, and a zone can have nothing to release.
-	if err != nil && !strings.Contains(err.Error(), "not ready after") && !strings.Contains(err.Error(), "no worker was released") {
+	// A wait can fail after the release, a zone can have nothing to release, and no release changes the live version.
+	isExpected := func(text string) bool { return strings.Contains(err.Error(), text) }
+	if err != nil && !slices.ContainsFunc([]string{"not ready after", "no worker was released", "because the live version is"}, isExpected) {
 		w.expectSuccess(err)
 		return
 	}
@@ -38,7 +39,7 @@ func (w *world) setMode(m mode, target string, waits bool, updateModel func()) {
 				w.except(maintenanceOfOneName)
 				return true
 			}
-			return x.app.isUnknown || (x.isDeployed && x.restriction().least == inService && !x.isWithheld())
+			return x.isDeployed && x.restriction().least == inService && !x.isWithheld()
 		}
 		if !slices.ContainsFunc(n.instances, mayAccept) {
 			w.fail("a release reports a false success", "%s", output)
@@ -52,7 +53,7 @@ func (w *world) setWorker(x *instance, m mode, waits bool) {
 	}
 }
 
-// setOrders replaces the worker's mode. A release includes what operators have set for its applications, but no losing version.
+// setOrders replaces the worker's mode. A release includes what operators have set for its applications.
 func (w *world) setOrders(n *worker, m mode) {
 	if m != inService && n.byZone.most == m { // the command only waits for the drain of the zone
 		if n.byZone.least != m || n.own.most != inService {
@@ -63,11 +64,7 @@ func (w *world) setOrders(n *worker, m mode) {
 	n.own, n.byZone = exactly(m), exactly(inService)
 	if m == inService {
 		for _, x := range n.instances {
-			earlier := x.own
 			x.own = exactly(inService)
-			if x.loss.most > inService {
-				w.allow(ownDrainOfLoser, &x.own, earlier)
-			}
 		}
 	}
 }
@@ -118,7 +115,7 @@ func (w *world) setZone(x *instance, m mode, waits bool) {
 
 func (w *world) setContext(x *instance, m mode, waits bool) {
 	if x.isDeployed {
-		w.setMode(m, x.worker.name+" --context "+w.selectorOf(x.app), waits, func() { w.setInstance(x, m) })
+		w.setMode(m, x.worker.name+" --context "+w.selectorOf(x.app), waits, func() { x.own = exactly(m) })
 	}
 }
 
@@ -134,46 +131,12 @@ func (w *world) setVersion(x *instance, m mode, waits bool) {
 			switch {
 			case y.worker.domain != x.worker.domain:
 			case y.isDeployed:
-				w.setInstance(y, m)
+				y.own = exactly(m)
 			case m == inService:
 				w.allow(absentDuringRelease, &y.own, exactly(m))
-				w.allow(absentDuringRelease, &y.loss, exactly(m))
 			}
 		}
 	})
-}
-
-func (w *world) setInstance(x *instance, m mode) {
-	switch {
-	case m == inService:
-		if x.loss.most > inService {
-			w.reopenDomain(x)
-		}
-		x.own, x.loss = exactly(m), exactly(m)
-	case x.loss.most == inService:
-		x.own = exactly(m)
-	case x.loss.least > inService && x.own.most == inService:
-		// The manual drains a losing version to wait for its sessions. The next rollout still ends that.
-		x.loss = exactly(m)
-	default: // either of the two can have been replaced
-		x.own, x.loss = x.own.or(exactly(m)), x.loss.or(exactly(m))
-	}
-}
-
-// reopenDomain is called when x returns to service after a loss. The domain's other running workers stay out.
-func (w *world) reopenDomain(x *instance) {
-	a, domain := x.app, x.worker.domain
-	a.revivals++
-	delete(a.lostDomains, domain)
-	for _, y := range a.instances {
-		switch {
-		case y == x || y.worker.domain != domain:
-		case y.isDeployed:
-			w.allowHiddenLoss(y)
-		default:
-			w.allow(absentDuringRelease, &y.loss, exactly(inService))
-		}
-	}
 }
 
 // setApplication acts on all workers. A bare path stands for all applications at that path.

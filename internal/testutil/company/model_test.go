@@ -37,30 +37,43 @@ type application struct {
 
 	maintenance mode // on all workers
 	canary      *canary
-	lostDomains map[string]restriction // applies to the workers that join them
-	transitions int                    // counts the starts, rollbacks and finishes of its rollouts
-	defeats     int                    // counts the instances that have newly lost
-	revivals    int                    // counts the releases of a version that has lost
-	isUnknown   bool                   // an exception has ended its checks
+	versions
 }
 
 func (a *application) String() string { return a.hostIn(a.balancer) + a.path }
 
+// versions follows "The live version" in deploying.md.
+type versions struct {
+	live       *group // nil for all workers
+	rolledBack []rolledBack
+}
+
+// A group is the target of a rollout.
+type group struct {
+	domain  string // "" for a list of workers
+	workers []string
+}
+
+func (g *group) has(x *instance) bool {
+	return x.worker.domain == g.domain || slices.Contains(g.workers, x.worker.name)
+}
+
+type rolledBack struct {
+	group
+	mode mode
+}
+
 // A canary is a rollout that has not been finished.
 type canary struct {
-	domain       string // "" for a list of workers
-	workers      []string
+	group
 	percent      int
 	onFailure    mode
 	isRolledBack bool
-	seen         map[*instance]bool // those that were deployed during one of its commands
 }
 
 func (c *canary) isActive() bool { return c != nil && !c.isRolledBack }
 
-func (c *canary) isNew(x *instance) bool {
-	return x.worker.domain == c.domain || slices.Contains(c.workers, x.worker.name)
-}
+func (c *canary) isNew(x *instance) bool { return c.has(x) }
 
 type worker struct {
 	name, domain, zone string
@@ -82,12 +95,70 @@ type instance struct {
 	worker     *worker
 	isDeployed bool
 	own        restriction // set by an operator
-	loss       restriction // because its version has lost
+	isOutdated bool        // it has not been deployed since its version was replaced or rolled back
+}
 
+// loss returns the mode that follows from the version of x.
+func (x *instance) loss() (m mode) {
+	a := x.app
+	if a.canary.isActive() && a.canary.isNew(x) {
+		return inService
+	}
+	if a.live != nil && !a.live.has(x) {
+		m = drained
+	}
+	for _, r := range a.rolledBack {
+		if r.has(x) {
+			m = max(m, r.mode)
+		}
+	}
+	return m
 }
 
 func (x *instance) restriction() restriction {
-	return x.own.and(x.loss).and(x.worker.own).and(x.worker.byZone).and(exactly(x.app.maintenance))
+	return x.own.and(exactly(x.loss())).and(x.worker.own).and(x.worker.byZone).and(exactly(x.app.maintenance))
+}
+
+// isReplaced reports whether x is the old version of a rollout at 100%.
+func (x *instance) isReplaced() bool {
+	c := x.app.canary
+	return c != nil && c.percent == 100 && !c.isNew(x)
+}
+
+// entranceTo returns the restriction of the most open neighbor of x that gets its session cookie, but no new
+// sessions because of its version. Without such a neighbor, it is held. See "Workers with several applications".
+func (x *instance) entranceTo() restriction {
+	open := exactly(held)
+	for _, y := range x.worker.instances {
+		if x.sendsCookieTo(y) && (y.loss() > inService || y.isWithheld() || y.isReplaced()) {
+			open = restriction{min(open.least, y.restriction().least), min(open.most, y.restriction().most)}
+		}
+	}
+	return open
+}
+
+// sendsCookieTo reports whether browsers send the session cookie of x to another application of its worker.
+func (x *instance) sendsCookieTo(y *instance) bool {
+	return x.app.path == "/" && y != x && y.isDeployed && y.app.hostIn(y.app.balancer) == x.app.hostIn(x.app.balancer)
+}
+
+func (x *instance) isEntrance() bool    { return x.entranceTo().most < held }
+func (x *instance) mayBeEntrance() bool { return x.entranceTo().least < held }
+
+// followsNeighbor reports whether the version of another application can keep a new visitor from x.
+func (x *instance) followsNeighbor() bool {
+	return x.mayBeEntrance() || slices.ContainsFunc(x.worker.instances, func(y *instance) bool {
+		return x.sendsCookieTo(y) && y.app.canary != nil && y.app.canary.percent == 50
+	})
+}
+
+// hasSafePeer reports whether a new visitor of x can go to a worker of the same version that is no entrance.
+func (x *instance) hasSafePeer() bool {
+	c := x.app.canary
+	return x.app.has(func(y *instance) bool {
+		isSameVersion := c == nil || c.isNew(y) == c.isNew(x)
+		return y.isAvailable() && isSameVersion && !y.mayBeEntrance()
+	})
 }
 
 // isWithheld reports whether x is a new version at 0%, which never stands in.
@@ -121,6 +192,9 @@ func (a *application) mustServe() bool {
 // mustGetShare reports whether round-robin must reach x. Between 0% and 100%, the version is drawn at random.
 func (x *instance) mustGetShare() bool {
 	c := x.app.canary
+	if x.followsNeighbor() {
+		return false
+	}
 	if c == nil || c.percent == 0 {
 		return x.isAvailable() && !x.isWithheld()
 	}
@@ -133,15 +207,15 @@ func (x *instance) whyClosed() string {
 	switch {
 	case !x.isDeployed:
 		return "a worker without the application"
-	case x.loss.least > inService:
-		return "a version that has lost"
+	case x.loss() > inService:
+		return "a version that is not live"
 	case x.restriction().least > inService:
 		return "a drained or held worker"
 	case x.isWithheld():
 		return "the new version at 0%"
-	case c != nil && c.percent == 100 && !c.isNew(x) && x.app.hasNewVersion(c):
+	case x.isReplaced() && x.app.hasNewVersion(c):
 		return "the old version at 100%"
-	case x.worker.isStandby && (c == nil || c.isNew(x)) && x.app.mustServe():
+	case x.worker.isStandby && (c == nil || c.isNew(x)) && x.app.mustServe() && !x.app.has((*instance).followsNeighbor):
 		return "a worker with weight 0%"
 	}
 	return ""

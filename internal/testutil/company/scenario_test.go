@@ -14,6 +14,7 @@ var operations = map[string]operation{
 	"promote":  (*world).promote,
 	"rollback": (*world).rollBack,
 	"finish":   (*world).finish,
+	"set live": (*world).setLive,
 	"roll":     (*world).planRoll,
 
 	"withdraw worker":      withdraw((*world).setWorker),
@@ -52,6 +53,7 @@ type procedure []string
 
 var deployments = []procedure{
 	{"rollout", "deploy", "promote", "promote", "finish"},
+	{"deploy", "rollout", "promote", "promote", "finish"},
 	{"rollout", "stop", "start", "promote", "promote", "finish"},
 	{"rollout", "deploy", "promote", "rollback"},
 	{"rollout", "rollback", "finish"},
@@ -68,6 +70,7 @@ var chores = []procedure{
 	{"stop", "wait", "start"},
 	{"backup", "restore"},
 	{"roll"},
+	{"set live"},
 	{"grow"},
 	{"snapshot"},
 }
@@ -76,7 +79,7 @@ var chores = []procedure{
 type options struct {
 	holds  bool // a hold instead of a drain
 	byName bool // --to-workers for a rollout, and no --balancer for a roll
-	reuses bool // --reuse-workers
+	reuses bool // --reuse-workers for a rollout, and --all for set-live
 	waits  bool // release --wait
 }
 

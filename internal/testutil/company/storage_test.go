@@ -1,7 +1,6 @@
 package company
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -46,9 +45,7 @@ func (w *world) takeBackup(*instance, options) {
 	w.note("quorate backup state.qb")
 	w.backup = &backup{w.cluster.snapshot(), map[*application]application{}, map[*worker]orders{}, map[*instance]instance{}, w.renamings}
 	for _, a := range w.apps {
-		saved := *a
-		saved.lostDomains = maps.Clone(a.lostDomains)
-		w.backup.apps[a] = saved
+		w.backup.apps[a] = *a
 		for _, x := range a.instances {
 			w.backup.instances[x], w.backup.workers[x.worker] = *x, x.worker.orders
 		}
@@ -80,24 +77,11 @@ func (w *world) restore(*instance, options) {
 	w.backup = nil
 }
 
+// restoreApplication leaves the versions alone: either they are those of the backup, or a later result stays.
 func (w *world) restoreApplication(a *application) {
 	saved := w.backup.apps[a]
 	a.maintenance = saved.maintenance
 	for _, x := range a.instances {
 		x.own = w.backup.instances[x].own
-	}
-	if a.transitions > saved.transitions { // the result of a later rollout stays
-		if a.revivals > saved.revivals || (a.defeats == saved.defeats && a.canary == nil) {
-			w.except(untracedRollout)
-			a.isUnknown = true
-		}
-		return
-	}
-	a.lostDomains = saved.lostDomains
-	for _, x := range a.instances {
-		x.loss = a.lostDomains[x.worker.domain]
-		if old, existed := w.backup.instances[x]; existed {
-			x.loss = old.loss
-		}
 	}
 }

@@ -1,10 +1,16 @@
 package company
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+)
 
 // The situations that every run must include.
 const (
-	checkedLoser    = "check: a new visitor beside a losing version"
+	checkedLoser    = "check: a new visitor beside a version that is not live"
+	checkedEntrance = "check: a new visitor beside an entrance to such a version"
+	checkedRevival  = "check: a rollout to workers that still run an earlier version"
 	checkedForeign  = "check: a new visitor with a neighbor's cookie"
 	checkedTwins    = "check: rollouts in both balancers"
 	checkedDraining = "check: a session on a drained worker"
@@ -13,7 +19,7 @@ const (
 	checkedRoll     = "check: the workers of a roll"
 )
 
-var checks = []string{checkedLoser, checkedForeign, checkedTwins, checkedDraining, checkedFailover, checkedClaim, checkedRoll}
+var checks = []string{checkedLoser, checkedEntrance, checkedRevival, checkedForeign, checkedTwins, checkedDraining, checkedFailover, checkedClaim, checkedRoll}
 
 // A session is a browser that returns to an application after every step.
 type session struct {
@@ -23,10 +29,11 @@ type session struct {
 }
 
 // isChecked reports whether the model has expectations. Without workers, a path can belong to the root application.
-func (a *application) isChecked() bool { return !a.isUnknown && a.isDeployed() }
+func (a *application) isChecked() bool { return a.isDeployed() }
 
 // visitAll compares the routing of all applications with the model.
 func (w *world) visitAll() {
+	w.checkStatus()
 	for _, a := range w.apps {
 		if a.isChecked() {
 			w.sendNewVisitors(a)
@@ -53,6 +60,24 @@ func (w *world) visitAll() {
 	w.sessions = remaining
 }
 
+// checkStatus requires that the status names exactly the workers whose version is not live.
+func (w *world) checkStatus() {
+	var got, want []string
+	for _, v := range admin.LiveVersionsOf(w.cluster.state()) {
+		got = append(got, v.Others...)
+	}
+	for _, a := range w.apps {
+		for _, x := range a.instances {
+			want = appendIf(want, x.isDeployed && x.loss() > inService, x.worker.name)
+		}
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(slices.Compact(got), slices.Compact(want)) {
+		w.fail("the status names the wrong workers as not live", "got %v, want %v", got, want)
+	}
+}
+
 // sendNewVisitors sends enough visitors without cookies to reach every worker that is in service.
 func (w *world) sendNewVisitors(a *application) {
 	var reached []*instance
@@ -63,8 +88,14 @@ func (w *world) sendNewVisitors(a *application) {
 		if x.mustGetShare() && !slices.Contains(reached, x) {
 			w.fail("a worker in service gets no new visitors", "%s on %s", a, x.worker.name)
 		}
-		if x.isDeployed && x.loss.least > inService {
+		if x.isDeployed && x.loss() > inService {
 			w.counts[checkedLoser]++
+		}
+		if x.isAvailable() && x.isEntrance() && x.hasSafePeer() {
+			w.counts[checkedEntrance]++
+			if slices.Contains(reached, x) {
+				w.fail("a new visitor gets a cookie that leads to a closed version", "%s on %s", a, x.worker.name)
+			}
 		}
 	}
 	if twin := w.twinOf(a); twin != nil && twin.canary.isActive() && a.canary.isActive() {
@@ -150,6 +181,8 @@ func (w *world) checkSession(owner, got *instance, cookies jar) {
 	switch {
 	case got != nil && (!got.isDeployed || got.restriction().least == held):
 		fail("a session reaches a held or absent worker")
+	case got != nil && got != owner && got.loss() > inService && !sharesSessions(owner, got):
+		fail("a session fails over to a version that is not live")
 	case got == owner:
 		if owner.restriction().least == drained {
 			w.counts[checkedDraining]++
@@ -164,4 +197,9 @@ func (w *world) checkSession(owner, got *instance, cookies jar) {
 	case got == nil && a.mustServe() && !w.isForced:
 		fail("a session does not fail over")
 	}
+}
+
+// sharesSessions reports whether a worker that is not live can have replicated a session of the owner.
+func sharesSessions(owner, other *instance) bool {
+	return owner.loss() > inService && owner.worker.domain == other.worker.domain
 }

@@ -15,7 +15,7 @@ func (w *world) addWorker(t team, domain string, apps []*application) *worker {
 	zone := zones[(number+slices.Index(domains, domain))%len(zones)]
 	n := &worker{name: t.workerName(domain, number), domain: domain, zone: zone, team: t}
 	for _, a := range apps {
-		x := &instance{app: a, worker: n, loss: a.lostDomains[domain]}
+		x := &instance{app: a, worker: n}
 		n.instances, a.instances = append(n.instances, x), append(a.instances, x)
 	}
 	w.workers = append(w.workers, n)
@@ -46,13 +46,9 @@ func (w *world) sendFor(x *instance, op fsm.Op) {
 	w.cluster.send(x.worker.name, fsm.Command{Op: op, Aliases: w.aliasesOf(x.app.site), Contexts: []fsm.Path{fsm.Path(x.app.path)}})
 }
 
-// enable deploys an application. During a rollout to the worker, that ends the drain of its earlier version.
 func (w *world) enable(x *instance) {
 	w.sendFor(x, fsm.OpEnable)
-	x.isDeployed = true
-	if c := x.app.canary; c.isActive() && c.isNew(x) {
-		x.loss = exactly(inService)
-	}
+	x.isDeployed, x.isOutdated = true, false
 }
 
 func (w *world) grow(x *instance, _ options) {

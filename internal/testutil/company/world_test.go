@@ -42,7 +42,7 @@ func play(c *cluster, s scenario, counts map[string]int) *world {
 			break
 		}
 		lines := len(w.transcript)
-		if x := w.findInstance(next.worker, next.site); x != nil && !x.app.isUnknown {
+		if x := w.findInstance(next.worker, next.site); x != nil {
 			operations[next.operation](w, x, next.options)
 		}
 		if len(w.transcript) > lines {
@@ -60,7 +60,7 @@ func play(c *cluster, s scenario, counts map[string]int) *world {
 func (w *world) addTeam(t team) {
 	var apps []*application
 	for _, s := range t.sites {
-		apps = append(apps, &application{site: s, balancer: t.balancer, lostDomains: map[string]restriction{}})
+		apps = append(apps, &application{site: s, balancer: t.balancer})
 	}
 	w.apps = append(w.apps, apps...)
 	for _, domain := range domains {

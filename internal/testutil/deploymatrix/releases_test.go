@@ -110,8 +110,8 @@ func (w *world) plan() (p fsm.RolloutPlan, deadline time.Duration) {
 	return p, deadline
 }
 
-// rollOut follows the guide: it starts a rollout, deploys to a domain whose workers may still run the
-// version that has lost, waits for the result, and finishes the rollout.
+// rollOut follows the guide: it deploys to the idle domain, starts a rollout, waits for the result, and
+// finishes the rollout. The first rollout starts before its workers.
 func (w *world) rollOut(ctx context.Context, o *outcome, domain string) error {
 	eachWorker := func(f func(*worker)) {
 		w.mu.Lock()
@@ -120,11 +120,11 @@ func (w *world) rollOut(ctx context.Context, o *outcome, domain string) error {
 			f(w.workers[fmt.Sprint(domain, "-", i+1)])
 		}
 	}
-	eachWorker(func(x *worker) {
-		if x.restarts {
-			w.stop(x)
-		}
-	})
+	isFirst := o.number == 1
+	if !isFirst {
+		eachWorker(w.deploy)
+		pause(20 * time.Second)
+	}
 	plan, deadline := w.plan()
 	if o.neverStarts {
 		deadline = 5 * time.Minute
@@ -133,8 +133,10 @@ func (w *world) rollOut(ctx context.Context, o *outcome, domain string) error {
 	if err := w.act(request.Command(fsm.RolloutStart, fsm.Figures{})); err != nil {
 		return err
 	}
-	pause(20 * time.Second)
-	eachWorker(w.deploy)
+	if isFirst {
+		pause(20 * time.Second)
+		eachWorker(w.deploy)
+	}
 	var r *fsm.Rollout
 	err := w.await(ctx, func() bool {
 		was := r

@@ -161,7 +161,7 @@ func (w *world) observe() rollout.Observation {
 	v := w.view()
 	contextOn := func(n *fsm.Node) *fsm.Context { return n.Context("", path) }
 	failed, unproven := v.FailedByApplication()(path, contextOn), v.UnprovenByApplication()(path, contextOn)
-	return rollout.Observation{Outcomes: map[string][]errorrate.Step{"lb1": w.table.RolloutOutcomes()}, HasLeader: w.hasLeader(),
+	return rollout.Observation{Outcomes: map[string][]errorrate.Step{"lb1": w.table.RolloutOutcomes()}, HasLeader: w.hasLeader(), Entrances: w.table.EntrancesOf,
 		Failed:    func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return failed },
 		Unproven:  func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return unproven },
 		IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}

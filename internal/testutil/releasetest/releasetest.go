@@ -123,8 +123,8 @@ func (k *scenario) roll(r Release, wantUpdated []string, flags ...string) {
 	})
 }
 
-// CheckRollouts deploys the releases as canaries, each to the domain that is not live. The workers of a
-// version that has lost keep running until the next release replaces them.
+// CheckRollouts deploys the releases as canaries, each to the domain that is not live. The workers of the
+// other version keep running until the next release replaces them.
 func (s Server) CheckRollouts(t *testing.T) {
 	t.Parallel()
 	blue, green := []string{"blue1", "blue2"}, []string{"green1", "green2"}
@@ -136,6 +136,11 @@ func (s Server) CheckRollouts(t *testing.T) {
 
 func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
 	k.release("rollout", r, func(v *loadgen.Load) result {
+		isFirst := r == second
+		if !isFirst {
+			k.deployToIdleWorkers(r, domain, workers)
+			awaitSessions(v, 100) // some would reach these workers if they had returned to service
+		}
 		ended := make(chan result, 1)
 		go func() {
 			ended <- k.try("rollout", "start", "/shop", "--to", domain, "--reason", fmt.Sprint("shop ", r.Number), "--interval", "3s", "--deadline", "5m")
@@ -146,9 +151,10 @@ func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
 			}
 			return nil
 		})
-		awaitSessions(v, 100) // at 5%, some would reach a losing version that had returned to service
-		for _, name := range workers {
-			k.deploy(name, r)
+		if isFirst {
+			for _, name := range workers {
+				k.deploy(name, r)
+			}
 		}
 		got := <-ended
 		k.t.Log(got.output)
@@ -156,6 +162,17 @@ func (k *scenario) rollOut(r Release, domain string, workers, losers []string) {
 		k.run(slices.Concat([]string{"drain", "--context", "/shop", "--idle", idle}, losers)...)
 		return got
 	})
+}
+
+// deployToIdleWorkers deploys a release after checking that a rollout to the earlier one is refused.
+func (k *scenario) deployToIdleWorkers(r Release, domain string, workers []string) {
+	if got := k.try("rollout", "start", "/shop", "--to", domain, "--no-wait"); got.code != 1 || !strings.Contains(got.output, "--reuse-workers") {
+		k.t.Fatalf("a rollout before the deployment: exit code %d\n%s", got.code, got.output)
+	}
+	for _, name := range workers {
+		k.deploy(name, r)
+	}
+	k.run(slices.Concat([]string{"release", "--wait-for", "/shop"}, workers)...)
 }
 
 // release runs a deployment while visitors arrive, and checks its result and what they have experienced.

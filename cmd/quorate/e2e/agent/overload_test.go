@@ -197,7 +197,7 @@ func TestCheckLatencyUnderOverload(t *testing.T) {
 	if _, events, _ := c.RunCLI(0, "events"); !strings.Contains(events, "OVERLOAD") || strings.Contains(events, "OUTLIER") || strings.Contains(events, "EJECTED") {
 		t.Errorf("events:\n%s", events)
 	}
-	for _, args := range [][]string{{"rollout", "finish", "/shop"}, {"release", "w1", "--context", "/shop"}} {
+	for _, args := range [][]string{{"rollout", "finish", "/shop"}, {"rollout", "set-live", "/shop", "--all"}} {
 		if code, _, stderr := c.RunCLI(0, args...); code != 0 {
 			t.Error(stderr)
 		}

@@ -22,16 +22,16 @@ const badWorker = "green1"
 func TestCheckPatchNightAfterRollback(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Run("separate workers", func(t *testing.T) {
-		checkPatchNight(t, "drain", map[string]string{"blue1": "/billing", "blue2": "/billing", badWorker: "/billing", "blue3": "/", "green2": "/"})
+		checkPatchNight(t, map[string]string{"blue1": "/billing", "blue2": "/billing", badWorker: "/billing", "blue3": "/", "green2": "/"})
 	})
-	// The home page's cookie selects the whole worker, so only a hold keeps its visitors from the bad version.
+	// The home page's cookie selects the whole worker, so its new sessions must avoid the bad one.
 	t.Run("shared workers", func(t *testing.T) {
-		checkPatchNight(t, "hold", map[string]string{"blue1": "/billing,/", "blue2": "/billing,/", badWorker: "/billing,/"})
+		checkPatchNight(t, map[string]string{"blue1": "/billing,/", "blue2": "/billing,/", badWorker: "/billing,/"})
 	})
 }
 
 // checkPatchNight takes the contexts of each worker, whose domain is its name without the digit.
-func checkPatchNight(t *testing.T, onFailure string, contexts map[string]string) {
+func checkPatchNight(t *testing.T, contexts map[string]string) {
 	classes, running := appserver.BuildTomcat(t), map[string]*appserver.Tomcat{}
 	k := newDeployScenario(t)
 	defer k.Print()
@@ -45,7 +45,7 @@ func checkPatchNight(t *testing.T, onFailure string, contexts map[string]string)
 		k.start(route)
 		appserver.WaitUsable(k.c, route, strings.Split(contexts[route], ",")...)
 	}
-	k.run(0, "rollout", "start", "/billing", "--to", "green", "--manual", "--no-wait", "--on-failure", onFailure)
+	k.run(0, "rollout", "start", "/billing", "--to", "green", "--manual", "--no-wait")
 	k.run(0, "rollout", "promote", "/billing")
 	k.run(0, "rollout", "rollback", "/billing")
 	k.run(0, "rollout", "finish", "/billing")

@@ -110,7 +110,9 @@ var contents = []content{
 			r.run("rollout finish /shop")
 		},
 		isIn: func(s *fsm.State) bool {
-			return contextOf(s, "blue-1", "/shop").Hold.IsByRollout() && contextOf(s, "green-1", "/shop").Hold.Mode == fsm.HoldNone
+			blue, green := contextOf(s, "blue-1", "/shop"), contextOf(s, "green-1", "/shop")
+			isOut := blue.Hold.IsByRollout() || blue.NotLive == fsm.HoldDrain // before and after the finalization
+			return isOut && max(green.Hold.Mode, green.NotLive) == fsm.HoldNone
 		},
 	},
 	{

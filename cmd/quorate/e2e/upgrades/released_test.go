@@ -75,7 +75,7 @@ func TestCheckUpgradeContinuesARollout(t *testing.T) {
 	c.UpgradeReplica(2)
 	e2ekit.AwaitCLI(t, c, "upgrade finalize", 0, finalizeOutput)
 	c.WantOutput("rollout promote /shop", 0, "at 100%")
-	c.WantOutput("rollout finish /shop", 0, "out of service on w1")
+	c.WantOutput("rollout finish /shop", 0, "No new sessions for w1")
 	checkUpgraded(t, c, clients, previousRelease)
 }
 

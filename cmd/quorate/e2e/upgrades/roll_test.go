@@ -111,11 +111,11 @@ func TestCheckUpgradeKeepsARollbackAndARoll(t *testing.T) {
 		}
 		for _, command := range []string{"upgrade finalize", "restore --yes " + backup, "rollout finish /news"} {
 			e2ekit.AwaitCLI(t, c, command, 0)
-			c.WantOutput("workers green1", 0, "rolled back")
+			c.WantOutput("workers green1", 0, "is not live")
 		}
 		start("green2", "green")
-		c.WantOutput("workers green2", 0, "rolled back")
-		c.WantOutput("release --domain green --context /news", 0)
+		c.WantOutput("workers green2", 0, "is not live")
+		c.WantOutput("rollout set-live /news --all", 0, "green1, green2")
 		c.CheckSameState()
 	})
 }

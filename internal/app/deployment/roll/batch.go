@@ -94,7 +94,7 @@ func (d *Deployment) drain(ctx context.Context, s *snapshot, w *worker, patient 
 	w.began = time.Now()
 	if w.Stage != admin.RollPending {
 		w.served = s.servicesOf(d.targetOf(w), func(x *admin.Worker, c *admin.Context) bool {
-			return fault(x, c) == "" && (d.OnlyContext || c.Hold == nil)
+			return fault(x, c) == "" && (d.OnlyContext || c.Hold == nil) && !c.NotLive
 		})
 		return d.changeIfPresent(ctx, w, Drain)
 	}
@@ -231,6 +231,8 @@ func (d *Deployment) finish(ctx context.Context, w *worker, deadline time.Time) 
 		isHeld := c != nil && c.Hold != nil
 		if isHeld && (c.Hold.AllWorkers || !d.OnlyContext) {
 			note = d.Application.String() + " stays " + describeHold(c.Hold)
+		} else if c != nil && c.NotLive {
+			note = d.Application.String() + " gets no new sessions there until a rollout makes that version live"
 		}
 		return d.findFault(r.snapshot, []*worker{w}), d.checkBalancer(w, r.byName[w.Route])
 	})

@@ -70,7 +70,7 @@ func accepts(w *admin.Worker, c *admin.Context) bool {
 // serves reports whether a context, which can be nil, works and is neither an outlier nor out of service.
 // Unlike accepts, it does not wait for the other replicas to report a release.
 func serves(w *admin.Worker, c *admin.Context) bool {
-	return fault(w, c) == "" && c.Health == nil && w.Hold == nil && c.Hold == nil
+	return fault(w, c) == "" && c.Health == nil && w.Hold == nil && c.Hold == nil && !c.NotLive
 }
 
 // A service is an application that a worker serves.

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // A Controller watches the deployments of a cluster. Set the exported fields before calling any method.
@@ -32,10 +33,11 @@ type Controller struct {
 
 // An Observation is what the replicas know apart from the replicated state.
 type Observation struct {
-	Outcomes  map[string][]errorrate.Step       // by replica ID
-	Failed    WorkerLister                      // returns the sorted workers on which no replica can use an application
-	Unproven  WorkerLister                      // is like Failed, and adds those that have not passed their health check
-	IsWarming func(fsm.JVMRoute, fsm.Path) bool // reports whether an application is in slow start on a worker
+	Outcomes  map[string][]errorrate.Step         // by replica ID
+	Failed    WorkerLister                        // returns the sorted workers on which no replica can use an application
+	Unproven  WorkerLister                        // is like Failed, and adds those that have not passed their health check
+	IsWarming func(fsm.JVMRoute, fsm.Path) bool   // reports whether an application is in slow start on a worker
+	Entrances func(*fsm.Rollout) []route.Entrance // lists the applications whose session cookie leads to the old version
 	HasLeader bool
 }
 

@@ -9,11 +9,13 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // A simulation runs a rollout from blue to green with the default plan, one second at a time.
 type simulation struct {
-	t *testing.T
+	entrances []route.Entrance
+	t         *testing.T
 	*rand.Rand
 	Controller
 	state    *fsm.State
@@ -46,6 +48,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		return Observation{Outcomes: report, HasLeader: true,
 			Failed:    func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.failed },
 			Unproven:  func(fsm.Path, func(*fsm.Node) *fsm.Context) []fsm.JVMRoute { return s.unproven },
+			Entrances: func(*fsm.Rollout) []route.Entrance { return s.entrances },
 			IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
 	}
 	s.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})

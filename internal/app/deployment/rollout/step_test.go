@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 func TestNextNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
@@ -290,13 +291,16 @@ func TestRollUsesTheErrorLimitOfItsApplication(t *testing.T) {
 
 func TestFirstStepWaitsForTheWorkersOfTheNewVersion(t *testing.T) {
 	for want, change := range map[string]func(*simulation){
-		"no worker of green is available; green is drained or held by ops": func(s *simulation) {
+		"no worker of green is available; green is drained or held by ops; end that with `quorate release green`": func(s *simulation) {
 			for _, w := range []fsm.JVMRoute{"blue", "green"} {
 				s.apply(fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, By: "ops", Route: w})
 			}
 		},
 		"no worker of green is available": func(s *simulation) {
 			s.apply(fsm.Command{Op: fsm.OpRemove, Route: "green", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
+		},
+		"the next step would also send 5% of the visitors of /, which shares the session cookie, to 1 of its 61 workers; add workers to the new version, or promote it": func(s *simulation) {
+			s.entrances = []route.Entrance{{Path: "/a", Workers: 60, Kept: 1}, {Path: "/b", Workers: 99}, {Path: "/", Workers: 61, Kept: 1}}
 		},
 		"green is in slow start": func(s *simulation) {
 			o := s.Observe()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // lossDelay is how long the new version of a rollout can be without an available worker.
@@ -23,10 +24,11 @@ type situation struct {
 	hasOld, hasNew bool // the version has a worker that has not failed
 	isLost         bool // the new version has had none for lossDelay
 
-	working    []fsm.JVMRoute // the workers of the new version that have passed their health check
-	minWorkers int            // of the application
-	obstacle   string         // why a worker of the new version cannot work, or ""
-	warming    fsm.JVMRoute   // a worker of the new version that is in slow start, or ""
+	working    []fsm.JVMRoute   // the workers of the new version that have passed their health check
+	minWorkers int              // of the application
+	obstacle   string           // why a worker of the new version cannot work, or ""
+	entrances  []route.Entrance // the applications that lead visitors to the old version
+	warming    fsm.JVMRoute     // a worker of the new version that is in slow start, or ""
 }
 
 // evaluateRollout updates t.progress, and returns the transition that is due.
@@ -67,7 +69,7 @@ func (t *trial) assess(state *fsm.State, r *fsm.Rollout, o *Observation, h healt
 	var members []member
 	for _, n := range state.Nodes() {
 		c := r.ContextOn(n)
-		if c == nil || n.Removed != 0 {
+		if c == nil || n.Removed != 0 || c.NotLive != fsm.HoldNone {
 			continue
 		}
 		m := member{n.Route, r.VersionOf(n), h.conditionOf(n, c)}
@@ -82,6 +84,9 @@ func (t *trial) assess(state *fsm.State, r *fsm.Rollout, o *Observation, h healt
 		if o.IsWarming(n.Route, r.Path) {
 			s.warming = n.Route
 		}
+	}
+	if r.Step < len(r.Plan.Steps) {
+		s.entrances = o.Entrances(r)
 	}
 	if r.Step > 0 { // before that, restarts are part of the deployment
 		t.losses.observe(members, now)
@@ -109,10 +114,22 @@ func DescribeHolds(state *fsm.State, r *fsm.Rollout) string {
 		if h := cmp.Or(n.Hold, c.Hold); h.IsByRollout() {
 			return string(n.Route) + " may still run the version that has lost: deploy the application there again, or release it with --context"
 		} else if h.Mode != fsm.HoldNone {
-			return fmt.Sprintf("%s is drained or held by %s", n.Route, cmp.Or(h.By, "an operator"))
+			return fmt.Sprintf("%s is drained or held by %s; end that with `%s`", n.Route, cmp.Or(h.By, "an operator"), releaseCommand(r, n, h))
 		}
 	}
 	return ""
+}
+
+// releaseCommand returns the command that ends a hold of n, or of its context in r.
+func releaseCommand(r *fsm.Rollout, n *fsm.Node, h fsm.Hold) textfmt.CommandLine {
+	command := textfmt.Command("quorate", "release")
+	if !h.All {
+		command = command.Operands(string(n.Route))
+	}
+	if n.Hold.Mode == fsm.HoldNone {
+		command = command.Flag("--context", r.Alias+string(r.Path))
+	}
+	return command
 }
 
 // next returns the transition that is due with its reason, or 0 and what the rollout is waiting for.
@@ -195,9 +212,9 @@ func (s *situation) lackOfWorkers() string {
 	percent := s.Plan.Steps[min(s.Step, len(s.Plan.Steps)-1)]
 	needed := (s.minWorkers*percent + 99) / 100
 	var missing []string
-	for _, route := range s.NewWorkers {
-		if s.Step == 0 && s.Domain == "" && !slices.Contains(s.working, route) {
-			missing = append(missing, string(route))
+	for _, name := range s.NewWorkers {
+		if s.Step == 0 && s.Domain == "" && !slices.Contains(s.working, name) {
+			missing = append(missing, string(name))
 		}
 	}
 	switch {
@@ -209,6 +226,20 @@ func (s *situation) lackOfWorkers() string {
 		return withObstacle("the new version lacks "+textfmt.Some(missing, 5), s.obstacle)
 	case len(s.working) < needed:
 		return withObstacle(fmt.Sprintf("the new version has %d of the %d workers that %d%% needs (min_workers)", len(s.working), needed, percent), s.obstacle)
+	}
+	return s.crowdedEntrance(percent)
+}
+
+// maxCrowding is the factor by which a step may raise the load on the workers of an entrance.
+const maxCrowding = 3
+
+// crowdedEntrance returns why the step to a percentage would overload another application, or "".
+func (s *situation) crowdedEntrance(percent int) string {
+	for _, e := range s.entrances {
+		if e.Kept > 0 && e.Kept*maxCrowding*100 < e.Workers*percent {
+			return fmt.Sprintf("the next step would also send %d%% of the visitors of %s, which shares the session cookie, to %d of its %d workers; add workers to the new version, or promote it",
+				percent, e.Path, e.Kept, e.Workers)
+		}
 	}
 	return ""
 }

@@ -2,203 +2,150 @@ package clusterstatus
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// An exposure is a way by which new visitors reach a version that must get no new sessions. They start a
-// session in another application of the same worker, the entrance, and send its cookie to both. A request
-// does not show the path of a cookie, so routing cannot distinguish them from the version's own sessions.
+// An exposure is a way by which new visitors reach a version that must get no new sessions: they start a session in
+// another application of its worker, the entrance. Routing avoids such workers, unless the entrance has no other.
 type exposure struct {
-	balancer    string
-	application appid.ID
-	entrance    fsm.Path
-	version     closedVersion
+	entrance
+	closed      fsm.Path
+	isInRollout bool
 }
 
-// A closedVersion is the reason why a version gets no new sessions, as an adjective.
-type closedVersion string
-
-const (
-	withheldVersion closedVersion = "withheld" // the new version of a rollout at 0%
-	replacedVersion closedVersion = "replaced" // the old version of a rollout at 100%
-	losingVersion   closedVersion = "losing"   // after a rollback, or the end of a rollout
-)
-
-// A workerHost is a virtual host of a worker.
-type workerHost struct {
-	node  *fsm.Node
-	vhost *fsm.VHost
+// An entrance is an application, or one version of it if it has a rollout of its own.
+type entrance struct {
+	balancer string
+	id       appid.ID
+	version  fsm.Version
 }
 
-func (h workerHost) site(s *fsm.State) string {
-	return appid.MainHost(s, h.vhost.Aliases, h.node.Route, h.node.Config.Host)
-}
-
-// exposures holds the workers of each exposure.
-type exposures map[exposure][]workerHost
-
-func (e exposures) sorted() []exposure {
-	return slices.SortedFunc(maps.Keys(e), func(a, b exposure) int {
-		return cmp.Or(a.application.Compare(b.application), cmp.Compare(a.balancer, b.balancer),
-			cmp.Compare(a.entrance, b.entrance), cmp.Compare(a.version, b.version))
-	})
-}
-
-// findExposures returns the exposures on some workers of s. The table supplies their cookies and their health.
-func findExposures(s *fsm.State, t *route.Table, workers []*fsm.Node) exposures {
-	found := exposures{}
-	for _, h := range hostsOf(workers) {
-		for _, x := range h.exposures(s, t) {
-			found[x] = append(found[x], h)
-		}
-	}
-	return found
-}
-
-func (h workerHost) exposures(s *fsm.State, t *route.Table) (list []exposure) {
-	contexts := h.vhost.Contexts
-	if len(contexts) < 2 {
+// findExposures returns the workers of each exposure.
+func findExposures(s *fsm.State, t *route.Table) map[exposure][]string {
+	if !s.HasVersions() {
 		return nil
 	}
-	for i := range contexts {
-		c := &contexts[i]
-		version := h.whyClosed(s, c)
-		if version == "" || eligibility.InRecord(h.node, c).Has(eligibility.Held|eligibility.Stopped) {
-			continue
+	found, paths := map[exposure][]string{}, map[fsm.Path]bool{}
+	forEachContext(s, func(n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
+		closed := t.ClosedNeighbor(n.Route, v.ID, c.Path)
+		if closed != nil && startsSessions(s, t, n, v, c) {
+			x := exposure{entranceOf(s, n, v, c), closed.Path, closed.IsInRollout()}
+			found[x] = append(found[x], string(n.Route))
+			paths[c.Path] = true
 		}
-		for k := range contexts {
-			entrance := &contexts[k]
-			if k != i && t.SharesCookie(h.node.Route, h.vhost.ID, entrance.Path, c.Path) && h.startsSessions(s, t, entrance) {
-				list = append(list, exposure{h.node.Config.Balancer, appid.ID{Host: h.site(s), Path: c.Path}, entrance.Path, version})
-			}
+	})
+	hasSafeWorker := map[entrance]bool{}
+	forEachContext(s, func(n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
+		if paths[c.Path] && t.ClosedNeighbor(n.Route, v.ID, c.Path) == nil && startsSessions(s, t, n, v, c) {
+			hasSafeWorker[entranceOf(s, n, v, c)] = true
 		}
-	}
-	return list
-}
-
-// whyClosed returns why a rollout keeps new sessions away from a context of h, or "".
-func (h workerHost) whyClosed(s *fsm.State, c *fsm.Context) closedVersion {
-	if c.Hold.Mode != fsm.HoldNone && h.hasLost(s, c) {
-		return losingVersion
-	}
-	r := s.RolloutOn(h.node, h.vhost.Aliases, c.Path)
-	switch {
-	case r == nil:
-		return ""
-	case r.Percent() == 0 && r.VersionOf(h.node) == fsm.NewVersion:
-		return withheldVersion
-	case r.Percent() == 100 && r.VersionOf(h.node) == fsm.OldVersion:
-		return replacedVersion
-	}
-	return ""
-}
-
-// hasLost reports whether a context has lost a rollout, even if an operator's drain hides that of the rollout.
-func (h workerHost) hasLost(s *fsm.State, c *fsm.Context) bool {
-	isOwnAlias := func(alias string) bool { return appid.ID{Host: alias, Path: c.Path}.Selects(h.vhost.Aliases, c.Path) }
-	return c.Hold.IsByRollout() || slices.ContainsFunc(s.LosingAliases(h.node.Route, h.node.Config.Balancer, c.Path), isOwnAlias)
-}
-
-// startsSessions reports whether a context of h normally receives new sessions.
-func (h workerHost) startsSessions(s *fsm.State, t *route.Table, c *fsm.Context) bool {
-	o := t.ObstaclesOn(s, h.node)(h.vhost, c)
-	return o.IsAvailable() && !o.Has(eligibility.Standby) && h.whyClosed(s, c) == ""
-}
-
-// hasSafeWorker reports whether a worker in the site and balancer of x starts sessions at a path, and
-// thereby exposes no version.
-func (x exposure) hasSafeWorker(s *fsm.State, t *route.Table, path fsm.Path) bool {
-	isEntrance := func(other exposure) bool { return other.entrance == path }
-	for _, n := range s.Nodes() {
-		if n.Config.Balancer != x.balancer {
-			continue
-		}
-		for i := range n.VHosts {
-			h := workerHost{n, &n.VHosts[i]}
-			at := slices.IndexFunc(h.vhost.Contexts, func(c fsm.Context) bool { return c.Path == path })
-			if at < 0 || h.site(s) != x.application.Host {
-				continue
-			}
-			if h.startsSessions(s, t, &h.vhost.Contexts[at]) && !slices.ContainsFunc(h.exposures(s, t), isEntrance) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func hostsOf(workers []*fsm.Node) (hosts []workerHost) {
-	for _, n := range workers {
-		for i := range n.VHosts {
-			hosts = append(hosts, workerHost{n, &n.VHosts[i]})
-		}
-	}
-	return hosts
-}
-
-// findDrainedEntrances returns the workers on which only an operator's drain of an entrance keeps its visitors from
-// a version that should get them. It omits drains that prevent an exposure. The keys have no version.
-func findDrainedEntrances(s *fsm.State, t *route.Table, workers []*fsm.Node) exposures {
-	found := exposures{}
-	for _, h := range hostsOf(workers) {
-		for _, entrance := range h.vhost.Contexts {
-			if !h.isOnlyDrained(s, t, &entrance) {
-				continue
-			}
-			behind := h.contextsBehind(t, entrance.Path)
-			if slices.ContainsFunc(behind, func(c *fsm.Context) bool { return h.whyClosed(s, c) != "" && c.Hold.Mode != fsm.HoldAll }) {
-				continue
-			}
-			for _, c := range behind {
-				if h.startsSessions(s, t, c) {
-					x := exposure{balancer: h.node.Config.Balancer, application: appid.ID{Host: h.site(s), Path: c.Path}, entrance: entrance.Path}
-					found[x] = append(found[x], h)
-				}
-			}
-		}
-	}
+	})
+	maps.DeleteFunc(found, func(x exposure, _ []string) bool { return hasSafeWorker[x.entrance] })
 	return found
 }
 
-// isOnlyDrained reports whether a context of h would start sessions without an operator's drain on this worker.
-func (h workerHost) isOnlyDrained(s *fsm.State, t *route.Table, c *fsm.Context) bool {
-	if c.Hold.Mode != fsm.HoldDrain || c.Hold.All || h.hasLost(s, c) {
-		return false
-	}
-	released := *c
-	released.Hold = fsm.Hold{}
-	return h.startsSessions(s, t, &released)
-}
-
-// contextsBehind returns the other contexts of h that get the session cookie of an entrance.
-func (h workerHost) contextsBehind(t *route.Table, entrance fsm.Path) (list []*fsm.Context) {
-	for i, c := range h.vhost.Contexts {
-		if c.Path != entrance && t.SharesCookie(h.node.Route, h.vhost.ID, entrance, c.Path) {
-			list = append(list, &h.vhost.Contexts[i])
-		}
-	}
-	return list
-}
-
-// rolloutThatNeeds returns a rollout whose rollback would lead visitors through an entrance of the hosts, or nil.
-func rolloutThatNeeds(s *fsm.State, t *route.Table, hosts []workerHost, entrance fsm.Path) *fsm.Rollout {
-	for _, h := range hosts {
-		for _, c := range h.vhost.Contexts {
-			r := s.RolloutOn(h.node, h.vhost.Aliases, c.Path)
-			if r == nil || r.State == fsm.RolloutRolledBack {
-				continue
-			}
-			isWayBack := r.VersionOf(h.node) == fsm.OldVersion && h.whyClosed(s, &c) != losingVersion
-			if isWayBack && (c.Path == entrance || t.SharesCookie(h.node.Route, h.vhost.ID, entrance, c.Path)) {
-				return r
+func forEachContext(s *fsm.State, visit func(*fsm.Node, *fsm.VHost, *fsm.Context)) {
+	for _, n := range s.Nodes() {
+		for i := range n.VHosts {
+			for k := range n.VHosts[i].Contexts {
+				visit(n, &n.VHosts[i], &n.VHosts[i].Contexts[k])
 			}
 		}
 	}
-	return nil
+}
+
+func entranceOf(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) entrance {
+	e := entrance{balancer: n.Config.Balancer, id: appid.ID{Host: appid.MainHost(s, v.Aliases, n.Route, n.Config.Host), Path: c.Path}}
+	if r := s.RolloutOn(n, v.Aliases, c.Path); r != nil {
+		e.version = r.VersionOf(n)
+	}
+	return e
+}
+
+// startsSessions reports whether a context can receive new sessions.
+func startsSessions(s *fsm.State, t *route.Table, n *fsm.Node, v *fsm.VHost, c *fsm.Context) bool {
+	r := s.RolloutOn(n, v.Aliases, c.Path)
+	isReplaced := r != nil && r.Percent() == 100 && r.VersionOf(n) == fsm.OldVersion
+	return !isReplaced && t.ObstaclesOn(s, n)(v, c).IsAvailable()
+}
+
+// maxExposures limits the exposures that are described.
+const maxExposures = 10
+
+func exposureProblems(a *analysis) []admin.Problem {
+	return describeExposures(findExposures(a.State, a.Table))
+}
+
+func describeExposures(found map[exposure][]string) (list []admin.Problem) {
+	for x, workers := range found {
+		slices.SortFunc(workers, textfmt.Natural)
+		closed := appid.ID{Host: x.id.Host, Path: x.closed}
+		summary := fmt.Sprintf("new visitors can reach a version of %s that must get no new sessions", closed)
+		remedy := fmt.Sprintf("Start or release %s on a worker with the other version of %s, or give one of the applications another cookie name.", x.id.Path, x.closed)
+		if !x.isInRollout { // a hold would block the rollout, or its rollback
+			hold := textfmt.Command("quorate", "hold").Operands(slices.Compact(workers)...).Flag("--context", closed.String())
+			remedy += fmt.Sprintf(" Or, to move the existing sessions of that version too, run `%s`.", hold)
+		}
+		list = append(list, admin.Problem{
+			Code:    problem.VersionExposed,
+			Context: string(x.closed),
+			Alias:   closed.Host,
+			Host:    closed.Host,
+			Summary: summary,
+			Detail:  fmt.Sprintf("%s, with the session cookie of %s on %s; no other worker can take over %[2]s", summary, x.id.Path, textfmt.Some(workers, 5)),
+			Remedy:  remedy,
+		})
+	}
+	slices.SortFunc(list, func(a, b admin.Problem) int { return cmp.Compare(a.Detail, b.Detail) })
+	return list[:min(len(list), maxExposures)]
+}
+
+// RolloutWarnings describes why the new sessions do not follow a rollout of s, with the remedies.
+func RolloutWarnings(s *fsm.State, t *route.Table, r *fsm.Rollout) (list []string) {
+	found := findExposures(s, t)
+	maps.DeleteFunc(found, func(x exposure, workers []string) bool {
+		return x.closed != r.Path || r.ContextOn(s.Node(fsm.JVMRoute(workers[0]))) == nil
+	})
+	for _, p := range describeExposures(found) {
+		list = append(list, "Warning: "+p.Detail+". "+p.Remedy)
+	}
+	if list == nil { // otherwise, the remedies name these drains
+		list = entranceWarnings(s, t, r)
+	}
+	return append(list, weightWarnings(s, r)...)
+}
+
+// entranceWarnings explains why workers of the new version get none of the visitors of an entrance.
+func entranceWarnings(s *fsm.State, t *route.Table, r *fsm.Rollout) (list []string) {
+	forEachContext(s, func(n *fsm.Node, v *fsm.VHost, c *fsm.Context) {
+		isNew := r.Percent() > 0 && r.VersionOf(n) == fsm.NewVersion && r.Covers(n.Config.Balancer, v.Aliases)
+		isDrained := c.Path != r.Path && c.Hold.Mode == fsm.HoldDrain && !c.Hold.All
+		if isNew && isDrained && t.SharesCookie(n.Route, v.ID, c.Path, r.Path) {
+			release := textfmt.Command("quorate", "release").Operands(string(n.Route)).Flag("--context", r.Alias+string(c.Path))
+			list = append(list, fmt.Sprintf("Warning: visitors who open %s first do not reach %s on %s, where %[1]s is drained. To end that drain, run `%[4]s`.",
+				c.Path, r.Path, n.Route, release))
+		}
+	})
+	return list[:min(len(list), maxExposures)]
+}
+
+// weightWarnings explains why workers of the new version get no visitors at any step.
+func weightWarnings(s *fsm.State, r *fsm.Rollout) (list []string) {
+	for _, n := range s.Nodes() {
+		isNew := r.ContextOn(n) != nil && r.VersionOf(n) == fsm.NewVersion
+		if r.State != fsm.RolloutRolledBack && isNew && s.WeightOf(n.Route) == 0 {
+			list = append(list, fmt.Sprintf("Warning: %s has a weight of 0%%, so it gets no new visitors while another worker is available. To change that, run `%s`.",
+				n.Route, textfmt.Command("quorate", "workers", "weight").Operands(string(n.Route), "100%")))
+		}
+	}
+	return list[:min(len(list), maxExposures)]
 }

@@ -34,13 +34,9 @@ func blueAndGreen(paths ...fsm.Path) scenario {
 	return scenario{}.stickyWorker("blue", "prod", "a.example", paths...).stickyWorker("green", "prod", "a.example", paths...)
 }
 
-func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
+func TestExposureIsReportedOnlyIfRoutingCannotAvoidIt(t *testing.T) {
 	const promote, rollBack, finish = fsm.RolloutPromote, fsm.RolloutRollBack, fsm.RolloutFinish
-	const (
-		drainGreen = "`quorate drain green --context a.example/ --keep 1 --no-wait`"
-		drainBlue  = "`quorate drain blue --context a.example/ --keep 1 --no-wait`"
-		holdGreen  = "`quorate hold green --context a.example/billing`"
-	)
+	const holdGreen, noHold = "`quorate hold green --context a.example/billing`", "another cookie name."
 	withItems := func(list ...fsm.Application) func(*fsm.Settings) {
 		return func(s *fsm.Settings) { s.Applications = list }
 	}
@@ -53,39 +49,33 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 		scenario
 		want string // a part of the advice, or "" if there is no problem
 	}{
-		{"withheld", both.rollOut(t, "/billing"), drainGreen},
-		{"rolled back", lost, drainGreen},
-		{"rolled back and finished", both.rollOut(t, "/billing", promote, rollBack, finish), drainGreen},
-		{"at 100%", both.rollOut(t, "/billing", promote, promote), "`quorate rollout finish a.example/billing`"},
-		{"way back of another rollout", blueAndGreen("/", "/a", "/b").rollOut(t, "/a", promote, promote, finish).rollOut(t, "/b", promote),
-			"`quorate rollout finish a.example/b`, and then `quorate status` for the next step. Or, to move the existing sessions too, run `quorate hold blue --context"},
-		{"promoted behind a drain", both.rollOut(t, "/billing", promote, promote).operator(fsm.OpDrain, "green", "/"), "First run `quorate release green --context a.example/`"},
-		{"rolled back behind a drain", lost.operator(fsm.OpDrain, "blue", "/"), "First run `quorate release blue --context a.example/`"},
-		{"finished, and drained again", both.rollOut(t, "/billing", promote, promote, finish).operator(fsm.OpDrain, "blue", "/billing"), drainBlue},
-		{"equal domain in staging", lost.stickyWorker("green-2", "staging", "a.example", "/", "/billing"), drainGreen},
-		{"equal domain of another site", lost.stickyWorker("green-2", "prod", "b.example", "/", "/billing"), drainGreen},
-		{"nested path", blueAndGreen("/a", "/a/b").rollOut(t, "/a/b"), "drain green --context a.example/a "},
-		{"common affinity cookie", siblings.settings(withItems(fsm.Application{Context: "/bill", SessionCookie: "R"}, fsm.Application{Context: "/billing", SessionCookie: "R"})),
-			"drain green --context a.example/bill "},
-
 		{"last worker of the root", onlyGreenRoot, holdGreen},
 		{"staging is no substitute", onlyGreenRoot.stickyWorker("other", "staging", "a.example", "/"), holdGreen},
 		{"another site is no substitute", onlyGreenRoot.stickyWorker("other", "prod", "b.example", "/"), holdGreen},
-		{"last worker of both", lost.down("blue"), "start or release one"},
-		{"withheld on the last worker of the root", both.rollOut(t, "/billing").operator(fsm.OpHold, "blue", "/"), "start or release one"},
+		{"last worker of both", lost.down("blue"), holdGreen},
+		{"rolled back behind a drain", lost.operator(fsm.OpDrain, "blue", "/"), holdGreen},
+		{"the root has a rollout to that worker", lost.rollOut(t, "/", promote), holdGreen},
+		{"withheld on the last worker of the root", both.rollOut(t, "/billing").operator(fsm.OpHold, "blue", "/"), noHold},
+		{"promoted behind a drain", both.rollOut(t, "/billing", promote, promote).operator(fsm.OpDrain, "green", "/"), noHold},
+		{"common affinity cookie", siblings.operator(fsm.OpDrain, "blue", "/bill").
+			settings(withItems(fsm.Application{Context: "/bill", SessionCookie: "R"}, fsm.Application{Context: "/billing", SessionCookie: "R"})), noHold},
 
+		{"withheld", both.rollOut(t, "/billing"), ""},
+		{"rolled back", lost, ""},
+		{"at 100%", both.rollOut(t, "/billing", promote, promote), ""},
+		{"finished", both.rollOut(t, "/billing", promote, promote, finish), ""},
 		{"no rollout", both.operator(fsm.OpDrain, "green", "/billing"), ""},
 		{"both versions in service", both.rollOut(t, "/billing", promote), ""},
-		{"held", lost.operator(fsm.OpHold, "green", "/billing"), ""},
-		{"stopped", lost.app(fsm.OpStop, "green", "a.example", "/billing"), ""},
+		{"held", onlyGreenRoot.operator(fsm.OpHold, "green", "/billing"), ""},
+		{"stopped", onlyGreenRoot.app(fsm.OpStop, "green", "a.example", "/billing"), ""},
 		{"root drained", lost.operator(fsm.OpDrain, "green", "/"), ""},
 		{"worker drained", lost.operator(fsm.OpDrain, "green", ""), ""},
 		{"both applications at 100%", both.rollOut(t, "/billing", promote, promote).rollOut(t, "/", promote, promote), ""},
 		{"rollout of the root", both.rollOut(t, "/"), ""},
-		{"sibling path", siblings, ""},
+		{"sibling path", siblings.operator(fsm.OpDrain, "blue", "/bill"), ""},
 		{"root of another site", siblings.app(fsm.OpEnable, "green", "b.example", "/"), ""},
-		{"own cookie name", lost.settings(withItems(fsm.Application{Context: "/billing", RouteCookie: "BILLING"})), ""},
-		{"not sticky", lost.settings(func(s *fsm.Settings) { s.Affinity.Sticky = new(false) }), ""},
+		{"own cookie name", onlyGreenRoot.settings(withItems(fsm.Application{Context: "/billing", RouteCookie: "BILLING"})), ""},
+		{"not sticky", onlyGreenRoot.settings(func(s *fsm.Settings) { s.Affinity.Sticky = new(false) }), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := analyze(inputOf(c.state(t)))
@@ -105,39 +95,13 @@ func TestExposureIsReportedWithACommandThatKeepsBothApplications(t *testing.T) {
 	}
 }
 
-func TestExposureIsNotMovedToAWorkerWithAnotherOne(t *testing.T) {
+func TestRolloutsInOppositeDirectionsWarnOfTheirExposures(t *testing.T) {
 	s := blueAndGreen("/", "/a", "/b").rollOut(t, "/a").rollOut(t, "/b", fsm.RolloutPromote, fsm.RolloutPromote).state(t)
 	for _, r := range s.Rollouts() {
 		got := RolloutWarnings(s, proxy.TableOf(s), r)
-		if len(got) != 1 || !strings.Contains(got[0], "a.example"+string(r.Path)) || strings.Contains(got[0], "quorate drain") {
+		if len(got) != 1 || !strings.Contains(got[0], "a.example"+string(r.Path)) {
 			t.Errorf("%s: %q", r.Path, got)
 		}
-	}
-}
-
-func TestShieldsAreOnlyTheDrainsThatPreventAnExposure(t *testing.T) {
-	both := blueAndGreen("/", "/billing", "/other").operator(fsm.OpDrain, "green", "/").operator(fsm.OpDrain, "green", "/other")
-	lost := both.rollOut(t, "/billing", fsm.RolloutPromote, fsm.RolloutRollBack, fsm.RolloutFinish)
-	ownCookie := func(s *fsm.Settings) {
-		s.Applications = []fsm.Application{{Context: "/billing", RouteCookie: "BILLING"}}
-	}
-	for name, c := range map[string]struct {
-		scenario
-		want []string
-	}{
-		"drained loser":    {lost, []string{"/"}},
-		"stopped loser":    {lost.app(fsm.OpStop, "green", "a.example", "/billing"), []string{"/"}},
-		"undeployed loser": {lost.app(fsm.OpRemove, "green", "a.example", "/billing"), []string{"/"}},
-		"held loser":       {lost.operator(fsm.OpHold, "green", "/billing"), nil},
-		"own cookie":       {lost.settings(ownCookie), nil},
-		"no rollout":       {both.operator(fsm.OpDrain, "green", "/billing"), nil},
-	} {
-		s := c.state(t)
-		var got []string
-		for _, shield := range Shields(s, proxy.TableOf(s), "green") {
-			got = append(got, shield.Context)
-		}
-		wantEqual(t, name, got, c.want)
 	}
 }
 
@@ -150,13 +114,13 @@ func TestRolloutListsTheOtherApplicationsOfOnlyItsNewWorkers(t *testing.T) {
 func TestExposureIsAProblemButNeverUnhealthy(t *testing.T) {
 	for _, schema := range []uint16{fsm.AutomaticSchema, fsm.SchemaVersion} {
 		formed := scenario{{Op: fsm.OpSchema, Version: schema}, {Op: fsm.OpForm, ClusterID: "ours"}}
-		commands := append(formed, blueAndGreen("/", "/billing").rollOut(t, "/billing")...)
+		commands := append(formed, blueAndGreen("/", "/billing").rollOut(t, "/billing").operator(fsm.OpDrain, "blue", "/")...)
 		state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: schema, Time: 3000, Commands: commands})
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := Build(inputOf(state))
-		isNotice := slices.ContainsFunc(s.Notices, func(text string) bool { return strings.Contains(text, "quorate drain green") })
+		isNotice := slices.ContainsFunc(s.Notices, func(text string) bool { return strings.Contains(text, "new visitors") })
 		if len(s.Problems) == 0 || isNotice || !s.Cluster.Healthy {
 			t.Errorf("schema %d: problems %v, notices %q, healthy %v", schema, s.Problems, s.Notices, s.Cluster.Healthy)
 		}

@@ -47,7 +47,6 @@ func startModelCluster(t *testing.T) *modelCluster {
 			return c.input().CheckKeep(command, keep, others)
 		},
 		UnservedWithout: func(_, _, _ string, _ ...string) []string { return nil },
-		Shields:         func(*fsm.State, fsm.JVMRoute) []admin.Shield { return nil },
 		Operate: admin.Operations{
 			ReadConfirmed: func(context.Context) (*fsm.State, error) { return c.input().State, nil },
 			Read:          func(context.Context) (*fsm.State, time.Duration, error) { return c.input().State, 0, nil },

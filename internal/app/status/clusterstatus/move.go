@@ -96,8 +96,8 @@ func checkVersion(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) strin
 	switch {
 	case s.RolloutOn(n, v.Aliases, c.Path) != nil:
 		return fmt.Sprintf("%s would leave the rollout of %s; first end that with `quorate rollout finish`", n.Route, c.Path)
-	case c.Hold.IsByRollout():
-		return fmt.Sprintf("%s has the version of %s that lost a rollout, which could return to service; stop it, or select the other workers with --domain or --worker", n.Route, c.Path)
+	case c.NotLive != fsm.HoldNone || c.Hold.IsByRollout():
+		return fmt.Sprintf("%s has a version of %s that is not live, and would return to service; stop it, or select the other workers with --domain or --worker", n.Route, c.Path)
 	}
 	return ""
 }

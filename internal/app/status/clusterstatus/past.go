@@ -43,6 +43,7 @@ func BuildPast(in *PastInput) admin.Status {
 		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.Summarize),
 		Rollouts:     stateview.RolloutsOf(state),
 		Rolls:        stateview.RollsOf(state),
+		LiveVersions: admin.LiveVersionsOf(state),
 	}
 	then := &Input{View: View{Now: in.Instant, Table: in.Table}, State: state, Deployed: CountDeployed(in.Table.Nodes(), nil)}
 	a := &analysis{Input: then, status: out}

@@ -43,6 +43,7 @@ func analyze(in *Input) *analysis {
 		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
 		Certificates: in.Certificates,
 		Rollouts:     in.Rollouts,
+		LiveVersions: admin.LiveVersionsOf(in.State),
 		Rolls:        in.Rolls,
 		Waiting:      sumWaiting(in.Members),
 		Concurrency:  SumQueues(in.Queues, in.Members),

@@ -47,6 +47,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	out.AwayWeights = stateview.AwayWeightsOf(a.State)
 	out.Outages = stateview.OutagesOf(a.State)
 	out.Rollouts = stateview.RolloutsOf(a.State)
+	out.LiveVersions = admin.LiveVersionsOf(a.State)
 	next := make(ContextCache, len(last))
 	served := w.availabilityIn(table)
 	out.Shortages = served.shortages()

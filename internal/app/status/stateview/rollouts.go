@@ -2,11 +2,9 @@ package stateview
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -53,7 +51,7 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Ro
 		case r.ContextOn(n) == nil:
 		case r.VersionOf(n) == fsm.NewVersion:
 			out.New.Workers = append(out.New.Workers, string(n.Route))
-		default:
+		case r.ContextOn(n).NotLive == fsm.HoldNone:
 			out.Old.Workers = append(out.Old.Workers, string(n.Route))
 		}
 	}
@@ -93,7 +91,7 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	}
 	start, p := command("start").Flag("--to", r.Domain), &r.Plan
 	if r.Domain == "" {
-		start = start.Flag("--to-workers", commaList(r.NewWorkers))
+		start = start.Flag("--to-workers", textfmt.CommaList(r.NewWorkers))
 	}
 	if qualifier == "" && len(s.Balancers()) > 1 {
 		start = start.Flag("--balancer", r.Balancer)
@@ -101,17 +99,9 @@ func overrulingCommand(s *fsm.State, r *fsm.Rollout) textfmt.CommandLine {
 	if p.HoldOnFailure {
 		start = start.Flag("--on-failure", p.OnFailure())
 	}
-	return start.Flag("--steps", commaList(p.Steps)).Flag("--interval", (time.Duration(p.Interval)*time.Millisecond).String()).
-		Flag("--preview-clients", commaList(p.PreviewClients)).Flag("--preview-cookie", p.PreviewCookie).
+	return start.Flag("--steps", textfmt.CommaList(p.Steps)).Flag("--interval", (time.Duration(p.Interval)*time.Millisecond).String()).
+		Flag("--preview-clients", textfmt.CommaList(p.PreviewClients)).Flag("--preview-cookie", p.PreviewCookie).
 		Switch("--manual", r.Manual).Switch("--no-wait", r.Manual).Switch("--reuse-workers", true).Switch("--skip-judgement", true)
-}
-
-func commaList[T any](list []T) string {
-	var texts []string
-	for _, v := range list {
-		texts = append(texts, fmt.Sprint(v))
-	}
-	return strings.Join(texts, ",")
 }
 
 func versionOf(t errorrate.Tally) admin.RolloutVersion {

@@ -21,6 +21,7 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	out.Outages = OutagesOf(s)
 	out.Rollouts = RolloutsOf(s)
+	out.LiveVersions = admin.LiveVersionsOf(s)
 	out.Rolls = RollsOf(s)
 	out.VacantHosts = VacantHostsOf(table)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node) eligibility.Lookup { return table.ObstaclesOn(s, n) })
@@ -127,6 +128,7 @@ func ContextsOf(s *fsm.State, n *fsm.Node) []admin.Context {
 				Path:      string(c.Path),
 				Status:    c.Status.String(),
 				Hold:      HoldOf(c.Hold),
+				NotLive:   c.NotLive != fsm.HoldNone,
 				Effective: n.Effective(c).String(),
 				SitePath:  string(sitePaths.Of(n.Config.Balancer, v.Aliases, c.Path)),
 				Displaced: isDisplaced(s, n, v.Aliases, c.Path),

@@ -88,6 +88,7 @@ def change():
     call("forgetHosts", body={"hosts": ["gone.example"]})
     for action in ("pause", "resume", "promote", "rollBack", "finish"):
         call(action + "Rollout", body=SHOP)
+    call("setLiveVersion", body={**SHOP, "all": True})
     call("releaseWorker", "w3")
     roll = {**SHOP, "run": 1}
     call("startRoll", body={**roll, "workers": [{"route": "w2", "host": "127.0.0.1", "port": 9, "stage": "pending"}]})

@@ -5,16 +5,9 @@ import (
 	"slices"
 )
 
-// A rollout drains or holds losers by name where lost_versions.go does not apply. These holds outlast
-// the rollout and which an operator can release. From schema version 6 on, the next rollout ends one
-// only when its worker deploys the application again, because until then it still runs that version.
-
-// versionsSchema is the schema version from which the state remembers the versions that have lost, and
-// the progress of rolling deployments.
-const versionsSchema = 6
-
-// RolledBack starts the event detail of a rollback, and is the reason of the drains and holds that it sets.
-const RolledBack = "rolled back"
+// Before schema version 10, a rollout drains or holds losers by name where legacy_lost_versions.go does not apply.
+// These holds outlast the rollout, and an operator can release them. From schema version 6 on, the next rollout
+// ends one only when its worker deploys the application again, because until then it still runs that version.
 
 const (
 	rolloutAuthor = "rollout"
@@ -102,41 +95,59 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	}
 }
 
-// updateRolloutHolds is called after a worker has enabled contexts, with its earlier record. Each context
-// then belongs to the new version of a rollout, or possibly to a version that has lost.
-func (t applier) updateRolloutHolds(old *Node) {
-	n := t.liveNode()
-	if n == nil || t.Schema() < versionsSchema || len(t.rollouts)+len(t.lostDomains) == 0 {
-		return
+// replaceLosers is the part of a start that ends the previous rollouts, and prepares the workers of r.
+func (t applier) replaceLosers(r *Rollout, previous []*Rollout) {
+	for _, old := range previous {
+		t.withdrawLosers(new(*old), true) // its workers may have registered after the rollback
 	}
-	for i := range n.VHosts {
-		v := &n.VHosts[i]
-		if !t.c.Whole && !shareAlias(n.sourceOf(v).Aliases, t.c.Aliases) {
-			continue
-		}
-		for _, c := range v.Contexts {
-			if !t.c.Whole && !slices.Contains(t.c.Contexts, c.Path) {
-				continue
-			}
-			r := t.RolloutOn(n, v.Aliases, c.Path)
-			if r == nil || r.State == RolloutRolledBack || r.VersionOf(n) != NewVersion {
-				t.holdIfInLostDomain(n, v.Aliases, c.Path)
-			} else if r.ReusesWorkers || t.isDeployment(old, r) {
-				t.releaseRolloutHolds(r, n.Route)
-			}
+	if !r.ReusesWorkers {
+		t.holdUntilDeployed(r)
+	}
+	if r.Domain != "" {
+		t.forgetLostDomain(r.scope(), r.Domain)
+	}
+	t.makeRoomFor(r, previous)
+	t.recordVersions(r)
+	if t.Schema() < versionsSchema || r.ReusesWorkers {
+		for _, i := range t.Intents() {
+			t.releaseRolloutHolds(r, i.Route)
 		}
 	}
 }
 
-// isDeployment reports whether the command shows that a worker, whose earlier record is old, has started
-// the application of r. After a crash, an application server enables contexts that still count as enabled.
-// The agent, which alone sets KeepsBalancer, first stops them, so its message for an enabled context
-// is only a repetition.
-func (t applier) isDeployment(old *Node, r *Rollout) bool {
-	was := r.ContextOn(old)
-	isRepetition := old.Config.KeepsBalancer && was != nil && was.Status == Enabled
-	isConfirmation := was != nil && was.Unconfirmed != 0
-	return t.c.Origin != FromOperator && !isRepetition && !isConfirmation // a restore or a static worker deploys nothing
+// recordVersions adds the workers that have the application to r.OldWorkers and r.NewWorkers.
+func (s *State) recordVersions(r *Rollout) {
+	var lists [NewVersion + 1][]JVMRoute
+	for v, known := range [...][]JVMRoute{OldVersion: r.OldWorkers, NewVersion: r.NewWorkers} {
+		for _, route := range known {
+			// A worker can return in another domain.
+			if n := s.registeredNode(route); n == nil || r.VersionOf(n) == Version(v) {
+				lists[v] = append(lists[v], route)
+			}
+		}
+	}
+	for _, n := range s.Nodes() {
+		if r.ContextOn(n) != nil {
+			lists[r.VersionOf(n)] = append(lists[r.VersionOf(n)], n.Route)
+		}
+	}
+	r.OldWorkers = slices.Compact(slices.Sorted(slices.Values(lists[OldVersion])))
+	r.NewWorkers = slices.Compact(slices.Sorted(slices.Values(lists[NewVersion])))
+	if s.Schema() >= derivedSchema && r.Domain != "" {
+		domains := slices.DeleteFunc(slices.Concat(r.oldDomains, s.domainsOf(r.OldWorkers)), func(d string) bool { return d == r.Domain })
+		r.oldDomains = slices.Compact(slices.Sorted(slices.Values(domains)))
+	}
+}
+
+// updateRolloutHolds is called when n has enabled a context, with its earlier record. The context then belongs
+// to the new version of a rollout, or possibly to a version that has lost.
+func (t applier) updateRolloutHolds(old, n *Node, aliases []string, p Path) {
+	r := t.RolloutOn(n, aliases, p)
+	if r == nil || r.State == RolloutRolledBack || r.VersionOf(n) != NewVersion {
+		t.holdIfInLostDomain(n, aliases, p)
+	} else if r.ReusesWorkers || t.isDeployment(old, r.scope()) {
+		t.releaseRolloutHolds(r, n.Route)
+	}
 }
 
 // releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the

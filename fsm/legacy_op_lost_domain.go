@@ -174,3 +174,72 @@ func (s *State) domainsOf(workers []JVMRoute) (domains []string) {
 	}
 	return domains
 }
+
+func (s *State) putLostDomain(d *lostDomain) { s.replaceLostDomain(d, true) }
+
+func (s *State) dropLostDomain(d *lostDomain) { s.replaceLostDomain(d, false) }
+
+func (s *State) replaceLostDomain(d *lostDomain, keep bool) {
+	at, had := s.findLostDomain(d)
+	s.lostDomains = replaceRecord(s, s.lostDomains, at, had, kindLostDomain, string(d.path), (*lostDomain).write, d, keep)
+}
+
+func (c *siteChange) moveLostDomains() (orphan string) {
+	var moved []*lostDomain
+	for _, d := range c.before.lostDomains {
+		s := c.succession(d.balancer, d.path)
+		heirs := s.follow(d.scope)
+		switch {
+		case slices.Equal(heirs, []scope{d.scope}):
+			continue
+		case len(heirs) == 0 && s.onlyRemovesSites():
+			continue // it applies again if the site returns
+		case len(heirs) == 0:
+			return "the " + d.String() + c.before.balancerNote(d.scope) + "; add or remove one site or name at a time, " +
+				"or first end the drain of that version with `quorate release WORKER --context " + d.alias + string(d.path) + "`"
+		}
+		c.next.dropLostDomain(d)
+		for _, app := range heirs {
+			moved = append(moved, &lostDomain{app, d.defeat, d.domain, d.since})
+		}
+	}
+	for _, d := range moved {
+		if at, exists := c.next.findLostDomain(d); !exists || c.next.lostDomains[at].mode < d.mode {
+			c.next.putLostDomain(d)
+		}
+	}
+	if len(c.next.lostDomains) > maxLostDomains {
+		return "the limit on losing versions, which each new site of their workers inherits; add the names to an existing site instead"
+	}
+	return ""
+}
+
+// dropOutdatedLostDomains deletes the lost domains that had returned to service by the time of the backup. The
+// restore of an older backup leaves such records, which would drain the version that this one has in service.
+func (r *restorePlanner) dropOutdatedLostDomains() {
+	if r.backup.Schema() < derivedSchema { // such a backup has no lost domains
+		return
+	}
+	for _, d := range slices.Clone(r.state.lostDomains) {
+		_, isInBackup := r.backup.findLostDomain(d)
+		if isInBackup || d.since >= r.backup.Time() || r.hasLaterRelease(d.scope) {
+			continue
+		}
+		what := "release of the " + d.String() + r.state.balancerNote(d.scope)
+		r.skipIf(what, r.add(Command{Op: opLostDomain, payload: &lostDomain{scope: d.scope, domain: d.domain}}))
+	}
+}
+
+// restoreLostDomains adds the lost domains that the state lacks.
+func (r *restorePlanner) restoreLostDomains() {
+	for _, d := range r.backup.lostDomains {
+		what := d.String() + r.backup.balancerNote(d.scope)
+		switch _, exists := r.state.findLostDomain(d); {
+		case exists:
+		case r.hasLaterRelease(d.scope):
+			r.skipIf(what, laterRelease)
+		default:
+			r.skipIf(what, r.add(Command{Op: opLostDomain, payload: d}))
+		}
+	}
+}

@@ -1,5 +1,7 @@
 package fsm
 
+// This file has an effect only in schema versions 8 and 9.
+//
 // A context of a worker has one drain or hold. If that is an operator's when the worker's version loses a
 // rollout, it remains the operator's, and also records the loss. What would end the rollout's hold then
 // ends only that record.

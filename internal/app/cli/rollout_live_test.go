@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/servertest"
+)
+
+func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
+	w := shopWorker("w1")
+	w.Contexts[0].NotLive = true
+	replica := func(responds *bool) stubs {
+		now := admin.Readiness{Route: "w1", Losing: []admin.LosingVersion{{Context: "/shop"}}, Responds: responds}
+		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now)}
+	}
+	const released = "w1 is released...\n/shop stays out...\nTo return...\n"
+	const release = "release w1 --wait --timeout 1ns"
+	runStubbed(t, []stubbedCommand{
+		{release, replica(new(true)), 0, released},
+		{release, replica(new(false)), 1, "...does not respond to a probe\n"},
+		{release, replica(nil), 1, "...not ready...\n"},
+	})
+}
+
+// wantNotLive checks which registered workers the status names as not live, each with the path.
+func wantNotLive(t *testing.T, s *servertest.Server, want ...string) {
+	t.Helper()
+	var got []string
+	for _, v := range s.Status(t).LiveVersions {
+		for _, worker := range v.Others {
+			got = append(got, worker+v.Context)
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("not live: %q, want %q", got, want)
+	}
+}
+
+func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
+	t.Parallel()
+	const wayBack = "quorate rollout set-live /shop --to"
+	for _, target := range rolloutTargets {
+		v := startTwoVersions(t)
+		v.switchTo(target)
+		v.do("rollout finish /shop")
+		wantHolds(t, v.Server, "")
+		for _, release := range []string{
+			"release old", "release old -o json", "release old --wait", "release old --wait -o json", "release --domain blue",
+			"release old --wait-for /shop", "release old --wait-for /api",
+			"POST /api/v1/workers/old/release {}", "Enable Range=NODE&JVMRoute=old", "Enable Range=DOMAIN&Domain=blue",
+		} {
+			v.do("hold old", "hold old --context /api", "drain old --context /shop --no-wait", "restart old")
+			if strings.HasPrefix(release, "release") {
+				runAgainst(v.Server, release).want(t, 0, "the live version is", wayBack)
+			} else {
+				v.do(release)
+			}
+			wantHolds(t, v.Server, "")
+			if v.oldGetsVisitors() {
+				t.Fatalf("%s: the old version serves after %q", target, release)
+			}
+		}
+		for page, want := range map[string]string{
+			"/mod_cluster_manager": "not the live version",
+			"/workers/old":         "/shop is not the live version",
+			"/rollouts":            "Live versions",
+		} {
+			if body := v.Call(t, "GET "+page, "").Body; !strings.Contains(body, want) {
+				t.Errorf("%s lacks %q:\n%s", page, want, body)
+			}
+		}
+
+		v.do("hold old")
+		v.stopOld()
+		runAgainst(v.Server, "release old --wait --timeout 1ms").want(t, 1, "not registered")
+		v.startOld("/shop")
+		runAgainst(v.Server, "release old --wait").want(t, 0, "none of its applications gets new sessions", wayBack)
+		runAgainst(v.Server, "release old --wait-for /api --timeout 1ms").want(t, 1, "has not registered /api")
+		runAgainst(v.Server, "workers").want(t, 0, "its version of /shop is not live", "no new sessions for old")
+	}
+}
+
+func TestReleaseOfAVersionThatIsNotLiveSucceedsOnlyIfItEndsADrain(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	v.switchTo("--to green")
+	v.do("rollout finish /shop")
+	const release, wayBack = "release old --context /shop", "quorate rollout set-live /shop --to blue"
+	for _, command := range []string{release, release + " --wait", "release --domain blue --context /shop"} {
+		runAgainst(v.Server, command).want(t, 1, "because the live version is green", wayBack)
+	}
+	v.do("drain old --context /shop --idle 0s")
+	runAgainst(v.Server, release+" --dry-run").want(t, 0, "It would end:")
+	runAgainst(v.Server, release).want(t, 0, "released", "/shop stays out of service", wayBack)
+	wantHolds(t, v.Server, "")
+	runAgainst(v.Server, "release old --context /api").want(t, 0, "was not held")
+}
+
+func TestEachWayBackToAnOldVersionWorks(t *testing.T) {
+	t.Parallel()
+	const finish, back, promote = "rollout finish /shop", "rollout start /shop --to blue --steps 100 --manual --no-wait", "rollout promote /shop"
+	for name, steps := range map[string][]string{
+		"rollback":                    {"rollout rollback /shop"},
+		"rollback and finish":         {"rollout rollback /shop", finish},
+		"rollback and hold":           {"rollout rollback /shop", "hold --domain green --context /shop"},
+		"advice before the finish":    {"rollout status /shop => To undo it:"},
+		"the domain":                  {finish, "rollout set-live /shop --to blue"},
+		"both workers":                {finish, "rollout set-live /shop/ --to-workers new,old"},
+		"all workers":                 {finish, "rollout set-live /shop --all"},
+		"advice of status":            {finish, "status => without a rollout:"},
+		"advice of rollout status":    {finish, "rollout status => without a rollout:"},
+		"advice without live workers": {finish, "stop new", "status => without a rollout:"},
+		"advice of why":               {finish, "stop new", "why /shop/ => without a rollout:"},
+		"advice of release":           {finish, "release old => to service:"},
+		"API":                         {finish, `POST /api/v1/rollouts/set-live {"context":"/shop","to":"blue"}`},
+		"rollout that reuses":         {finish, back + " --reuse-workers", promote},
+		"deployment and rollout":      {finish, "restart old", back, promote},
+	} {
+		for _, target := range rolloutTargets {
+			t.Run(name+" "+target, func(t *testing.T) {
+				t.Parallel()
+				v := startTwoVersions(t)
+				v.switchTo(target)
+				v.do(steps...)
+				if !v.oldGetsVisitors() {
+					t.Error("the old version gets no visitor")
+				}
+			})
+		}
+	}
+}
+
+// This is the procedure of the manual, which names no host.
+func TestNextRolloutNeedsADeploymentAndTheEndOfAnOperatorsDrain(t *testing.T) {
+	t.Parallel()
+	const back = "rollout start /shop --to blue --steps 100 --manual --no-wait"
+	v := startTwoVersions(t)
+	v.switchTo("--to green")
+	v.do("rollout finish /shop", "drain --domain blue --context /shop --idle 0s")
+	runAgainst(v.Server, back).want(t, 1, "still runs on old", "--reuse-workers")
+	runAgainst(v.Server, "rollout status /shop").want(t, 1, "Live version of /shop: green (new); no new sessions for old.", "no rollout of")
+	v.do("restart old", back+" => end that with", "rollout promote /shop", "rollout finish /shop")
+	wantNotLive(t, v.Server, "new/shop")
+	runAgainst(v.Server, "events --op LIVE-VERSION").want(t, 0, "green", "registered anew", "blue")
+}
+
+func TestSetLiveRefusesWhatWouldHaveNoEffectOrNoWorker(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	v.do("drain new --no-wait")
+	for command, want := range map[string]struct {
+		code int
+		text string
+	}{
+		"/shop":                       {2, "specify --to DOMAIN"},
+		"/shop --to blue --all":       {2, "none of the others"},
+		"/shpo --to blue":             {2, "/shop"},
+		"/shop --to bleu":             {1, "the domain bleu has not registered /shop"},
+		"/api --to green":             {1, "the domain green has not registered /api"},
+		"/shop --to-workers old,nwe":  {1, "the worker nwe has not registered /shop"},
+		"/shop --to green":            {1, "would leave /shop without a worker"},
+		"/shop --all --balancer none": {2, "none"},
+	} {
+		runAgainst(v.Server, "rollout set-live "+command).want(t, want.code, want.text)
+		wantNotLive(t, v.Server)
+	}
+	v.do("release new", "rollout start /shop --to green --manual --no-wait")
+	runAgainst(v.Server, "rollout set-live /shop --to blue").want(t, 1, "must first be finished")
+}
+
+func TestLiveVersionOfAnApplicationWithoutWorkersCanEnd(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	v.do("rollout set-live /shop --to green", "stop new")
+	v.stopOld()
+	runAgainst(v.Server, "rollout set-live /shop --all").want(t, 0, "Live version of /shop: all workers")
+	v.startOld("/shop")
+	if !v.oldGetsVisitors() {
+		t.Error("the worker gets no visitor")
+	}
+}
