@@ -217,7 +217,7 @@ func (m *availabilityModel) ask(state *fsm.State, here, there []string) map[stri
 		"metric":      self.table.ObstaclesOn(state, state.Node("b")).AnyAvailable(state.Node("b")),
 		"workers":     list.Workers[1].Usable,
 		"contexts":    applicationsOf(list.Workers)[0].Workers[1].Usable,
-		"console":     strings.Contains(page, "<td>accepts new sessions"),
+		"console":     strings.Contains(page, `<td class="whole">accepts new sessions`),
 		"min_workers": len(list.Shortages) == 0,
 		"keep":        drainOfA == http.StatusOK,
 		"preview":     len(v.UnservedWithout("a", "", "")) == 0,
