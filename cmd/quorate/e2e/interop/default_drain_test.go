@@ -44,6 +44,7 @@ func TestCheckRollKeepsUsersWhoPause(t *testing.T) {
 	}
 	c.StopReplica(0)
 	c.StartReplica(0)
+	c.AwaitHealthy(0)
 	for route := range tomcats {
 		appserver.WaitUsable(c, route)
 	}
