@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -20,7 +21,10 @@ func reloadCommand(g *globals) *cobra.Command {
 		Long: `The replica at --addr rereads its configuration, certificates, tokens and
 secrets, as it does on SIGHUP. If they are invalid, the command fails and the
 replica keeps its current configuration. Other replicas are not affected. To
-change shared settings, use "quorate config apply".`,
+change shared settings, use "quorate config apply".
+
+The exit code is 3 if the replica has applied what it can, but a setting of its
+file is not in effect: it needs a restart, or differs from a shared setting.`,
 		Example: "  quorate reload\n  quorate reload --addr 10.0.0.12:7302\n  quorate reload --logs",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -31,10 +35,14 @@ change shared settings, use "quorate config apply".`,
 			if err != nil {
 				return fmt.Errorf("reload: %w", err)
 			}
-			if g.output == "json" {
-				return g.printRaw(raw)
+			summary, incomplete := "Configuration reloaded.", error(nil)
+			if len(result.NeedsRestart)+len(result.IgnoredShared) > 0 {
+				summary, incomplete = "Configuration reloaded, but not all of it is in effect.", exitCodeError(3)
 			}
-			fmt.Fprintln(g.stdout, "Configuration reloaded.")
+			if g.output == "json" {
+				return cmp.Or(g.printRaw(raw), incomplete)
+			}
+			fmt.Fprintln(g.stdout, summary)
 			if len(result.Changed) > 0 {
 				fmt.Fprintln(g.stdout, "Applied:", strings.Join(result.Changed, ", "))
 			}
@@ -44,8 +52,9 @@ change shared settings, use "quorate config apply".`,
 			if len(result.IgnoredShared) > 0 {
 				fmt.Fprintln(g.stdout, "Not applied:", strings.Join(result.IgnoredShared, ", "))
 				fmt.Fprintln(g.stdout, "A reload does not change shared settings. Run quorate config apply with the replica's file.")
+				fmt.Fprintln(g.stdout, "If the cluster's values are the right ones, delete these settings from the file.")
 			}
-			return nil
+			return incomplete
 		},
 	}
 	c.Flags().BoolVar(&logs, "logs", false, "only reopen the log files, after they have been rotated")

@@ -23,10 +23,11 @@ func TestReloadReportsWhatItApplied(t *testing.T) {
 		want     string
 	}{
 		{nil, "reload -o json", 0, unchanged},
-		{[]string{"log.level=debug", "log.output=stdout"}, "reload", 0, "Configuration reloaded.\nApplied: log.level\nNeeds a restart: log.output\n"},
+		{[]string{"log.level=debug", "log.output=stdout"}, "reload", 3, "not all of it is in effect.\nApplied: log.level\nNeeds a restart: log.output\n"},
 		{[]string{"log.level=loud"}, "reload", 1, "log.level"},
 		{[]string{"log.level=debug"}, "reload -o json", 0, unchanged}, // the failed reload changed nothing
-		{[]string{"log.level=debug", "shared.no_context_status=410"}, "reload", 0, "Not applied: shared.no_context_status\n"},
+		{[]string{"log.level=debug", "shared.no_context_status=410"}, "reload", 3, "Not applied: shared.no_context_status\n"},
+		{[]string{"shared.no_context_status=410"}, "reload -o json", 3, `"ignored_shared"`},
 		{[]string{"log.level=loud"}, "reload --logs", 0, "Log files reopened.\n"},
 	} {
 		s.EditConfig(step.settings...)

@@ -122,7 +122,7 @@ directory.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !yes && g.canPrompt() {
+			if !yes && g.hasOperator() {
 				if err := g.confirmRemoval(cmd.Context(), args[0]); err != nil {
 					return membershipError("replicas remove", args[0], err)
 				}
@@ -158,7 +158,7 @@ func (g *globals) confirmRemoval(ctx context.Context, nameOrID string) error {
 	for _, r := range s.Replicas {
 		matches := r.Name == nameOrID || strings.HasPrefix(r.ID, nameOrID)
 		if matches && r.Reachable {
-			return g.prompt(ctx, fmt.Sprintf("%s (%s) is running. It can rejoin only with an empty data directory.\nRemove it permanently?",
+			return g.confirm(ctx, fmt.Sprintf("%s (%s) is running. It can rejoin only with an empty data directory.\nRemove it permanently?",
 				r.Name, textfmt.ShortID(r.ID)))
 		}
 	}

@@ -32,27 +32,15 @@ func serveMembers(t *testing.T) (addr string, removals *atomic.Int32) {
 
 func TestRemovalOfARunningReplicaNeedsConfirmation(t *testing.T) {
 	addr, _ := serveMembers(t)
-	for _, test := range []struct {
-		replica, answer    string
-		prompts, continues bool
-	}{
-		{"lb2", "y\n", true, true},
-		{"lb2", "\n", true, false},
-		{"id2", "no\n", true, false},
-		{"lb3", "", false, true},
-		{"unknown", "", false, true},
-	} {
-		var stderr strings.Builder
-		g := &globals{addr: addr, stdin: strings.NewReader(test.answer), stderr: &stderr}
+	for replica, needsConfirmation := range map[string]bool{"lb2": true, "id2": true, "lb3": false, "unknown": false} {
+		g := &globals{addr: addr, stdin: strings.NewReader("y\n")} // no terminal, so a confirmation fails
 		client, err := g.newClient()
 		if err != nil {
 			t.Fatal(err)
 		}
 		g.client = client
-		err = g.confirmRemoval(t.Context(), test.replica)
-		prompted := strings.Contains(stderr.String(), "lb2 (id2) is running")
-		if prompted != test.prompts || (err == nil) != test.continues {
-			t.Errorf("%+v: %v, output %q", test, err, &stderr)
+		if err := g.confirmRemoval(t.Context(), replica); (err != nil) != needsConfirmation {
+			t.Errorf("%s: %v", replica, err)
 		}
 	}
 }

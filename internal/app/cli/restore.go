@@ -2,8 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -138,22 +136,4 @@ func loadBackup(name string) ([]byte, backupSummary, error) {
 		return nil, backupSummary{}, fmt.Errorf("%s: not a backup: %w", name, err)
 	}
 	return content.Bytes(), summarizeBackup(applied, content.Len()), nil
-}
-
-// confirm asks a yes-or-no question. It returns an error if the user declines or there is no
-// terminal.
-func (g *globals) confirm(ctx context.Context, question string) error {
-	if !g.canPrompt() {
-		return textfmt.WithHint(errors.New("nothing was changed"), "Use --yes to confirm without a terminal")
-	}
-	return g.prompt(ctx, question)
-}
-
-// canPrompt reports whether a user at a terminal can see a question and answer it.
-func (g *globals) canPrompt() bool { return textfmt.IsTerminal(g.stdin) && g.stderrTerminal() }
-
-// prompt asks a question, and returns an error unless the answer is yes.
-func (g *globals) prompt(ctx context.Context, question string) error {
-	fmt.Fprint(g.stderr, question+" [y/N] ")
-	return readConfirmation(ctx, g.stdin)
 }

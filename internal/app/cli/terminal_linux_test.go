@@ -92,3 +92,35 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 	}
 	runStubbed(t, []stubbedCommand{{"upgrade finalize", stubs{on(admin.FinalizeUpgrade, pending)}, 0, "Finalized ...\n"}})
 }
+
+func TestPipedOutputSkipsNoConfirmation(t *testing.T) {
+	running := admin.Status{Replicas: []admin.Replica{{Name: "lb2", Reachable: true}}}
+	t.Setenv("QUORATE_ADDR", stubs{
+		on(admin.FinalizeUpgrade, `{"from": 9, "to": 10}`), on(admin.GetStatus, running), on(admin.RemoveReplica, "{}"),
+	}.start(t))
+	for _, command := range []string{"upgrade finalize", "replicas remove lb2 -o json"} {
+		for flags, want := range map[string]int{"": 1, " --yes": 0} {
+			_, stdin := openTerminal(t)
+			var output strings.Builder
+			code := run(strings.Fields(command+flags), stdin, &output, &output)
+			if code != want || strings.Contains(output.String(), "nothing was changed") != (want == 1) {
+				t.Errorf("%s%s: exit code %d, want %d:\n%s", command, flags, code, want, &output)
+			}
+		}
+	}
+}
+
+func TestRemovalOfARunningReplicaFollowsTheAnswer(t *testing.T) {
+	addr, _ := serveMembers(t)
+	for answer, continues := range map[string]bool{"y\n": true, "\n": false, "no\n": false} {
+		keyboard, stdin := openTerminal(t)
+		screen, stderr := openTerminal(t)
+		keyboard.WriteString(answer)
+		code := run([]string{"replicas", "remove", "lb2", "-o", "json", "--addr", addr}, stdin, io.Discard, stderr)
+		stderr.Close()
+		shown, _ := io.ReadAll(screen)
+		if (code == 0) != continues || !strings.Contains(string(shown), "lb2 (id2) is running") {
+			t.Errorf("%q: exit code %d:\n%s", answer, code, shown)
+		}
+	}
+}
