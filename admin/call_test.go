@@ -221,8 +221,8 @@ func TestOnlyLongResponsesLiftTheReadTimeout(t *testing.T) {
 			body  string
 			want  []time.Time
 		}{
-			{drain, `{"context": "/shop"}`, nil},
-			{drain, `{"context": "/shop", "timeout": 1}`, []time.Time{{}}},
+			{drain, `{"context": "/api"}`, nil},
+			{drain, `{"context": "/api", "timeout": 1}`, []time.Time{{}}},
 			{serve(a.Server, StreamEvents, a.streamEvents), "", []time.Time{{}}},
 			{serve(a.Server, GetCPUProfile, recordProfile(record)), "", []time.Time{{}}},
 		} {

@@ -15,7 +15,7 @@ var changesWithReason = map[string]string{
 	"POST /api/v1/workers/app-1/drain":  ``,
 	"POST /api/v1/workers/app-1/weight": `"percent": 10,`,
 	"DELETE /api/v1/workers/app-1":      ``,
-	"POST /api/v1/contexts/hold":        `"context": "/shop",`,
+	"POST /api/v1/contexts/hold":        `"context": "/api",`,
 	"POST /api/v1/contexts/forget":      `"context": "/gone",`,
 	"POST /api/v1/hosts/forget":         `"hosts": ["old.example"],`,
 	"POST /api/v1/rollouts/start":       `"context": "/api", "to": "blue",`,

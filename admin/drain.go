@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/drainclient"
 )
 
@@ -25,6 +24,11 @@ type Drain struct {
 	// Partitioned lists the unreachable replicas that [appear to be running](workers.md#draining-a-worker)
 	// and may still use the worker. While there is one, the drain is not complete and `idle` is 0.
 	Partitioned []string `json:"partitioned,omitempty"`
+	// Names lists the host names that a change on all workers covers, if it has an `alias`.
+	Names []string `json:"names,omitempty"`
+	// ForeignNames lists further names of the application's workers that it leaves out, because they
+	// [belong to another site](workers.md#application-maintenance).
+	ForeignNames []string `json:"foreign_names,omitempty"`
 	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
 	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
@@ -99,16 +103,12 @@ func (s *Server) getApplicationDrain(c *call, q *ApplicationDrainRequest) (Drain
 
 // drainProgress returns the progress of a drain. An empty worker name stands for all workers.
 func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain, error) {
-	if err := splitSelector(&q.Context, &q.Alias); err != nil {
-		return Drain{}, err
-	}
 	state, err := c.latestState()
 	if err != nil {
 		return Drain{}, err
 	}
 	route := resolveRoute(state, worker)
-	q.resolveSite(state, route)
-	if err := checkTarget(state, route, fsm.OpDrain, q); err != nil {
+	if err := q.resolve(state, route, fsm.OpDrain); err != nil {
 		return Drain{}, err
 	}
 	return s.drained(c.ctx, route, q).visibleTo(c.user), nil
@@ -116,5 +116,5 @@ func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain,
 
 // drained returns the remaining traffic of what q selects on a worker, or on all workers.
 func (s *Server) drained(ctx context.Context, route fsm.JVMRoute, q *IntentRequest) Drain {
-	return s.cfg.Operate.Drained(ctx, route, appid.ID{Host: fsm.Lower(q.Alias), Path: fsm.Path(q.Context)})
+	return s.cfg.Operate.Drained(ctx, route, q.application())
 }

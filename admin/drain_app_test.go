@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -20,9 +21,11 @@ func TestHoldApplicationOnAllWorkers(t *testing.T) {
 		code       int
 		field      string // expected field of the error response
 	}{
-		{hold, `{"context":"/shop","reason":"new version","page":"<h1>Back at 10"}`, 200, ""},
+		{hold, `{"context":"/shop"}`, 400, "context"}, // two sites have it
+		{hold, `{"context":"/shop","all_names":true,"reason":"new version","page":"<h1>Back at 10"}`, 200, ""},
 		{hold, `{"context":"/shop"}`, 200, ""}, // repeated request
-		{hold, `{"context":"/new"}`, 200, ""},  // not deployed on any worker yet
+		{hold, `{"context":"/api"}`, 200, ""},
+		{hold, `{"context":"/new"}`, 404, "context"},
 		{hold, `{}`, 400, "context"},
 		{hold, `{"context":"shop"}`, 400, "context"},
 		{hold, `{"context":"/shop","page":"` + strings.Repeat("x", fsm.MaxPage+1) + `"}`, 400, "page"},
@@ -51,4 +54,59 @@ func TestHoldApplicationOnAllWorkers(t *testing.T) {
 	if code, _ := change(release, `{"context":"/shop"}`); code != 200 || len(f.state().AppHolds()) != 1 || f.state().Node("app-1").Context("", "/shop").Hold.Mode != fsm.HoldNone {
 		t.Errorf("released: %d %+v", code, f.state().AppHolds())
 	}
+}
+
+// stateOfShop returns a state in which w1 has /shop under two host names, after further commands of an operator.
+func stateOfShop(t *testing.T, schema uint16, more ...fsm.Command) *fsm.State {
+	t.Helper()
+	st := fsm.New()
+	for _, c := range append([]fsm.Command{
+		{Op: fsm.OpSchema, Version: schema},
+		{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
+		{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"shop.example", "www.shop.example"}, Contexts: []fsm.Path{"/shop"}},
+	}, more...) {
+		var result fsm.Result
+		if st, result = fsm.Preview(st, c); result.Code != fsm.OK {
+			t.Fatalf("%s: %s", c.Op, result.Mess)
+		}
+	}
+	return st
+}
+
+func TestChangeOfAnApplicationIncludesTheHoldsOfEarlierSchemas(t *testing.T) {
+	hold := func(alias string, path fsm.Path) fsm.Command {
+		return fsm.Command{Op: fsm.OpHold, Alias: alias, Context: path}
+	}
+	eachName := []fsm.Command{hold("shop.example", "/shop"), hold("www.shop.example", "/shop")}
+	for name, c := range map[string]struct {
+		schema  uint16
+		earlier []fsm.Command
+		op      fsm.Op
+		context string
+		want    string
+	}{
+		"stored names":            {10, nil, fsm.OpHold, "shop.example/shop", "[HOLD shop.example/shop [* www.shop.example]]"},
+		"before the finalization": {9, nil, fsm.OpHold, "shop.example/shop", "[HOLD shop.example/shop [] HOLD www.shop.example/shop []]"},
+		"a drain after a hold of each name": {10, eachName, fsm.OpDrain, "shop.example/shop",
+			"[DRAIN shop.example/shop [* www.shop.example] DRAIN www.shop.example/shop []]"},
+		"a release of each name":      {10, eachName, fsm.OpRelease, "www.shop.example/shop", "[RELEASE www.shop.example/shop [] RELEASE shop.example/shop []]"},
+		"a hold beside a final slash": {10, []fsm.Command{hold("", "/shop/")}, fsm.OpHold, "/shop/", "[HOLD /shop []]"},
+		"a release of a final slash":  {10, []fsm.Command{hold("", "/gone/")}, fsm.OpRelease, "/gone/", "[RELEASE /gone [] RELEASE /gone/ []]"},
+	} {
+		st, q := stateOfShop(t, c.schema, c.earlier...), &IntentRequest{Context: c.context}
+		if err := q.resolve(st, "", c.op); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		var got []string
+		for _, command := range appCommands(st, c.op, q) {
+			got = append(got, fmt.Sprintf("%s %s%s %v", command.Op, command.Alias, command.Context, command.Aliases))
+		}
+		wantEqual(t, name, fmt.Sprint(got), c.want)
+	}
+}
+
+func TestPathThatAWorkerHasRegisteredKeepsItsFinalSlash(t *testing.T) {
+	st := stateOfShop(t, 10, fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"shop.example"}, Contexts: []fsm.Path{"/odd/"}})
+	id, err := resolveApplication(st, "/odd/", "")
+	wantEqual(t, "the application", fmt.Sprint(id, err), "/odd/ <nil>")
 }

@@ -61,7 +61,7 @@ func TestDryRunAsksWhatTheSelectedWorkersLeaveUnserved(t *testing.T) {
 	})
 	const body = `{"context": "/shop", "alias": "localhost", "without": ["app-2"]}`
 	wantBody(a.call("POST /api/v1/workers/app-1/drain?dry_run=true", body), Drain{Unserved: []string{"app-1 /shop localhost [app-2]"}})
-	wantBody(a.call("POST /api/v1/contexts/drain?dry_run=true", body), Drain{})
+	wantBody(a.call("POST /api/v1/contexts/drain?dry_run=true", body), Drain{Names: []string{"localhost"}})
 }
 
 func TestRefusalOfKeepNamesAWayOut(t *testing.T) {

@@ -78,7 +78,6 @@ func TestReleaseOfAWorkerCoversItsContextsUnlessLimited(t *testing.T) {
 		`{}`:                    {"", "/api", "/shop"},
 		`{"worker_only": true}`: {""},
 		`{"context": "/api"}`:   {"/api"},
-		`{"context": "/gone"}`:  {"/gone"}, // a hold outlives its context
 	} {
 		a := newTestAPI(t, nil)
 		for _, hold := range []string{`{}`, `{"context": "/api"}`, `{"context": "/shop"}`, `{"context": "/shop", "alias": "localhost"}`} {
@@ -102,8 +101,18 @@ func TestRemovedWorkerCanOnlyBeReleased(t *testing.T) {
 	a.call("POST /api/v1/workers/app-3/release", "").wantStatus(200)
 }
 
+func TestHoldOfAContextOutlivesIt(t *testing.T) {
+	a := newTestAPI(t, nil)
+	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/old"}})
+	a.call("POST /api/v1/workers/app-1/hold", `{"context": "/old"}`).wantStatus(200)
+	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpRemove, Route: "app-1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/old"}})
+	a.call("POST /api/v1/workers/app-1/release", `{"context": "/typo"}`).wantRejected(404, "context")
+	a.call("POST /api/v1/workers/app-1/release", `{"context": "/old/"}`).wantStatus(200)
+	wantEqual(t, "the remaining holds", a.cluster.state().Intent("app-1"), nil)
+}
+
 func TestApplicationHoldAcceptsTheLargestPage(t *testing.T) {
-	body := `{"context": "/shop", "page": "` + strings.Repeat("x", fsm.MaxPage) + `"}`
+	body := `{"context": "/api", "page": "` + strings.Repeat("x", fsm.MaxPage) + `"}`
 	newTestAPI(t, nil).call("POST /api/v1/contexts/hold", body).wantStatus(200)
 }
 

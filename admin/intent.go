@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -18,9 +19,12 @@ type IntentRequest struct {
 	DryRun bool `query:"dry_run" json:"-"`
 
 	Context string `json:"context,omitempty"` // one [application](sites.md#naming-an-application); required without a worker
-	Alias   string `json:"alias,omitempty"`   // restricts the change to this host name; requires a context
+	Alias   string `json:"alias,omitempty"`   // selects the application with this host name; requires a context
 	Reason  string `json:"reason,omitempty"`  // one line of text for the history, which `quorate workers` also shows
 	Page    string `json:"page,omitempty"`    // the text of the maintenance page; only for an application on all workers
+
+	// AllNames lets a change on all workers without a host name affect every site that has the context path.
+	AllNames bool `json:"all_names,omitempty"`
 
 	// Timeout makes a drain wait up to this many seconds until it is complete. By default, the response is
 	// immediate.
@@ -66,7 +70,30 @@ func (q *IntentRequest) validate() error {
 	case q.Idle < 0 || q.Idle > maxWait:
 		return invalidField("idle", "idle is %v: must be 0 to %d seconds", q.Idle, maxWait)
 	}
-	return cmp.Or(checkReason(q.Reason), splitSelector(&q.Context, &q.Alias))
+	return checkReason(q.Reason)
+}
+
+// application returns the selector of q, once resolve has accepted it.
+func (q *IntentRequest) application() appid.ID {
+	return appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}
+}
+
+// resolve replaces the context and the alias with those under which the drain or hold is stored. It returns an error
+// unless the worker and the application exist. An empty route stands for all workers.
+func (q *IntentRequest) resolve(st *fsm.State, route fsm.JVMRoute, op fsm.Op) error {
+	id, err := resolveApplication(st, q.Context, q.Alias)
+	if err != nil {
+		return err
+	}
+	id = appid.ResolveOn(st, id, route)
+	q.Context, q.Alias = string(id.Path), id.Host
+	if route != "" {
+		return checkWorkerChange(st, route, op, q)
+	}
+	if h := appHoldOf(st, id); h != nil {
+		q.Alias = h.Alias
+	}
+	return checkAppChange(st, op, q)
 }
 
 // changeWorker returns the handler of a worker's drain, hold or release.
@@ -82,8 +109,7 @@ func (s *Server) changeApplication(op fsm.Op) handler[IntentRequest, Drain] {
 }
 
 func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentRequest) (Drain, error) {
-	q.resolveSite(c.state, route)
-	if err := checkTarget(c.state, route, op, q); err != nil {
+	if err := q.resolve(c.state, route, op); err != nil {
 		return Drain{}, err
 	}
 	if q.Keep > 0 && (route == "" || op == fsm.OpRelease) {
@@ -95,6 +121,11 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 	commands := s.intentCommands(c.state, route, op, q)
 	if err := c.checkScope(commands...); err != nil {
 		return Drain{}, err
+	}
+	if route == "" {
+		if err := checkOneApplication(c.state, op, q); err != nil {
+			return Drain{}, err
+		}
 	}
 	if err := s.checkKeep(c.state, commands[0], q); err != nil {
 		return Drain{}, err
@@ -118,6 +149,9 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 		}
 	}
 	result := s.drained(c.request.Context(), route, q).visibleTo(c.user)
+	if route == "" {
+		result.setNames(c.state, q.application())
+	}
 	if op == fsm.OpRelease && route != "" {
 		result.setLosingVersions(c.state, route, commands)
 	}
@@ -126,6 +160,9 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 
 // intentCommands returns the commands for a drain, hold or release.
 func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *IntentRequest) []fsm.Command {
+	if route == "" {
+		return appCommands(st, op, q)
+	}
 	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op != fsm.OpRelease {
 		c.Alias = cmp.Or(aliasOfRolloutHold(st, &c), c.Alias)
@@ -133,16 +170,7 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 	if q.ForZone {
 		c.SetForZone()
 	}
-	if route == "" {
-		c = appCommand(st, op, q)
-	}
-	old := st.HoldReplacedBy(&c)
-	if op != fsm.OpRelease && !old.IsByRollout() { // keep the reason when a drain is repeated or followed by a hold
-		q.Reason = cmp.Or(q.Reason, old.Reason)
-	}
-	if op == fsm.OpDrain && st.StoresDrainIdle() {
-		c.SetIdle(cmp.Or(int64(math.Ceil(q.Idle*1000)), old.Idle))
-	}
+	q.keepEarlier(st, &c)
 	switch {
 	case q.Keep > 0:
 		unavailable := s.cfg.Failed(&c)
@@ -154,6 +182,18 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		return s.workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}
+}
+
+// keepEarlier sets the reason of q and the idle time of c. What q omits stays as it is, because the request may repeat
+// a drain or follow it with a hold.
+func (q *IntentRequest) keepEarlier(st *fsm.State, c *fsm.Command) {
+	old := st.HoldReplacedBy(c)
+	if c.Op != fsm.OpRelease && !old.IsByRollout() {
+		q.Reason = cmp.Or(q.Reason, old.Reason)
+	}
+	if c.Op == fsm.OpDrain && st.StoresDrainIdle() {
+		c.SetIdle(cmp.Or(int64(math.Ceil(q.Idle*1000)), old.Idle))
+	}
 }
 
 const keepAdvice = "; start, repair or release another worker first, or lower --keep"
@@ -176,6 +216,9 @@ func (s *Server) checkKeep(st *fsm.State, command fsm.Command, q *IntentRequest)
 // previewIntent returns the result of the dry run of a drain, hold or release.
 func (s *Server) previewIntent(c *call, command fsm.Command, q *IntentRequest) (Drain, error) {
 	now := s.drained(c.ctx, command.Route, q).visibleTo(c.user)
+	if command.Route == "" {
+		now.setNames(c.state, q.application())
+	}
 	if command.Op != fsm.OpRelease {
 		now.Unserved = s.unservedWithout(string(command.Route), q.Context, q.Alias, q.Without...)
 		now.Impact = s.impactOf(c.state, command)

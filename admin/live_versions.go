@@ -167,7 +167,7 @@ func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error
 	if err := rollout.validate(); err != nil {
 		return nil, err
 	}
-	r, err := rollout.target()
+	r, err := rollout.target(st)
 	if err != nil {
 		return nil, err
 	}

@@ -69,17 +69,19 @@ type ForgetOutageRequest struct {
 }
 
 func (q *ForgetOutageRequest) validate() error {
-	if err := splitSelector(&q.Context, &q.Alias); err != nil {
-		return err
+	if q.Context == "" {
+		return errNoContextPath(q.Context)
 	}
-	return cmp.Or(checkReason(q.Reason), checkContextPath(q.Context))
+	return checkReason(q.Reason)
 }
 
 func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error) {
-	path := fsm.Path(q.Context)
-	if len(c.state.OutagesAt(path)) == 0 {
-		path = contextPath(q.Context)
+	id, err := resolveApplication(c.state, q.Context, q.Alias)
+	if err != nil {
+		return Forgotten{}, err
 	}
+	path := id.Path
+	q.Alias = id.Host
 	if !hasOutage(c.state, path, q.Alias) {
 		q.Alias, _ = c.state.SiteOfContext(q.Alias, path)
 		path = outerOutagePath(c.state, path, q.Alias)
@@ -87,6 +89,9 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 	command := fsm.Command{Op: fsm.OpForget, Context: path, Alias: q.Alias}
 	if err := checkOutage(c.state, path, q.Alias); err != nil {
 		return Forgotten{}, err
+	}
+	if sites := sitesWithOutage(c.state, path); q.Alias == "" && len(sites) > 1 {
+		return Forgotten{}, InvalidRequestError{Field: "context", Err: appid.Ambiguous(id, sites)}
 	}
 	index, err := c.propose(q.Reason, command)
 	return Forgotten{Index: index, Context: string(path), Unconfirmed: c.unconfirmed(index)}, err
@@ -142,4 +147,14 @@ func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
 		field = "alias"
 	}
 	return endpoint.Errorf(endpoint.NotFound, "no outage of %q; %s", id, hint).In(field)
+}
+
+// sitesWithOutage returns a selector for each site that has an outage at a path.
+func sitesWithOutage(st *fsm.State, path fsm.Path) (selectors []string) {
+	for _, o := range st.OutagesAt(path) {
+		host := cmp.Or(appid.MainHost(st, o.Aliases, o.Worker, ""), fsm.Lower(o.Aliases[0]))
+		selectors = append(selectors, appid.ID{Host: host, Path: path}.String())
+	}
+	slices.Sort(selectors)
+	return slices.Compact(selectors)
 }

@@ -12,7 +12,7 @@ func TestSiteNamesTheContextThatEnclosesIt(t *testing.T) {
 		s.Sites = []fsm.Site{{Hosts: []string{"a.example"}, Path: "/wiki/en", Balancer: "wiki"}}
 	})
 	a.cluster.addWorker(t, "w1", "wiki", "localhost", "/wiki")
-	want := Selector{Host: "a.example", Balancer: "wiki", OuterContexts: []string{"/wiki"}}
+	want := Selector{Host: "a.example", Path: "/wiki/en", Balancer: "wiki", OuterContexts: []string{"/wiki"}}
 	wantBody(a.call("GET /api/v1/contexts/resolve?context=a.example/wiki/en", ""), want)
 }
 

@@ -29,11 +29,14 @@ func TestRolloutLeavesAnotherBalancerAlone(t *testing.T) {
 	}
 	act("start", `, "balancer": "prod", "to_workers": ["prod-green"]`).wantStatus(200)
 	act("rollback", "").wantStatus(200)
-	act("finish", "").wantStatus(200)
+	for _, action := range []string{"promote", "resume", "finish"} {
+		act(action, "").wantRejected(400, "balancer")
+	}
+	act("finish", `, "balancer": "prod"`).wantStatus(200)
 
 	act("start", `, "balancer": "stage", "to": "green"`).wantStatus(200)
 	act("rollback", "").wantStatus(200)
-	act("finish", "").wantStatus(200)
+	act("finish", `, "balancer": "stage"`).wantStatus(200)
 	for _, route := range []fsm.JVMRoute{"prod-green", "stage-green"} {
 		wantEqual(t, string(route)+" has lost", a.cluster.state().Node(route).Context("", "/cart").Hold.IsByRollout(), true)
 	}

@@ -41,7 +41,7 @@ func (q *RolloutRequest) validate() error {
 	if q.Deadline < 0 || q.Deadline > maxDeadline {
 		return invalidField("deadline", "deadline is %v: must be 0 to %d seconds", q.Deadline, maxDeadline)
 	}
-	return cmp.Or(checkReason(q.Reason), splitSelector(&q.Context, &q.Alias))
+	return checkReason(q.Reason)
 }
 
 func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error) {
@@ -60,7 +60,7 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 
 // rollout returns the requested rollout, with the defaults of its application.
 func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
-	r, err := q.target()
+	r, err := q.target(st)
 	if err != nil {
 		return nil, err
 	}
@@ -83,8 +83,12 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 }
 
 // target returns a rollout with the names in q.
-func (q *RolloutRequest) target() (*fsm.Rollout, error) {
-	r := &fsm.Rollout{Path: contextPath(q.Context), Alias: fsm.Lower(q.Alias), Domain: q.To, Manual: q.Manual}
+func (q *RolloutRequest) target(st *fsm.State) (*fsm.Rollout, error) {
+	id, err := resolveApplication(st, q.Context, q.Alias)
+	if err != nil {
+		return nil, err
+	}
+	r := &fsm.Rollout{Path: id.Path, Alias: id.Host, Domain: q.To, Manual: q.Manual}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.ToWorkers))) {
 		if name == "" || len(name) > fsm.MaxRoute || strings.ContainsFunc(name, unicode.IsSpace) {
 			return nil, invalidField("to_workers", "to_workers has %q, which is not a worker name", name)

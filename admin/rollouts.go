@@ -173,7 +173,7 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 // RolloutActionRequest is the request for an action on an existing rollout.
 type RolloutActionRequest struct {
 	Context  string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
-	Balancer string `json:"balancer,omitempty"`      // the balancer; required if several have a rollout of the application
+	Balancer string `json:"balancer,omitempty"`      // the balancer; required if several have the application, but for `pause` and `rollback` only if several have a rollout
 	Reason   string `json:"reason,omitempty"`
 	Step     *int   `json:"step,omitempty"`  // if set, the response is 409 at any other step
 	Force    bool   `json:"force,omitempty"` // act even if an application would become unavailable, as a rollback always does
@@ -193,6 +193,9 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 		if err != nil {
 			return RolloutResult{}, err
 		}
+		if err := q.checkBalancer(c, action, x); err != nil {
+			return RolloutResult{}, err
+		}
 		before := s.cfg.Rollout(c.state, x)
 		figures := fsm.Figures{
 			New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures},
@@ -208,8 +211,10 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 
 // find returns the rollout that q refers to.
 func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
-	id := appid.Parse(q.Context)
-	id.Path = contextPath(string(id.Path))
+	id, err := resolveApplication(st, q.Context, "")
+	if err != nil {
+		return nil, err
+	}
 	id, balancer := appid.Resolve(st, id, q.Balancer)
 	found := slices.DeleteFunc(appid.SelectRollouts(st, id), func(r *fsm.Rollout) bool {
 		return balancer != "" && !strings.EqualFold(balancer, r.Balancer)
@@ -226,6 +231,21 @@ func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 		return nil, endpoint.Errorf(endpoint.Refused, "the rollout is now %s; check its figures, and repeat the action", x).In("step")
 	}
 	return x, nil
+}
+
+// checkBalancer refuses an action on x, the only rollout that q matches, if q could also mean another balancer's
+// application. Staging's pipeline would otherwise promote production.
+func (q *RolloutActionRequest) checkBalancer(c *call, action fsm.RolloutAction, x *fsm.Rollout) error {
+	protectsUsers := action == fsm.RolloutPause || action == fsm.RolloutRollBack
+	id, err := resolveApplication(c.state, q.Context, "")
+	if err != nil || protectsUsers {
+		return err
+	}
+	id, balancer := appid.Resolve(c.state, id, cmp.Or(q.Balancer, c.user.balancer))
+	if balancer == "" && appid.Qualifier(c.state, id, x.Balancer) != "" {
+		return invalidField("balancer", "%s is in several balancers, so specify one; its rollout is that of %s", id, appid.Choice(id.String(), x.Balancer))
+	}
+	return nil
 }
 
 // rolloutChoices returns the arguments that select each rollout.
@@ -289,12 +309,4 @@ type RolloutResult struct {
 	Index       uint64   `json:"index"`            // the log index of the change
 	Unconfirmed []string `json:"unconfirmed"`      // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](sites.md#checking-the-impact-of-a-change)
-}
-
-// contextPath removes a trailing slash, as in shared.applications.
-func contextPath(path string) fsm.Path {
-	if path == "/" {
-		return "/"
-	}
-	return fsm.Path(strings.TrimSuffix(path, "/"))
 }

@@ -40,6 +40,26 @@ type RollKey struct {
 // ID returns the selector of the application.
 func (k RollKey) ID() appid.ID { return appid.ID{Host: k.Alias, Path: fsm.Path(k.Context)} }
 
+// resolve replaces the context and the alias with those under which the record is stored.
+func (k *RollKey) resolve(st *fsm.State) error {
+	id, err := resolveApplication(st, k.Context, k.Alias)
+	if err != nil {
+		return err
+	}
+	for _, r := range st.Rolls() {
+		if r.Run != k.Run {
+			continue
+		}
+		if stored := (appid.ID{Host: r.Alias, Path: r.Path}); stored == k.ID() {
+			return nil
+		} else if stored != id {
+			return endpoint.Errorf(endpoint.NotFound, "run %d is a rolling deployment of %s, not of %s", k.Run, stored, id).In("context")
+		}
+	}
+	k.Context, k.Alias = string(id.Path), id.Host
+	return nil
+}
+
 // RollPlan holds the settings of a rolling deployment.
 type RollPlan struct {
 	RollKey
@@ -208,6 +228,15 @@ func (q *RollEndRequest) Command() (fsm.Command, error) {
 
 // startRoll stores the record of a rolling deployment.
 func (s *Server) startRoll(c *call, q *RollStartRequest) (RollResult, error) {
+	if err := q.resolve(c.state); err != nil {
+		return RollResult{}, err
+	}
+	if _, err := q.Command(); err != nil {
+		return RollResult{}, err
+	}
+	if q.recordOf(c.state, q.Replaces).Run == 0 && !appid.Exists(c.state, q.ID()) {
+		return RollResult{}, unknownApplication(c.state, q.ID())
+	}
 	if q.ToBalancer == "" {
 		if err := q.checkBalancer(c.state); err != nil {
 			return RollResult{}, err
@@ -307,10 +336,16 @@ func (q *RollStartRequest) checkBalancer(st *fsm.State) error {
 	return nil
 }
 
-type rollRequest interface{ Command() (fsm.Command, error) }
+type rollRequest interface {
+	resolve(*fsm.State) error
+	Command() (fsm.Command, error)
+}
 
 // changeRoll proposes a change to the record.
 func changeRoll[Q rollRequest](c *call, q Q) (RollResult, error) {
+	if err := q.resolve(c.state); err != nil {
+		return RollResult{}, err
+	}
 	command, err := q.Command()
 	if err != nil {
 		return RollResult{}, err

@@ -128,7 +128,7 @@ func exampleRequest(pattern string) (method, target, body string) {
 	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{id}", "1", "{$}", "").Replace(pattern), " ")
 	switch target {
 	case "/api/v1/contexts/hold", "/api/v1/contexts/release":
-		body = `{"context": "/shop"}`
+		body = `{"context": "/api"}`
 	case "/api/v1/tokens":
 		if method == "POST" {
 			body = `{"name": "alice", "role": "view"}`
@@ -143,7 +143,7 @@ func exampleRequest(pattern string) (method, target, body string) {
 		if method == "GET" {
 			target += "?context=/shop"
 		} else {
-			body = `{"context": "/shop"}`
+			body = `{"context": "/api"}`
 		}
 	case "/api/v1/tokens/revoke":
 		body = `{"name": "bob"}`
@@ -347,7 +347,7 @@ func TestRequestsOfReleasedClients(t *testing.T) {
 		{"POST", "/api/v1/workers?replace=false", `{}`},
 		{"POST", "/api/v1/workers?replace=true", `{}`},
 		{"POST", "/api/v1/workers/app-1/drain", `{"context":"/shop","alias":"localhost","reason":"x"}`},
-		{"POST", "/api/v1/contexts/hold", `{"context":"/shop","page":"Back soon"}`},
+		{"POST", "/api/v1/contexts/hold", `{"context":"/api","page":"Back soon"}`},
 		{"DELETE", "/api/v1/workers/app-1", `{"reason":""}`},
 		{"DELETE", "/api/v1/replicas/lb2", ""},
 		{"POST", "/api/v1/transfer?to=", `{}`},

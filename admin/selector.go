@@ -5,24 +5,29 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
-// splitSelector moves the host of a selector such as "shop.example/" from a request's context to its alias.
-func splitSelector(context, alias *string) error {
-	id := appid.Parse(*context)
-	if id.Host == "" {
-		return nil
+// resolveApplication returns the application that the context and the alias of a request name. Every handler starts
+// with it, so that all accept the same spellings. The path is empty if the context is.
+func resolveApplication(st *fsm.State, context, alias string) (appid.ID, error) {
+	id, err := appid.ParseSelector(context, alias)
+	if err != nil {
+		return id, InvalidRequestError{Field: "alias", Err: err}
 	}
-	if *alias != "" && !strings.EqualFold(*alias, id.Host) {
-		return invalidField("alias", "alias is %q, but context has the host %q: specify only one", *alias, id.Host)
+	if context != "" && !strings.HasPrefix(string(id.Path), "/") {
+		return id, errNoContextPath(context)
 	}
-	*context, *alias = string(id.Path), id.Host
-	return nil
+	return appid.Canonical(st, id), nil
 }
 
-// resolveSite replaces any host of a declared site with the one under which its holds are stored.
-func (q *IntentRequest) resolveSite(st *fsm.State, worker fsm.JVMRoute) {
-	q.Alias = appid.ResolveOn(st, appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}, worker).Host
+func errNoContextPath(context string) error {
+	return invalidField("context", "context is %q: a context path must start with a slash", context)
+}
+
+// unknownApplication returns the error for a selector that matches nothing.
+func unknownApplication(st *fsm.State, id appid.ID) *endpoint.Error {
+	return endpoint.Errorf(endpoint.NotFound, "%s", appid.DescribeUnknown(id, appid.All(st))).In("context")
 }
 
 // SelectorRequest is the name of an application, as an operator has given it.
@@ -34,22 +39,26 @@ type SelectorRequest struct {
 // Selector is the response to GET /api/v1/contexts/resolve.
 type Selector struct {
 	Host     string `json:"host"`     // the host that identifies the declared site, or else the requested one
+	Path     string `json:"path"`     // the context path, which lacks the final slash of a URL
 	Balancer string `json:"balancer"` // the balancer of the declared site, or else the requested one
 
 	OuterContexts []string `json:"outer_contexts,omitempty"` // for the URL of a declared site, the contexts that serve it from outside its path
 }
 
 func resolveSelector(c *call, q *SelectorRequest) (Selector, error) {
-	id := appid.Parse(q.Context)
-	if err := checkContextPath(string(id.Path)); err != nil {
-		return Selector{}, err
+	if q.Context == "" {
+		return Selector{}, errNoContextPath(q.Context)
 	}
 	st, err := c.latestState()
 	if err != nil {
 		return Selector{}, err
 	}
+	id, err := resolveApplication(st, q.Context, "")
+	if err != nil {
+		return Selector{}, err
+	}
 	id, balancer := appid.Resolve(st, id, q.Balancer)
-	resolved := Selector{Host: id.Host, Balancer: balancer}
+	resolved := Selector{Host: id.Host, Path: string(id.Path), Balancer: balancer}
 	for _, path := range st.OuterContexts(id.Host, id.Path) {
 		resolved.OuterContexts = append(resolved.OuterContexts, string(path))
 	}

@@ -337,6 +337,10 @@ type Intent struct {
 	Domain  string `json:"domain,omitempty"` // the last domain of a worker that is not registered, if it is still known
 	Zone    string `json:"zone,omitempty"`   // its last zone, if it is still known
 
+	// OtherNames lists the further host names that a drain or hold on all workers covers. `*` stands for any that
+	// leads only to this application, such as an IP address.
+	OtherNames []string `json:"other_names,omitempty"`
+
 	ListedNames bool `json:"listed_names,omitempty"` // it also covers the application's other host names, because `shared.applications` lists them together
 }
 

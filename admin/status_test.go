@@ -10,7 +10,7 @@ import (
 func TestAdviceNamesTheHoldThatKeepsAnApplicationFromServing(t *testing.T) {
 	p := Problem{Code: problem.NoUsableWorker, Cause: problem.CauseHeld, Context: "/shop", Host: "a.example"}
 	u := Unavailable{Context: "/shop", Host: "a.example", Hosts: []string{"www.a.example"}, Workers: []string{"w1"}}
-	for hold, want := range map[Intent]string{
+	for hold, want := range map[*Intent]string{
 		{Route: "w1"}:                   "w1",
 		{Route: "w2"}:                   "WORKER",
 		{Route: "w1", Context: "/shop"}: "w1 --context /shop",
@@ -19,7 +19,7 @@ func TestAdviceNamesTheHoldThatKeepsAnApplicationFromServing(t *testing.T) {
 		{Route: "w1", Context: "/shop", Alias: "www.a.example"}: "w1 --context www.a.example/shop",
 		{Route: "w1", Context: "/shop", Alias: "b.example"}:     "WORKER",
 	} {
-		s := Status{Cluster: Cluster{Leader: "lb1"}, Workers: WorkerSums{Unavailable: []Unavailable{u}, Holds: []Intent{hold}}}
+		s := Status{Cluster: Cluster{Leader: "lb1"}, Workers: WorkerSums{Unavailable: []Unavailable{u}, Holds: []Intent{*hold}}}
 		wantContains(t, s.Advice(p), "`quorate release "+want+"`")
 	}
 }

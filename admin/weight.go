@@ -42,11 +42,7 @@ func (q *WeightRequest) validate() error {
 func (s *Server) setWorkerWeight(c *call, q *WeightRequest) (WeightResult, error) {
 	route, percent := resolveRoute(c.state, q.Route), *q.Percent
 	command := fsm.SetWeight(route, percent)
-	checkAs := command.Op
-	if percent == fsm.DefaultWeight {
-		checkAs = fsm.OpRelease // like a hold, an override can be removed while its worker is not registered
-	}
-	if err := checkTarget(c.state, route, checkAs, &IntentRequest{}); err != nil {
+	if err := checkWorker(c.state, route, percent == fsm.DefaultWeight); err != nil {
 		return WeightResult{}, err
 	}
 	index, err := c.propose(q.Reason, command)

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -25,49 +24,39 @@ func resolveRoute(st *fsm.State, name string) fsm.JVMRoute {
 	return fsm.JVMRoute(name)
 }
 
-// checkTarget returns an error unless the worker and context of a change exist.
-func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
-	if r == "" {
-		return cmp.Or(checkAppChange(q), checkSitePath(st, op, q))
+// checkWorker returns an error unless a worker is registered. A drain, hold or weight outlives its worker, so
+// a change that ends one also accepts a worker that still has any.
+func checkWorker(st *fsm.State, r fsm.JVMRoute, isEnding bool) error {
+	n := st.Node(r)
+	if (n != nil && n.Removed == 0) || (isEnding && st.Intent(r) != nil) {
+		return nil
 	}
+	return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
+}
+
+// checkWorkerChange returns an error unless the worker and the application of a drain, hold or release exist.
+func checkWorkerChange(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
 	if q.Page != "" {
 		return invalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")
 	}
-	n := st.Node(r)
-	if n == nil || n.Removed != 0 {
-		if op == fsm.OpRelease && st.Intent(r) != nil {
-			return nil // a hold outlives its worker and can still be released
-		}
-		return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
+	if err := checkWorker(st, r, op == fsm.OpRelease); err != nil || q.Context == "" {
+		return err
 	}
-	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
-		id := appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}
-		hint := "the worker has no applications"
-		if known := appid.On(st, n); len(known) > 0 {
-			hint = "known names: " + appid.Suggest(id, known)
-		}
-		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, id, hint).In("context")
-	}
-	return nil
-}
-
-// checkSitePath refuses the URL of a site with a final slash, whose hold would cover none of the site's pages.
-// Such a hold can still be released.
-func checkSitePath(st *fsm.State, op fsm.Op, q *IntentRequest) error {
-	path := strings.TrimRight(q.Context, "/")
-	if op == fsm.OpRelease || path == q.Context || path == "" {
+	id, n := q.application(), st.Node(r)
+	if n != nil && n.Context(id.Host, id.Path) != nil {
 		return nil
 	}
-	hasPath := func(site fsm.Site) bool { return site.Path == path }
-	isSite := slices.ContainsFunc(st.Settings().Sites, hasPath)
-	if q.Alias != "" {
-		site := st.SiteAt(q.Alias, fsm.Path(path))
-		isSite = site != nil && hasPath(*site)
+	if op == fsm.OpRelease { // the worker may be deploying the application again
+		isHeld := func(h fsm.ContextHold) bool { return h.Path == id.Path && (id.Host == "" || h.Alias == id.Host) }
+		if slices.ContainsFunc(st.EffectiveIntent(r).Contexts, isHeld) || appid.Exists(st, id) {
+			return nil
+		}
 	}
-	if !isSite {
-		return nil
+	hint := "the worker has no applications"
+	if n != nil && len(n.VHosts) > 0 {
+		hint = "known names: " + appid.Suggest(id, appid.On(st, n))
 	}
-	return invalidField("context", "context is %q: to select the site %s, omit the final slash", q.Context, q.Alias+path)
+	return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, id, hint).In("context")
 }
 
 func workerNames(st *fsm.State) (names []string) {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -55,8 +54,11 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	if err != nil {
 		return Readiness{}, err
 	}
-	route, id := resolveRoute(state, q.Route), appid.Parse(q.Context)
-	id = appid.ID{Host: cmp.Or(id.Host, q.Alias), Path: contextPath(string(id.Path))}
+	id, err := resolveApplication(state, q.Context, q.Alias)
+	if err != nil {
+		return Readiness{}, err
+	}
+	route := resolveRoute(state, q.Route)
 	id = appid.ResolveOn(state, id, route)
 	if id.Path == "" {
 		id.Host = ""

@@ -27,7 +27,7 @@ func (q *RemoveWorkerRequest) validate() error { return checkReason(q.Reason) }
 
 func (s *Server) removeWorker(c *call, q *RemoveWorkerRequest) (Dropped, error) {
 	route := resolveRoute(c.state, q.Route)
-	if err := checkTarget(c.state, route, fsm.OpDrop, &IntentRequest{}); err != nil {
+	if err := checkWorker(c.state, route, false); err != nil {
 		return Dropped{}, err
 	}
 	command := fsm.Command{Op: fsm.OpDrop, Route: route}

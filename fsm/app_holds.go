@@ -15,12 +15,14 @@ type AppHold struct {
 	Path  Path
 	Hold  Hold
 	Page  string // maintenance page; "" means the default error response
+
+	otherNames string // see OtherNames; not a slice, so that holds can be compared
 }
 
 // Limits on application holds.
 const (
 	MaxPage     = 64 << 10 // bytes per maintenance page
-	maxPages    = 1 << 20  // bytes in all pages together
+	maxPages    = 1 << 20  // bytes in all pages and other names together
 	maxAppHolds = 1000
 )
 
@@ -42,7 +44,7 @@ func (s *State) targetsAllWorkers(c *Command) bool {
 func (t applier) applyAppHold(want Hold) {
 	want.All = true
 	alias := t.AppHoldAlias(Lower(t.c.Alias), t.c.Context)
-	next := AppHold{Alias: alias, Path: t.c.Context, Hold: want, Page: t.c.Page}
+	next := AppHold{Alias: alias, Path: t.c.Context, Hold: want, Page: t.c.Page, otherNames: joinHoldNames(t.holdNamesOf(t.c))}
 	list := slices.Clone(t.AppHolds())
 	at, known := findAppHold(list, next.Alias, next.Path)
 	if known {
@@ -58,7 +60,7 @@ func (t applier) applyAppHold(want Hold) {
 	}
 	size := 0
 	for i := range list {
-		size += len(list[i].Page)
+		size += len(list[i].Page) + len(list[i].otherNames)
 	}
 	switch {
 	case len(list) > maxAppHolds:

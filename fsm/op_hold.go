@@ -68,7 +68,7 @@ func (s *State) validateHold(c *Command) string {
 	case !c.hasValidIdle():
 		return "The idle time has a bad value"
 	}
-	return ""
+	return s.checkHostNames(s.holdNamesOf(c))
 }
 
 // applyHold applies an operator's drain or hold of a worker or a context. It replaces any earlier

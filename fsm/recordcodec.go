@@ -437,22 +437,28 @@ func writeApps(list []AppHold) func(*writer) {
 		w.array(len(list))
 		for i := range list {
 			h := &list[i]
-			w.array(4)
+			w.arrayWithOptional(4, h.otherNames != "")
 			w.str(h.Alias)
 			w.str(string(h.Path))
 			h.Hold.write(w)
 			w.str(h.Page)
+			if h.otherNames != "" {
+				w.str(h.otherNames)
+			}
 		}
 	}
 }
 
 func readApps(list *[]AppHold, r *reader) {
 	*list = readList(r, func() (h AppHold) {
-		r.array(4)
+		hasNames := r.arrayWithOptional(4)
 		h.Alias = r.str()
 		h.Path = Path(r.str())
 		h.Hold.read(r)
 		h.Page = r.str()
+		if hasNames {
+			h.otherNames = r.str()
+		}
 		return
 	})
 }

@@ -44,7 +44,7 @@ func (r *restorePlanner) restorableCommands(source *State, i *Intent) []Command 
 // appHoldCommands returns the commands that recreate the application holds of s.
 func (s *State) appHoldCommands() (cmds []Command) {
 	for _, h := range s.AppHolds() {
-		cmds = append(cmds, h.Hold.toCommand(Command{Alias: h.Alias, Context: h.Path, Page: h.Page}))
+		cmds = append(cmds, h.Hold.toCommand(Command{Alias: h.Alias, Aliases: h.OtherNames(), Context: h.Path, Page: h.Page}))
 	}
 	return cmds
 }
@@ -96,7 +96,7 @@ func sameHold(a, b *Command) bool {
 	if a.Op == OpWeight && a.WeightPercent() != b.WeightPercent() {
 		return false
 	}
-	return a.Op == b.Op && a.By == b.By && a.Reason == b.Reason && a.Page == b.Page && a.marks == b.marks
+	return a.Op == b.Op && a.By == b.By && a.Reason == b.Reason && a.Page == b.Page && a.marks == b.marks && slices.Equal(a.Aliases, b.Aliases)
 }
 
 // endHolds ends the holds and weights that are not wanted, and returns the commands for those that

@@ -25,7 +25,7 @@ type operator struct {
 // runOperator performs random tasks until the workload stops.
 func (sr *simRunner) runOperator(ctx context.Context) {
 	o := operator{sr, sr.newRand("operator")}
-	tasks := []func(context.Context, string){o.changeSettings, o.removeWorker, o.holdWorker, o.holdWorker, o.holdWorker, o.undoByRestore}
+	tasks := []func(context.Context, string){o.changeSettings, o.removeWorker, o.holdWorker, o.holdWorker, o.holdWorker, o.holdAbsentSite, o.undoByRestore}
 	if sr.features.Has(feature.Weights) {
 		tasks = append(tasks, o.setWeight)
 	}
@@ -83,6 +83,14 @@ func (o operator) holdWorker(ctx context.Context, who string) {
 	o.order(ctx, strings.ToLower(c.Op.String())+" "+on, c)
 	o.pause(500, 3000)
 	o.order(ctx, "release "+on, release)
+}
+
+// holdAbsentSite holds a site with further host names on all workers for a while. No client uses those names.
+func (o operator) holdAbsentSite(ctx context.Context, _ string) {
+	c := fsm.Command{Op: fsm.OpHold, Alias: "closed.example", Context: "/closed", Aliases: []string{"www.closed.example", fsm.AnyName}}
+	o.order(ctx, "close site", c)
+	o.pause(500, 3000)
+	o.order(ctx, "open site", fsm.Command{Op: fsm.OpRelease, Alias: c.Alias, Context: c.Context})
 }
 
 // undoByRestore takes a backup, makes changes, and restores the backup. Nothing else undoes the

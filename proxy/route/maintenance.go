@@ -30,6 +30,9 @@ type heldApp struct {
 	hosts  []string // the hold's normalized alias; empty means all hosts
 	listed appid.ListedSite
 
+	otherNames    []string // normalized and sorted, without fsm.AnyName
+	coversAnyName bool
+
 	siteKey string // the key of the virtual host of the declared site to which the name belongs, or ""
 }
 
@@ -45,6 +48,7 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 		if c.Alias != "" {
 			c.hosts = []string{hostname.NormalizeAlias(c.Alias)}
 			c.listed = appid.ListedSiteOf(s, c.AppHold)
+			c.setOtherNames()
 			if site := s.SiteAt(c.Alias, c.Path); site != nil {
 				c.siteKey = newSiteAliases(site.Hosts, site.Balancer).key
 			}
@@ -92,7 +96,7 @@ func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGro
 	if s.site != nil {
 		return s.site.isHeldBy(h, host, isDeployed)
 	}
-	if len(h.hosts) == 0 || hostname.Matches(h.hosts, host) {
+	if len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || h.coversOtherName(t, host) {
 		return true
 	}
 	return isDeployed && t.admitsOnlyHeld(s, g, h)
@@ -125,6 +129,9 @@ func (tr *trace) addAppHold(h *fsm.AppHold) {
 	where := ""
 	if h.Alias != "" {
 		where = " on " + h.Alias
+	}
+	if len(h.OtherNames()) > 0 {
+		where += " and its other host names"
 	}
 	status := StatusDraining
 	if h.Hold.Mode == fsm.HoldAll {

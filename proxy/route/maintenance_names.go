@@ -1,14 +1,61 @@
 package route
 
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route/internal/hostname"
+)
+
+func (h *heldApp) setOtherNames() {
+	for _, name := range h.OtherNames() {
+		if name == fsm.AnyName {
+			h.coversAnyName = true
+		} else {
+			h.otherNames = append(h.otherNames, hostname.NormalizeAlias(name))
+		}
+	}
+	slices.Sort(h.otherNames)
+}
+
+// coversOtherName reports whether a host is one of the other names that h has stored.
+func (h *heldApp) coversOtherName(t *Table, host string) bool {
+	if len(h.otherNames) == 0 {
+		return false
+	}
+	name, _ := t.aliasForHost(host) // a wildcard does not include the names that another site lists
+	return h.hasOtherName(name)
+}
+
+func (h *heldApp) hasOtherName(name string) bool {
+	_, found := slices.BinarySearch(h.otherNames, name)
+	return found
+}
+
 // admitsOnlyHeld reports whether the host name of h stands for every virtual host of g that the filter admits.
 // The hold then covers the request, whatever its Host header.
 func (t *Table) admitsOnlyHeld(s *contextFilter, g *pathGroup, h *heldApp) bool {
 	for i := range g.hostGroups {
-		p := &g.hostGroups[i]
-		isOnlyAlias := len(p.aliases.names) == 1 && p.aliases.names[0] == h.hosts[0]
-		if s.admits(p) && !isOnlyAlias && !h.listed.Includes(t.state, p.candidateAt(0).node.Record(), p.aliases.raw) {
+		if p := &g.hostGroups[i]; s.admits(p) && !h.standsFor(t, s, p) {
 			return false
 		}
 	}
 	return true
+}
+
+// standsFor reports whether a virtual host that the filter admits belongs to the application of h.
+func (h *heldApp) standsFor(t *Table, s *contextFilter, p *hostGroup) bool {
+	held, a := h.hosts[0], p.aliases
+	if h.coversAnyName {
+		_, listsHeld := slices.BinarySearch(a.names, held)
+		isForeign := func(name string) bool { return !isStockName(name) && !h.hasOtherName(name) }
+		switch {
+		case a.listsNone: // a listed host can be that of a site whose workers are absent
+			return !s.byHost && (a.matchesAll || isStockName(held))
+		case listsHeld && !isStockName(held), !slices.ContainsFunc(a.names, isForeign):
+			return true
+		}
+	}
+	isOnlyAlias := len(a.names) == 1 && a.names[0] == held
+	return isOnlyAlias || h.listed.Includes(t.state, p.candidateAt(0).node.Record(), a.raw)
 }

@@ -144,7 +144,6 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 		{closed, "release w1", "w1 was not held or draining: no enabled application.\nHeld or draining: /shop on all workers.\n"},
 		{twice, "release --context /shop", " new sessions.\nAlso released: a.example/shop on all workers.\n"},
 		{twice, "release --context /shop --alias b.example", "was not held or draining: 0 workers accept new sessions.\nHeld or draining: /shop on all workers, a.example/shop on all workers.\n"},
-		{healthy, "hold --context /shpo", "warning: no worker currently serves /shpo; known names: /shop\n"},
 		{healthy, "drain --context /shop --no-wait", "/shop on all workers is draining: no new sessions, 0 requests in flight.\nTo release: quorate release --context /shop --addr lb1\n"},
 		{draining, "why /shop/ --cookie JSESSIONID=8F.w1", "route    w1 is draining and keeps its existing sessions\n"},
 		{draining, "workers w1", "Drained: the worker can be stopped now. Idle for 1m30s.\n"},
@@ -159,7 +158,7 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 		}
 	}
 	for _, host := range []string{"WWW.a.example", "x.b.example"} {
-		if got := named("hold", "--context", "/shop", "--alias", host); strings.Contains(got, "no worker") || !strings.Contains(got, "also served as") {
+		if got := named("hold", "--context", "/shop", "--alias", host); strings.Contains(got, "no worker") {
 			t.Errorf("a worker has the host %s, but hold says\n%s", host, got)
 		}
 	}

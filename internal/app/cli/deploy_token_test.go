@@ -151,8 +151,8 @@ func foreignChanges(backup string) []foreignChange {
 		{"POST /api/v1/contexts/drain", "", billing, 200},
 		{"POST /api/v1/contexts/hold", "", billing, 200},
 		{"POST /api/v1/contexts/release", "", billing, 200},
-		{"POST /api/v1/contexts/drain", "", `{"context": "/"}`, 200},
-		{"POST /api/v1/contexts/hold", "", `{"context": "/"}`, 200},
+		{"POST /api/v1/contexts/drain", "", `{"context": "/", "all_names": true}`, 200},
+		{"POST /api/v1/contexts/hold", "", `{"context": "/", "all_names": true}`, 200},
 		{"POST /api/v1/contexts/release", "", `{"context": "/"}`, 200},
 		{"POST /api/v1/contexts/hold", "", `{"context": "localhost/legacy"}`, 200},
 		{"POST /api/v1/contexts/release", "", `{"context": "localhost/legacy"}`, 200},
@@ -407,7 +407,7 @@ func TestDeployTokenStaysInItsBalancer(t *testing.T) {
 	c.shop.run("release --domain blue --balancer shop").want(t, 0)
 
 	c.wantRefused(t, "hold --context /", "covers all balancers", "--context shop.example/")
-	c.wantRefused(t, "hold --context PORTAL.example/billing/reports", "belongs to the balancer billing")
+	c.wantRefused(t, "hold --context PORTAL.example/billing/", "belongs to the balancer billing")
 	c.wantRefused(t, "rollout start shop.example/ --to-workers billing-1 --no-wait", "billing-1 is in the balancer billing")
 	for flags, want := range map[string]string{
 		"--context portal.example/billing":                      "is in the balancer billing",

@@ -119,6 +119,9 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 			return err
 		}
 		d.warnIfLastWorker(ctx, d.g, "")
+		if names := describeNames(now); names != "" {
+			fmt.Fprintf(d.g.stderr, "Draining %s.%s\n", d, names)
+		}
 		hold := d.findRemainingHold(ctx)
 		if hold != nil && d.then != "hold" {
 			d.g.printWarning(d.describeRemainingHold(hold))

@@ -34,11 +34,12 @@ type holdTarget struct {
 	ForZone     bool
 
 	group    workerGroup // selects the workers instead of arguments
-	allNames bool        // see forEachName
+	allNames bool        // see admin.IntentRequest
 	dryRun   bool
 
 	siteBalancer  string   // that of the declared site of the application, if it has one; see resolveSite
 	outerContexts []string // see admin.Selector
+	names         []string // see admin.Drain
 }
 
 // An intent is a drain, a hold or a release, with its endpoints.
@@ -58,9 +59,9 @@ func (op *intent) String() string { return op.name }
 
 func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Path, "context", "", "one `APPLICATION`, such as /shop or shop.example/ (default all)")
-	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
+	c.Flags().StringVar(&i.Alias, "alias", "", "the virtual `HOST` of --context")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
-	c.Flags().BoolVar(&i.allNames, "all-names", false, "also cover the host names that workers register together with that of --context")
+	c.Flags().BoolVar(&i.allNames, "all-names", false, "select the applications of all sites if --context is only a path")
 	c.Flags().BoolVar(&i.dryRun, "dry-run", false, "show the effect without changing anything")
 	i.group.addFlags(c)
 	g.addClientFlags(c)
@@ -115,8 +116,8 @@ func (i *holdTarget) validateArgs(cmd *cobra.Command, workers []string) error {
 		return fmt.Errorf("--keep: %d: must not be negative, and requires a WORKER, --domain or --zone", i.Keep)
 	case i.Alias != "" && i.Path == "":
 		return errors.New("--alias requires --context")
-	case i.allNames && (hasWorkers || !appid.IsSiteName(fsm.Lower(i.Alias))):
-		return errors.New("--all-names requires a site, as in --context shop.example/, and cannot be used with a WORKER, --domain or --zone")
+	case i.allNames && hasWorkers:
+		return errors.New("--all-names cannot be used with a WORKER, --domain or --zone")
 	}
 	return nil
 }
@@ -148,6 +149,7 @@ func (i *holdTarget) commandLine(name string) textfmt.CommandLine {
 func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (admin.Drain, []byte, error) {
 	q := admin.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
 		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly, ForZone: i.ForZone}
+	q.AllNames = i.allNames && i.Alias == ""
 	if op == drainIntent {
 		q.Idle = i.IdleSeconds
 	}
@@ -171,9 +173,11 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
-	if i.siteBalancer != "" && d.Alias != "" {
-		i.Alias = d.Alias
+	if i.allNames && i.Alias != "" && i.siteBalancer == "" && d.Names == nil {
+		return nil, d, textfmt.WithHint(fmt.Errorf("%s: the replica runs an earlier release, and has changed only %s", op, i),
+			"Repeat the command with the --addr of an upgraded replica")
 	}
+	i.adoptNames(d)
 	i.warnUnconfirmed(g, d.Unconfirmed)
 	h := d.Hold
 	holdsLosingVersion := h != nil && h.ByRollout
@@ -181,6 +185,24 @@ func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, 
 		fmt.Fprintf(g.stderr, "Note: %s was %s. Releasing it returns that losing version to service.\n", i, h.Reason)
 	}
 	return raw, d, nil
+}
+
+// adoptNames sets the host names under which a replica has stored the target. Any of them selects it.
+func (i *holdTarget) adoptNames(d admin.Drain) {
+	if (i.siteBalancer != "" || i.worker == "") && d.Alias != "" {
+		i.Alias, i.names = d.Alias, d.Names
+	}
+}
+
+// describeNames returns further lines with the other host names that a drain or hold covers or leaves out.
+func describeNames(d admin.Drain) (lines string) {
+	if len(d.Names) > 1 {
+		lines = "\nIt also covers " + textfmt.Some(d.Names[1:], 10) + "."
+	}
+	if len(d.ForeignNames) > 0 {
+		lines += "\nThe workers still serve " + textfmt.Some(d.ForeignNames, 10) + ", which counts as another site. To cover such a name, repeat the command for it."
+	}
+	return lines
 }
 
 // warnUnconfirmed prints a warning about replicas that have not confirmed a drain, hold or release.
@@ -201,7 +223,7 @@ func ifConfirmed(now admin.Drain, what string) string {
 
 // warnIfLastWorker warns about contexts for which no other worker accepts new sessions. The last
 // argument is appended to each warning. If the target is an application, the method instead warns
-// about an unknown path or alias.
+// about a site without it, or an alias that no worker lists.
 func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more string) {
 	// Errors only skip the warning, because the change itself has already succeeded.
 	if i.worker == "" {
@@ -215,13 +237,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 			}
 			return
 		}
-		rows := applicationsOf(list.Workers)
-		isDeployed := slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path })
-		if !isDeployed && len(i.outerWorkers(list.Workers)) == 0 {
-			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
-		}
 		i.warnIfUnknownAlias(g, list.Workers)
-		i.warnAboutScope(g, list)
 		return
 	}
 	alone := holdTarget{worker: i.worker, Path: i.Path, Alias: i.Alias}
@@ -249,26 +265,15 @@ func (i *holdTarget) outerWorkers(workers []admin.Worker) (list []admin.Worker) 
 	return list
 }
 
-// warnAboutScope warns if a change on the listed workers affects several applications, or only some host names of one.
+// warnAboutScope warns if a change on the listed workers affects several applications.
 func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
 	inSites := slices.DeleteFunc(slices.Clone(list.Workers), func(w admin.Worker) bool { return !w.HasSites })
 	if list.AnyHost && len(workersOf(inSites, i.application())) == 0 {
 		return
 	}
-	selected, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
-	if ambiguous, ok := errors.AsType[*appid.AmbiguousError](err); ok && i.Alias == "" {
+	_, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
+	if ambiguous, ok := errors.AsType[*appid.AmbiguousError](err); ok {
 		g.printWarning("this affects all applications at " + i.Path + ": " + textfmt.Some(appid.Strings(ambiguous.Candidates), 10))
-	}
-	others := i.otherNames(selected)
-	coversOthers := func(h admin.Intent) bool {
-		return h.ListedNames && h.Context == i.Path && h.Alias == fsm.Lower(i.Alias)
-	}
-	switch {
-	case i.Alias == "" || i.allNames || len(others) == 0:
-	case slices.ContainsFunc(list.Applications, coversOthers):
-		g.printWarning("this also affects requests for " + textfmt.Some(others, 5))
-	default:
-		g.printWarning("this affects only requests for " + i.Alias + "; the application is also served as " + textfmt.Some(others, 5) + ". To include them, add --all-names")
 	}
 }
 
@@ -303,13 +308,6 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 	}
 }
 
-func pathsOf(rows []*contextRow) (paths []string) {
-	for _, x := range rows { // rows is sorted by path, so Compact removes all duplicates
-		paths = append(paths, x.Path)
-	}
-	return slices.Compact(paths)
-}
-
 func holdCommand(g *globals) *cobra.Command {
 	var i holdTarget
 	c := &cobra.Command{
@@ -318,15 +316,15 @@ func holdCommand(g *globals) *cobra.Command {
 		Short:      "Stop all requests to a worker or application (maintenance mode)",
 		GroupID:    groupChange,
 		Long: `In-flight requests complete. Without WORKER, the application at --context is
-held on all current and future workers, and clients receive 503 with the
-maintenance page, if set.
+held on all current and future workers and under all of its host names. Clients
+receive 503 with the maintenance page, if set.
 
 Warning: a held worker's sessions fail over and are lost unless the application
 replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop --keep 1
   quorate hold --zone dc1 --keep 1
-  quorate hold --context shop.example/ --all-names --page sorry.html`,
+  quorate hold --context shop.example/ --page sorry.html`,
 		Args: i.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
@@ -340,8 +338,8 @@ replicates them. Use "quorate drain" to let them finish.`,
 				if i.worker == "" {
 					what = ": clients receive 503"
 				}
-				return g.printResult(raw, "%s held%s, %s in flight.\nTo release: %s", &i, ifConfirmed(now, what),
-					textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
+				return g.printResult(raw, "%s held%s, %s in flight.%s\nTo release: %s", &i, ifConfirmed(now, what),
+					textfmt.Plural(now.InFlight, "request", "requests"), describeNames(now), i.releaseCommandLine())
 			})
 		},
 	}

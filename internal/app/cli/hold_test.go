@@ -7,21 +7,24 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-func TestHoldWarnsAboutItsScope(t *testing.T) {
-	hold := on(admin.HoldApplication, "{}")
+func TestHoldOfAGroupWarnsAboutItsScope(t *testing.T) {
 	sites := []admin.Worker{shopWorker("w1", "a.example"), shopWorker("w2", "b.example")}
 	declared := []admin.Worker{sites[0], sites[1]}
 	declared[0].HasSites, declared[1].HasSites = true, true
-	const held = "/shop on all workers held: clients receive 503, 0 requests in flight.\nTo release: quorate release --context /shop"
-	runStubbed(t, []stubbedCommand{
-		{"hold --context /shop", stubs{hold}, 0, held + "\n"},
-		{"hold --context /shop", stubs{hold, listing(sites...)}, 0,
-			"quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n" + held + "\n"},
-		{"hold --context /shop", stubs{hold, on(admin.ListWorkers, admin.Workers{Workers: sites, AnyHost: true})}, 0, held + "\n"},
-		{"hold --context /shop", stubs{hold, on(admin.ListWorkers, admin.Workers{Workers: declared, AnyHost: true})}, 0,
-			"quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n" + held + "\n"},
-		{"hold --context a.example/shop --alias A.example", stubs{hold, listing(sites...)}, 0, "a.example" + held + " --alias a.example\n"},
-	})
+	const warning = "quorate: warning: this affects all applications at /shop: a.example/shop, b.example/shop\n"
+	for _, c := range []struct {
+		list admin.Workers
+		want string
+	}{
+		{admin.Workers{Workers: sites[:1]}, ""},
+		{admin.Workers{Workers: sites}, warning},
+		{admin.Workers{Workers: sites, AnyHost: true}, ""},
+		{admin.Workers{Workers: declared, AnyHost: true}, warning},
+	} {
+		g, output := stubs{}.connect()
+		(&holdTarget{Path: "/shop"}).warnAboutScope(g, c.list)
+		wantText(t, output, c.want)
+	}
 }
 
 func TestReleaseSaysWhatHasEnded(t *testing.T) {

@@ -16,6 +16,9 @@ import (
 // selectWorkers returns the workers that the arguments or the group select, or "" for all workers. With
 // orAway, a group includes its held workers that have unregistered.
 func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []string, orAway bool) ([]string, error) {
+	if err := i.resolvePath(ctx, g); err != nil {
+		return nil, err
+	}
 	if i.group.name() == "" && len(args) > 0 {
 		return args, nil
 	}
@@ -227,7 +230,7 @@ func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, a
 	if err != nil {
 		return err
 	}
-	return i.forEachName(ctx, g, func() error { return i.withdraw(ctx, g, op, workers, do) })
+	return i.withdraw(ctx, g, op, workers, do)
 }
 
 // checkPermission returns an error if the token can change only some of the workers, as with a domain that spans
@@ -271,7 +274,7 @@ func oneOfEachBalancer(names []string, registered []admin.Worker) (samples []str
 	return samples
 }
 
-// withdraw is withdrawEach for the selected workers and one host name.
+// withdraw is withdrawEach for the selected workers.
 func (i *holdTarget) withdraw(ctx context.Context, g *globals, op *intent, workers []string, do func() error) (err error) {
 	if len(workers) > 1 && (i.Keep > 0 || i.dryRun) {
 		i.Without = workers
@@ -306,7 +309,7 @@ func (i *holdTarget) preview(ctx context.Context, g *globals, op *intent) error 
 	}
 	result := describeAvailability(effect.Impact, effect.Unserved)
 	if i.worker == "" {
-		result = "New sessions would fail."
+		result = "New sessions would fail." + describeNames(effect)
 	}
 	return g.printResult(raw, "Dry run of the %s of %s. %s", op, i, result)
 }

@@ -85,27 +85,6 @@ func TestDryRunOfAHoldDescribesItsEffect(t *testing.T) {
 	})
 }
 
-func TestHoldOfAListedSiteNamesItsOtherHosts(t *testing.T) {
-	g, output := stubs{}.connect()
-	w := shopWorker("w1", "a.example", "www.example")
-	holds := []admin.Intent{{Context: "/shop", Alias: "a.example", ListedNames: true}}
-	target := holdTarget{Path: "/shop", Alias: "a.example"}
-	target.warnAboutScope(g, admin.Workers{Workers: []admin.Worker{w}, Applications: holds})
-	wantText(t, output, "quorate: warning: this also affects requests for www.example\n")
-}
-
-func TestHoldOfOneHostNamesTheOtherHosts(t *testing.T) {
-	for alias, want := range map[string]string{
-		"":          "",
-		"a.example": "quorate: warning: this affects only requests for a.example; the application is also served as www.example. To include them, add --all-names\n",
-	} {
-		g, output := stubs{}.connect()
-		target := holdTarget{Path: "/shop", Alias: alias}
-		target.warnAboutScope(g, admin.Workers{Workers: []admin.Worker{shopWorker("w1", "a.example", "www.example")}})
-		wantText(t, output, want)
-	}
-}
-
 func TestPermissionIsCheckedOnceForEachBalancer(t *testing.T) {
 	registered := []admin.Worker{{Route: "a1", Balancer: "a"}, {Route: "a2", Balancer: "a"}, {Route: "b1", Balancer: "b"}}
 	got := oneOfEachBalancer([]string{"a1", "gone1", "a2", "gone2", "b1"}, registered)

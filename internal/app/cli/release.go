@@ -47,7 +47,7 @@ that responds to a probe.`,
 		Example: `  quorate release app-3 app-4 --wait-for /shop
   quorate release --domain blue --context /shop --dry-run
   quorate release --zone dc1 --wait
-  quorate release --context shop.example/ --all-names`,
+  quorate release --context shop.example/`,
 		Args: r.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := r.checkWaitFlags(cmd, args); err != nil {
@@ -90,6 +90,9 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := r.awaited.resolvePath(ctx, r.g); err != nil {
+		return err
+	}
 	r.ForZone = r.group.zone != ""
 	r.WorkerOnly = r.group.zone != "" && r.Path == "" // an application's own drain outlasts the maintenance of a zone
 	if err := r.checkPermission(ctx, r.g, releaseIntent, workers); err != nil {
@@ -98,12 +101,10 @@ func (r *releaser) run(ctx context.Context, args []string) error {
 	if r.wait {
 		return r.releaseAndWait(ctx, workers)
 	}
-	return r.forEachName(ctx, r.g, func() error {
-		if r.dryRun {
-			return r.previewEach(ctx, workers)
-		}
-		return r.releaseAndReport(ctx, workers)
-	})
+	if r.dryRun {
+		return r.previewEach(ctx, workers)
+	}
+	return r.releaseAndReport(ctx, workers)
 }
 
 // A releasedWorker is the response to the release of one worker, or of an application on all workers.
@@ -237,7 +238,7 @@ func (i *holdTarget) describeRelease(earlier []holdTarget, known bool) (done, mo
 		return "released", i.describeOthers("Still held or draining", earlier)
 	}
 	more = i.describeOthers("Also released", ended)
-	if i.worker == "" && !i.allNames {
+	if i.worker == "" {
 		otherNames := slices.DeleteFunc(slices.Clone(earlier), func(x holdTarget) bool { return x.Path != i.Path || i.releaseCovers(x) })
 		more += i.describeOthers("Still held or draining", otherNames)
 	}
@@ -328,7 +329,7 @@ func (i *holdTarget) releaseCovers(x holdTarget) bool {
 	includesAllContexts := i.worker != "" && i.Path == "" && !i.WorkerOnly
 	coversPath := x.Path == i.Path || includesAllContexts
 	isAliasUnknown := x.worker != "" && x.Alias == ""
-	coversAlias := i.Alias == "" || isAliasUnknown || strings.EqualFold(x.Alias, i.Alias)
+	coversAlias := i.Alias == "" || isAliasUnknown || strings.EqualFold(x.Alias, i.Alias) || slices.Contains(i.names, x.Alias)
 	return x.worker == i.worker && coversPath && coversAlias
 }
 

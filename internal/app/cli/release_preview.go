@@ -19,9 +19,7 @@ func (r *releaser) previewEach(ctx context.Context, workers []string) error {
 		if err != nil {
 			return fmt.Errorf("release: %w", err)
 		}
-		if r.siteBalancer != "" && now.Alias != "" {
-			r.Alias = now.Alias // a declared site is held under one of its names
-		}
+		r.adoptNames(now)
 		kept, err := r.findKept(ctx)
 		if err != nil {
 			return fmt.Errorf("release: %w", err)

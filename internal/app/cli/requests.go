@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
@@ -108,10 +107,7 @@ func (g *globals) warnIfUnknownApplication(ctx context.Context, selector string)
 	if selector == "" {
 		return
 	}
-	id := appid.Parse(selector)
-	if id.Path != "/" {
-		id.Path = fsm.Path(strings.TrimSuffix(string(id.Path), "/"))
-	}
+	id := appid.Parse(selector).WithoutFinalSlash()
 	workers := g.knownWorkers(ctx) // also empty if the replica does not respond
 	err := checkApplicationExists(workers, id)
 	if err != nil && len(workers) > 0 {

@@ -35,7 +35,8 @@ func TestBalancersHaveSeparateRollouts(t *testing.T) {
 		runAgainst(s, "rollout status --wait "+stage).want(t, 1, "rolled back")
 		runAgainst(s, "rollout promote "+prod).want(t, 0, "100% to green")
 		runAgainst(s, "rollout finish "+prod).want(t, 0, "No new sessions for prod-blue")
-		runAgainst(s, "rollout finish "+app).want(t, 0, "No new sessions for stage-green")
+		runAgainst(s, "rollout finish "+app).want(t, 2, "is in several balancers", "--balancer stage")
+		runAgainst(s, "rollout finish "+app+" --balancer stage").want(t, 0, "No new sessions for stage-green")
 		wantNotLive(t, s, "prod-blue/shop", "stage-green/shop")
 	}
 }

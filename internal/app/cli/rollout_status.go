@@ -104,9 +104,7 @@ func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Roll
 		return list.Rollouts, err
 	}
 	id := appid.Parse(selector)
-	atPath := slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool {
-		return r.Context != string(id.Path) && r.Context+"/" != string(id.Path)
-	})
+	atPath := slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool { return r.Context != string(id.WithoutFinalSlash().Path) })
 	if id.Host == "" || len(atPath) == 0 {
 		return atPath, err
 	}

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
@@ -14,21 +14,17 @@ import (
 
 // splitSelector moves the host of a selector such as "shop.example/" to the value of --alias.
 func splitSelector(path, alias *string) error {
-	id := appid.Parse(*path)
-	if id.Host == "" {
-		return nil
+	id, err := appid.ParseSelector(*path, *alias)
+	if err == nil {
+		*path, *alias = string(id.Path), id.Host
 	}
-	if *alias != "" && !strings.EqualFold(*alias, id.Host) {
-		return fmt.Errorf("--alias is %q, but the application has the host %q; specify only one", *alias, id.Host)
-	}
-	*path, *alias = string(id.Path), id.Host
-	return nil
+	return err
 }
 
-// resolveSite returns the result of appid.Resolve on a replica.
+// resolveSite returns the selector and the balancer as a replica resolves them.
 func (g *globals) resolveSite(ctx context.Context, id appid.ID, balancer string) (appid.ID, string, error) {
 	site, err := g.resolveSelector(ctx, id, balancer)
-	return appid.ID{Host: site.Host, Path: id.Path}, site.Balancer, err
+	return appid.ID{Host: site.Host, Path: fsm.Path(site.Path)}, site.Balancer, err
 }
 
 // resolveIfPossible is like resolveSite, for commands that must also work without a quorum.
@@ -43,12 +39,22 @@ func (g *globals) resolveIfPossible(ctx context.Context, id appid.ID) appid.ID {
 
 // resolveSelector is like resolveSite, but returns the whole response.
 func (g *globals) resolveSelector(ctx context.Context, id appid.ID, balancer string) (admin.Selector, error) {
-	unchanged := admin.Selector{Host: id.Host, Balancer: balancer}
-	if id.Host == "" || !strings.HasPrefix(string(id.Path), "/") {
-		return unchanged, nil
+	isPlainPath := id.Host == "" && id == id.WithoutFinalSlash()
+	if isPlainPath || !strings.HasPrefix(string(id.Path), "/") {
+		return admin.Selector{Host: id.Host, Path: string(id.Path), Balancer: balancer}, nil
 	}
 	site, _, err := admin.ResolveSelector.Call(ctx, g.client, admin.SelectorRequest{Context: id.String(), Balancer: balancer})
+	site.Path = cmp.Or(site.Path, string(id.WithoutFinalSlash().Path)) // a replica of 0.8.0 returns none
 	return site, err
+}
+
+// resolvePath removes the final slash from the target's path, if a replica does.
+func (i *holdTarget) resolvePath(ctx context.Context, g *globals) error {
+	site, err := g.resolveSelector(ctx, appid.ID{Path: fsm.Path(i.Path)}, "")
+	if err == nil {
+		i.Path = site.Path
+	}
+	return err
 }
 
 // deploymentsAt lists the virtual hosts of the workers that have a context at path.

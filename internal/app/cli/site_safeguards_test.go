@@ -137,8 +137,8 @@ func TestHoldOfASitesPathCoversItsOuterContext(t *testing.T) {
 		}
 	})
 	for _, selector := range []string{"https://p.example/wiki/", "/wiki/"} {
-		runAgainst(s, "hold --context "+selector).want(t, 1, "omit the final slash")
-		runAgainst(s, "release --context "+selector).want(t, 0)
+		runAgainst(s, "hold --context "+selector).want(t, 0, "/wiki on all workers held")
+		runAgainst(s, "release --context "+selector).want(t, 0, "/wiki on all workers released")
 	}
 	done := make(chan struct{})
 	go func() {

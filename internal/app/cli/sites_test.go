@@ -134,7 +134,7 @@ func TestDrainOfOneSiteWaitsOnlyForItsRequests(t *testing.T) {
 		t.Errorf("%+v", git)
 	}
 	runAgainst(s, "release --context git.example/").want(t, 0, "2 workers accept new sessions")
-	runAgainst(s, "hold --context /").want(t, 0, "affects all applications at /: git.example/, sso.example/")
+	runAgainst(s, "hold --context /").want(t, 1, "specify one: git.example/, sso.example/")
 }
 
 func TestRequestsAreCountedAndFoundBySite(t *testing.T) {
@@ -239,7 +239,7 @@ func TestAMistypedSelectorIsNamedWithTheKnownOnes(t *testing.T) {
 	runAgainst(s, "requests --context git.exmple/").want(t, 0, unknown)
 	runAgainst(s, "hold --domain blue --context git.exmple/").want(t, 1, unknown)
 	runAgainst(s, "hold git-1 --context git.exmple/").want(t, 1, `git-1 has no context "git.exmple/"; known names: git.example/`)
-	runAgainst(s, "hold --context git.exmple/").want(t, 0, "alias git.exmple for /; known names: git.example, sso.example")
+	runAgainst(s, "hold --context git.exmple/").want(t, 1, unknown)
 	runAgainst(s, "contexts forget git.exmple/").want(t, 1, `no outage of "git.exmple/"`)
 	if got := runAgainst(s, "requests --context git.example/").want(t, 0); strings.Contains(got.stderr, "warning") {
 		t.Errorf("a correct selector: %s", got.stderr)

@@ -157,7 +157,7 @@ func printStatus(w io.Writer, s *admin.Status, sources failureSources, now time.
 	}
 	for _, x := range s.Workers.Holds {
 		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}
-		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String()), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.releaseCommandLine()))
+		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String())+otherNamesNote(&x), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.releaseCommandLine()))
 	}
 	printTruncatedList(w, holds)
 	printTruncatedList(w, describeWeights(s.Workers.Weights, now))

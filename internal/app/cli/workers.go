@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
@@ -342,8 +343,17 @@ func printRefused(w io.Writer, list []admin.RefusedWorker) {
 func printApplicationHolds(w io.Writer, list []admin.Intent) {
 	for _, x := range list {
 		i := holdTarget{Path: x.Context, Alias: x.Alias}
-		fmt.Fprintf(w, "%s: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
+		fmt.Fprintf(w, "%s%s: %s.\n  To release: %s\n", &i, otherNamesNote(&x), holdNote(&x.Hold), i.releaseCommandLine())
 	}
+}
+
+// otherNamesNote lists the further host names that a drain or hold covers, as in " (also www.shop.example)".
+func otherNamesNote(x *admin.Intent) string {
+	names := slices.DeleteFunc(slices.Clone(x.OtherNames), func(name string) bool { return name == fsm.AnyName })
+	if len(names) == 0 {
+		return ""
+	}
+	return " (also " + textfmt.Some(names, 3) + ")"
 }
 
 // printHistoricalWorkers prints the workers at a past point in time, in the format of `replay

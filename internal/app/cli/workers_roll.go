@@ -150,6 +150,7 @@ func (r *roller) run(ctx context.Context, in roll.Invocation) error {
 	if err != nil {
 		return err
 	}
+	r.Application.Path = id.Path
 	if balancer != r.ToBalancer { // otherwise, the workers have yet to join the site
 		r.Application, r.Balancer = id, balancer
 	}

@@ -8,7 +8,7 @@ import (
 
 // A ListedSite extends the maintenance of one host name to the names that shared.applications lists with it.
 // It only filters requests: health checks continue, because a rolling deployment needs them. The zero value
-// includes nothing.
+// includes nothing. A hold from before schema version 10 depends on it, because it has stored no other names.
 type ListedSite struct {
 	held  ID
 	hosts map[string]bool
@@ -18,8 +18,7 @@ type ListedSite struct {
 // production can then have the same aliases.
 func ListedSiteOf(s *fsm.State, h *fsm.AppHold) ListedSite {
 	held := ID{Host: fsm.CanonicalHost(h.Alias), Path: h.Path}
-	separatesHosts := func(r fsm.Rule) bool { return r.Balancer != "" && len(r.Hosts) > 0 }
-	if !s.DeclaresHost(held.Host) || s.SiteAt(held.Host, held.Path) != nil || slices.ContainsFunc(s.Settings().Rules, separatesHosts) {
+	if !s.DeclaresHost(held.Host) || s.SiteAt(held.Host, held.Path) != nil || slices.ContainsFunc(s.Settings().Rules, selectsBalancerByHost) {
 		return ListedSite{}
 	}
 	site := ListedSite{held: held, hosts: map[string]bool{}}

@@ -159,8 +159,8 @@ func TestMaintenanceOfOneNameExcusesItsWholeSite(t *testing.T) {
 		"declared": func(s *fsm.Settings) { s.Sites = []fsm.Site{{Hosts: hosts, Path: "/", Balancer: "blue"}} },
 	} {
 		s := held.settings(change).state(t)
-		wantEqual(t, name+", failed checks are expected", isHeldListedSite(s, appid.Parse("a.example/")), name == "listed")
-		wantEqual(t, name+", those of another site", isHeldListedSite(s, appid.Parse("b.example/")), false)
+		wantEqual(t, name+", failed checks are expected", isHeldUnderAllNames(s, appid.Parse("a.example/")), name == "listed")
+		wantEqual(t, name+", those of another site", isHeldUnderAllNames(s, appid.Parse("b.example/")), false)
 		wantEqual(t, name+", in the API", stateview.ApplicationsOf(s)[0].ListedNames, name == "listed")
 		wantEqual(t, name, isHeldOnAllWorkers(s, "/", hosts), true)
 		wantEqual(t, name+", another site", isHeldOnAllWorkers(s, "/", []string{"b.example"}), false)

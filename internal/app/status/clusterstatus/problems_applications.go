@@ -36,7 +36,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 		}) {
 			h := contexts[key]
 			name := appid.ID{Host: mainHostOf(a.State, w.node, key.vhost), Path: key.path}
-			if isHeldListedSite(a.State, name) {
+			if isHeldUnderAllNames(a.State, name) {
 				continue
 			}
 			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: cmp.Or(name.Host, h.alias), Host: name.Host, Worker: string(w.node.Route),

@@ -198,7 +198,7 @@ func isHeldOnAllWorkers(s *fsm.State, path string, hosts []string) bool {
 
 // holdCoversHost reports whether h names the host, or another host of the same site.
 func holdCoversHost(s *fsm.State, h *fsm.AppHold, host string) bool {
-	if fsm.Lower(host) == h.Alias {
+	if fsm.Lower(host) == h.Alias || slices.Contains(h.OtherNames(), fsm.CanonicalHost(host)) {
 		return true
 	}
 	if site := s.SiteAt(host, h.Path); site != nil {
@@ -207,9 +207,13 @@ func holdCoversHost(s *fsm.State, h *fsm.AppHold, host string) bool {
 	return appid.ListedSiteOf(s, h).IncludesHost(s, host)
 }
 
-// isHeldListedSite reports whether an application is held under all of its names, although its health checks continue.
-func isHeldListedSite(s *fsm.State, id appid.ID) bool {
+// isHeldUnderAllNames reports whether an application is held under all of its names, although its health checks continue.
+func isHeldUnderAllNames(s *fsm.State, id appid.ID) bool {
 	return slices.ContainsFunc(s.AppHolds(), func(h fsm.AppHold) bool {
-		return h.Path == id.Path && h.Hold.Mode == fsm.HoldAll && appid.ListedSiteOf(s, &h).IncludesHost(s, id.Host)
+		if h.Path != id.Path || h.Hold.Mode != fsm.HoldAll {
+			return false
+		}
+		coversAllNames := slices.Contains(h.OtherNames(), fsm.AnyName) && holdCoversHost(s, &h, cmp.Or(id.Host, appid.DefaultHost))
+		return coversAllNames || appid.ListedSiteOf(s, &h).IncludesHost(s, id.Host)
 	})
 }

@@ -190,7 +190,7 @@ func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
 func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
 	for _, h := range s.AppHolds() {
 		allNames := appid.ListedSiteOf(s, &h).IncludesHost(s, h.Alias)
-		list = append(list, admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), ListedNames: allNames})
+		list = append(list, admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold), OtherNames: h.OtherNames(), ListedNames: allNames})
 	}
 	return list
 }

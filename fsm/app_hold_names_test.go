@@ -1,0 +1,29 @@
+package fsm
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestHoldStoresItsOtherNamesFromSchema10(t *testing.T) {
+	hold := Command{Op: OpHold, Origin: FromOperator, Alias: "a.example", Context: "/", Aliases: []string{"www.a.example", AnyName}}
+	for schema, want := range map[uint16][]string{9: nil, 10: {AnyName, "www.a.example"}} {
+		held := mustAccept(t, raisedState(t, schema), hold)
+		var w writer
+		var decoded []AppHold
+		writeApps(held.AppHolds())(&w)
+		if err := decodeExactly(w.b, func(r *reader) { readApps(&decoded, r) }); err != nil {
+			t.Fatal(err)
+		}
+		restored := restoreFrom(t, raisedState(t, schema), held)
+		for name, list := range map[string][]AppHold{"applied": held.AppHolds(), "decoded": decoded, "restored": restored.AppHolds()} {
+			if got := list[0].OtherNames(); !slices.Equal(got, want) {
+				t.Errorf("schema %d, %s: %q, want %q", schema, name, got, want)
+			}
+		}
+	}
+	hold.Aliases = []string{""}
+	if _, result := Preview(raisedState(t, 10), hold); result.Code == OK {
+		t.Error("an empty name was accepted")
+	}
+}
