@@ -44,34 +44,33 @@ func (t *Table) markAllEntrances() {
 // markEntrances records for each context of w the neighbor to which it is an entrance, if any.
 func (t *Table) markEntrances(w *worker) {
 	n := w.node.Record()
-	var neighbors []*Neighbor
-	vhost := 0
-	for i := range w.entries { // they are sorted by virtual host
-		x := &w.entries[i]
-		if x.id.vhost != vhost {
-			vhost = x.id.vhost
-			neighbors = t.neighborsOn(n, vhost)
-		}
-		var found *Neighbor
-		for _, b := range neighbors {
-			isStricter := found == nil || (b.isClosed && !found.isClosed)
-			if isStricter && x.status == enabled && b.Path != x.id.path && t.SharesCookie(n.Route, vhost, x.id.path, b.Path) {
-				found = b
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		neighbors := t.neighborsOn(n, v)
+		for _, c := range v.Contexts {
+			if x := w.entryOf(v.ID, c.Path); x != nil {
+				x.context.neighbor.Store(t.neighborBehind(x, neighbors))
 			}
-		}
-		if found != x.context.neighbor.Load() {
-			x.context.neighbor.Store(found)
 		}
 	}
 }
 
-// neighborsOn returns the neighbors on a virtual host of n that still serve their sessions.
-func (t *Table) neighborsOn(n *fsm.Node, vhost int) (list []*Neighbor) {
-	at := slices.IndexFunc(n.VHosts, func(v fsm.VHost) bool { return v.ID == vhost })
-	if at < 0 || !t.hasVersions {
+// neighborBehind returns a neighbor that gets the session cookie of x, preferably a closed one, or nil.
+func (t *Table) neighborBehind(x *entry, neighbors []*Neighbor) (found *Neighbor) {
+	if x.status != enabled {
 		return nil
 	}
-	v := &n.VHosts[at]
+	for _, b := range neighbors {
+		isStricter := found == nil || (b.isClosed && !found.isClosed)
+		if isStricter && b.Path != x.id.path && t.SharesCookie(fsm.JVMRoute(x.node.Route), x.id.vhost, x.id.path, b.Path) {
+			found = b
+		}
+	}
+	return found
+}
+
+// neighborsOn returns the neighbors on a virtual host of n that still serve their sessions.
+func (t *Table) neighborsOn(n *fsm.Node, v *fsm.VHost) (list []*Neighbor) {
 	for i := range v.Contexts {
 		c := &v.Contexts[i]
 		if n.Effective(c) == fsm.EffStopped {
