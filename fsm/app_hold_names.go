@@ -38,3 +38,12 @@ func (s *State) holdNamesOf(c *Command) []string {
 	}
 	return c.Aliases
 }
+
+// describeHoldNames returns what an event adds for the other names of a hold, or "".
+func describeHoldNames(names []string) string {
+	listed := filtered(names, func(name string) bool { return name != AnyName })
+	if len(listed) == 0 {
+		return ""
+	}
+	return " also for " + joinAbbreviated(listed)
+}

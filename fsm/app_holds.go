@@ -105,7 +105,7 @@ func (t applier) saveAppHolds(list []AppHold) {
 			t.saveNode(next)
 		}
 	}
-	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: t.c.holdDetail()})
+	t.addEvent(Event{Context: t.c.Context, Alias: t.c.Alias, Detail: strings.TrimSpace(t.c.holdDetail() + describeHoldNames(t.holdNamesOf(t.c)))})
 }
 
 // effectiveHold returns the strictest hold on path p for a virtual host with the given aliases. It

@@ -37,6 +37,7 @@ func TestMaintenanceCoversAllNamesOfOneSite(t *testing.T) {
 	held := map[string]bool{"shop.example": true, "WWW.shop.example:80": true, "m.shop.example": true, "blog.shop.example": false, "192.0.2.1": false}
 	wantPage(t, s, held)
 	runAgainst(s, "status").want(t, 0, "shop.example/ on all workers (also *.shop.example, www.shop.example)")
+	runAgainst(s, "events").want(t, 0, "also for *.shop.example, www.shop.example")
 	runAgainst(s, "why http://www.shop.example/").want(t, 0, "/ on shop.example and its other host names is held")
 	runAgainst(s, "release w1 --wait").want(t, 0, "w1 is released and ready", "shop.example/ on all workers is still held")
 
