@@ -188,7 +188,7 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 // a drain or follow it with a hold.
 func (q *IntentRequest) keepEarlier(st *fsm.State, c *fsm.Command) {
 	old := st.HoldReplacedBy(c)
-	if c.Op != fsm.OpRelease && !old.IsByRollout() {
+	if c.Op != fsm.OpRelease {
 		q.Reason = cmp.Or(q.Reason, old.Reason)
 	}
 	if c.Op == fsm.OpDrain && st.StoresDrainIdle() {

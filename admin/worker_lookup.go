@@ -48,7 +48,7 @@ func checkWorkerChange(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentReques
 	}
 	if op == fsm.OpRelease { // the worker may be deploying the application again
 		isHeld := func(h fsm.ContextHold) bool { return h.Path == id.Path && (id.Host == "" || h.Alias == id.Host) }
-		if slices.ContainsFunc(st.EffectiveIntent(r).Contexts, isHeld) || appid.Exists(st, id) {
+		if i := st.Intent(r); (i != nil && slices.ContainsFunc(i.Contexts, isHeld)) || appid.Exists(st, id) {
 			return nil
 		}
 	}
