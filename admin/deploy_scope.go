@@ -57,17 +57,8 @@ func (s deployScope) checkCommand(c *fsm.Command) string {
 	return s.checkRoll(c)
 }
 
-// balancerOf returns the balancer of a worker, or "" if the state has forgotten it or never knew it.
-func (s deployScope) balancerOf(route fsm.JVMRoute) string {
-	names := s.state.BalancersOf(&fsm.Roll{Workers: []fsm.RollWorker{{Route: route}}})
-	if len(names) == 0 {
-		return ""
-	}
-	return names[0]
-}
-
 func (s deployScope) checkWorker(route fsm.JVMRoute) string {
-	switch balancer := s.balancerOf(route); balancer {
+	switch balancer := s.state.BalancerOfWorker(route); balancer {
 	case s.balancer:
 		return ""
 	case "":
@@ -129,7 +120,7 @@ func (s deployScope) checkRollout(r *fsm.Rollout) string {
 	site := s.state.SiteAt(r.Alias, r.Path)
 	isOwnSite := site != nil && site.Balancer == s.balancer
 	for _, route := range r.NewWorkers {
-		if isOwnSite && s.balancerOf(route) == "" {
+		if isOwnSite && s.state.BalancerOfWorker(route) == "" {
 			continue
 		}
 		if why := s.checkWorker(route); why != "" {

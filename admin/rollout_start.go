@@ -55,6 +55,11 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 	if c.state.HasAvailableWorker(x, fsm.NewVersion, nil) {
 		command.SetFailedWorkers(s.cfg.Failed(&command))
 	}
+	if _, result := fsm.Preview(c.state, command); result.Code == fsm.OK { // a rejection is the more important reason
+		if err := cmp.Or(c.checkScope(command), checkIdleDrains(c.state, x)); err != nil {
+			return RolloutResult{}, err
+		}
+	}
 	return s.proposeRollout(c, q.Reason, command, Rollout{}, false)
 }
 

@@ -67,7 +67,7 @@ func (t applier) convertHoldsOf(route JVMRoute) {
 // scopeOfHold returns the application of a rollout's hold. A hold has no alias if it needs none on its worker,
 // which does not mean that it concerns the sites of other workers.
 func (s *State) scopeOfHold(route JVMRoute, h ContextHold) scope {
-	app := scope{path: h.Path, alias: h.Alias, balancer: s.balancerOf(route)}
+	app := scope{path: h.Path, alias: h.Alias, balancer: s.BalancerOfWorker(route)}
 	unnamed := app
 	unnamed.unnamed = true
 	if n := s.registeredNode(route); h.Alias == "" && unnamed.contextOn(n) != nil && n.countVHostsWith(h.Path) == 1 {

@@ -67,10 +67,10 @@ func (s *State) isLeftOver(route JVMRoute, h ContextHold) bool {
 		return lost[0].mode == h.Hold.Mode
 	}
 	if domain, isKnown := s.domainOf(route); n == nil && isKnown {
-		return s.hasLostIn(s.balancerOf(route), domain, h)
+		return s.hasLostIn(s.BalancerOfWorker(route), domain, h)
 	}
 	at := slices.IndexFunc(s.lostDomains, func(d *lostDomain) bool {
-		if s.separates(d.balancer, s.balancerOf(route)) {
+		if s.separates(d.balancer, s.BalancerOfWorker(route)) {
 			return false
 		}
 		isSimultaneous := d.since == h.Hold.Since

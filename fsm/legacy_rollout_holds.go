@@ -71,7 +71,7 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	c := new(want.toCommand(Command{Route: route, Alias: alias, Context: app.path}))
 	t.c = c
 	i := t.cloneIntent()
-	t.rememberBalancer(i, cmp.Or(t.balancerOf(route), app.balancer))
+	t.rememberBalancer(i, cmp.Or(t.BalancerOfWorker(route), app.balancer))
 	at, ok := i.find(c.Alias, c.Context)
 	if !ok {
 		i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})

@@ -29,7 +29,7 @@ func findLaterReleases(s, backup *State) (later []scope) {
 	for _, i := range s.Intents() {
 		for _, h := range i.rolloutHolds() {
 			isKnown := slices.ContainsFunc(backup.Intent(i.Route).rolloutHolds(), func(known ContextHold) bool { return known.Path == h.Path })
-			app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(s.balancerOf(i.Route), backup.balancerOf(i.Route))}
+			app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(s.BalancerOfWorker(i.Route), backup.BalancerOfWorker(i.Route))}
 			if h.Hold.Since > backup.Time() && !isKnown && !slices.Contains(later, app) {
 				later = append(later, app)
 			}
@@ -49,7 +49,7 @@ func (r *restorePlanner) hasLaterRelease(app scope) bool {
 
 // isOfLaterRelease reports whether c sets a rollout drain on an application with a later release.
 func (r *restorePlanner) isOfLaterRelease(c Command) bool {
-	balancer := cmp.Or(r.original.balancerOf(c.Route), r.backup.balancerOf(c.Route))
+	balancer := cmp.Or(r.original.BalancerOfWorker(c.Route), r.backup.BalancerOfWorker(c.Route))
 	return c.isByRollout() && r.hasLaterRelease(scope{path: c.Context, alias: c.Alias, balancer: balancer})
 }
 

@@ -28,8 +28,8 @@ func (s *State) separates(a, b string) bool {
 	return s.separatesBalancers() && areDifferentBalancers(a, b)
 }
 
-// balancerOf returns the balancer of a worker that is registered, has been removed recently or has it in its Intent, or else "".
-func (s *State) balancerOf(route JVMRoute) string {
+// BalancerOfWorker returns the balancer of a worker that is registered, has been removed recently or has it in its Intent, or else "".
+func (s *State) BalancerOfWorker(route JVMRoute) string {
 	if n := s.Node(route); n != nil {
 		return n.Config.Balancer
 	}
@@ -52,7 +52,7 @@ func (s *State) rememberBalancer(i *Intent, balancer string) {
 // BalancersOf returns the known balancers of the workers of r, sorted.
 func (s *State) BalancersOf(r *Roll) (names []string) {
 	for _, w := range r.Workers {
-		if name := s.balancerOf(w.Route); name != "" {
+		if name := s.BalancerOfWorker(w.Route); name != "" {
 			names = append(names, name)
 		}
 	}
@@ -91,7 +91,7 @@ func (s *State) mayBeInOtherBalancer(r *Rollout, route JVMRoute) bool {
 	if !s.separatesBalancers() {
 		return false
 	}
-	if balancer := s.balancerOf(route); balancer != "" {
+	if balancer := s.BalancerOfWorker(route); balancer != "" {
 		return balancer != r.Balancer
 	}
 	tookPart := slices.Contains(r.OldWorkers, route) || slices.Contains(r.NewWorkers, route)

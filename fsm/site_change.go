@@ -147,7 +147,7 @@ func (c *siteChange) moveIntents() (orphan string) {
 			if len(heirs) == 0 {
 				name, worker := h.Alias+string(h.Path), string(i.Route)
 				advice := "first run `quorate release " + worker + " --context " + name + "`"
-				if c.before.balancerOf(i.Route) == "" {
+				if c.before.BalancerOfWorker(i.Route) == "" {
 					advice = "start that worker, so that its balancer is known, or " + advice
 				}
 				return "the " + h.Hold.Mode.String() + " of " + name + " on " + worker + "; " + advice
@@ -166,7 +166,7 @@ func (c *siteChange) moveIntents() (orphan string) {
 // followHold is succession.follow for the hold of a worker, whose balancer can be unknown if it is absent.
 func (c *siteChange) followHold(route JVMRoute, h ContextHold) []scope {
 	_, balancerOfSite := c.before.SiteOfContext(h.Alias, h.Path)
-	app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(c.before.balancerOf(route), balancerOfSite)}
+	app := scope{path: h.Path, alias: h.Alias, balancer: cmp.Or(c.before.BalancerOfWorker(route), balancerOfSite)}
 	if app.balancer == "" && h.Alias != "" && c.after.sites.vhostOfName(h.Alias, h.Path) == nil {
 		for _, s := range c.firstDeclarations(h.Path) {
 			if len(s.workers) == 0 || len(s.servedBy(scope{path: h.Path, alias: h.Alias, balancer: s.balancer})) > 0 {

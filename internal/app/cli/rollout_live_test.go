@@ -142,9 +142,25 @@ func TestNextRolloutNeedsADeploymentAndTheEndOfAnOperatorsDrain(t *testing.T) {
 	v.do("rollout finish /shop", "drain --domain blue --context /shop --idle 0s")
 	runAgainst(v.Server, back).want(t, 1, "still runs on old", "--reuse-workers")
 	runAgainst(v.Server, "rollout status /shop").want(t, 1, "Live version of /shop: green (new); no new sessions for old.", "no rollout of")
-	v.do("restart old", back+" => end that with", "rollout promote /shop", "rollout finish /shop")
+	v.stopOld()
+	runAgainst(v.Server, back).want(t, 1, "old would get no session", "quorate release old")
+	v.startOld("/shop")
+	runAgainst(v.Server, back).want(t, 1, "old would get no session")
+	v.do("release old", back, "rollout promote /shop", "rollout finish /shop")
 	wantNotLive(t, v.Server, "new/shop")
 	runAgainst(v.Server, "events --op LIVE-VERSION").want(t, 0, "green", "registered anew", "blue")
+}
+
+func TestRolloutStartsBesideADrainThatIsNoLeftover(t *testing.T) {
+	t.Parallel()
+	const flags = " --steps 100 --manual --no-wait"
+	v := startTwoVersions(t)
+	v.do("hold new", "rollout start /shop --to green"+flags+" => end that with", "rollout promote /shop", "rollout finish /shop")
+	v.do("restart old", "hold old")
+	addWorkers(t, v.Server, "/billing", "red", "billing")
+	v.do("hold billing", "rollout start /shop --to red"+flags, "rollout rollback /shop")
+	addWorkers(t, v.Server, "/shop", "blue", "old2")
+	v.do("rollout start /shop --to blue" + flags)
 }
 
 func TestSetLiveRefusesWhatWouldHaveNoEffectOrNoWorker(t *testing.T) {

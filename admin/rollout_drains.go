@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// checkIdleDrains returns an error if r would wait forever, because all known workers of its new version are
+// idle and still have the drain or hold with which an operator has waited for their last sessions. A drain of a
+// live worker is no obstacle, because it keeps new sessions away until the rollout has started.
+func checkIdleDrains(st *fsm.State, r *fsm.Rollout) error {
+	mayTakePart := func(n *fsm.Node) bool {
+		return r.ContextOn(n) != nil && r.VersionOf(n) == fsm.NewVersion && !isDrainedFor(st.Intent(n.Route), r)
+	}
+	if slices.ContainsFunc(st.Nodes(), mayTakePart) {
+		return nil
+	}
+	var drained []string
+	for _, i := range st.Intents() {
+		if isDrainedFor(i, r) && isIdleTarget(st, i.Route, r) {
+			drained = append(drained, string(i.Route))
+		}
+	}
+	if drained == nil {
+		return nil
+	}
+	return endpoint.Errorf(endpoint.Refused, "%s would get no session, because of a drain or hold; first run `%s`, which does not make that version live",
+		textfmt.Some(drained, 5), textfmt.Command("quorate", "release").Operands(drained...))
+}
+
+// isDrainedFor reports whether i, which can be nil, drains or holds its worker or the application of r.
+func isDrainedFor(i *fsm.Intent, r *fsm.Rollout) bool {
+	isOfApplication := func(h fsm.ContextHold) bool {
+		return h.Path == r.Path && (h.Alias == "" || r.Covers(r.Balancer, []string{h.Alias}))
+	}
+	return i != nil && (i.Hold.Mode != fsm.HoldNone || slices.ContainsFunc(i.Contexts, isOfApplication))
+}
+
+// isIdleTarget reports whether a worker is known to belong to the new version of r, and not to the live one. It
+// can have stopped recently.
+func isIdleTarget(st *fsm.State, route fsm.JVMRoute, r *fsm.Rollout) bool {
+	domain, _ := st.Remembered(route)
+	if n := st.Node(route); n != nil {
+		domain = n.Config.Domain
+		if n.Removed == 0 && r.ContextOn(n) == nil {
+			return false
+		}
+	}
+	if st.BalancerOfWorker(route) != r.Balancer {
+		return false
+	}
+	excludes := func(v *fsm.LiveVersion) bool {
+		return v.Balancer == r.Balancer && v.Alias == r.Alias && !v.Includes(route, domain)
+	}
+	return r.VersionIn(route, domain) == fsm.NewVersion && slices.ContainsFunc(st.LiveVersionsAt(r.Path), excludes)
+}
