@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
@@ -60,7 +61,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		x := &list.Applications[i]
 		holdsContext := x.Context == a.contextPath && a.Hold != nil && a.Hold.AllWorkers
 		matchesPath := x.Context == a.Path || holdsContext
-		if matchesPath && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
+		if matchesPath && (x.Alias == "" || namesAny(x, a.Aliases)) {
 			a.Closed = x
 			break
 		}
@@ -78,7 +79,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		isDown = noWorkerServes || !u.Partial
 	}
 	switch {
-	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
+	case a.Closed != nil && (a.Takes == 0 || coversAllNames(a.Closed)):
 		a.State = appClosed
 	case isDown:
 		a.State = appDown
@@ -91,6 +92,11 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 	default:
 		a.State = appHealthy
 	}
+}
+
+// coversAllNames reports whether a drain or hold on all workers leaves its application no host name.
+func coversAllNames(h *admin.Intent) bool {
+	return h.Alias == "" || slices.Contains(h.OtherNames, fsm.AnyName)
 }
 
 // usesLastResort reports whether the application is served only by unhealthy workers.

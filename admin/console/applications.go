@@ -68,6 +68,15 @@ func (a *application) Name() string {
 	return a.Host + a.Path
 }
 
+// HoldAlias returns the host name for a drain or hold on all workers. The workers for all hosts have no name of their
+// own, but share the requests of the application at their path, which the path alone selects.
+func (a *application) HoldAlias() string {
+	if a.Alias == "*" {
+		return ""
+	}
+	return a.Alias
+}
+
 // ContextPath returns the path that the workers have registered.
 func (a *application) ContextPath() string { return cmp.Or(a.contextPath, a.Path) }
 

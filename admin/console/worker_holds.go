@@ -29,13 +29,18 @@ func releaseOf(holds []admin.Intent, w *admin.Worker, c *admin.Context) admin.In
 	for _, h := range holds {
 		switch {
 		case h.Route != target.Route || h.Context != c.Path:
-		case slices.Contains(c.Aliases, h.Alias):
+		case namesAny(&h, c.Aliases):
 			return h
 		case h.Alias == "":
 			target.Alias = ""
 		}
 	}
 	return target
+}
+
+// namesAny reports whether one of the aliases is among the host names of a drain or hold.
+func namesAny(h *admin.Intent, aliases []string) bool {
+	return slices.ContainsFunc(aliases, func(alias string) bool { return alias == h.Alias || slices.Contains(h.OtherNames, alias) })
 }
 
 // contextAt returns the application of a worker that a request for a host and context path reaches, or

@@ -14,6 +14,7 @@ func TestReleaseCoversOnlyTheSiteOfItsRow(t *testing.T) {
 		want       string
 	}{
 		{"two sites", true, []admin.Intent{{Context: "/app", Alias: "b.example"}, {Context: "/app", Alias: "www.a.example"}}, " www.a.example"},
+		{"under another name", true, []admin.Intent{{Context: "/app", Alias: "c.example", OtherNames: []string{"a.example"}}}, " c.example"},
 		{"all sites", true, []admin.Intent{{Context: "/app"}}, " "},
 		{"all sites and this one", true, []admin.Intent{{Context: "/app"}, {Context: "/app", Alias: "a.example"}}, " a.example"},
 		{"all sites of the worker", false, []admin.Intent{{Route: "w1", Context: "/app"}}, "w1 "},

@@ -3,8 +3,11 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
@@ -66,5 +69,33 @@ func TestCheckConsoleKeepsTheFocusOnAnApplication(t *testing.T) {
 	b.waitTrue("/c to be listed first", "() => document.querySelector('#matrix tbody a').innerText === '/c'")
 	if got := mustEvalJS[string](b, "() => document.activeElement.innerText"); got != "/c" {
 		t.Errorf("the focus is on %.20q", got)
+	}
+}
+
+// A static worker for all hosts has a row of its own, but is one application with the others to its clients.
+func TestCheckConsoleHoldsAnApplicationWithAStaticWorker(t *testing.T) {
+	t.Parallel()
+	c := startSingle(t)
+	c.StartWorker("app-1", "/shop")
+	url := fmt.Sprint("http://127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0])
+	c.Must(expectOutput(c, 0, "static-1", "workers", "add", "static-1", "--url", url, "--context", "/shop"))
+	c.AwaitWorkersUp("static-1")
+	b := startBrowser(t)
+	b.open(c.Replicas[0].Admin, "/applications")
+	for i, row := range []string{"*/shop", "localhost/shop"} {
+		b.click("Hold… " + row)
+		b.click("Hold")
+		b.waitText("Maintenance mode is on")
+		b.click("Close")
+		for _, host := range []string{"localhost", "127.0.0.1", "shop.example"} {
+			e2ekit.CheckHostStatus(t, c, host, http.StatusServiceUnavailable)
+		}
+		b.waitTrue("both rows in maintenance", "() => [...document.querySelectorAll('#matrix tbody tr')].filter(row => row.innerText.includes('Maintenance')).length === 2")
+		b.saveScreenshot(fmt.Sprint("static-held-", i), chromedp.CaptureScreenshot())
+		mustEvalJS[bool](b, "() => { document.querySelector('#matrix [data-key^=\"*\"] [data-act=release]').click(); return true }")
+		b.click("Release")
+		b.waitText("Released")
+		b.click("Close")
+		e2ekit.CheckHostStatus(t, c, "localhost", http.StatusOK)
 	}
 }
