@@ -67,6 +67,7 @@ func TestStaleReplicaConfirmsNoChange(t *testing.T) {
 		admin.PromoteRollout.Request(rollout),
 		admin.RollBackRollout.Request(rollout),
 		admin.FinishRollout.Request(rollout),
+		admin.SetLiveVersion.Request(admin.LiveVersionRequest{Context: "/shop", All: true}),
 		admin.StartRoll.Request(admin.RollStartRequest{RollPlan: admin.RollPlan{RollKey: roll}}),
 		admin.UpdateRoll.Request(admin.RollUpdateRequest{RollKey: roll, Failure: "interrupted"}),
 		admin.EndRoll.Request(admin.RollEndRequest{RollKey: roll}),
