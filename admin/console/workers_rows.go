@@ -181,7 +181,7 @@ func (r *workerRow) Losses() string {
 	for _, c := range r.Contexts {
 		if c.Hold != nil && c.Hold.ByRollout {
 			list = append(list, c.Host+c.Path+" was "+c.Hold.Reason)
-		} else if c.NotLive {
+		} else if c.NotLive && len(r.Contexts) > 1 { // otherwise, the worker's status says so
 			list = append(list, c.Host+c.Path+" is not the live version")
 		}
 	}

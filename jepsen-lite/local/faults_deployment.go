@@ -44,7 +44,7 @@ func requireShell() error {
 
 // rolloutOrder returns the order for an action on the rollout of feature.Shop.
 func rolloutOrder(action string, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult]) order {
-	return order{action + " " + feature.Shop, e.Request(admin.RolloutActionRequest{Context: feature.Shop})}
+	return order{action + " " + feature.Shop, e.Request(admin.RolloutActionRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer})}
 }
 
 func (l *localRunner) rollOutAndBack(ctx context.Context) (string, error) {

@@ -73,12 +73,11 @@ type companyStep struct {
 
 // companySteps deploys in one environment after the other, and then in both at once.
 func companySteps() []companyStep {
-	finishOnlyRollout := order{"finish " + billingApp, admin.FinishRollout.Request(admin.RolloutActionRequest{Context: billingApp})}
 	return []companyStep{
 		{production.start(green), green, ""},
-		{finishOnlyRollout, green, ""},
+		{production.finish(), green, ""},
 		{staging.start(green), green, green},
-		{finishOnlyRollout, green, green},
+		{staging.finish(), green, green},
 		{intentOrder("drain", production.worker(blue), ""), green, green},
 		{intentOrder("release", production.worker(blue), ""), green, green},
 		{staging.start(blue), green, blue},

@@ -65,7 +65,7 @@ func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
 		}
 		for page, want := range map[string]string{
 			"/mod_cluster_manager": "not the live version",
-			"/workers/old":         "/shop is not the live version",
+			"/workers/old":         "no new sessions: not the live version",
 			"/rollouts":            "Live versions",
 		} {
 			if body := v.Call(t, "GET "+page, "").Body; !strings.Contains(body, want) {
