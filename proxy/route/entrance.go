@@ -91,16 +91,17 @@ func (t *Table) neighborsOn(n *fsm.Node, v *fsm.VHost) (list []*Neighbor) {
 
 // A neighborChoice restricts a selection by the neighbors of its candidates. The zero value excludes none.
 type neighborChoice struct {
-	isActive bool        // entrances to closed versions are skipped
-	rollout  *rollout    // if set, entrances to its other version are skipped instead
-	version  fsm.Version // of that rollout
+	isActive    bool         // entrances to closed versions are skipped
+	hasDiverted bool         // the selected worker has been replaced
+	rollout     *fsm.Rollout // if set, entrances to its other version are skipped instead
+	version     fsm.Version  // of that rollout
 }
 
 func (choice *neighborChoice) excludes(c *candidate) bool {
 	switch b := c.context.neighbor.Load(); {
 	case b == nil:
 		return false
-	case b.rollout != nil && b.rollout == choice.rollout:
+	case b.rollout != nil && b.rollout.Rollout == choice.rollout:
 		return b.version != choice.version
 	default:
 		return b.isClosed
@@ -109,37 +110,45 @@ func (choice *neighborChoice) excludes(c *candidate) bool {
 
 // followNeighbor replaces a selected worker that is an entrance with one whose neighbor has the right version, if
 // there is one. The later steps of the selection then keep to such workers.
-func (e *selection) followNeighbor(selected *candidate, f *Request, tr *trace) *candidate {
+func (d *Decision) followNeighbor(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
+	e.neighbors.isActive = true
 	b := selected.context.neighbor.Load()
 	if b == nil {
-		e.neighbors.isActive = true
 		return selected
 	}
-	if e.domain != "" && selected.node.domain() == e.domain { // the session can be replicated there
-		return selected
+	end := passStandby + 1
+	if e.passOf(selected) == passDomain { // the session can be replicated there
+		end = passDomain + 1
 	}
-	before := e.neighbors
-	e.neighbors = neighborChoice{isActive: true, rollout: b.rollout}
-	var why string
 	if b.rollout != nil {
-		e.neighbors.version, why = e.versionOfNeighbor(b.rollout, f, tr != nil)
+		version, why := e.versionOfNeighbor(b.rollout, f, tr != nil)
+		e.neighbors.rollout, e.neighbors.version = b.rollout.Rollout, version
+		if tr != nil {
+			tr.add("choose", "the session cookie also selects the worker for %s, whose rollout is %s; %s: %s version",
+				b.Path, b.rollout.Rollout, why, versionNames[version])
+		}
+	}
+	if !e.neighbors.excludes(selected) {
+		return selected
 	}
 	turn := e.cursorUpdate
-	other, _ := e.scanCandidates(passStandby + 1)
+	isFirstDiversion := !e.neighbors.hasDiverted
+	e.neighbors.hasDiverted = true
+	other, _ := e.scanCandidates(end)
 	if other == nil {
-		e.neighbors, e.cursorUpdate = before, turn
+		e.neighbors, e.cursorUpdate = neighborChoice{}, turn
 		return selected
 	}
-	if tr != nil && b.rollout == nil {
+	if isFirstDiversion {
+		d.skippedTurn = turn // other applications share that cursor, so the selected worker uses up its turn
+	}
+	if b.rollout != nil {
+		return other
+	}
+	if tr != nil {
 		tr.add("choose", "skipping %s, whose session cookie would lead to a version of %s that is not live", selected.node.Route, b.Path)
-	} else if tr != nil {
-		tr.add("choose", "the session cookie also selects the worker for %s, whose rollout is %s; %s: %s version",
-			b.Path, b.rollout.Rollout, why, versionNames[e.neighbors.version])
 	}
-	if b.rollout == nil {
-		return e.followNeighbor(other, f, tr) // its neighbor can have a rollout
-	}
-	return other
+	return d.followNeighbor(e, other, f, tr) // its neighbor can have a rollout
 }
 
 // versionOfNeighbor returns the version of r that the visitor of an entrance is to reach, and the reason.
@@ -147,6 +156,8 @@ func (e *selection) versionOfNeighbor(r *rollout, f *Request, explaining bool) (
 	switch percent := r.Percent(); {
 	case r.State != fsm.RolloutRolledBack && r.isTester(f):
 		return fsm.NewVersion, "a tester"
+	case r.State != fsm.RolloutRolledBack && e.known:
+		return r.VersionIn(fsm.JVMRoute(e.route), e.domain), "the session stays on its version"
 	case percent == 0 || percent == 100:
 		return newVersionIf(percent == 100), "all new sessions"
 	case e.method() == methodRendezvous: // all replicas must agree on where a session fails over

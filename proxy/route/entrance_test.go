@@ -3,6 +3,7 @@ package route
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -112,4 +113,94 @@ func TestEntrancesOfARolloutCountTheirWorkers(t *testing.T) {
 	if got := fmt.Sprint(w.table.EntrancesOf(w.state.Rollout("/shop"))); got != "[{/ 5 3}]" {
 		t.Errorf("got %s", got)
 	}
+}
+
+func TestEntrancesFollowTheBalancersStickySessions(t *testing.T) {
+	w := startSharedRollout(t)
+	w.act(t, fsm.RolloutRollBack)
+	w.act(t, fsm.RolloutFinish)
+	setSticky := func(isSticky bool) { // the majority decides for w1 too, whose record does not change
+		for number := 4; number > 1; number-- {
+			cfg := nodeConfig(8000 + number)
+			cfg.Sticky = isSticky
+			w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(fmt.Sprint("w", number)), Config: cfg})
+		}
+	}
+	setSticky(false)
+	w.wantShares(t, "without sticky sessions", atRoot(), 25, 25, 25, 25)
+	setSticky(true)
+	w.wantShares(t, "with sticky sessions", atRoot(), 0, 0, 50, 50)
+}
+
+func TestEntranceKeepsItsSharesBesideARoll(t *testing.T) {
+	w := startSharedRollout(t)
+	w.start(t, 9, "localhost", 100, "/billing")
+	w.act(t, fsm.RolloutPromote)
+	roll := (&fsm.Roll{Path: "/billing", Run: 1, Balancer: "mycluster", Workers: []fsm.RollWorker{{Route: "w9", Port: 8009}}}).StartCommand(0)
+	roll.Origin = fsm.FromOperator
+	if w.apply(t, roll); len(w.state.Rolls()) == 0 {
+		t.Fatal("the roll has not started")
+	}
+	w.apply(t, statusCommand("w1", 99))
+	w.wantShares(t, "the root", atRoot(), 5, 5, 45, 45)
+}
+
+func TestSessionOfAnEntranceFailsOverLikeThatOfItsNeighbor(t *testing.T) {
+	for _, domain := range []string{"", "dc1"} {
+		w := startSharedRollout(t)
+		for i := range 4 {
+			route, config := fmt.Sprint("w", i+1), nodeConfig(8001+i)
+			config.Domain = domain
+			w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route), Config: config},
+				appCommand(fsm.OpEnable, route, "localhost", "/", "/shop"), statusCommand(route, 100))
+		}
+		wantFailover := func(from fsm.JVMRoute, want ...float64) {
+			t.Helper()
+			w.apply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: from})
+			for _, path := range []string{"/shop", "/"} {
+				sessions := func(i int) *Request { return pathRequest(path, fmt.Sprintf("JSESSIONID=%d.%s", i, from)) }
+				w.wantShares(t, fmt.Sprintf("%s of %s in %q", path, from, domain), sessions, want...)
+			}
+			w.apply(t, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: from})
+		}
+		w.act(t, fsm.RolloutPromote)
+		wantFailover("w1", 0, 100, 0, 0)
+		w.act(t, fsm.RolloutRollBack)
+		w.act(t, fsm.RolloutFinish)
+		wantFailover("w3", 0, 0, 0, 100)
+	}
+}
+
+func TestEntranceLeavesTheTurnsOfOtherWorkersAndApplicationsAlone(t *testing.T) {
+	w := startSharedRollout(t)
+	w.start(t, 5, "localhost", 100, "/")
+	w.wantShares(t, "beside a worker without the neighbor", atRoot(), 0, 0, 33, 33, 33)
+
+	w = newFixture()
+	for i := range 4 {
+		w.start(t, i+1, "localhost", 100, "/", "/shop", "/api")
+	}
+	w.apply(t, fsm.SetLiveVersion(&fsm.LiveVersion{Path: "/shop", Balancer: "mycluster", Target: fsm.WorkerSet{Names: []fsm.JVMRoute{"w1", "w2"}}}))
+	random := rand.New(rand.NewPCG(1, 0))
+	w.wantShares(t, "/api among the requests of the root", func(int) *Request {
+		for random.IntN(5) > 0 {
+			d := Decide(w.table, pathRequest("/"))
+			d.Begin()
+			d.End()
+		}
+		return pathRequest("/api")
+	}, 25, 25, 25, 25)
+}
+
+func TestEntranceFollowsARolloutFairlyBesideAThirdVersion(t *testing.T) {
+	w := startSharedRollout(t)
+	w.act(t, fsm.RolloutRollBack)
+	for _, number := range []int{5, 6} {
+		w.start(t, number, "localhost", 100, "/", "/shop")
+	}
+	r := fsm.Rollout{Path: "/shop", Balancer: "mycluster", NewWorkers: []fsm.JVMRoute{"w5", "w6"}, Plan: fsm.RolloutPlan{Steps: []int{20, 100}}}
+	w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))
+	w.wantShares(t, "at 0%", atRoot(), 0, 0, 50, 50, 0, 0)
+	w.act(t, fsm.RolloutPromote)
+	w.wantShares(t, "at 20%", atRoot(), 0, 0, 40, 40, 10, 10)
 }

@@ -164,9 +164,9 @@ func (e *selection) loadCursor() cursor {
 
 // cursorKey identifies the set of workers of this selection. Applications and sites on the same workers
 // share a cursor, so that many quiet ones do not all start with the first worker. Each version and each
-// zone has its own, and so have the requests that are diverted from outliers.
+// zone has its own, and so have the requests that are diverted from outliers or entrances.
 func (e *selection) cursorKey() uint64 {
-	key := 1 + uint64(e.version) + 4*uint64(e.neighbors.version)
+	key := 1 + uint64(e.version)
 	for i := range e.hostGroups {
 		if p := &e.hostGroups[i]; e.filter.admits(p) {
 			key += p.setHash
@@ -177,6 +177,9 @@ func (e *selection) cursorKey() uint64 {
 	}
 	if e.skipOutliers {
 		key = mix(key, 1)
+	}
+	if e.neighbors.hasDiverted {
+		key = mix(key, 2+uint64(e.neighbors.version))
 	}
 	return key
 }
