@@ -308,3 +308,12 @@ func TestHistoryAcceptsEveryHostOfASite(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainOfAllSitesIgnoresTheIdleTimeOfOne(t *testing.T) {
+	s := servertest.Start(t)
+	s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/shop"}, Alias: "a.example", OtherHosts: []string{"b.example"}})
+	for one, all := range map[string]string{"--context b.example/shop": "--context /shop --all-names", "w1 --context b.example/shop": "w1 --context /shop"} {
+		runAgainst(s, "drain --idle 0s "+one).want(t, 0, "drained after")
+		runAgainst(s, "drain --idle 2h --timeout 1ms "+all).want(t, 1, "not drained")
+	}
+}

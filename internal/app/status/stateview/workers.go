@@ -151,6 +151,35 @@ func MissingOf(n *fsm.Node) (list []admin.Missing) {
 	return list
 }
 
+// HoldOfTarget returns the drain or hold of a worker, of its application, or of an application on all workers
+// if the route is "". It returns nil if there is none.
+func HoldOfTarget(s *fsm.State, r fsm.JVMRoute, id appid.ID) *admin.Hold {
+	i, n := s.EffectiveIntent(r), s.Node(r)
+	var matches []fsm.ContextHold
+	for _, c := range i.Contexts {
+		canCompareSites := n != nil && id.Host != "" && c.Alias != ""
+		isOfAnotherSite := canCompareSites && n.Context(c.Alias, id.Path) != n.Context(id.Host, id.Path)
+		if c.Path == id.Path && !isOfAnotherSite {
+			matches = append(matches, c)
+		}
+	}
+	for _, h := range s.AppHolds() {
+		coversHost := id.Host == "" || h.Alias == "" || h.Alias == id.Host
+		if r == "" && h.Path == id.Path && coversHost {
+			matches = append(matches, fsm.ContextHold{Alias: h.Alias, Path: h.Path, Hold: h.Hold})
+		}
+	}
+	if matches == nil {
+		return HoldOf(i.Hold)
+	}
+	// The drain of one site must not supply the idle time for that of all sites.
+	at := slices.IndexFunc(matches, func(h fsm.ContextHold) bool { return h.Alias == id.Host })
+	if at < 0 {
+		at = len(matches) - 1
+	}
+	return HoldOf(matches[at].Hold)
+}
+
 // HoldOf converts a drain or hold to its API form. It returns nil if there is none.
 func HoldOf(h fsm.Hold) *admin.Hold {
 	if h.Mode == fsm.HoldNone {
