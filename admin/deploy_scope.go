@@ -115,7 +115,8 @@ func (s deployScope) checkRollout(r *fsm.Rollout) string {
 	if why := s.checkOwner("rollout", r.Alias+string(r.Path), r.Balancer); why != "" {
 		return why
 	}
-	// New workers can start later, and a rollback drains them by name. If such a drain has the host of one
+	// New workers can start later, and until the upgrade from 0.8.0 is finalized, a rollback drains
+	// them by name. If such a drain has the host of one
 	// of the balancer's sites, it cannot affect a worker that takes the name in another balancer.
 	site := s.state.SiteAt(r.Alias, r.Path)
 	isOwnSite := site != nil && site.Balancer == s.balancer

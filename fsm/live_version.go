@@ -54,6 +54,13 @@ func (w WorkerSet) union(other WorkerSet) WorkerSet {
 	return WorkerSet{sortedUnion(w.Domains, other.Domains), sortedUnion(w.Names, other.Names)}
 }
 
+func (w WorkerSet) without(other WorkerSet) WorkerSet {
+	return WorkerSet{
+		Domains: filtered(w.Domains, func(domain string) bool { return !slices.Contains(other.Domains, domain) }),
+		Names:   filtered(w.Names, func(route JVMRoute) bool { return !slices.Contains(other.Names, route) }),
+	}
+}
+
 func sortedUnion[T cmp.Ordered](a, b []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -168,4 +169,45 @@ func TestRestoreKeepsTheMoreRecentLiveVersion(t *testing.T) {
 		after, _ = restore(s, blue)
 		wantDrained(t, after, "green1")
 	}
+}
+
+func TestRestoreDoesNotDrainAWorkerThatHasBecomeLive(t *testing.T) {
+	drain := func(w JVMRoute) Command { return Command{Op: OpDrain, Origin: FromOperator, Route: w} }
+	s := release(t, deployment(t, SchemaVersion, "blue1", "red1"), "green1")
+	backup := mustAccept(t, s, drain("blue1"), drain("red1"))
+	s = mustAccept(t, backup, Command{Op: OpRelease, Origin: FromOperator, Route: "blue1"}, Command{Op: OpRelease, Origin: FromOperator, Route: "red1"})
+	s = release(t, mustAccept(t, s, deployCommands("blue1")...), "blue1")
+	plan := s.PlanRestore(backup, func(JVMRoute) bool { return true })
+	s = mustAccept(t, s, plan.Commands...)
+	if s.Intent("blue1") != nil || s.Intent("red1") == nil || !slices.Contains(plan.Skipped, "blue1  drain: "+laterRelease) {
+		t.Errorf("drains %v; not restored: %q", s.Intents(), plan.Skipped)
+	}
+}
+
+func TestEachRollbackDecidesAboutTheSessionsOfItsTarget(t *testing.T) {
+	s := deployment(t, SchemaVersion, "blue1", "green1", "red1")
+	for _, c := range []struct {
+		domain     string
+		holds      bool
+		green, red HoldMode
+	}{
+		{"green", true, HoldAll, HoldNone},
+		{"red", false, HoldAll, HoldDrain},
+		{"green", false, HoldDrain, HoldDrain},
+	} {
+		start := startCommand(c.domain)
+		start.Rollout.Plan.HoldOnFailure, start.Rollout.ReusesWorkers = c.holds, true
+		s = act(t, mustAccept(t, s, start), RolloutRollBack)
+		green, red := s.Node("green1").Context("", "/shop").NotLive, s.Node("red1").Context("", "/shop").NotLive
+		if green != c.green || red != c.red {
+			t.Errorf("%+v: got %q and %q", c, green, red)
+		}
+	}
+}
+
+// Its rollback would leave no worker live.
+func TestRolloutToTheAbsentLiveVersionIsRefused(t *testing.T) {
+	s := depart(t, release(t, deployment(t, SchemaVersion, "blue1"), "green1"), "green1")
+	wantRejection(t, s, startCommand("green"), "the live version is already green")
+	mustAccept(t, s, startCommand("red"))
 }

@@ -84,6 +84,7 @@ func (t applier) setLive(app scope, target WorkerSet) {
 func (t applier) excludeTarget(r *Rollout) {
 	next := t.copyLiveVersion(r.scope())
 	next.RolledBack = next.RolledBack.union(r.target())
+	next.Held = next.Held.without(r.target())
 	if r.Plan.HoldOnFailure {
 		next.Held = next.Held.union(r.target())
 	}
@@ -199,7 +200,11 @@ func (s *State) checkLiveVersions(r *Rollout) string {
 		return "the version that was replaced or rolled back still runs on " + outdated.String() +
 			"; deploy the new version there first, or add --reuse-workers to roll out what runs there"
 	}
-	if s.copyLiveVersion(r.scope()).RolledBack.size() >= maxRolledBack {
+	live := s.copyLiveVersion(r.scope())
+	if !live.Target.IsEmpty() && live.Target.without(r.target()).IsEmpty() {
+		return "the live version is already " + live.String() + ", so there is no old version; start or repair those workers, or roll out to others"
+	}
+	if live.RolledBack.size() >= maxRolledBack {
 		return strconv.Itoa(maxRolledBack) + " targets have been rolled back, which is the limit; first name the live workers with `quorate rollout set-live`"
 	}
 	return s.checkWiderRecords(r.scope())

@@ -267,6 +267,10 @@ func (t applier) finishRollout(r Rollout) string {
 		t.withdrawLosers(&r, true)
 	case r.State != RolloutRolledBack:
 		t.setLive(r.scope(), r.target())
+	default: // the time keeps a restore from bringing the rollout back
+		live := t.copyLiveVersion(r.scope())
+		live.Since = t.Time()
+		t.putLiveVersion(live)
 	}
 	t.dropRollout(&r)
 	t.addRolloutEvent(&r, "finished at "+strconv.Itoa(r.Percent())+"%")

@@ -149,7 +149,7 @@ func (r *restorePlanner) skipMissingIntents() {
 		_, missing := diffHolds(r.restorableCommands(r.state, r.state.Intent(i.Route)), r.restorableCommands(r.backup, i))
 		why, _ := r.holdErrors.get(string(i.Route))
 		for _, c := range missing {
-			if r.isOfLaterRelease(c) {
+			if r.isOfLaterRelease(c) || r.hasBecomeLive(i.Route) {
 				r.skipIf(describeHold(c), laterRelease)
 			} else {
 				r.skipIf(describeHold(c), cmp.Or(why, "shared.limits.workers is reached"))

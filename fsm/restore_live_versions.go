@@ -23,6 +23,18 @@ func (r *restorePlanner) restoreLiveVersions() {
 	}
 }
 
+// hasBecomeLive reports whether a worker was idle at the time of the backup, and serves because of a later rollout.
+// It is usually drained in the backup, so that restoring its drains would cause an outage.
+func (r *restorePlanner) hasBecomeLive(route JVMRoute) bool {
+	n := r.original.registeredNode(route)
+	return n != nil && slices.ContainsFunc(n.VHosts, func(v VHost) bool {
+		return slices.ContainsFunc(v.Contexts, func(c Context) bool {
+			was := r.backup.LiveVersionExcluding(n, v.Aliases, c.Path)
+			return was != nil && c.NotLive == HoldNone && r.hasLaterRelease(was.scope())
+		})
+	})
+}
+
 // describeLiveVersionChanges lists the live versions that a restore adds or changes.
 func describeLiveVersionChanges(before, after *State) (lines []string) {
 	for _, v := range after.liveVersions {

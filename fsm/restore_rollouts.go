@@ -63,6 +63,9 @@ func (c *Command) hiddenCommand() Command { return c.marks.hidden.hold(0).toComm
 
 // wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
 func (r *restorePlanner) wantedIntent(route JVMRoute) []Command {
+	if r.hasBecomeLive(route) {
+		return intentCommands(r.original.Intent(route))
+	}
 	want := slices.DeleteFunc(r.restorableCommands(r.backup, r.backup.Intent(route)), r.isOfLaterRelease)
 	for _, c := range intentCommands(r.original.Intent(route)) {
 		hasSameTarget := func(other Command) bool { return other.Context == c.Context && other.Alias == c.Alias }

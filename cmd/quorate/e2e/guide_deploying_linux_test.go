@@ -108,7 +108,7 @@ func followRollouts(r *reader, hosts *shopHosts) {
 
 	// Automatic rollback
 	rollOutAsShown(`quorate rollout start /shop --to green --reason "shop 2.5"`, badRelease, 1)
-	r.runAsShown("quorate rollout status", 0)
+	r.runAsShown("quorate rollout status /shop", 0)
 	finishAndStopGreen()
 
 	// Blue/green deployment
@@ -119,7 +119,7 @@ func followRollouts(r *reader, hosts *shopHosts) {
 	// Canary release, and the next one
 	rollOutAsShown(`quorate rollout start /shop --to green --reason "shop 2.4"`, goodRelease, 0)
 	r.runAsShown("quorate rollout finish", 0)
-	r.runAsShown("quorate rollout\n", 0)
+	r.runAsShown("quorate rollout status", 0)
 	r.expect("quorate rollout start /shop --to blue", "", 1, "--reuse-workers")
 	r.runAsShown("set -e", 0)
 }

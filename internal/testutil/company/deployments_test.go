@@ -37,7 +37,7 @@ func (w *world) startRollout(x *instance, o options) {
 		w.fail("a rollout revives an earlier version", "%s", output)
 	case revives:
 		w.counts[checkedRevival]++
-	case hasOldVersion:
+	case hasOldVersion && !a.mayHaveOnlyDrainedTargets(c):
 		w.expectSuccess(err)
 	}
 	if err != nil {
@@ -47,6 +47,13 @@ func (w *world) startRollout(x *instance, o options) {
 		c.percent = 50
 	}
 	a.canary = c
+}
+
+// mayHaveOnlyDrainedTargets reports whether c can be refused because its workers are idle and still drained.
+func (a *application) mayHaveOnlyDrainedTargets(c *canary) bool {
+	mayBeDrained := func(x *instance) bool { return x.own.and(x.worker.own).and(x.worker.byZone).most > inService }
+	hasIdleOne := a.has(func(x *instance) bool { return c.isNew(x) && x.loss() > inService && mayBeDrained(x) })
+	return hasIdleOne && !a.has(func(x *instance) bool { return c.isNew(x) && x.isDeployed && !mayBeDrained(x) })
 }
 
 // setLive names the live version without a rollout.
@@ -113,7 +120,8 @@ func (w *world) rollBack(x *instance, _ options) {
 		return
 	}
 	c.isRolledBack, c.percent = true, 0
-	a.rolledBack = append(slices.Clip(a.rolledBack), rolledBack{c.group, c.onFailure})
+	isSameTarget := func(r rolledBack) bool { return r.domain == c.domain && slices.Equal(r.workers, c.workers) }
+	a.rolledBack = append(slices.DeleteFunc(slices.Clone(a.rolledBack), isSameTarget), rolledBack{c.group, c.onFailure})
 	for _, x := range a.instances {
 		x.isOutdated = x.isDeployed && (x.isOutdated || c.isNew(x))
 	}

@@ -99,8 +99,9 @@ type instance struct {
 }
 
 // loss returns the mode that follows from the version of x.
-func (x *instance) loss() (m mode) {
-	a := x.app
+func (x *instance) loss() mode { return x.app.lossOf(x) }
+
+func (a *application) lossOf(x *instance) (m mode) {
 	if a.canary.isActive() && a.canary.isNew(x) {
 		return inService
 	}

@@ -45,7 +45,11 @@ func (w *world) takeBackup(*instance, options) {
 	w.note("quorate backup state.qb")
 	w.backup = &backup{w.cluster.snapshot(), map[*application]application{}, map[*worker]orders{}, map[*instance]instance{}, w.renamings}
 	for _, a := range w.apps {
-		w.backup.apps[a] = *a
+		saved := *a
+		if a.canary != nil {
+			saved.canary = new(*a.canary)
+		}
+		w.backup.apps[a] = saved
 		for _, x := range a.instances {
 			w.backup.instances[x], w.backup.workers[x.worker] = *x, x.worker.orders
 		}
@@ -66,7 +70,9 @@ func (w *world) restore(*instance, options) {
 	}
 	w.renamings = w.backup.renamings
 	for _, n := range w.workers {
-		n.orders = w.backup.workers[n]
+		if !w.hasBecomeLive(n) {
+			n.orders = w.backup.workers[n]
+		}
 		if record := w.cluster.state().Node(fsm.JVMRoute(n.name)); !n.isRunning && record != nil && record.Removed == 0 {
 			w.unregister(n) // stands for the automatic removal
 		}
@@ -82,6 +88,15 @@ func (w *world) restoreApplication(a *application) {
 	saved := w.backup.apps[a]
 	a.maintenance = saved.maintenance
 	for _, x := range a.instances {
-		x.own = w.backup.instances[x].own
+		if !w.hasBecomeLive(x.worker) {
+			x.own = w.backup.instances[x].own
+		}
 	}
+}
+
+func (w *world) hasBecomeLive(n *worker) bool {
+	return slices.ContainsFunc(n.instances, func(x *instance) bool {
+		saved := w.backup.apps[x.app]
+		return x.isDeployed && x.loss() == inService && saved.lossOf(x) > inService
+	})
 }

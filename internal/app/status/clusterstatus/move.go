@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -93,10 +94,15 @@ func checkMovingWorker(s *fsm.State, r *fsm.Roll, n *fsm.Node) string {
 }
 
 func checkVersion(s *fsm.State, n *fsm.Node, v *fsm.VHost, c *fsm.Context) string {
+	live := slices.IndexFunc(s.LiveVersionsAt(c.Path), func(x *fsm.LiveVersion) bool { return !x.IncludesAll() && x.Covers(n.Config.Balancer, v.Aliases) })
 	switch {
 	case s.RolloutOn(n, v.Aliases, c.Path) != nil:
 		return fmt.Sprintf("%s would leave the rollout of %s; first end that with `quorate rollout finish`", n.Route, c.Path)
-	case c.NotLive != fsm.HoldNone || c.Hold.IsByRollout():
+	case live >= 0:
+		end := textfmt.Command("quorate", "rollout", "set-live").Operands(appid.OfLiveVersion(s, s.LiveVersionsAt(c.Path)[live]).String())
+		return fmt.Sprintf("the live version of %s would not follow %s; stop the workers of other versions, run `%s`, and name the live version again after the move",
+			c.Path, n.Route, end.Flag("--balancer", n.Config.Balancer).Switch("--all", true))
+	case c.Hold.IsByRollout():
 		return fmt.Sprintf("%s has a version of %s that is not live, and would return to service; stop it, or select the other workers with --domain or --worker", n.Route, c.Path)
 	}
 	return ""

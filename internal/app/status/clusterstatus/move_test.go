@@ -52,7 +52,7 @@ func TestMoveIsRefusedIfItAffectsClients(t *testing.T) {
 		"the source has a site":       {two.withSite("a.example", "prod"), "prod has the site a.example/"},
 		"the destination has a site":  {two.withSite("b.example", "shop"), "shop has the site b.example/"},
 		"a rollout":                   {two.rollOut(t, "/"), "would leave the rollout"},
-		"a losing version":            {two.rollOut(t, "/", fsm.RolloutRollBack, fsm.RolloutFinish), "green has a version of / that is not live"},
+		"a losing version":            {two.rollOut(t, "/", fsm.RolloutRollBack, fsm.RolloutFinish), "the live version of / would not follow"},
 	} {
 		s := c.move("blue", "green").state(t)
 		if got := CheckMove(s, s.Rolls()[0]); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
