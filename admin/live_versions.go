@@ -24,7 +24,7 @@ type LiveVersion struct {
 	Workers  []string `json:"workers"`           // the registered workers that have this version
 	Others   []string `json:"others"`            // the registered workers that have the application, but get no new sessions
 	Outdated []string `json:"outdated"`          // those of `others` that have not registered the application anew since they were replaced
-	Command  string   `json:"command,omitempty"` // the command that gives new sessions to the first of `others`
+	Command  string   `json:"command,omitempty"` // the command that makes one of `others` live; only if `workers` is empty and there is no rollout
 }
 
 // LiveVersionsOf describes the live versions of a state that exclude any worker.
@@ -73,8 +73,11 @@ func describeLiveVersion(st *fsm.State, v *fsm.LiveVersion, nodes []*fsm.Node) L
 	for _, names := range [][]string{out.Workers, out.Others, out.Outdated} {
 		slices.SortFunc(names, textfmt.Natural)
 	}
-	if len(out.Others) > 0 {
-		out.Command = commandToMakeLive(st, v, st.Node(fsm.JVMRoute(out.Others[0])))
+	hasRollout := slices.ContainsFunc(st.RolloutsAt(v.Path), func(r *fsm.Rollout) bool { return r.Balancer == v.Balancer && r.Alias == v.Alias })
+	if len(out.Workers) == 0 && len(out.Others) > 0 && !hasRollout {
+		// A worker that has registered since the rollout is more likely to have the right version.
+		at := slices.IndexFunc(out.Others, func(name string) bool { return !slices.Contains(out.Outdated, name) })
+		out.Command = commandToMakeLive(st, v, st.Node(fsm.JVMRoute(out.Others[max(at, 0)])))
 	}
 	return out
 }

@@ -110,7 +110,7 @@ func (q *RolloutRequest) selectApplication(st *fsm.State, r *fsm.Rollout) ([]app
 		return nil, err
 	}
 	limitToSite(st, r, deployments)
-	return deployments, cmp.Or(checkNewWorkers(st, r), checkListedSites(st, r, deployments))
+	return deployments, cmp.Or(checkDomainCase(st, r), checkNewWorkers(st, r), checkListedSites(st, r, deployments))
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Alias and r.Balancer.
@@ -219,6 +219,24 @@ func checkListedSites(st *fsm.State, r *fsm.Rollout, selected []appid.Deployment
 // ignoresHosts reports whether every host name reaches all workers in the balancer of r.
 func ignoresHosts(st *fsm.State, r *fsm.Rollout) bool {
 	return st.Settings().UseAlias == "false" && len(st.SitesOf(r.Balancer)) == 0
+}
+
+// checkDomainCase returns an error if the domain of r has no worker, but one in another case has. Any other
+// unknown domain can be that of workers that start later.
+func checkDomainCase(st *fsm.State, r *fsm.Rollout) error {
+	similar := ""
+	for _, n := range st.Nodes() {
+		if n.Config.Domain == r.Domain {
+			return nil
+		}
+		if strings.EqualFold(n.Config.Domain, r.Domain) {
+			similar = n.Config.Domain
+		}
+	}
+	if similar == "" {
+		return nil
+	}
+	return invalidField("to", "no worker is in the domain %q; domains are case-sensitive, so specify %q", r.Domain, similar)
 }
 
 // checkNewWorkers returns an error if r names a worker of another application at its path.

@@ -133,10 +133,17 @@ func (v *LiveVersion) mergedWith(other *LiveVersion) *LiveVersion {
 // String describes the live workers, as in "green" or "all workers except app-3".
 func (v *LiveVersion) String() string {
 	text := cmp.Or(v.Target.String(), "all workers")
-	if v.RolledBack.IsEmpty() {
+	exceptions := v.RolledBack
+	if len(v.Target.Domains) > 0 { // other domains are excluded anyway
+		exceptions.Domains = filtered(exceptions.Domains, func(domain string) bool { return slices.Contains(v.Target.Domains, domain) })
+	}
+	if len(v.Target.Names) > 0 {
+		exceptions.Names = filtered(exceptions.Names, func(route JVMRoute) bool { return slices.Contains(v.Target.Names, route) })
+	}
+	if exceptions.IsEmpty() {
 		return text
 	}
-	return text + " except " + v.RolledBack.String()
+	return text + " except " + exceptions.String()
 }
 
 // describeLiveVersion names the application of a record of s.

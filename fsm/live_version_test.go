@@ -48,6 +48,7 @@ func TestRollbackExcludesOnlyItsTarget(t *testing.T) {
 	s = mustAccept(t, mustAccept(t, s, deployCommands("green2")...), startToWorkers("green2"))
 	s = act(t, s, RolloutRollBack, RolloutFinish)
 	wantDrained(t, s, "blue1", "blue2", "blue3", "green2", "red1")
+	s = act(t, mustAccept(t, s, startCommand("black")), RolloutRollBack)
 	if got := s.LiveVersions()[0].String(); got != "green except green2" {
 		t.Errorf("got %q", got)
 	}

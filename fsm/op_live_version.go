@@ -202,7 +202,7 @@ func (s *State) checkLiveVersions(r *Rollout) string {
 	}
 	live := s.copyLiveVersion(r.scope())
 	if !live.Target.IsEmpty() && live.Target.without(r.target()).IsEmpty() {
-		return "the live version is already " + live.String() + ", so there is no old version; start or repair those workers, or roll out to others"
+		return "the live version is already " + live.String() + ", so there is no old version; roll out to other workers"
 	}
 	if live.RolledBack.size() >= maxRolledBack {
 		return strconv.Itoa(maxRolledBack) + " targets have been rolled back, which is the limit; first name the live workers with `quorate rollout set-live`"

@@ -118,11 +118,12 @@ func (t applier) startRollout(action RolloutAction) string {
 		t.makeRoomFor(&r, previous)
 		t.saveRollout(&r, "restored, "+r.String())
 		return ""
-	case !t.isAvailable(&r, OldVersion) && !t.isRepair(&r):
-		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
 	if why := t.checkLiveVersions(&r); why != "" {
 		return why
+	}
+	if !t.isAvailable(&r, OldVersion) && !t.isRepair(&r) {
+		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
 	r.ID = t.timestamp()
 	r.State = RolloutRunning

@@ -138,6 +138,8 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 		}
 	case c.Hold != nil:
 		n.cause = map[string]string{"drain": "draining", "hold": "held"}[c.Hold.Mode]
+	case c.NotLive:
+		n.cause = "not live"
 	case c.Effective != enabled:
 		n.cause = strings.ToLower(c.Effective)
 	case c.Health != nil:

@@ -69,11 +69,12 @@ func (t *Table) neighborBehind(x *entry, neighbors []*Neighbor) (found *Neighbor
 	return found
 }
 
-// neighborsOn returns the neighbors on a virtual host of n that still serve their sessions.
+// neighborsOn returns the neighbors on a virtual host of n, unless they are held. One that the worker has
+// stopped counts, because it usually returns after a deployment.
 func (t *Table) neighborsOn(n *fsm.Node, v *fsm.VHost) (list []*Neighbor) {
 	for i := range v.Contexts {
 		c := &v.Contexts[i]
-		if n.Effective(c) == fsm.EffStopped {
+		if max(n.Hold.Mode, c.Hold.Mode, c.NotLive) == fsm.HoldAll {
 			continue
 		}
 		if c.NotLive != fsm.HoldNone || c.Hold.IsByRollout() {

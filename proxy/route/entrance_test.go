@@ -59,6 +59,8 @@ func TestEntranceFollowsTheVersionOfItsNeighbor(t *testing.T) {
 	w.wantShares(t, "at 100%", atRoot(), 50, 50, 0, 0)
 	w.act(t, fsm.RolloutFinish)
 	w.wantShares(t, "finished", atRoot(), 50, 50, 0, 0)
+	w.apply(t, appCommand(fsm.OpStop, "w3", "localhost", "/shop"))
+	w.wantShares(t, "during a deployment", atRoot(), 50, 50, 0, 0)
 	w.wantShares(t, "sessions of a lost worker", lostSessions, 50, 50, 0, 0)
 	w.apply(t, fsm.SetLiveVersion(&fsm.LiveVersion{Path: "/shop", Balancer: "mycluster"}))
 	w.wantShares(t, "all workers", atRoot(), 25, 25, 25, 25)

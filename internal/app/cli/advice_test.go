@@ -63,7 +63,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			return
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
 			answer = admin.Drain{Context: "/shop", Idle: 90}
-		case r.Method == "DELETE":
+		case r.Method == "DELETE", path == admin.ListRollouts.Path:
 			answer = struct{}{}
 		default:
 			name := strings.Split(path, "/")[4]

@@ -99,6 +99,8 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 			case !w.Usable && w.Status != route.StatusUp: // the worker's own status explains it
 			case c.Hold != nil:
 				x.Why, x.heldOnAllWorkers = describeHold(c.Hold), c.Hold.AllWorkers
+			case c.NotLive:
+				x.Why = "not the live version"
 			case c.Status == "STOPPED" && c.Effective == "DISABLED":
 				x.Why = "the worker reports STOPPED, and has yet to confirm that no other version runs"
 			case c.Effective != "ENABLED":

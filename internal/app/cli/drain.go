@@ -25,9 +25,10 @@ type drainer struct {
 	idleGiven     bool // --idle was specified, which can be 0
 	then          string
 	noWait        bool
-	hinted        bool // the user knows that Ctrl-C does not end the drain
-	explained     bool // the user knows why the wait is long
-	hasWaited     bool // waitUntilDrained has found the drain incomplete
+	hinted        bool     // the user knows that Ctrl-C does not end the drain
+	explained     bool     // the user knows why the wait is long
+	hasWaited     bool     // waitUntilDrained has found the drain incomplete
+	workers       []string // all that the command drains
 	g             *globals
 }
 
@@ -143,6 +144,13 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	var workers []string
+	for _, one := range started {
+		workers = append(workers, one.worker)
+	}
+	for _, one := range started {
+		one.workers = workers
+	}
 	if d.then != "hold" {
 		return finishTogether(ctx, started)
 	}
@@ -154,6 +162,14 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 		}
 	}
 	return nil
+}
+
+// commandForAll returns a subcommand for all targets of the drain.
+func (d *drainer) commandForAll(name string) textfmt.CommandLine {
+	if len(d.workers) < 2 {
+		return d.commandLine(name)
+	}
+	return textfmt.Command("quorate", name).Operands(d.workers...).Flag("--context", d.Path).Flag("--alias", d.Alias)
 }
 
 // findRemainingHold returns a hold that covers the whole target despite its drain, or nil. The response to the
@@ -248,7 +264,7 @@ func (d *drainer) explainLongWait(p *textfmt.Progress, now admin.Drain) {
 	d.explained = true
 	p.End()
 	fmt.Fprintf(d.g.stderr, "%s must be idle for %s, because %s.\nFor a shorter wait, %s, as in `%s`.\n", d, textfmt.Duration(idle),
-		textfmt.Plain(now.IdleReason()), advice, d.commandLine("drain").Flag("--idle", "1m"))
+		textfmt.Plain(now.IdleReason()), advice, d.commandForAll("drain").Flag("--idle", "1m"))
 }
 
 // finish applies --then to a drain that is complete, and prints the result.
@@ -322,7 +338,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 		}
 		left := timeout - time.Since(began)
 		if left <= 0 {
-			hint := fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine())
+			hint := fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.commandForAll("release"))
 			if len(now.Partitioned) > 0 {
 				hint += ". If the replica is permanently lost, run `quorate replicas remove " + textfmt.Word(d.g.removalName(ctx, now.Partitioned[0])) + "`"
 			}
@@ -332,7 +348,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 		// Print this hint on its own line, because the progress line is redrawn and must fit the
 		// terminal.
 		if !d.hinted {
-			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
+			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.commandForAll("release"))
 			d.hinted = true
 		}
 		if clients := describeClients(*now, idle); clients != "" && time.Since(began) >= nextReport {
@@ -340,10 +356,10 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 			fmt.Fprintf(d.g.stderr, "%s is not drained yet.%s\n", d, clients)
 			nextReport = 4 * time.Since(began)
 		}
-		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(*now, err), textfmt.Duration(left))
+		p.Say("waiting for %s: %s, timeout in %s", d, d.describeProgress(*now, err), textfmt.Duration(left))
 		d.hasWaited = true
 		if syncutil.Sleep(ctx, min(time.Second, left)) != nil {
-			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.commandForAll("release")))
 		}
 		poll()
 	}

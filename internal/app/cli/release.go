@@ -216,13 +216,17 @@ func (k losingVersions) has(path string) bool {
 func (k losingVersions) errorFor(worker string) error {
 	v := k[0]
 	return textfmt.WithHint(fmt.Errorf("release: %s%s gets no new sessions on %s, because %s", v.Alias, v.Context, worker, v.Reason),
-		"Start a rollout to that worker, or run `"+v.Command+"`")
+		"Start a rollout to that worker, or make its version live at once with `"+v.Command+"`")
 }
 
-// describe returns further lines with the applications that stay out of service, and their way back.
+// describe returns further lines with the applications that stay out of service.
 func (k losingVersions) describe() (lines string) {
 	for _, v := range k {
-		lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
+		if v.Drained {
+			lines += fmt.Sprintf("\n%s%s stays out of service: %s.\nTo return that version to service: %s", v.Alias, v.Context, v.Reason, v.Command)
+		} else {
+			lines += fmt.Sprintf("\n%s%s gets no new sessions there until a rollout includes it: %s.", v.Alias, v.Context, v.Reason)
+		}
 	}
 	return lines
 }

@@ -138,3 +138,10 @@ func TestDrainReportsAHoldThatStays(t *testing.T) {
 		v.do("release " + target)
 	}
 }
+
+func TestUnfinishedDrainOfSeveralWorkersNamesThemAll(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	addWorkers(t, v.Server, "/shop", "red", "third")
+	runAgainst(v.Server, "drain old new --idle 1h --timeout 1ms").want(t, 1, "`quorate release old new ")
+}

@@ -90,12 +90,12 @@ func liveVersionLine(v *admin.LiveVersion) string {
 	return line + "."
 }
 
-// describeLiveVersion adds the command that changes the live version, if it excludes a worker.
+// describeLiveVersion adds the command that changes the live version, if it has no worker left.
 func describeLiveVersion(v *admin.LiveVersion) string {
 	if v.Command == "" {
 		return liveVersionLine(v)
 	}
-	return liveVersionLine(v) + "\nTo give " + v.Others[0] + " new sessions without a rollout: " + v.Command
+	return liveVersionLine(v) + "\nTo use another version instead: " + v.Command
 }
 
 func printLiveVersions(w io.Writer, list []admin.LiveVersion) {

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
@@ -16,7 +18,7 @@ func TestReleaseNeedsANewProbeOfAWorkerThatStaysOut(t *testing.T) {
 		now := admin.Readiness{Route: "w1", Losing: []admin.LosingVersion{{Context: "/shop"}}, Responds: responds}
 		return stubs{on(admin.ReleaseWorker, "{}"), listing(w), on(admin.GetWorkerReadiness, now)}
 	}
-	const released = "w1 is released...\n/shop stays out...\nTo return...\n"
+	const released = "w1 is released...\n/shop gets no new sessions there...\n"
 	const release = "release w1 --wait --timeout 1ns"
 	runStubbed(t, []stubbedCommand{
 		{release, replica(new(true)), 0, released},
@@ -41,7 +43,6 @@ func wantNotLive(t *testing.T, s *servertest.Server, want ...string) {
 
 func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
 	t.Parallel()
-	const wayBack = "quorate rollout set-live /shop --to"
 	for _, target := range rolloutTargets {
 		v := startTwoVersions(t)
 		v.switchTo(target)
@@ -54,7 +55,7 @@ func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
 		} {
 			v.do("hold old", "hold old --context /api", "drain old --context /shop --no-wait", "restart old")
 			if strings.HasPrefix(release, "release") {
-				runAgainst(v.Server, release).want(t, 0, "the live version is", wayBack)
+				runAgainst(v.Server, release).want(t, 0, "the live version is")
 			} else {
 				v.do(release)
 			}
@@ -77,9 +78,13 @@ func TestNoReleaseChangesTheLiveVersion(t *testing.T) {
 		v.stopOld()
 		runAgainst(v.Server, "release old --wait --timeout 1ms").want(t, 1, "not registered")
 		v.startOld("/shop")
-		runAgainst(v.Server, "release old --wait").want(t, 0, "none of its applications gets new sessions", wayBack)
+		runAgainst(v.Server, "release old --wait").want(t, 0, "none of its applications gets new sessions", "until a rollout includes it")
 		runAgainst(v.Server, "release old --wait-for /api --timeout 1ms").want(t, 1, "has not registered /api")
 		runAgainst(v.Server, "workers").want(t, 0, "its version of /shop is not live", "no new sessions for old")
+		runAgainst(v.Server, "contexts").want(t, 0, "old: not the live version")
+		if got := runAgainst(v.Server, "status").stdout; strings.Contains(got, "set-live") {
+			t.Errorf("the status suggests another version, although the live one serves:\n%s", got)
+		}
 	}
 }
 
@@ -94,7 +99,7 @@ func TestReleaseOfAVersionThatIsNotLiveSucceedsOnlyIfItEndsADrain(t *testing.T) 
 	}
 	v.do("drain old --context /shop --idle 0s")
 	runAgainst(v.Server, release+" --dry-run").want(t, 0, "It would end:")
-	runAgainst(v.Server, release).want(t, 0, "released", "/shop stays out of service", wayBack)
+	runAgainst(v.Server, release).want(t, 0, "released", "/shop gets no new sessions there")
 	wantHolds(t, v.Server, "")
 	runAgainst(v.Server, "release old --context /api").want(t, 0, "was not held")
 }
@@ -110,11 +115,8 @@ func TestEachWayBackToAnOldVersionWorks(t *testing.T) {
 		"the domain":                  {finish, "rollout set-live /shop --to blue"},
 		"both workers":                {finish, "rollout set-live /shop/ --to-workers new,old"},
 		"all workers":                 {finish, "rollout set-live /shop --all"},
-		"advice of status":            {finish, "status => without a rollout:"},
-		"advice of rollout status":    {finish, "rollout status => without a rollout:"},
-		"advice without live workers": {finish, "stop new", "status => without a rollout:"},
-		"advice of why":               {finish, "stop new", "why /shop/ => without a rollout:"},
-		"advice of release":           {finish, "release old => to service:"},
+		"advice without live workers": {finish, "stop new", "status => another version instead:"},
+		"advice of why":               {finish, "stop new", "why /shop/ => another version instead:"},
 		"API":                         {finish, `POST /api/v1/rollouts/set-live {"context":"/shop","to":"blue"}`},
 		"rollout that reuses":         {finish, back + " --reuse-workers", promote},
 		"deployment and rollout":      {finish, "restart old", back, promote},
@@ -175,6 +177,7 @@ func TestSetLiveRefusesWhatWouldHaveNoEffectOrNoWorker(t *testing.T) {
 		"/shop --to blue --all":       {2, "none of the others"},
 		"/shpo --to blue":             {2, "/shop"},
 		"/shop --to bleu":             {1, "the domain bleu has not registered /shop"},
+		"/shop --to Green":            {2, `so specify "green"`},
 		"/api --to green":             {1, "the domain green has not registered /api"},
 		"/shop --to-workers old,nwe":  {1, "the worker nwe has not registered /shop"},
 		"/shop --to green":            {1, "would leave /shop without a worker"},
@@ -185,6 +188,18 @@ func TestSetLiveRefusesWhatWouldHaveNoEffectOrNoWorker(t *testing.T) {
 	}
 	v.do("release new", "rollout start /shop --to green --manual --no-wait")
 	runAgainst(v.Server, "rollout set-live /shop --to blue").want(t, 1, "must first be finished")
+}
+
+func TestOutageOfTheLiveVersionNamesItsCauseAndTheNewestWorker(t *testing.T) {
+	t.Parallel()
+	v := startTwoVersions(t)
+	v.do("rollout set-live /shop --to-workers new", "stop new")
+	addWorkers(t, v.Server, "/shop", "green", "renamed")
+	testenv.Eventually(t, "the outage", func() bool {
+		return slices.ContainsFunc(v.Status(t).Problems, func(p admin.Problem) bool { return p.Cause == problem.CauseNotLive })
+	})
+	v.do("status => another version instead:")
+	wantNotLive(t, v.Server, "old/shop")
 }
 
 func TestLiveVersionOfAnApplicationWithoutWorkersCanEnd(t *testing.T) {

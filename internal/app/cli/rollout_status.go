@@ -177,12 +177,12 @@ func printRolloutLines(w io.Writer, list []admin.Rollout) {
 func describeRollout(r *admin.Rollout) string {
 	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
 	if r.State == "finished" {
-		if len(r.Old.Workers)+len(r.New.Workers) == 0 {
-			return fmt.Sprintf("Rollout of %s finished.", rolloutTitle(r))
-		}
 		losers := r.Old
 		if r.Percent == 0 {
 			losers = r.New
+		}
+		if len(losers.Workers) == 0 {
+			return fmt.Sprintf("Rollout of %s finished.", rolloutTitle(r))
 		}
 		line := fmt.Sprintf("Rollout of %s finished. No new sessions for %s.", rolloutTitle(r), workers(losers))
 		return strings.Join(append([]string{line}, r.Warnings...), "\n")

@@ -13,6 +13,7 @@ const (
 	CauseStopped     = "stopped"
 	CauseDown        = "down"
 	CauseCutOff      = "cut_off"
+	CauseNotLive     = "not_live"
 	CauseLost        = "lost"
 	CauseMissing     = "missing"
 	CauseMisrouted   = "misrouted"
@@ -37,6 +38,7 @@ var causes = []struct {
 }{
 	{NoUsableWorker, CauseHeld, noEffect, "A worker of the application is drained or held.", "End that with `quorate release WORKER`. If the application is out of service on purpose, run `quorate hold --context PATH`."},
 	{NoUsableWorker, CauseStopped, noEffect, "Start or enable the application on its workers. With `quorate agent`, see why its readiness check fails.", holdIfPlanned},
+	{NoUsableWorker, CauseNotLive, noEffect, "Start or enable a worker of the live version, which `quorate rollout status` names.", "To use the workers that are running instead, name them with `quorate rollout set-live`."},
 	{NoUsableWorker, CauseDown, noEffect, "Run `quorate why URL` to see what is wrong with the application's workers, and restore one.", holdIfPlanned},
 	{NoUsableWorker, CauseCutOff, noEffect, "Other replicas reach the workers. Check the routes and firewalls between that replica and the workers.", ""},
 	{NoUsableWorker, CauseLost, noEffect, "Start a worker that has the application.", "If it is permanently gone, run `quorate contexts forget PATH`."},

@@ -4,10 +4,7 @@ package company
 
 import "testing"
 
-var exceptions = []exception{
-	sharedWorkerCookie, absentDuringRollout, lossBehindOwnDrain, ownDrainOfLoser,
-	repeatedLoss, absentDuringRelease, untracedRollout, maintenanceOfOneName,
-}
+var exceptions = []exception{sharedWorkerCookie, absentDuringRelease, maintenanceOfOneName}
 
 func TestCheckManyCompanies(t *testing.T) {
 	if testing.Short() { // some exceptions are too rare for so few companies

@@ -59,7 +59,7 @@ func checkPatchNight(t *testing.T, contexts map[string]string) {
 			k.start(route)
 			application, _, _ := strings.Cut(contexts[route], ",")
 			output := k.run(0, "release", route, "--wait-for", application, "--timeout", "1m")
-			if strings.Contains(output, "/billing stays out of service") != (route == badWorker) {
+			if strings.Contains(output, "/billing gets no new sessions there") != (route == badWorker) {
 				t.Errorf("the release of %s prints:\n%s", route, output)
 			}
 		}

@@ -164,6 +164,8 @@ func (a availability) workerStates(apps []unservedApp) (states []string, latest 
 	return states, latest
 }
 
+const stateNotLive = "not live"
+
 // stateOf returns the word for why one of the worker's contexts accepts no new sessions, and since when.
 func (s *workerStatus) stateOf(d route.Deployment) (string, time.Time) {
 	v, c := s.recordOf(d)
@@ -181,6 +183,8 @@ func (s *workerStatus) stateOf(d route.Deployment) (string, time.Time) {
 		return statusUnreachable, s.since
 	case o.Has(eligibility.DeniesAll):
 		return "denies all requests", s.since
+	case c.NotLive != fsm.HoldNone:
+		return stateNotLive, s.since
 	case o.Has(eligibility.Withheld):
 		return "withheld by a rollout", s.since
 	}

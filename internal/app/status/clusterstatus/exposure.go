@@ -113,7 +113,8 @@ func describeExposures(found map[exposure][]string) (list []admin.Problem) {
 func RolloutWarnings(s *fsm.State, t *route.Table, r *fsm.Rollout) (list []string) {
 	found := findExposures(s, t)
 	maps.DeleteFunc(found, func(x exposure, workers []string) bool {
-		return x.closed != r.Path || r.ContextOn(s.Node(fsm.JVMRoute(workers[0]))) == nil
+		isInvolved := x.closed == r.Path || x.id.Path == r.Path
+		return !isInvolved || r.ContextOn(s.Node(fsm.JVMRoute(workers[0]))) == nil
 	})
 	for _, p := range describeExposures(found) {
 		list = append(list, "Warning: "+p.Detail+". "+p.Remedy)

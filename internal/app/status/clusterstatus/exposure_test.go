@@ -67,7 +67,7 @@ func TestExposureIsReportedOnlyIfRoutingCannotAvoidIt(t *testing.T) {
 		{"no rollout", both.operator(fsm.OpDrain, "green", "/billing"), ""},
 		{"both versions in service", both.rollOut(t, "/billing", promote), ""},
 		{"held", onlyGreenRoot.operator(fsm.OpHold, "green", "/billing"), ""},
-		{"stopped", onlyGreenRoot.app(fsm.OpStop, "green", "a.example", "/billing"), ""},
+		{"undeployed", onlyGreenRoot.app(fsm.OpRemove, "green", "a.example", "/billing"), ""},
 		{"root drained", lost.operator(fsm.OpDrain, "green", "/"), ""},
 		{"worker drained", lost.operator(fsm.OpDrain, "green", ""), ""},
 		{"both applications at 100%", both.rollOut(t, "/billing", promote, promote).rollOut(t, "/", promote, promote), ""},

@@ -112,6 +112,8 @@ func (a availability) causeCode(u *unservedApp) string {
 		return problem.CauseHeld
 	case hasWorker(route.StatusDown, statusUnreachable):
 		return problem.CauseDown
+	case hasWorker(stateNotLive):
+		return problem.CauseNotLive
 	case !slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool { return d.Enabled }):
 		return problem.CauseStopped
 	}
