@@ -27,8 +27,17 @@ type LiveVersion struct {
 	Command  string   `json:"command,omitempty"` // the command that makes one of `others` live; only if `workers` is empty and there is no rollout
 }
 
-// LiveVersionsOf describes the live versions of a state that exclude any worker.
-func LiveVersionsOf(st *fsm.State) (list []LiveVersion) {
+// IsUnused reports whether the application has no registered worker, apart from those of a rollout's new version.
+func (v LiveVersion) IsUnused() bool { return len(v.Workers)+len(v.Others) == 0 }
+
+// LiveVersionsOf describes the live versions of the applications that have workers. Those of departed
+// applications can be many.
+func LiveVersionsOf(st *fsm.State) []LiveVersion {
+	return slices.DeleteFunc(allLiveVersions(st), LiveVersion.IsUnused)
+}
+
+// allLiveVersions describes the live versions of a state that can exclude a worker.
+func allLiveVersions(st *fsm.State) (list []LiveVersion) {
 	if len(st.LiveVersions()) == 0 {
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 // Rollouts is the response to GET /api/v1/rollouts.
 type Rollouts struct {
 	Rollouts     []Rollout     `json:"rollouts"`                // all rollouts that have not been finished
-	LiveVersions []LiveVersion `json:"live_versions,omitempty"` // the results of earlier rollouts
+	LiveVersions []LiveVersion `json:"live_versions,omitempty"` // the results of earlier rollouts, also for applications without workers
 }
 
 // Rollout is a canary or blue/green deployment that has not been finished.
@@ -163,7 +163,7 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 	if err != nil {
 		return Rollouts{}, err
 	}
-	list := Rollouts{Rollouts: []Rollout{}, LiveVersions: LiveVersionsOf(st)}
+	list := Rollouts{Rollouts: []Rollout{}, LiveVersions: allLiveVersions(st)}
 	for _, x := range st.Rollouts() {
 		list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
 	}

@@ -26,14 +26,16 @@ import (
 // lastingKinds lists the replicated records that are meant to outlive their subject. Host names, outages
 // and operators' holds do too, but only until an operator ends them, which the test does.
 var lastingKinds = map[string]string{
-	"Barred":     "a removed replica must never rejoin",
-	"LostDomain": "a worker of a version that has lost can start at any time; their number is limited",
+	"Barred":      "a removed replica must never rejoin",
+	"LiveVersion": "a worker of another version can start at any time; their number is limited",
 }
 
 // lastingFields lists the fields whose memory is meant to differ in an old replica.
 var lastingFields = map[string]string{
-	"State.barred":      "see lastingKinds",
-	"State.lostDomains": "see lastingKinds",
+	"State.barred":         "see lastingKinds",
+	"State.liveVersions":   "see lastingKinds",
+	"LiveVersion.Outdated": "see lastingKinds",
+	"WorkerSet.Domains":    "see lastingKinds",
 }
 
 const generations = 40
@@ -51,7 +53,8 @@ func TestAgedReplicaEqualsNewOne(t *testing.T) {
 		}
 
 		for kind, name := range recordKinds(t) {
-			if !aged.seenKinds[kind] {
+			isRetired := name == "LostDomain" // the upgrade converts these records
+			if !aged.seenKinds[kind] && !isRetired {
 				t.Errorf("createAndRetire must cover the record kind %s", name)
 			}
 			got, want := aged.countRecords()[kind], fresh.countRecords()[kind]

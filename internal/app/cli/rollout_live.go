@@ -59,11 +59,12 @@ to add a worker to the list. Specify --to, --to-workers or --all.`,
 	return c
 }
 
-// liveVersionsAt returns the live versions that a selector and a balancer match. Both can be empty.
+// liveVersionsAt returns the live versions that a selector and a balancer match. Without a selector, it
+// omits those of applications without workers.
 func (g *globals) liveVersionsAt(ctx context.Context, id appid.ID, balancer string) ([]admin.LiveVersion, error) {
 	all, _, err := admin.ListRollouts.Call(ctx, g.client, endpoint.None{})
 	list := slices.DeleteFunc(all.LiveVersions, func(v admin.LiveVersion) bool {
-		hasPath := id.Path == "" || v.Context == string(id.Path) || v.Context+"/" == string(id.Path)
+		hasPath := (id.Path == "" && !v.IsUnused()) || v.Context == string(id.Path) || v.Context+"/" == string(id.Path)
 		return !hasPath || (balancer != "" && !strings.EqualFold(balancer, v.Balancer))
 	})
 	if id.Host == "" || len(list) == 0 {

@@ -207,6 +207,10 @@ func TestLiveVersionOfAnApplicationWithoutWorkersCanEnd(t *testing.T) {
 	v := startTwoVersions(t)
 	v.do("rollout set-live /shop --to green", "stop new")
 	v.stopOld()
+	runAgainst(v.Server, "rollout status /shop").want(t, 1, "green (no worker is registered)")
+	if got := runAgainst(v.Server, "rollout").stdout; got != "There are no rollouts.\n" {
+		t.Errorf("the list has a departed application:\n%s", got)
+	}
 	runAgainst(v.Server, "rollout set-live /shop --all").want(t, 0, "Live version of /shop: all workers")
 	v.startOld("/shop")
 	if !v.oldGetsVisitors() {
