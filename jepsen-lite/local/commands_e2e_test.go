@@ -24,6 +24,8 @@ var commandExceptions = map[fsm.Op]string{
 	fsm.OpSchema: "it needs an upgrade of all replicas, after which other-version could not roll back",
 	fsm.OpAssign: "see the setting floating_ips",
 	fsm.OpACME:   "see the setting acme",
+
+	fsm.OpRoll - 1: "LOST-DOMAIN is retired: only a restore before the finalization proposes it",
 }
 
 // The test runs each action of the operator and a few faults against real replicas, without
