@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -80,11 +81,18 @@ func TestCheckWildFlyProvesItsIdentity(t *testing.T) {
 				return
 			}
 			response.Body.Close()
-			isIdentified := len(c.LogLines(0, "worker identified by a session ID")) > 0
-			if response.StatusCode != http.StatusOK || !isIdentified {
-				t.Errorf("%s: status %d; identified by a session ID: %t", cases[i].name, response.StatusCode, isIdentified)
+			if response.StatusCode != http.StatusOK {
+				t.Errorf("%s: status %d", cases[i].name, response.StatusCode)
 			}
 		})
 	}
 	enableListeners(true)
+	for i, c := range replicas { // the response can precede the line in the log
+		e2ekit.WaitFor(t, e2ekit.Timeout, cases[i].name+": the proof by a session ID", func() error {
+			if len(c.LogLines(0, "worker identified by a session ID")) == 0 {
+				return errors.New("it is not in the log")
+			}
+			return nil
+		})
+	}
 }
