@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -75,10 +76,7 @@ func ajpRespondWith(packets ...string) func(*ajpConn, *ajptest.Request) bool {
 
 func startAJP(t testing.TB, answer func(*ajpConn, *ajptest.Request) bool) *ajpWorker {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	w := &ajpWorker{worker: &worker{}, handler: answer}
 	w.serving = func(c net.Conn) { w.serve(&ajpConn{Conn: c, r: bufio.NewReader(c)}) }
 	w.start(t, l)

@@ -239,11 +239,7 @@ func respondWithName(name string) func(net.Conn, *receivedRequest) bool {
 
 func startWorker(t testing.TB, answer func(net.Conn, *receivedRequest) bool) *worker {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return startWorkerOn(t, l, answer)
+	return startWorkerOn(t, testenv.Listen(t), answer)
 }
 
 func startWorkerOn(t testing.TB, l net.Listener, answer func(net.Conn, *receivedRequest) bool) *worker {

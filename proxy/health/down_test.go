@@ -14,10 +14,7 @@ import (
 func TestListenerThatClosesLastIsNotTakenForLive(t *testing.T) {
 	// On a busy host the listener can miss exitGrace, so one success in several attempts is enough.
 	for range 20 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := testenv.Listen(t)
 		closed := make(chan struct{})
 		go func() {
 			defer close(closed)
@@ -26,7 +23,7 @@ func TestListenerThatClosesLastIsNotTakenForLive(t *testing.T) {
 				c.Close()
 			}
 		}()
-		err = connectToLiveProcess(t.Context(), l.Addr().String())
+		err := connectToLiveProcess(t.Context(), l.Addr().String())
 		if <-closed; err != nil && ReasonOf(err) == Refused {
 			return
 		}

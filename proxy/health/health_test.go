@@ -72,10 +72,7 @@ func split(address string) (host string, port int) {
 // listen serves each connection until the test ends, and returns the address.
 func listen(t *testing.T, serve func(net.Conn)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	ended := make(chan bool)
 	go func() {
 		defer close(ended)
@@ -149,10 +146,7 @@ func TestNeedsTLS(t *testing.T) {
 	secure.Config.ErrorLog = quiet
 	secure.StartTLS()
 	defer secure.Close()
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	nobody := testenv.Listen(t)
 	nobody.Close()
 	for address, want := range map[string]bool{plain.Listener.Addr().String(): false, secure.Listener.Addr().String(): true, nobody.Addr().String(): false} {
 		host, port := split(address)
@@ -326,10 +320,7 @@ func TestDialTimesOut(t *testing.T) {
 		io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n")
 		io.Copy(io.Discard, conn)
 	}))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	l.Close()
 	gone := register(t, c, "http", l.Addr().String())
 	for _, w := range []*Worker{alive, gone} {

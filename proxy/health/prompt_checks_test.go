@@ -6,13 +6,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestHangUpFindsAPortThatClosesALittleLater(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	c := newChecker(t, Settings{})
 	w := register(t, c, "ajp", l.Addr().String())
 	w.HungUp()
