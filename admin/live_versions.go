@@ -23,7 +23,7 @@ type LiveVersion struct {
 
 	Workers  []string `json:"workers"`           // the registered workers that have this version
 	Others   []string `json:"others"`            // the registered workers that have the application, but get no new sessions
-	Outdated []string `json:"outdated"`          // those of `others` that have not registered the application anew since they were replaced
+	Outdated []string `json:"outdated"`          // those of `others` that have not registered the application again since they were replaced
 	Command  string   `json:"command,omitempty"` // the command that makes one of `others` live; only if `workers` is empty and there is no rollout
 }
 
@@ -185,7 +185,9 @@ func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error
 	}
 	v := &fsm.LiveVersion{Target: fsm.WorkerSet{Domains: textfmt.NonEmpty(q.To), Names: r.NewWorkers}}
 	if stored := unusedLiveVersion(st, r, q.Balancer); stored != nil {
-		r.Alias, r.Balancer, r.Unnamed = stored.Alias, stored.Balancer, stored.Unnamed
+		r.Alias = stored.Alias
+		r.Balancer = stored.Balancer
+		r.Unnamed = stored.Unnamed
 	} else if _, err := rollout.selectApplication(st, r); err != nil {
 		return nil, err
 	}

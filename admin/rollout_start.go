@@ -26,7 +26,7 @@ type RolloutRequest struct {
 	// Deadline is the number of seconds after which the rollout is rolled back, unless it is complete. 0 means
 	// no deadline.
 	Deadline float64 `json:"deadline,omitempty"`
-	// ReuseWorkers lets the rollout start although its workers have not registered the application anew
+	// ReuseWorkers lets the rollout start although its workers have not registered the application again
 	// since their version was replaced or rolled back.
 	ReuseWorkers bool `json:"reuse_workers,omitempty"`
 	// SkipJudgement lets the rollout continue despite harm or doubt.

@@ -25,7 +25,7 @@ type LiveVersion struct {
 	RolledBack WorkerSet // the exceptions: the targets of the rollouts that have been rolled back since
 	Held       WorkerSet // the part of RolledBack that does not keep its sessions either
 
-	// Outdated lists the workers that have not registered the application anew since their version was
+	// Outdated lists the workers that have not registered the application again since their version was
 	// replaced or rolled back, sorted.
 	Outdated []JVMRoute
 	Since    int64 // leader time at which an operator or a rollout last changed the record

@@ -147,7 +147,7 @@ func (s *State) forgetUnusedLiveVersion() {
 	}
 }
 
-// isOutdated reports whether n has the application, and has not registered it anew since its version was
+// isOutdated reports whether n has the application, and has not registered it again since its version was
 // replaced or rolled back.
 func (s *State) isOutdated(n *Node, app scope) bool {
 	vhost := app.vhostOn(n)
@@ -168,7 +168,7 @@ func (t applier) noteDeployment(old, n *Node, aliases []string, p Path) {
 		next := *v
 		next.Outdated = slices.Delete(slices.Clone(v.Outdated), at, at+1)
 		t.putLiveVersion(&next)
-		t.addEvent(Event{Op: EventLiveVersion, Route: n.Route, Context: p, Alias: v.Alias, Detail: "registered anew, so a rollout can use it"})
+		t.addEvent(Event{Op: EventLiveVersion, Route: n.Route, Context: p, Alias: v.Alias, Detail: "registered again, so a rollout can use it"})
 	}
 }
 

@@ -162,7 +162,7 @@ func (s *State) describeRollout(r *Rollout) string {
 	return "rollout of " + string(r.Path) + s.balancerNote(r.scope())
 }
 
-// rolloutsOf returns the rollouts that concern the same application as a scope. A new one cannot exist beside them.
+// rolloutsOf returns the rollouts that concern the same application as a scope. A new one cannot coexist with them.
 func (s *State) rolloutsOf(app scope) (list []*Rollout) {
 	for _, r := range s.RolloutsAt(app.path) {
 		if s.isSameApplication(app, r.scope()) {

@@ -150,7 +150,7 @@ func TestNextRolloutNeedsADeploymentAndTheEndOfAnOperatorsDrain(t *testing.T) {
 	runAgainst(v.Server, back).want(t, 1, "old would get no session")
 	v.do("release old", back, "rollout promote /shop", "rollout finish /shop")
 	wantNotLive(t, v.Server, "new/shop")
-	runAgainst(v.Server, "events --op LIVE-VERSION").want(t, 0, "green", "registered anew", "blue")
+	runAgainst(v.Server, "events --op LIVE-VERSION").want(t, 0, "green", "registered again", "blue")
 }
 
 func TestRolloutStartsBesideADrainThatIsNoLeftover(t *testing.T) {
