@@ -94,7 +94,7 @@ func TestWorkersCookieIsNeverDuplicated(t *testing.T) {
 	r := startProxy(t, nil)
 	r.setApplicationList(fsm.Application{Context: "/", SessionCookie: "SID"})
 	r.register("w1", startWorker(t, respondWith("HTTP/1.1 200 OK\r\nSet-Cookie: SID=secret\r\nContent-Length: 0\r\n\r\n")))
-	if got := r.get("/").Header["Set-Cookie"]; !slices.Equal(got, []string{"SID=secret"}) {
+	if got := r.get("/").Header["Set-Cookie"]; !slices.Equal(got, []string{"SID=secret", "SID_ALT=.w1; Path=/; HttpOnly"}) {
 		t.Errorf("the response sets %q", got)
 	}
 	if got := r.Table().CookieConflicts(); got["w1"] != "SID" {
@@ -112,7 +112,7 @@ func TestEchoedCookieLeavesOtherClientsTheirAffinity(t *testing.T) {
 		}
 		return respondWith("HTTP/1.1 200 OK\r\n"+echo+"Content-Length: 0\r\n\r\n")(c, q)
 	}))
-	if got := r.get("/", "Cookie: SID=mine").Header["Set-Cookie"]; !slices.Equal(got, []string{"SID=mine"}) {
+	if got := r.get("/", "Cookie: SID=mine").Header["Set-Cookie"]; !slices.Equal(got, []string{"SID=mine", "SID_ALT=.w1; Path=/; HttpOnly"}) {
 		t.Errorf("the first client receives %q", got)
 	}
 	if got := r.get("/").Header.Get("Set-Cookie"); !strings.HasPrefix(got, "SID=.w1;") {

@@ -314,6 +314,17 @@ func TestForwardAuthSeesIndexAndFallbackFiles(t *testing.T) {
 	}
 }
 
+func TestResponseWithARefreshedCookieIsPrivate(t *testing.T) {
+	for cookie, want := range map[string][]string{"Set-Cookie: s=new": {"max-age=60", "private"}, "Other: 1": {"max-age=60"}} {
+		r := startProxy(t, nil)
+		r.register("w1", startWorker(t, respondWith("HTTP/1.1 200 OK\r\nCache-Control: max-age=60\r\nContent-Length: 0\r\n\r\n")))
+		r.setRules(fsm.Rule{Auth: forwardAuth(startWorker(t, serviceResponse("200 OK", "", cookie)))})
+		if got := r.get("/").Header["Cache-Control"]; !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", cookie, got, want)
+		}
+	}
+}
+
 func TestLaterSubrequestsCarryTheRefreshedCookie(t *testing.T) {
 	var redeemed sync.Map
 	service := startWorker(t, func(c net.Conn, q *receivedRequest) bool {

@@ -1,7 +1,9 @@
 package proxy
 
 import (
+	"iter"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -11,27 +13,51 @@ import (
 // isCacheable reports whether a shared cache may reuse a response, which was parsed from b, for other
 // requests (RFC 9111, sections 3 and 4.2). A 304 response updates the headers of a stored one.
 func isCacheable(r *http1.Response, b []byte) bool {
-	hasLifetime := r.Status == http.StatusNotModified
-	for i := range r.Fields {
-		name := bytesconv.UnsafeString(r.Fields[i].Name.Of(b))
-		if strings.EqualFold(name, "Expires") || strings.EqualFold(name, "Last-Modified") {
+	hasLifetime := r.Status == http.StatusNotModified || slices.ContainsFunc(r.Fields, func(f http1.Field) bool {
+		name := bytesconv.UnsafeString(f.Name.Of(b))
+		return strings.EqualFold(name, "Expires") || strings.EqualFold(name, "Last-Modified")
+	})
+	for directive := range cacheDirectives(r, b) {
+		key, seconds, _ := strings.Cut(directive, "=")
+		switch {
+		case forbidsSharing(directive), strings.EqualFold(directive, "no-cache"):
+			return false
+		case strings.EqualFold(key, "public"):
 			hasLifetime = true
-		}
-		if !strings.EqualFold(name, "Cache-Control") {
-			continue
-		}
-		for directive := range strings.SplitSeq(bytesconv.UnsafeString(r.Fields[i].Value.Of(b)), ",") {
-			directive = strings.TrimSpace(directive)
-			key, seconds, _ := strings.Cut(directive, "=")
-			switch {
-			case strings.EqualFold(directive, "private"), strings.EqualFold(directive, "no-store"), strings.EqualFold(directive, "no-cache"):
-				return false
-			case strings.EqualFold(key, "public"):
-				hasLifetime = true
-			case strings.EqualFold(key, "max-age"), strings.EqualFold(key, "s-maxage"):
-				hasLifetime = hasLifetime || seconds != "0"
-			}
+		case strings.EqualFold(key, "max-age"), strings.EqualFold(key, "s-maxage"):
+			hasLifetime = hasLifetime || seconds != "0"
 		}
 	}
 	return hasLifetime
+}
+
+// isPrivate reports whether a response, which was parsed from b, forbids shared caches to store it.
+func isPrivate(r *http1.Response, b []byte) bool {
+	for directive := range cacheDirectives(r, b) {
+		if forbidsSharing(directive) {
+			return true
+		}
+	}
+	return false
+}
+
+func forbidsSharing(directive string) bool {
+	return strings.EqualFold(directive, "private") || strings.EqualFold(directive, "no-store")
+}
+
+// cacheDirectives yields the items of the Cache-Control headers of r, which was parsed from b.
+func cacheDirectives(r *http1.Response, b []byte) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for i := range r.Fields {
+			f := &r.Fields[i]
+			if !strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Cache-Control") {
+				continue
+			}
+			for directive := range strings.SplitSeq(bytesconv.UnsafeString(f.Value.Of(b)), ",") {
+				if !yield(strings.TrimSpace(directive)) {
+					return
+				}
+			}
+		}
+	}
 }

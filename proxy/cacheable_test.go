@@ -9,8 +9,8 @@ import (
 
 func TestAffinityCookiesDependOnTheResponse(t *testing.T) {
 	for _, c := range []struct {
-		head        string
-		pins, dates bool
+		head                     string
+		bindsClient, bindsScript bool // a cache can have removed the cookies from the request of a script
 	}{
 		{"200 OK", true, true},
 		{"404 Not Found", true, true},
@@ -34,9 +34,11 @@ func TestAffinityCookiesDependOnTheResponse(t *testing.T) {
 			r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 			r.apply(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s})
 			r.register("w1", startWorker(t, respondWith("HTTP/1.1 "+c.head+"\r\nContent-Length: 0\r\n\r\n")))
-			set := strings.Join(r.get("/").Header["Set-Cookie"], "\n")
-			if strings.Contains(set, "ROUTEID=.w1;") != c.pins || strings.Contains(set, "QUORATE_USED_") != c.dates {
-				t.Errorf("sets %q", set)
+			for header, binds := range map[string]bool{"Accept: */*": c.bindsClient, "Sec-Fetch-Mode: cors": c.bindsScript} {
+				set := strings.Join(r.get("/", header).Header["Set-Cookie"], "\n")
+				if strings.Contains(set, "ROUTEID=.w1;") != binds || strings.Contains(set, "QUORATE_USED_") != binds {
+					t.Errorf("with %s: sets %q", header, set)
+				}
 			}
 		})
 	}

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"sync/atomic"
@@ -151,8 +150,8 @@ func (h *h1) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	if !dated {
 		out = http1.AppendField(out, "Date", dateNow())
 	}
-	for line := range bytes.Lines(x.response.setCookie) {
-		out = http1.AppendField(out, "Set-Cookie", line[:len(line)-1])
+	if x.response.addsCookies() {
+		out = x.response.appendOwnFields(out, r, b)
 	}
 	switch {
 	case h.chunked:

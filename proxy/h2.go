@@ -176,6 +176,9 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 	if !dated {
 		out = http2.AppendField(out, []byte("date"), dateNow())
 	}
+	if x.response.mustMarkPrivate(r, b) {
+		out = http2.AppendField(out, []byte("cache-control"), []byte("private"))
+	}
 	for line := range bytes.Lines(x.response.setCookie) {
 		out = http2.AppendField(out, []byte("set-cookie"), line[:len(line)-1])
 	}

@@ -54,7 +54,8 @@ func TestOwnSessionCookie(t *testing.T) {
 	}
 	io.Copy(io.Discard, resp.Body)
 	resp.Body.Close()
-	if got := resp.Header["Set-Cookie"]; resp.ProtoMajor != 2 || len(got) != 2 || got[1] != "ROUTEID=.w1; Path=/; Secure; HttpOnly; SameSite=None" {
+	want := []string{"PHPSESSID=1", "ROUTEID=.w1|.scope:4; Path=/; Secure; HttpOnly; SameSite=None", "ROUTEID_ALT=.w1|.scope:4; Path=/; HttpOnly"}
+	if got := resp.Header["Set-Cookie"]; resp.ProtoMajor != 2 || !slices.Equal(got, want) {
 		t.Errorf("%s: sets %q", resp.Proto, got)
 	}
 
@@ -120,6 +121,47 @@ func TestRequestThatMayHideItsCookieIsNotBound(t *testing.T) {
 			isBound := slices.Contains(cookies, "ROUTEID=.w1; Path=/; HttpOnly")
 			if isBound != c.wantBound {
 				t.Errorf("the response sets %q", cookies)
+			}
+		})
+	}
+}
+
+func TestResponseWithOwnCookieIsPrivate(t *testing.T) {
+	for _, c := range []struct {
+		name, headers, cookie string
+		rule                  []fsm.Header
+		want                  []string
+	}{
+		{name: "public page", headers: "Cache-Control: public, max-age=60\r\n", want: []string{"public, max-age=60", "private"}},
+		{name: "validated page", headers: "Cache-Control: no-cache\r\n", want: []string{"no-cache", "private"}},
+		{name: "no lifetime", want: []string{"private"}},
+		{name: "private page", headers: "Cache-Control: max-age=60, Private\r\n", want: []string{"max-age=60, Private"}},
+		{name: "unstored page", headers: "Cache-Control: no-store\r\n", want: []string{"no-store"}},
+		{name: "lifetime from a rule", headers: "Cache-Control: private\r\n", rule: []fsm.Header{{Name: "Cache-Control", Value: "max-age=9"}},
+			want: []string{"max-age=9", "private"}},
+		{name: "bound client", headers: "Cache-Control: max-age=60\r\n", cookie: "ROUTEID=.w1", want: []string{"max-age=60"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, secure, client := runTLS(t, nil)
+			r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+			w := startWorker(t, respondWith("HTTP/1.1 200 OK\r\n"+c.headers+"Content-Length: 0\r\n\r\n"))
+			r.register("w1", w, func(c *fsm.NodeConfig) { c.Fixed, c.Cookie = true, "ROUTEID" })
+			if c.rule != nil {
+				r.setRules(fsm.Rule{ResponseHeaders: fsm.HeaderChanges{Set: c.rule}})
+			}
+			if got := r.get("/", "Cookie: "+c.cookie).Header["Cache-Control"]; !slices.Equal(got, c.want) {
+				t.Errorf("HTTP/1.1: got %q, want %q", got, c.want)
+			}
+			request, _ := http.NewRequest("GET", "https://"+secure+"/", nil)
+			request.Host = "localhost"
+			request.Header.Set("Cookie", c.cookie)
+			response, err := client.Do(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			response.Body.Close()
+			if got := response.Header["Cache-Control"]; response.ProtoMajor != 2 || !slices.Equal(got, c.want) {
+				t.Errorf("%s: got %q, want %q", response.Proto, got, c.want)
 			}
 		})
 	}

@@ -102,7 +102,7 @@ func (r *router) forward(q *clientRequest) (session string, err error) {
 // roundTrip. The simulated protocol has no headers, so the values for them are computed and dropped.
 func (r *router) attempt(d *route.Decision, facts *route.Request, matched *route.Matched, q request) (session string, sent bool, err error) {
 	defer d.End()
-	d.AppendCookies(nil, facts)
+	d.AppendCookies(nil, facts, route.Response{})
 	session, sent, err = r.roundTrip(d.Node, q)
 	if err == nil && matched.Any() && matched.RewritesResponse() {
 		d.SessionCookie()

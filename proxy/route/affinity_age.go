@@ -13,7 +13,8 @@ import (
 // A browser keeps an affinity cookie long after its session has ended. If the application has a
 // session_timeout, a second cookie therefore records when the browser last used the worker:
 // QUORATE_USED_1a2b3c=1767225600000. After that timeout, a worker that accepts no new sessions loses
-// the browser.
+// the browser. A cookie that outlasts the browser would otherwise keep a drain from ever ending, so it has
+// the default timeout, which a drain assumes too.
 //
 // The time is not part of the affinity cookie, because a renewal could then overwrite the entry that a
 // concurrent response has set. A client without the second cookie keeps its worker, so deleting that
@@ -58,8 +59,12 @@ func (f *Request) lastUse(affinityCookie, route string) (at time.Time, found boo
 // affinityTimeout returns how long the sessions behind one entry of an affinity cookie can be idle, or
 // 0 if that is unknown. c is the request's context. The entry also selects the worker for its other
 // applications with this cookie, so their timeouts count too.
-func (t *Table) affinityTimeout(affinityCookie, route string, c *Context) time.Duration {
-	longest := c.Application().SessionTimeout
+func (t *Table) affinityTimeout(affinityCookie, route string, c *Context, scope cookieScope) time.Duration {
+	var assumed int64
+	if scope&scopeLasting != 0 {
+		assumed = defaultSessionTimeout.Milliseconds()
+	}
+	longest := cmp.Or(c.Application().SessionTimeout, assumed)
 	if longest == 0 {
 		return 0
 	}
@@ -69,10 +74,11 @@ func (t *Table) affinityTimeout(affinityCookie, route string, c *Context) time.D
 		if cmp.Or(a.SessionCookie, w.balancer.Policy().OwnCookie) != affinityCookie {
 			continue
 		}
-		if a.SessionTimeout == 0 {
+		timeout := cmp.Or(a.SessionTimeout, assumed)
+		if timeout == 0 {
 			return 0
 		}
-		longest = max(longest, a.SessionTimeout)
+		longest = max(longest, timeout)
 	}
 	return time.Duration(longest) * time.Millisecond
 }
@@ -89,7 +95,7 @@ func (e *selection) isExpiredSession(f *Request) bool {
 	}
 	for i := range e.hostGroups {
 		if p := &e.hostGroups[i]; e.filter.admits(p) {
-			timeout := e.table.affinityTimeout(e.policy.OwnCookie, e.route, p.anyContext())
+			timeout := e.table.affinityTimeout(e.policy.OwnCookie, e.route, p.anyContext(), f.affinityScope(e.policy))
 			return timeout > 0 && time.Since(used) > expiryAge(timeout)
 		}
 	}
@@ -108,39 +114,35 @@ func (e *selection) ownAcceptsNewSessions() bool {
 }
 
 // appendLastUse appends a Set-Cookie value and a line feed if the time of last use of d.Node is due for
-// renewal. A shared cache could replay the time long afterwards to a client whose session is active, so
-// a cacheable response deletes it instead.
-func (d *Decision) appendLastUse(to []byte, f *Request, isCacheable bool) []byte {
+// renewal, or its scope has grown.
+func (d *Decision) appendLastUse(to []byte, f *Request, form *cookieForm) []byte {
 	name, route := d.Policy.OwnCookie, d.Node.Route
-	timeout := d.table.affinityTimeout(name, route, d.Context)
+	timeout := d.table.affinityTimeout(name, route, d.Context, form.scope)
 	if timeout == 0 {
-		return d.appendLastUseDeletion(to, f, route)
+		return d.appendLastUseDeletion(to, f, route, form)
 	}
 	now := time.Now()
 	used, found := f.lastUse(name, route)
-	switch {
-	case found && now.Sub(used).Abs() < renewalInterval(timeout):
+	if found && now.Sub(used).Abs() < renewalInterval(timeout) && form.scope == f.affinityScope(d.Policy) {
 		return to
-	case isCacheable:
-		return d.appendLastUseDeletion(to, f, route)
 	}
 	var memory [maxLastUseName]byte
 	timeName := bytesconv.UnsafeString(appendLastUseName(memory[:0], name, route))
 	domain := d.cookieDomain(f)
 	if found {
-		to = d.appendNarrowerDeletions(to, f, timeName, "/", domain)
+		to = d.appendNarrowerDeletions(to, f, timeName, "/", domain, form)
 	}
 	to = append(to, timeName...)
 	to = append(to, '=')
 	to = strconv.AppendInt(to, now.UnixMilli(), 10)
+	to = form.appendLifetime(to)
 	to = append(to, "; Path=/"...)
-	to = d.Policy.appendCookieAttributes(to, domain, f.HTTPS)
-	return append(to, '\n')
+	return d.Policy.appendCookieAttributes(to, domain, form)
 }
 
 // appendLastUseDeletion appends Set-Cookie values and line feeds that delete the time of last use of a
 // worker, if the request has one.
-func (d *Decision) appendLastUseDeletion(to []byte, f *Request, route string) []byte {
+func (d *Decision) appendLastUseDeletion(to []byte, f *Request, route string, form *cookieForm) []byte {
 	_, found := f.lastUse(d.Policy.OwnCookie, route)
 	if !found {
 		return to
@@ -148,15 +150,15 @@ func (d *Decision) appendLastUseDeletion(to []byte, f *Request, route string) []
 	var memory [maxLastUseName]byte
 	timeName := bytesconv.UnsafeString(appendLastUseName(memory[:0], d.Policy.OwnCookie, route))
 	domain := d.cookieDomain(f)
-	to = d.appendNarrowerDeletions(to, f, timeName, "/", domain)
-	return d.appendDeletion(to, f, timeName, "/", domain)
+	to = d.appendNarrowerDeletions(to, f, timeName, "/", domain, form)
+	return d.appendDeletion(to, timeName, "/", domain, form)
 }
 
 // appendReplacedLastUses deletes the times of the entries that a new affinity cookie drops, so that they
 // do not accumulate in the browser.
-func (d *Decision) appendReplacedLastUses(to []byte, f *Request) []byte {
+func (d *Decision) appendReplacedLastUses(to []byte, f *Request, form *cookieForm) []byte {
 	var memory [maxAffinityEntries]string
-	for _, entry := range f.affinityEntries(d.Policy.OwnCookie, &memory) {
+	for _, entry := range f.affinityEntries(f.affinityName(d.Policy), &memory) {
 		_, route, _ := strings.Cut(entry, ".")
 		if route == d.Node.Route {
 			continue
@@ -164,19 +166,8 @@ func (d *Decision) appendReplacedLastUses(to []byte, f *Request) []byte {
 		w, ok := d.table.nodes.get(route)
 		isRemoved := !ok || w.balancer == nil
 		if isRemoved || d.competesWith(w, f) {
-			to = d.appendLastUseDeletion(to, f, route)
+			to = d.appendLastUseDeletion(to, f, route, form)
 		}
 	}
 	return to
-}
-
-// ReviseCookies adapts own, a result of AppendCookies, to the worker's response. If withholdsBinding
-// is true, a client that is not yet bound to the worker stays as it is.
-// isCacheable is true if a shared cache may store the response.
-func (d *Decision) ReviseCookies(own []byte, f *Request, withholdsBinding, isCacheable bool) []byte {
-	own = d.appendVersionCookie(own[:0], f)
-	if withholdsBinding && !d.Sticky {
-		return own
-	}
-	return d.appendAffinityCookies(own, f, isCacheable)
 }

@@ -69,7 +69,7 @@ func TestOldAffinityCookieIsIgnoredWhereNoSessionsStart(t *testing.T) {
 		var d Decision
 		allocations := testing.AllocsPerRun(10, func() {
 			d.Decide(c.world.table, f)
-			set = d.AppendCookies(set[:0], f)
+			set = d.AppendCookies(set[:0], f, Response{})
 		})
 		if d.Node.Route != c.want || d.Changed || allocations != 0 {
 			t.Errorf("%s: reached %s (failover: %v) with %v allocations, want %s", name, d.Node.Route, d.Changed, allocations, c.want)
@@ -98,7 +98,7 @@ func newBrowser() *browser {
 	return &browser{jar: jar}
 }
 
-func (b *browser) wantWorker(t *testing.T, w *fixture, path string, isCacheable bool, want string) {
+func (b *browser) wantWorker(t *testing.T, w *fixture, path string, want string) {
 	t.Helper()
 	var pairs []string
 	for _, c := range b.jar.Cookies(shopURL) {
@@ -109,9 +109,9 @@ func (b *browser) wantWorker(t *testing.T, w *fixture, path string, isCacheable 
 	if d.Node.Route != want {
 		t.Fatalf("%s with %q reached %s, want %s", path, pairs, d.Node.Route, want)
 	}
-	for line := range strings.Lines(string(d.ReviseCookies(d.AppendCookies(nil, f), f, false, isCacheable))) {
+	for line := range strings.Lines(string(d.AppendCookies(nil, f, Response{}))) {
 		c, err := http.ParseSetCookie(strings.TrimSpace(line))
-		if err != nil || (isCacheable && c.Value != "") {
+		if err != nil {
 			t.Fatalf("sets %q: %v", line, err)
 		}
 		b.jar.SetCookies(shopURL, []*http.Cookie{c})
@@ -124,18 +124,18 @@ func TestActiveSessionOutlastsItsTimeout(t *testing.T) {
 		w, b := twoTimedWorkers(t), newBrowser()
 		w.drainWorker(t, "w1")
 		for range 3600 {
-			b.wantWorker(t, w, "/shop", false, "w1")
+			b.wantWorker(t, w, "/shop", "w1")
 			time.Sleep(time.Second)
 		}
 		if b.received != 60 {
 			t.Errorf("%d renewals in an hour", b.received)
 		}
-		for _, isCacheable := range []bool{false, true, true, true, false} {
+		for range 5 {
 			time.Sleep(testSessionTimeout - time.Second)
-			b.wantWorker(t, w, "/shop", isCacheable, "w1")
+			b.wantWorker(t, w, "/shop", "w1")
 		}
 		time.Sleep(testSessionTimeout + 3*time.Minute)
-		b.wantWorker(t, w, "/shop", false, "w2")
+		b.wantWorker(t, w, "/shop", "w2")
 		if got := b.jar.Cookies(shopURL); strings.Count(strings.Join(cookieNames(got), " "), lastUsePrefix) != 1 {
 			t.Errorf("the browser keeps %v", got)
 		}
@@ -158,11 +158,11 @@ func TestOtherApplicationsOfTheWorkerKeepItsCookieAlive(t *testing.T) {
 			w.setApplications(t, timedApplication("/shop", testSessionTimeout), timedApplication("/api", timeout))
 			w.drainWorker(t, "w1")
 			for _, path := range []string{"/shop", "/api", "/api", "/shop"} {
-				b.wantWorker(t, w, path, false, "w1")
+				b.wantWorker(t, w, path, "w1")
 				time.Sleep(20 * time.Minute)
 			}
 			time.Sleep(time.Hour)
-			b.wantWorker(t, w, "/shop", false, want)
+			b.wantWorker(t, w, "/shop", want)
 		})
 	}
 }
@@ -171,12 +171,12 @@ func TestTimeOfLastUseDoesNotOutlastItsSetting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, b := twoTimedWorkers(t), newBrowser()
 		w.drainWorker(t, "w1")
-		b.wantWorker(t, w, "/shop", false, "w1")
+		b.wantWorker(t, w, "/shop", "w1")
 		w.setApplications(t, timedApplication("/shop", 0))
 		time.Sleep(time.Hour)
-		b.wantWorker(t, w, "/shop", false, "w1")
+		b.wantWorker(t, w, "/shop", "w1")
 		w.setApplications(t, timedApplication("/shop", testSessionTimeout))
-		b.wantWorker(t, w, "/shop", false, "w1")
+		b.wantWorker(t, w, "/shop", "w1")
 	})
 }
 
@@ -193,7 +193,7 @@ func FuzzLastUse(f *testing.F) {
 			t.Errorf("read %d", at.UnixMilli())
 		}
 		d := Decide(w.table, request)
-		if set := d.AppendCookies(nil, request); d.Node.Route != "w1" {
+		if set := d.AppendCookies(nil, request, Response{}); d.Node.Route != "w1" {
 			t.Errorf("reached %s, and sets %q", d.Node.Route, set)
 		}
 	})
@@ -205,7 +205,7 @@ func TestFailedResponseRenewsASessionButStartsNone(t *testing.T) {
 		for cookie, want := range map[string]string{"": "", "ROUTEID=.w1": usedAgo("w1", 0)} {
 			f := pathRequest("/shop", cookie)
 			d := Decide(w.table, f)
-			set := d.ReviseCookies(d.AppendCookies(nil, f), f, true, false)
+			set := d.AppendCookies(nil, f, Response{Failed: true})
 			if got, _, _ := strings.Cut(string(set), ";"); got != want {
 				t.Errorf("%q: got %q, want %q", cookie, set, want)
 			}
@@ -242,7 +242,7 @@ func TestTimeOfLastUseIsDeletedWithItsEntry(t *testing.T) {
 		name := string(appendLastUseName(nil, "ROUTEID", route))
 		f := pathRequest("/shop", "ROUTEID=.w1|."+route, name+"=5")
 		d := Decide(w.table, f)
-		if got := string(d.appendReplacedLastUses(nil, f)); strings.HasPrefix(got, name+"=; Max-Age=0; Path=/") != want {
+		if got := string(d.appendReplacedLastUses(nil, f, &cookieForm{})); strings.HasPrefix(got, name+"=; Max-Age=0; Path=/") != want {
 			t.Errorf("%s: got %q", route, got)
 		}
 	}
@@ -251,8 +251,17 @@ func TestTimeOfLastUseIsDeletedWithItsEntry(t *testing.T) {
 func TestFailedResponseKeepsTheVersionCookie(t *testing.T) {
 	f := pathRequest("/shop")
 	d := Decide(startRollout(t, 1).table, f)
-	want := string(d.AppendCookies(nil, f))
-	if got := string(d.ReviseCookies([]byte(want+"ROUTEID=.w2\n"), f, true, false)); got != want {
+	want := string(d.AppendCookies(nil, f, Response{}))
+	if got := string(d.AppendCookies(nil, f, Response{Failed: true})); got != want || got == "" {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// A cache that removes cookies from requests for static files must be able to store them during a rollout.
+func TestRequestThatMayHideItsCookiesGetsNoVersionCookie(t *testing.T) {
+	f := pathRequest("/shop")
+	d := Decide(startRollout(t, 1).table, f)
+	if got := d.AppendCookies(nil, f, Response{MayHideCookies: true}); len(got) > 0 {
+		t.Errorf("got %q", got)
 	}
 }

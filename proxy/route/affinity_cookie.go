@@ -114,7 +114,7 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 					n++
 					break
 				}
-				if strings.HasPrefix(value[i:], domainMarker) {
+				if strings.HasPrefix(value[i:], domainMarker) || strings.HasPrefix(value[i:], scopeMarker) {
 					return f.entriesByDomain(name, memory)
 				}
 				memory[n] = value[:i]
@@ -139,92 +139,110 @@ func (f *Request) clientHash() uint64 {
 	return hash
 }
 
-// AppendCookie appends the value of a Set-Cookie header if the response of d.Node must set the affinity cookie,
-// because the client's cookie does not select this worker. Entries of other applications are kept.
-func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
-	to, _ = d.appendCookie(to, f, false)
+// A Response holds what quorate's cookies depend on in a worker's response. See Decision.ReadCookie.
+type Response struct {
+	Failed         bool // the status is 5xx
+	MayHideCookies bool // the request had no route, but the client can have cookies that it lacked
+
+	setsCookie bool        // the worker sets a cookie, so it may have started a session
+	scope      cookieScope // where the worker's cookies go
+	takesName  bool        // one of them has the name of the affinity cookie
+}
+
+// AppendCookies appends the Set-Cookie values that the response r of d.Node must get, and ends each with
+// a line feed: the version cookie of a rollout, the affinity cookie, and its time of last use. No shared
+// cache may store a response with any of them.
+func (d *Decision) AppendCookies(to []byte, f *Request, r Response) []byte {
+	if r.MayHideCookies && !r.setsCookie {
+		return to // the client may be bound already
+	}
+	if d.assignment.setsCookie {
+		to = d.appendVersionCookie(to, f)
+	}
+	hasSession := d.Sticky || r.setsCookie
+	if d.Policy.OwnCookie == "" || !d.Policy.Sticky || (r.Failed && !hasSession) {
+		return to
+	}
+	var memory [maxCookieForms]cookieForm
+	forms := d.appendCookieForms(memory[:0], f, &r)
+	to, replaces := d.appendAffinityCookies(to, f, forms)
+	forms = lastUseForms(forms)
+	for i := range forms {
+		if replaces {
+			to = d.appendReplacedLastUses(to, f, &forms[i])
+		}
+		to = d.appendLastUse(to, f, &forms[i])
+	}
 	return to
 }
 
-// AppendCookies is like AppendCookie, but can append several values, including the time of last use and
-// the version cookie of a rollout, and ends each with a line feed.
-func (d *Decision) AppendCookies(to []byte, f *Request) []byte {
-	to = d.appendVersionCookie(to, f)
-	if d.Policy.OwnCookie == "" {
-		return to
-	}
-	return d.appendAffinityCookies(to, f, false)
-}
+// SetsCookies reports whether AppendCookies can append anything.
+func (d *Decision) SetsCookies() bool { return d.Policy.OwnCookie != "" || d.assignment.setsCookie }
 
-func (d *Decision) appendVersionCookie(to []byte, f *Request) []byte {
-	if !d.assignment.setsCookie {
-		return to
-	}
-	return d.assignment.appendCookie(to, d.Node, f.HTTPS)
-}
-
-// appendAffinityCookies appends the affinity cookie and its time of last use, if they must change.
+// appendAffinityCookies appends the affinity cookie in each form, unless the request's cookie selects d.Node
+// and has the right name, scope and domain. It also reports whether that replaces a cookie of the request.
 //
 // The cookie's path changes with the rules and the worker's contexts. A browser keeps a cookie for
 // each path and sends the one with the longer path first (RFC 6265, section 5.4). A cookie for "/"
 // that replaces an entry therefore comes with a value that deletes the cookie for the context's path.
-func (d *Decision) appendAffinityCookies(to []byte, f *Request, isCacheable bool) []byte {
-	if d.Policy.OwnCookie == "" || !d.Policy.Sticky {
-		return to
-	}
-	// Widening can wait for a response that no shared cache hands to other clients.
-	widens := d.Policy.cookieDomain != "" && !isCacheable && d.mustWidenCookie(f)
-	start := len(to)
-	to, replaces := d.appendCookie(to, f, widens)
-	if len(to) > start {
-		to = append(to, '\n')
-	}
-	if replaces {
-		to = d.addDeletions(to, start, f)
-		to = d.appendReplacedLastUses(to, f)
-	}
-	return d.appendLastUse(to, f, isCacheable)
-}
-
-// addDeletions deletes the affinity cookies that would compete with the new one, which is to[start:].
-func (d *Decision) addDeletions(to []byte, start int, f *Request) []byte {
-	name := d.Policy.OwnCookie
-	path := d.cookiePath()
-	domain := d.cookieDomain(f)
-	if domain != "" {
-		// Move the new cookie behind these deletions.
-		end := len(to)
-		to = d.appendNarrowerDeletions(to, f, name, path, domain)
-		to = append(to, to[start:end]...)
-		to = slices.Delete(to, start, end)
-	}
-	if narrow := d.contextCookiePath(); narrow != path {
-		to = d.appendNarrowerDeletions(to, f, name, narrow, domain)
-		to = d.appendDeletion(to, f, name, narrow, domain)
-	}
-	return to
-}
-
-// appendCookie implements AppendCookie, and also reports whether the cookie replaces one of the request's.
-// If widens is true, it also replaces a cookie that selects d.Node.
-func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, replaces bool) {
-	name := d.Policy.OwnCookie
-	route := d.Node.Route
-	if name == "" || !d.Policy.Sticky {
+func (d *Decision) appendAffinityCookies(to []byte, f *Request, forms []cookieForm) (_ []byte, replaces bool) {
+	var memory [maxAffinityEntries]string
+	var routes [2 * maxAffinityEntries]string
+	name := f.affinityName(d.Policy)
+	entries := f.affinityEntries(name, &memory)
+	losesName := name == d.Policy.OwnCookie && forms[0].name != name
+	widens := forms[0].scope != f.affinityScope(d.Policy) || (d.Policy.cookieDomain != "" && d.mustWidenCookie(f))
+	list := d.appendRoutes(routes[:0], f, entries, losesName || widens)
+	if len(list) == 0 {
 		return to, false
 	}
-	var memory, more [maxAffinityEntries]string
-	entries := f.affinityEntries(name, &memory)
-	if d.Context.setsCookie(name) || d.table.hasForeignEntry(entries) {
-		return to, false // see cookie_conflict.go
+	replaces = len(entries) > 0
+	path := d.cookiePath()
+	domain := d.cookieDomain(f)
+	for i := range forms {
+		form := &forms[i]
+		if replaces {
+			to = d.appendNarrowerDeletions(to, f, form.name, path, domain, form)
+		}
+		to = append(to, form.name...)
+		to = append(to, "=."...)
+		to = append(to, list[0]...)
+		for _, route := range list[1:] {
+			to = append(to, entrySeparator...)
+			to = append(to, route...)
+		}
+		to = form.scope.appendMarker(to)
+		if domain != "" {
+			to = append(to, domainMarker...)
+			to = append(to, domain...)
+		}
+		to = form.appendLifetime(to)
+		to = append(to, "; Path="...)
+		to = append(to, path...)
+		to = d.Policy.appendCookieAttributes(to, domain, form)
+		if narrow := d.contextCookiePath(); replaces && narrow != path {
+			to = d.appendNarrowerDeletions(to, f, form.name, narrow, domain, form)
+			to = d.appendDeletion(to, form.name, narrow, domain, form)
+		}
 	}
-	kept := entries[:0] // the entries that precede that of d.Node in the new cookie
-	after := more[:0]   // the entries that follow it
-	outdated := widens
+	return to, replaces
+}
+
+// appendRoutes appends the routes of a new affinity cookie to the empty list kept, or nothing if the
+// request's entries need no change. Those of other applications stay. If outdated is true, it also replaces
+// a cookie that selects d.Node.
+func (d *Decision) appendRoutes(kept []string, f *Request, entries []string, outdated bool) []string {
+	route := d.Node.Route
+	var memory [maxAffinityEntries]string
+	after := memory[:0] // the routes that follow that of d.Node in the new cookie; kept precedes it
+	drops := false
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
 		if other == route && !outdated {
-			return to, false
+			return nil
+		}
+		if slices.Contains(kept, other) || slices.Contains(after, other) {
+			continue // a browser can send several forms of the cookie
 		}
 		w, ok := d.table.nodes.get(other)
 		switch {
@@ -237,49 +255,26 @@ func (d *Decision) appendCookie(to []byte, f *Request, widens bool) (_ []byte, r
 		case len(w.entries) == 0 || d.table.recentlyHadPath(other, d.Context):
 			// The worker is restarting or redeploying, and must not take the session back afterwards.
 			// Its entry may still serve another application.
-			after = append(after, entry)
+			after = append(after, other)
 			outdated = true
 		default:
-			kept = append(kept, entry)
+			kept = append(kept, other)
+			continue
 		}
+		drops = true
 	}
-	if len(kept) == len(entries) && !d.Policy.hasApplicationCookie() && affinityCookieOf(d.Node.Record()) == "" {
-		return to, false // this worker uses no affinity cookie, and no entry needs to be dropped
+	if !drops && !d.Policy.hasApplicationCookie() && affinityCookieOf(d.Node.Record()) == "" {
+		return nil // this worker uses no affinity cookie, and no entry needs to be dropped
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
-		return to, false // the route contains characters that would break the cookie's syntax
+		return nil // the route contains characters that would break the cookie's syntax
 	}
 
-	// If the entries do not all fit beside that of d.Node, drop those that follow it, and then the oldest.
+	// If the entries do not all fit with that of d.Node, drop those that follow it, and then the oldest.
 	excess := max(0, len(kept)+1-maxAffinityEntries)
-	kept = kept[excess:]
-	room := maxAffinityEntries - 1 - len(kept)
-	after = after[:min(len(after), room)]
-
-	to = append(to, name...)
-	to = append(to, '=')
-	for _, entry := range kept {
-		_, other, _ := strings.Cut(entry, ".")
-		to = append(to, '.')
-		to = append(to, other...)
-		to = append(to, '|')
-	}
-	to = append(to, '.')
-	to = append(to, route...)
-	for _, entry := range after {
-		_, other, _ := strings.Cut(entry, ".")
-		to = append(to, entrySeparator...)
-		to = append(to, other...)
-	}
-	domain := d.cookieDomain(f)
-	if domain != "" {
-		to = append(to, domainMarker...)
-		to = append(to, domain...)
-	}
-	to = append(to, "; Path="...)
-	to = append(to, d.cookiePath()...)
-	to = d.Policy.appendCookieAttributes(to, domain, f.HTTPS)
-	return to, len(entries) > 0
+	kept = append(kept[excess:], route)
+	room := maxAffinityEntries - len(kept)
+	return append(kept, after[:min(len(after), room)]...)
 }
 
 // competesWith reports whether worker w could serve the request in place of d.Node, regardless of
@@ -293,7 +288,7 @@ func (d *Decision) competesWith(w *worker, f *Request) bool {
 		return false
 	}
 	// A cookie with a domain also has the entries of other hosts, whose sessions must survive.
-	spansHosts := f.widestCookieDomain(d.Policy.OwnCookie) != ""
+	spansHosts := f.widestCookieDomain(f.affinityName(d.Policy)) != ""
 	for i := range w.entries {
 		x := &w.entries[i]
 		if string(x.id.path) == d.Path && (!spansHosts || d.admitsHostOf(w, x, f)) {
@@ -332,27 +327,4 @@ func (d *Decision) contextCookiePath() string {
 		return "/"
 	}
 	return Escape(d.Path)
-}
-
-// appendCookieAttributes appends the attributes of the affinity cookie that follow its path.
-func (p *Policy) appendCookieAttributes(to []byte, domain string, https bool) []byte {
-	if domain != "" {
-		to = append(to, "; Domain="...)
-		to = append(to, domain...)
-	}
-	secure := https
-	overrideIfSet(&secure, p.secure)
-	secure = secure || rewrite.RequiresSecure(p.OwnCookie)
-	if secure {
-		to = append(to, "; Secure"...)
-	}
-	to = append(to, "; HttpOnly"...)
-	// The default lets the POST of an identity provider reach its session. The cookie only selects a
-	// worker, and needs no protection from other sites.
-	sameSite := cmp.Or(p.sameSite, "None")
-	if !secure && sameSite == "None" {
-		return to // browsers reject SameSite=None without Secure
-	}
-	to = append(to, "; SameSite="...)
-	return append(to, sameSite...)
 }

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/cookiejar"
 	"net/netip"
@@ -56,8 +57,8 @@ func visitWithJar(t *testing.T, w *fixture, jar http.CookieJar, path string) Dec
 	}
 	d.Begin()
 	d.End()
-	if line := d.AppendCookie(nil, f); len(line) > 0 {
-		c, err := http.ParseSetCookie(string(line))
+	for line := range strings.Lines(string(d.AppendCookies(nil, f, Response{}))) {
+		c, err := http.ParseSetCookie(strings.TrimSpace(line))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +157,13 @@ func TestAffinityCookieFailoverDuringDeployment(t *testing.T) {
 }
 
 func TestAffinityCookieValue(t *testing.T) {
-	w := staticFixture(t, nil, "a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c")
+	workers := []string{"a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c"}
+	var others []string
+	for i := range 2 * maxAffinityEntries {
+		workers = append(workers, fmt.Sprintf("o%d x /o%d", i, i))
+		others = append(others, fmt.Sprintf(".o%d", i))
+	}
+	w := staticFixture(t, nil, workers...)
 	for _, c := range []struct{ path, cookie, want string }{
 		{"/ui", "", "ROUTEID=.a1; Path=/; HttpOnly"},
 		{"/c", "", "ROUTEID=.c1; Path=/c; HttpOnly"},
@@ -164,15 +171,17 @@ func TestAffinityCookieValue(t *testing.T) {
 		{"/ui", "ROUTEID=.b1|.a1", ""},
 		{"/ui", "ROUTEID=.removed; ROUTEID=.a1", ""},
 		{"/ui", "ROUTEID=.removed|.b1|.<x>", "ROUTEID=.b1|.a1; Path=/; HttpOnly"},
-		{"/ui", "ROUTEID=|.|.", ""}, // not a value of quorate's
+		{"/ui", "ROUTEID=|.|.", "ROUTEID_ALT=.a1; Path=/; HttpOnly"}, // not a value of quorate's
 		{"/ui", "ROUTEID=.|.|.", "ROUTEID=.a1; Path=/; HttpOnly"},
-		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=" + strings.Repeat(".b1|", maxAffinityEntries-1) + ".a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=.b1|.a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=" + strings.Join(others, "|"), "ROUTEID=" + strings.Join(others[1:maxAffinityEntries], "|") + "|.a1; Path=/; HttpOnly"},
 	} {
 		f, got := pathRequest(c.path, c.cookie), make([]byte, 0, 256)
-		if n := testing.AllocsPerRun(100, func() {
+		n := testing.AllocsPerRun(100, func() {
 			d := Decide(w.table, f)
-			got = d.AppendCookie(got[:0], f)
-		}); string(got) != c.want || n != 0 {
+			got = d.AppendCookies(got[:0], f, Response{})
+		})
+		if first, _, _ := strings.Cut(string(got), "\n"); first != c.want || n != 0 {
 			t.Errorf("%s with %q sets %q with %v allocations, want %q", c.path, c.cookie, got, n, c.want)
 		}
 	}
@@ -207,7 +216,7 @@ func TestAffinityCookieAttributes(t *testing.T) {
 		f := pathRequest("/ui")
 		f.HTTPS = c.https
 		d := Decide(w.table, f)
-		if got, want := string(d.AppendCookie(nil, f)), c.name+"=.a1; Path="+c.want; got != want {
+		if got, want := string(d.AppendCookies(nil, f, Response{})), c.name+"=.a1; Path="+c.want+"\n"; got != want {
 			t.Errorf("%+v: %q, want %q", c, got, want)
 		}
 	}
@@ -287,8 +296,8 @@ func TestApplicationCookieAppliesToRegisteredWorkers(t *testing.T) {
 
 	// A session that started before the setting stays on its worker, and receives the cookie.
 	f := pathRequest("/shop", "JSESSIONID=8F3A.w2")
-	if d := Decide(w.table, f); d.Node.Route != "w2" || !strings.HasPrefix(string(d.AppendCookie(nil, f)), "OTHER=.w2;") {
-		t.Errorf("a session of w2 reached %s, with the cookie %q", d.Node.Route, d.AppendCookie(nil, f))
+	if d := Decide(w.table, f); d.Node.Route != "w2" || !strings.HasPrefix(string(d.AppendCookies(nil, f, Response{})), "OTHER=.w2;") {
+		t.Errorf("a session of w2 reached %s, with the cookie %q", d.Node.Route, d.AppendCookies(nil, f, Response{}))
 	}
 	if n := testing.AllocsPerRun(10, func() { Decide(w.table, f) }); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -351,7 +360,7 @@ func TestAffinityCookieKeepsOnlyTheEntriesOfOtherBalancers(t *testing.T) {
 	f.Avoid(w.table.Node("b1"))
 	w.table.Match(f, new(Matched))
 	d := Decide(w.table, f)
-	if got := string(d.AppendCookies(nil, f)); !strings.HasPrefix(got, "ROUTEID=.g1|.b2;") {
+	if got := string(d.AppendCookies(nil, f, Response{})); !strings.HasPrefix(got, "ROUTEID=.g1|.b2;") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -364,11 +373,11 @@ func TestFailoverToALaterEntryDropsThatOfTheRemovedWorker(t *testing.T) {
 	w.start(t, 1, "localhost", 100, "/shop")
 	w.start(t, 2, "localhost", 100, "/shop")
 	w.start(t, 3, "localhost", 100, "/other")
-	for removed, want := range map[string]string{"w2": "ROUTEID=.w1; Path=/shop; HttpOnly", "w3": ""} {
+	for removed, want := range map[string]string{"w2": "ROUTEID=.w1; Path=/shop; HttpOnly\n", "w3": ""} {
 		w.apply(t, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: fsm.JVMRoute(removed), Whole: true})
 		f := pathRequest("/shop", "ROUTEID=."+removed+"|.w1")
 		d := Decide(w.table, f)
-		if got := string(d.AppendCookie(nil, f)); got != want {
+		if got := string(d.AppendCookies(nil, f, Response{})); got != want {
 			t.Errorf("after the removal of %s: got %q, want %q", removed, got, want)
 		}
 	}

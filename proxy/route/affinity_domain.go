@@ -25,6 +25,7 @@ const domainMarker = entrySeparator + "domain:"
 // An affinityValue is the value of one affinity cookie of a request.
 type affinityValue struct {
 	entries string
+	scope   cookieScope
 	domain  string // "" for a host-only cookie
 }
 
@@ -37,7 +38,8 @@ func (f *Request) affinityValues(name string) iter.Seq[affinityValue] {
 				if !f.allowsCookieDomain(name, domain) {
 					domain = ""
 				}
-				if !yield(affinityValue{entries, domain}) {
+				entries, scope := cutScope(entries)
+				if !yield(affinityValue{entries, scope, domain}) {
 					return
 				}
 			}
@@ -64,7 +66,7 @@ func (v affinityValue) appendEntries(list []string) []string {
 	return list
 }
 
-// entriesByDomain implements affinityEntries for a request with a cookie that has a domain.
+// entriesByDomain implements affinityEntries for a request with a cookie that has a scope or a domain.
 func (f *Request) entriesByDomain(name string, memory *[maxAffinityEntries]string) []string {
 	widest := f.widestCookieDomain(name)
 	entries := memory[:0]
@@ -113,7 +115,7 @@ func (f *Request) widestCookieDomain(name string) (widest string) {
 
 // cookieDomain returns the Domain attribute of the affinity cookies in the response, or "".
 func (d *Decision) cookieDomain(f *Request) string {
-	name, configured := d.Policy.OwnCookie, d.Policy.cookieDomain
+	name, configured := f.affinityName(d.Policy), d.Policy.cookieDomain
 	existing := f.widestCookieDomain(name)
 	if !f.allowsCookieDomain(name, configured) {
 		return existing
@@ -129,7 +131,7 @@ func (d *Decision) mustWidenCookie(f *Request) bool {
 		return false
 	}
 	isOwnEntry := func(entry string) bool { return entry[1:] == d.Node.Route }
-	for v := range f.affinityValues(d.Policy.OwnCookie) {
+	for v := range f.affinityValues(f.affinityName(d.Policy)) {
 		var memory [maxAffinityEntries]string
 		if v.domain == domain && slices.ContainsFunc(v.appendEntries(memory[:0]), isOwnEntry) {
 			return false
@@ -142,25 +144,24 @@ func (d *Decision) mustWidenCookie(f *Request) bool {
 // than domain: for the host alone, and for the domains of the request's affinity cookies. They must
 // precede the cookie that replaces it, because some clients do not distinguish a host-only cookie from
 // one whose domain is that host.
-func (d *Decision) appendNarrowerDeletions(to []byte, f *Request, name, path, domain string) []byte {
+func (d *Decision) appendNarrowerDeletions(to []byte, f *Request, name, path, domain string, form *cookieForm) []byte {
 	if domain == "" {
 		return to
 	}
-	to = d.appendDeletion(to, f, name, path, "")
-	for v := range f.affinityValues(d.Policy.OwnCookie) {
+	to = d.appendDeletion(to, name, path, "", form)
+	for v := range f.affinityValues(f.affinityName(d.Policy)) {
 		if v.domain != "" && v.domain != domain {
 			// A browser rarely has two such domains, and a forged request must not inflate the response.
-			return d.appendDeletion(to, f, name, path, v.domain)
+			return d.appendDeletion(to, name, path, v.domain, form)
 		}
 	}
 	return to
 }
 
 // appendDeletion appends a Set-Cookie value and a line feed that delete one cookie.
-func (d *Decision) appendDeletion(to []byte, f *Request, name, path, domain string) []byte {
+func (d *Decision) appendDeletion(to []byte, name, path, domain string, form *cookieForm) []byte {
 	to = append(to, name...)
 	to = append(to, "=; Max-Age=0; Path="...)
 	to = append(to, path...)
-	to = d.Policy.appendCookieAttributes(to, domain, f.HTTPS)
-	return append(to, '\n')
+	return d.Policy.appendCookieAttributes(to, domain, form)
 }

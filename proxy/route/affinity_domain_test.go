@@ -36,7 +36,7 @@ func visitHost(t *testing.T, w *fixture, jar http.CookieJar, host string) Decisi
 	d := Decide(w.table, f)
 	d.Begin()
 	d.End()
-	for line := range strings.Lines(string(d.AppendCookies(nil, f))) {
+	for line := range strings.Lines(string(d.AppendCookies(nil, f, Response{}))) {
 		c, err := http.ParseSetCookie(strings.TrimSpace(line))
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +59,7 @@ func TestCookieDomainAppliesOnlyToItsHosts(t *testing.T) {
 			want = "ROUTEID=.a1|.domain:shop.example; Path=/; Domain=shop.example; HttpOnly\n"
 			explained = "affinity_cookie_domain is shop.example"
 		}
-		if got := string(d.AppendCookies(nil, f)); got != want {
+		if got := string(d.AppendCookies(nil, f, Response{})); got != want {
 			t.Errorf("%q: sets %q, want %q", host, got, want)
 		}
 		steps := w.explainedSteps(f)
@@ -80,21 +80,19 @@ func TestCookiesOfSeveralDomains(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		setting, cookies string
-		isCacheable      bool
 		worker, want     string
 	}{
-		"bound":                  {"shop.example", "ROUTEID=.a2" + wide, false, "a2", ""},
-		"setting added":          {"shop.example", "ROUTEID=.a2", false, "a2", deleteHost + bindA2},
-		"added, but cacheable":   {"shop.example", "ROUTEID=.a2", true, "a2", ""},
-		"stale host-only cookie": {"shop.example", "ROUTEID=.a1; ROUTEID=.a2" + wide, false, "a2", ""},
-		"stale narrower cookie":  {"shop.example", "ROUTEID=.a1" + narrow + "; ROUTEID=.a2" + wide, false, "a2", ""},
-		"setting widened":        {"shop.example", "ROUTEID=.a2" + narrow, false, "a2", deleteHost + deleteEU + bindA2},
-		"setting narrowed":       {"eu.shop.example", "ROUTEID=.a2" + wide, false, "a2", ""},
-		"setting removed":        {"", "ROUTEID=.a2" + wide, false, "a2", ""},
-		"removed, and failover":  {"", "ROUTEID=.gone" + wide, false, "a1", deleteHost + bindA1},
-		"forged domain":          {"", "ROUTEID=.gone|.domain:other.example", false, "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
-		"forged top level":       {"", "ROUTEID=.gone|.domain:example", false, "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
-		"application's cookie":   {"shop.example", "ROUTEID=own", false, "a1", ""},
+		"bound":                  {"shop.example", "ROUTEID=.a2" + wide, "a2", ""},
+		"setting added":          {"shop.example", "ROUTEID=.a2", "a2", deleteHost + bindA2},
+		"stale host-only cookie": {"shop.example", "ROUTEID=.a1; ROUTEID=.a2" + wide, "a2", ""},
+		"stale narrower cookie":  {"shop.example", "ROUTEID=.a1" + narrow + "; ROUTEID=.a2" + wide, "a2", ""},
+		"setting widened":        {"shop.example", "ROUTEID=.a2" + narrow, "a2", deleteHost + deleteEU + bindA2},
+		"setting narrowed":       {"eu.shop.example", "ROUTEID=.a2" + wide, "a2", ""},
+		"setting removed":        {"", "ROUTEID=.a2" + wide, "a2", ""},
+		"removed, and failover":  {"", "ROUTEID=.gone" + wide, "a1", deleteHost + bindA1},
+		"forged domain":          {"", "ROUTEID=.gone|.domain:other.example", "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
+		"forged top level":       {"", "ROUTEID=.gone|.domain:example", "a1", "ROUTEID=.a1; Path=/; HttpOnly\n"},
+		"application's cookie":   {"shop.example", "ROUTEID=own", "a1", strings.ReplaceAll(deleteHost+bindA1, "ROUTEID", "ROUTEID_ALT")},
 	} {
 		w := domainFixture(t, c.setting)
 		f := publicRequest("www.eu.shop.example", c.cookies)
@@ -105,7 +103,7 @@ func TestCookiesOfSeveralDomains(t *testing.T) {
 		set := make([]byte, 0, 1024)
 		allocations := testing.AllocsPerRun(10, func() {
 			d.Decide(w.table, f)
-			set = d.ReviseCookies(set, f, false, c.isCacheable)
+			set = d.AppendCookies(set[:0], f, Response{})
 		})
 		if d.Node.Route != c.worker || string(set) != c.want || allocations > 0 {
 			t.Errorf("%s: %s sets %q with %v allocations, want %s and %q", name, d.Node.Route, set, allocations, c.worker, c.want)
@@ -139,14 +137,16 @@ func TestTimeOfLastUseHasTheCookieDomain(t *testing.T) {
 	deleteHost := name + "=; Max-Age=0; Path=/; HttpOnly\n"
 
 	set := make([]byte, 0, 1024)
-	allocations := testing.AllocsPerRun(10, func() { set = d.ReviseCookies(set, f, false, false) })
+	allocations := testing.AllocsPerRun(10, func() { set = d.AppendCookies(set[:0], f, Response{}) })
 	renewal := string(set)
 	if !strings.HasPrefix(renewal, deleteHost+name+"=") || !strings.HasSuffix(renewal, "; Path=/; Domain=shop.example; HttpOnly\n") || allocations > 0 {
 		t.Errorf("a renewal sets %q with %v allocations", renewal, allocations)
 	}
-	deletion := string(d.ReviseCookies(nil, f, false, true))
+	w.setApplicationItems(t, fsm.Application{Context: "/", CookieDomain: "shop.example"})
+	d = Decide(w.table, f)
+	deletion := string(d.AppendCookies(nil, f, Response{}))
 	if want := deleteHost + name + "=; Max-Age=0; Path=/; Domain=shop.example; HttpOnly\n"; deletion != want {
-		t.Errorf("a cacheable response sets %q, want %q", deletion, want)
+		t.Errorf("without a timeout, a response sets %q, want %q", deletion, want)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestHostCookieGetsNoDomain(t *testing.T) {
 	w.setApplicationItems(t, fsm.Application{Context: "/", SessionCookie: "__Host-ROUTE", CookieDomain: "shop.example"})
 	f := publicRequest("shop.example")
 	d := Decide(w.table, f)
-	if got, want := string(d.AppendCookie(nil, f)), "__Host-ROUTE=.a1; Path=/; Secure; HttpOnly; SameSite=None"; got != want {
+	if got, want := string(d.AppendCookies(nil, f, Response{})), "__Host-ROUTE=.a1; Path=/; Secure; HttpOnly; SameSite=None\n"; got != want {
 		t.Errorf("sets %q, want %q", got, want)
 	}
 }
@@ -198,8 +198,8 @@ func TestOtherSiteInTheDomainKeepsTheSession(t *testing.T) {
 		f.Avoid(w.table.Node("a1"))
 		d := Decide(w.table, f)
 		set := make([]byte, 0, 1024)
-		allocations := testing.AllocsPerRun(10, func() { set = d.AppendCookie(set[:0], f) })
-		if !strings.HasPrefix(string(set), "ROUTEID=.b1|.a2|.domain:shop.example;") || allocations > 0 {
+		allocations := testing.AllocsPerRun(10, func() { set = d.AppendCookies(set[:0], f, Response{}) })
+		if !strings.Contains(string(set), "\nROUTEID=.b1|.a2|.domain:shop.example;") || allocations > 0 {
 			t.Errorf("with the blog in balancer %s: a failover sets %q with %v allocations", blogBalancer, set, allocations)
 		}
 	}
@@ -216,7 +216,7 @@ func TestWideningDeletesCookiesOfTheContextPath(t *testing.T) {
 		"ROUTEID=.a1|.domain:shop.example; Path=/; Domain=shop.example; HttpOnly\n" +
 		"ROUTEID=; Max-Age=0; Path=/ui; HttpOnly\n" +
 		"ROUTEID=; Max-Age=0; Path=/ui; Domain=shop.example; HttpOnly\n"
-	if got := string(d.AppendCookies(nil, f)); got != want {
+	if got := string(d.AppendCookies(nil, f, Response{})); got != want {
 		t.Errorf("sets %q, want %q", got, want)
 	}
 }

@@ -80,9 +80,9 @@ func (p *Policy) withApplication(a *fsm.Application) *Policy {
 	}
 	switch {
 	case a.SessionCookie != "":
-		next.OwnCookie, next.withoutOwnCookie = a.SessionCookie, nil
+		next.setOwnCookie(a.SessionCookie)
 	case a.RouteCookie == p.OwnCookie:
-		next.OwnCookie, next.withoutOwnCookie = "", nil
+		next.setOwnCookie("")
 	default:
 		next.setStaticCookie(p.OwnCookie)
 	}
@@ -92,10 +92,21 @@ func (p *Policy) withApplication(a *fsm.Application) *Policy {
 // setStaticCookie sets OwnCookie to the affinity cookie of the balancer's static workers, or to "".
 // The other fields of p must be final.
 func (p *Policy) setStaticCookie(name string) {
-	p.OwnCookie, p.withoutOwnCookie = "", nil
+	p.setOwnCookie("")
 	if name != "" {
-		p.withoutOwnCookie = new(*p)
-		p.OwnCookie = name
+		without := new(*p)
+		p.setOwnCookie(name)
+		p.withoutOwnCookie = without
+	}
+}
+
+// setOwnCookie sets the name of the affinity cookie for all sites, or removes it if name is "".
+func (p *Policy) setOwnCookie(name string) {
+	p.OwnCookie = name
+	p.alternateCookie = ""
+	p.withoutOwnCookie = nil
+	if name != "" {
+		p.alternateCookie = name + alternateSuffix
 	}
 }
 

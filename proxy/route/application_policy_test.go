@@ -65,7 +65,7 @@ func TestRouteCookieAppliesToOneApplication(t *testing.T) {
 		var d Decision
 		f := siteRequest(c.site, c.cookie)
 		allocs := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
-		if d.Wanted != c.sticky || d.Sticky != (c.sticky != "") || allocs > 0 || len(d.AppendCookies(nil, f)) > 0 {
+		if d.Wanted != c.sticky || d.Sticky != (c.sticky != "") || allocs > 0 || len(d.AppendCookies(nil, f, Response{})) > 0 {
 			t.Errorf("%s with %s: route %q, sticky %t, %v allocations", c.site, c.cookie, d.Wanted, d.Sticky, allocs)
 		}
 		if steps := w.explainedSteps(f); strings.Contains(steps, "route_cookie is SID") != (c.site == "a") {
@@ -130,61 +130,82 @@ func TestAffinityCookieOfOneSiteLeavesAnotherAlone(t *testing.T) {
 			var d Decision
 			f := siteRequest("b", "ROUTEID="+value+"; JSESSIONID=x.b2")
 			allocs := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
-			if set := d.AppendCookies(nil, f); d.Node.Route != "b2" || len(set) > 0 || allocs > 0 {
+			if set := d.AppendCookies(nil, f, Response{}); d.Node.Route != "b2" || len(set) > 0 || allocs > 0 {
 				t.Errorf("%s: ROUTEID=%s reaches %s and sets %q, with %v allocations", name, value, d.Node.Route, set, allocs)
 			}
 		}
 		f := siteRequest("a", "JSESSIONID=x.a2")
 		d := Decide(w.table, f)
-		if set := string(d.AppendCookies(nil, f)); !strings.HasPrefix(set, "ROUTEID=.a2;") {
+		if set := string(d.AppendCookies(nil, f, Response{})); !strings.HasPrefix(set, "ROUTEID=.a2;") {
 			t.Errorf("%s: site a sets %q", name, set)
 		}
 	}
 }
 
+// respond returns quorate's cookies for a response with the given Set-Cookie values, as the proxy does.
+func respond(d *Decision, f *Request, setCookies ...string) (own string, isNewConflict bool) {
+	var r Response
+	for _, setCookie := range setCookies {
+		isNewConflict = d.ReadCookie(&r, f, setCookie) || isNewConflict
+	}
+	lines := d.AppendCookies(nil, f, r)
+	for _, setCookie := range setCookies {
+		lines = YieldCookie(lines, setCookie)
+	}
+	return string(lines), isNewConflict
+}
+
 func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 	w := twoSites(t, nil, fsm.Application{Context: "/", SessionCookie: "SID"})
-	setCookie := func(cookie string) (Decision, []byte) {
+	exchange := func(cookie string, setCookies ...string) (pair string, isNewConflict bool) {
 		f := siteRequest("a", cookie+"; JSESSIONID=x.a1")
 		d := Decide(w.table, f)
-		return d, d.AppendCookies(nil, f)
-	}
-	for cookie, sets := range map[string]bool{"": true, "SID=.gone": true, "SID=a1": true, "SID=secret": false, "SID=secret.gone": false} {
-		if _, own := setCookie(cookie); (len(own) > 0) != sets {
+		own, isNewConflict := respond(&d, f, setCookies...)
+		if strings.Count(own, "\n") > 1 {
 			t.Errorf("a request with %q sets %q", cookie, own)
+		}
+		pair, _, _ = strings.Cut(own, ";")
+		return pair, isNewConflict
+	}
+	for cookie, want := range map[string]string{
+		"": "SID=.a1", "SID=.gone": "SID=.a1", "SID=a1": "SID=.a1",
+		"SID=secret": "SID_ALT=.a1", "SID=secret.gone": "SID_ALT=.a1", "SID=secret.a2": "SID_ALT=.a2",
+		"SID=secret; SID_ALT=.a2": "", "SID=secret; SID_ALT=.gone": "SID_ALT=.a1",
+	} {
+		if got, _ := exchange(cookie); got != want {
+			t.Errorf("a request with %q sets %q, want %q", cookie, got, want)
 		}
 	}
 	for _, c := range []struct {
-		response         string
-		keeps, conflicts bool
+		request, response, want string
+		conflicts               bool
 	}{
-		{"SID2=secret", true, false},
-		{"SID=", false, false},
-		{"SID=deleted; max-age=0", false, false},
-		{"SID=deleted; Max-Age=-1", false, false},
-		{"SID=deleted; Expires=Thu, 01 Jan 1970 00:00:00 GMT", false, false},
-		{"SID=deleted; expires=Thu, 01-Jan-1970 00:00:10 GMT", false, false},
-		{"SID=.a1", false, false},
-		{"SID=secret; Path=/x", false, true},
+		{"", "SID2=secret", "SID=.a1", false},
+		{"", "SID=", "", false},
+		{"", "SID=deleted; max-age=0", "", false},
+		{"", "SID=deleted; Max-Age=-1", "", false},
+		{"", "SID=deleted; Expires=Thu, 01 Jan 1970 00:00:00 GMT", "", false},
+		{"", "SID=deleted; expires=Thu, 01-Jan-1970 00:00:10 GMT", "", false},
+		{"", "SID=.a1", "", false},
+		{"SID=.a2", "SID=secret; Path=/x", "SID_ALT=.a2", true},
 	} {
-		d, own := setCookie("")
-		if len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
+		if len(w.table.CookieConflicts()) > 0 {
 			t.Fatalf("there is a conflict before %s", c.response)
 		}
-		if rest, conflicts := d.YieldCookie(own, siteRequest("a", ""), c.response); (len(rest) > 0) != c.keeps || conflicts != c.conflicts {
-			t.Errorf("a response with %s: sets %q, conflict %t", c.response, rest, conflicts)
+		if got, conflicts := exchange(c.request, c.response); got != c.want || conflicts != c.conflicts {
+			t.Errorf("a response with %s: sets %q, conflict %t", c.response, got, conflicts)
 		}
 	}
-	d, own := setCookie("")
-	if _, again := d.YieldCookie(nil, siteRequest("a", ""), "SID=other"); len(own) > 0 || again || w.table.CookieConflicts()["a1"] != "SID" {
-		t.Errorf("after the conflict: sets %q, reported again %t, conflicts %v", own, again, w.table.CookieConflicts())
+	got, _ := exchange("SID=.a2")
+	if _, again := exchange("SID=.a2", "SID=other"); got != "SID_ALT=.a2" || again || w.table.CookieConflicts()["a2"] != "SID" {
+		t.Errorf("after the conflict: sets %q, reported again %t, conflicts %v", got, again, w.table.CookieConflicts())
 	}
-	if steps := w.explainedSteps(siteRequest("a", "JSESSIONID=x.a1")); !strings.Contains(steps, "use route_cookie") {
+	if steps := w.explainedSteps(siteRequest("a", "JSESSIONID=x.a2")); !strings.Contains(steps, "use route_cookie") {
 		t.Errorf("the conflict is explained as:\n%s", steps)
 	}
 	w.setApplicationItems(t, fsm.Application{Context: "/", SessionCookie: "ROUTEID"})
-	if _, own := setCookie(""); len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
-		t.Errorf("with another name: sets %q, conflicts %v", own, w.table.CookieConflicts())
+	if got, _ := exchange(""); got != "ROUTEID=.a1" || len(w.table.CookieConflicts()) > 0 {
+		t.Errorf("with another name: sets %q, conflicts %v", got, w.table.CookieConflicts())
 	}
 }
 
@@ -209,8 +230,8 @@ func TestOnlyACookieThatTheClientDidNotSendIsAConflict(t *testing.T) {
 		w := twoSites(t, nil, fsm.Application{Context: "/", SessionCookie: "SID"})
 		f := siteRequest("a", c.request)
 		d := Decide(w.table, f)
-		rest, conflicts := d.YieldCookie(d.AppendCookies(nil, f), f, c.response)
-		if len(rest) > 0 || conflicts != c.conflicts || d.Context.setsCookie("SID") != c.conflicts {
+		rest, conflicts := respond(&d, f, c.response)
+		if strings.Contains(rest, "SID=") || conflicts != c.conflicts || d.Context.setsCookie("SID") != c.conflicts {
 			t.Errorf("%s in response to %s: sets %q, conflict %t", c.response, c.request, rest, conflicts)
 		}
 	}
@@ -234,7 +255,7 @@ func TestCookieConflictOfAStaticWorkerEndsWithASetting(t *testing.T) {
 	for site, setCookie := range map[string]string{"a": "ROUTEID=secret", "b": "=nameless"} {
 		f := siteRequest(site, "JSESSIONID=x."+site+"1")
 		d := Decide(w.table, f)
-		d.YieldCookie(nil, f, setCookie)
+		respond(&d, f, setCookie)
 	}
 	if got, want := w.table.CookieConflicts(), (map[fsm.JVMRoute]string{"a1": "ROUTEID"}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -254,7 +275,7 @@ func TestBareRouteOfARemovedWorkerIsOverwritten(t *testing.T) {
 	w.apply(t, fsm.Command{Op: fsm.OpTick, Origin: fsm.FromSystem})
 	f := siteRequest("a", "SID=a1; JSESSIONID=x.a2")
 	d := Decide(w.table, f)
-	if got := string(d.AppendCookies(nil, f)); !strings.HasPrefix(got, "SID=.a2;") {
+	if got := string(d.AppendCookies(nil, f, Response{})); !strings.HasPrefix(got, "SID=.a2;") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -29,7 +29,9 @@ type Policy struct {
 	Delimiter   string // separates the routes in a ranked session ID
 	MaxAttempts int    // number of retries after the first attempt; none if 0 or less
 
-	forced   bool   // Force comes from a shared setting rather than from CONFIG
+	forced          bool   // Force comes from a shared setting rather than from CONFIG
+	alternateCookie string // OwnCookie with alternateSuffix
+
 	sameSite string // SameSite attribute of OwnCookie, or "" for auto
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 

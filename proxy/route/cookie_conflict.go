@@ -2,29 +2,30 @@ package route
 
 import (
 	"bytes"
-	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
-// An operator can give the affinity cookie the name of a cookie that the application sets. The
-// application's cookie then wins, because overwriting it would end the user's session. quorate
-// recognizes the conflict in a request, which works on every replica, and in a response.
+// The affinity cookie can have the name of a cookie that the application sets, or that another load
+// balancer has left. Overwriting that could end the user's session, so quorate then uses the alternate
+// name. It recognizes the conflict in a request, which works on every replica, and in a response.
 
-// hasForeignEntry reports whether one of the entries of a request's affinity cookie is a value that
-// quorate must not overwrite. Its own entries start with a dot. A bare route, which another load
-// balancer may have left, is not the application's either.
-func (t *Table) hasForeignEntry(entries []string) bool {
-	for _, entry := range entries {
+// isNameTaken reports whether the name of the affinity cookie is known to hold a value that quorate must
+// not overwrite. Its own entries start with a dot. A bare route is not the application's either.
+func (d *Decision) isNameTaken(f *Request) bool {
+	if d.Context.setsCookie(d.Policy.OwnCookie) {
+		return true
+	}
+	var memory [maxAffinityEntries]string
+	for _, entry := range f.affinityEntries(d.Policy.OwnCookie, &memory) {
 		if entry[0] == '.' {
 			continue
 		}
-		_, registered := t.nodes.get(entry)
-		_, remembered := t.tombstoneDomain(entry)
+		_, registered := d.table.nodes.get(entry)
+		_, remembered := d.table.tombstoneDomain(entry)
 		if !registered && !remembered {
 			return true
 		}
@@ -32,30 +33,44 @@ func (t *Table) hasForeignEntry(entries []string) bool {
 	return false
 }
 
-// YieldCookie takes a Set-Cookie value of the worker's response to f, and removes the cookies of that
-// name from own, a result of AppendCookies. If the application uses the name of the affinity cookie
-// of its own accord, quorate stops setting it for this context, and isNewConflict is true the first time.
-func (d *Decision) YieldCookie(own []byte, f *Request, setCookie string) (rest []byte, isNewConflict bool) {
+// ReadCookie adds a Set-Cookie value of the worker's response to r. If the application uses the name of
+// the affinity cookie of its own accord, quorate stops using that name for this context, and
+// isNewConflict is true the first time.
+func (d *Decision) ReadCookie(r *Response, f *Request, setCookie string) (isNewConflict bool) {
+	r.setsCookie = true
+	if d.Policy.OwnCookie == "" {
+		return false
+	}
+	// An application can delete all cookies at a logout, or repeat those of the request.
+	attributes, isDeletion := parseCookieAttributes(setCookie)
+	if isDeletion {
+		return false
+	}
+	r.scope |= d.Policy.scopeOf(attributes, f)
 	name, value := parseSetCookie(setCookie)
-	rest = own[:0]
+	isForeignValue := value != "" && value[0] != '.' // quorate's entries start with a dot
+	if name != d.Policy.OwnCookie || !isForeignValue {
+		return false
+	}
+	r.takesName = true
+	if d.Context.setsCookie(name) || d.table.mayBeEcho(f, name, value) {
+		return false
+	}
+	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
+	return true
+}
+
+// YieldCookie takes a Set-Cookie value of the worker's response, and removes the cookies of that name from
+// own, a result of AppendCookies.
+func YieldCookie(own []byte, setCookie string) []byte {
+	name, _ := parseSetCookie(setCookie)
+	rest := own[:0]
 	for line := range bytes.Lines(own) {
 		if other, _, _ := strings.Cut(bytesconv.UnsafeString(line), "="); other != name {
 			rest = append(rest, line...)
 		}
 	}
-	if name == "" || name != d.Policy.OwnCookie {
-		return rest, false
-	}
-	isForeignValue := value != "" && value[0] != '.' // quorate's entries start with a dot
-	if !isForeignValue || d.Context.setsCookie(name) {
-		return rest, false
-	}
-	// An application can delete all cookies at a logout, or repeat those of the request.
-	if isDeletion(setCookie) || d.table.mayBeEcho(f, name, value) {
-		return rest, false
-	}
-	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
-	return rest, true
+	return rest
 }
 
 // mayBeEcho reports whether the client may have caused the response to set a cookie, by sending it.
@@ -75,20 +90,7 @@ func (t *Table) mayBeEcho(f *Request, name, value string) bool {
 	})
 }
 
-// isDeletion reports whether a Set-Cookie value has already expired (RFC 6265, section 5.3).
-func isDeletion(setCookie string) bool {
-	_, attributes, _ := strings.Cut(setCookie, ";")
-	c, err := http.ParseSetCookie("name=;" + attributes) // the parser rejects some values that browsers accept
-	if err != nil {
-		return false
-	}
-	if c.MaxAge != 0 {
-		return c.MaxAge < 0 // Max-Age takes precedence over Expires
-	}
-	return !c.Expires.IsZero() && c.Expires.Before(time.Now())
-}
-
-// setsCookie reports whether YieldCookie has seen the application set the named affinity cookie.
+// setsCookie reports whether ReadCookie has seen the application set the named affinity cookie.
 func (c *Context) setsCookie(name string) bool {
 	taken := c.takenCookie.Load()
 	return taken != nil && *taken == name

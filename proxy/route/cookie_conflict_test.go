@@ -33,16 +33,19 @@ func TestOnlyALastingCookieOfTheApplicationIsAConflict(t *testing.T) {
 			f.Cookies = []string{c.sent}
 		}
 		d := Decide(w.table, f)
-		_, first := d.YieldCookie(nil, f, c.set)
-		_, second := d.YieldCookie(nil, f, c.set)
+		first := d.ReadCookie(new(Response), f, c.set)
+		second := d.ReadCookie(new(Response), f, c.set)
 		if first != c.want || second {
 			t.Errorf("%+v: got %t, and then %t", c, first, second)
 		}
+		name := "ROUTEID"
 		explained := []string{"the application's affinity_cookie is ROUTEID"}
 		if c.want {
-			explained = []string{"the application sets ROUTEID itself, so quorate does not: use route_cookie, or another name for affinity_cookie"}
-		} else if c.sent == "" || c.sent == "other=xyz" {
-			explained = append(explained, "the response sets ROUTEID; for another site's form, a static file or a 5xx, only if the worker sets a cookie too")
+			explained = []string{"the application sets ROUTEID itself, so quorate sets ROUTEID_ALT: use route_cookie, or another name for affinity_cookie"}
+			name = "ROUTEID_ALT"
+		}
+		if c.sent == "" || c.sent == "other=xyz" {
+			explained = append(explained, "the response sets "+name+"; for another site's form, a static file or a 5xx, only if the worker sets a cookie too")
 		}
 		wantSteps(t, w.table, f, "cookie", explained...)
 	}

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -400,8 +401,8 @@ func formatDecision(t *Table, d *Decision, f *Request) string {
 	if d.Changed {
 		s = append(s, "instead of "+d.Wanted)
 	}
-	if c := d.AppendCookie(nil, f); len(c) > 0 {
-		s = append(s, fmt.Sprintf("(sets %s)", c))
+	if c := d.AppendCookies(nil, f, Response{}); len(c) > 0 {
+		s = append(s, fmt.Sprintf("(sets %s)", bytes.TrimSpace(c)))
 	}
 	if d.Strip {
 		target, cookies := StripSession(&f.Path, f.Cookies, d.Policy)

@@ -11,7 +11,7 @@ func (tr *trace) addApplicationSettings(d *Decision) {
 	}
 	switch {
 	case d.Context.setsCookie(p.OwnCookie):
-		tr.add("cookie", "the application sets %s itself, so quorate does not: use route_cookie, or another name for affinity_cookie", p.OwnCookie)
+		tr.add("cookie", "the application sets %s itself, so quorate sets %s: use route_cookie, or another name for affinity_cookie", p.OwnCookie, p.alternateCookie)
 	case p.hasApplicationCookie():
 		tr.add("cookie", "the application's affinity_cookie is %s", p.OwnCookie)
 	}
@@ -32,9 +32,12 @@ func (tr *trace) addAffinityCookie(d *Decision, f *Request) {
 	default:
 		tr.add("cookie", "the application's affinity_cookie_domain %s does not apply to %s on the host %q", domain, name, cmp.Or(f.PublicHost, f.host))
 	}
-	setsCookie := len(d.AppendCookie(nil, f)) > 0
-	if setsCookie && d.Wanted == "" {
-		tr.add("cookie", "the response sets %s; for another site's form, a static file or a 5xx, only if the worker sets a cookie too", d.Policy.OwnCookie)
+	if d.Policy.OwnCookie == "" || !d.Policy.Sticky || d.Wanted != "" {
+		return
+	}
+	forms := d.appendCookieForms(nil, f, &Response{})
+	if cookies, _ := d.appendAffinityCookies(nil, f, forms); len(cookies) > 0 {
+		tr.add("cookie", "the response sets %s; for another site's form, a static file or a 5xx, only if the worker sets a cookie too", forms[0].name)
 	}
 }
 

@@ -177,7 +177,7 @@ func TestAffinityCookieSurvivesChangeOfPath(t *testing.T) {
 			if d.Node.Route != want {
 				t.Fatalf("%v reached %s, want %s", f.Cookies, d.Node.Route, want)
 			}
-			for line := range bytes.Lines(d.AppendCookies(nil, f)) {
+			for line := range bytes.Lines(d.AppendCookies(nil, f, Response{})) {
 				c, err := http.ParseSetCookie(string(line))
 				if err != nil {
 					t.Fatal(err)

@@ -260,7 +260,7 @@ func (c *randomCluster) send(out io.Writer, name string) {
 // writeEffects writes the cookies that the response sets, and the counters.
 func (c *randomCluster) writeEffects(out io.Writer, d *route.Decision, f *route.Request) {
 	c.cookies = nil
-	for line := range strings.Lines(string(d.AppendCookies(nil, f))) {
+	for line := range strings.Lines(string(d.AppendCookies(nil, f, route.Response{}))) {
 		pair, _, _ := strings.Cut(line, ";")
 		c.cookies = append(c.cookies, pair)
 	}

@@ -201,19 +201,16 @@ func (t *trial) recordDraw(v fsm.Version) {
 	t.owed.Add(owed)
 }
 
-// appendCookie appends a Set-Cookie value and a line feed. The cookie keeps a client without a session
-// on one version, so that a page and its scripts match.
-func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
-	r := a.trial.rollout
-	version := r.VersionOf(n.Record())
+// appendVersionCookie appends a Set-Cookie value and a line feed. The cookie keeps a client without a
+// session on one version, so that a page and its scripts match.
+func (d *Decision) appendVersionCookie(to []byte, f *Request) []byte {
+	r := d.assignment.trial.rollout
+	version := r.VersionOf(d.Node.Record())
 	to = append(to, r.cookie...)
 	to = append(to, '=')
 	to = append(to, r.values[version]...)
-	to = append(to, "; Max-Age=300; Path=/; HttpOnly"...)
-	if https {
-		to = append(to, "; Secure"...)
-	}
-	return append(to, '\n')
+	to = append(to, "; Max-Age=300; Path=/"...)
+	return d.Policy.appendCookieAttributes(to, "", &cookieForm{secure: f.HTTPS})
 }
 
 // IsDraining reports whether d.Node receives the request only because of the session ID. A worker then

@@ -130,7 +130,7 @@ func TestVersionCookieKeepsAClientOnItsVersion(t *testing.T) {
 	for len(cookies) < 2 {
 		f := pathRequest("/shop")
 		d := Decide(w.table, f)
-		cookies[d.Node.Route], _, _ = strings.Cut(string(d.AppendCookies(nil, f)), ";")
+		cookies[d.Node.Route], _, _ = strings.Cut(string(d.AppendCookies(nil, f, Response{})), ";")
 	}
 	old, new := withCookies(cookies["w2"]), withCookies(cookies["w1"])
 	if a, b := w.percentAtNew(old), w.percentAtNew(new); a != 0 || math.Round(b) != 100 {

@@ -33,7 +33,7 @@ type session struct {
 func (s *session) next(f *Request, p *Policy) bool {
 	if p.OwnCookie != "" && s.affinitySeen < maxAffinityEntries {
 		var memory [maxAffinityEntries]string
-		entries := f.affinityEntries(p.OwnCookie, &memory)
+		entries := f.affinityEntries(f.affinityName(p), &memory)
 		if s.affinitySeen < len(entries) {
 			s.setID(entries[s.affinitySeen], true)
 			s.fromAffinity = true

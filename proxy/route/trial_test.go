@@ -152,11 +152,11 @@ func TestOutcomesAreGroupedByClientNetworkAndBySession(t *testing.T) {
 
 func TestVersionCookieIsSetUntilTheLastStep(t *testing.T) {
 	w := startRollout(t, 1)
-	for _, want := range []string{"Max-Age=300; Path=/; HttpOnly; Secure\n", "Max-Age=300; Path=/; HttpOnly; Secure\n", ""} {
+	for _, want := range []string{"Max-Age=300; Path=/; Secure; HttpOnly; SameSite=None\n", "Max-Age=300; Path=/; Secure; HttpOnly; SameSite=None\n", ""} {
 		f := pathRequest("/shop")
 		f.HTTPS = true
 		d := Decide(w.table, f)
-		if _, got, _ := strings.Cut(string(d.AppendCookies(nil, f)), "; "); got != want {
+		if _, got, _ := strings.Cut(string(d.AppendCookies(nil, f, Response{})), "; "); got != want {
 			t.Errorf("%s: got %q, want %q", w.state.Rollout("/shop"), got, want)
 		}
 		w.act(t, fsm.RolloutPromote)

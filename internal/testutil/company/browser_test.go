@@ -46,7 +46,7 @@ func (w *world) request(a *application, cookies jar) (*instance, jar) {
 	}
 	d.Begin()
 	defer d.End()
-	for line := range strings.Lines(string(d.AppendCookies(nil, &request))) {
+	for line := range strings.Lines(string(d.AppendCookies(nil, &request, route.Response{}))) {
 		pair, _, _ := strings.Cut(line, ";")
 		name, value, _ := strings.Cut(pair, "=")
 		cookies = cookies.with(cookie{name: name, value: value, path: "/"})

@@ -200,7 +200,7 @@ func (w *world) complete(r *request, status int) {
 	}
 	isGateway := w.oneAddress && w.sessions == noSession
 	if status != connectionLost && status != clientGaveUp && !isGateway {
-		for line := range strings.Lines(string(d.ReviseCookies(nil, &r.facts, status >= 500, false))) {
+		for line := range strings.Lines(string(d.AppendCookies(nil, &r.facts, route.Response{Failed: status >= 500}))) {
 			cookie, _, _ := strings.Cut(line, ";")
 			c.setCookie(strings.TrimSpace(cookie))
 		}

@@ -31,6 +31,9 @@ type Login struct {
 	refreshedCookie *string // the Cookie header after the changes of services; nil if there are none
 }
 
+// RelaysCookies reports whether the response gets cookies of an authentication service.
+func (l *Login) RelaysCookies() bool { return l.refreshedCookie != nil }
+
 // A Request is what authentication reads and changes of a client's request.
 type Request struct {
 	*Login

@@ -74,8 +74,15 @@ func shopPages(worker string) http.HandlerFunc {
 		if r.URL.Path == "/login" {
 			w.Header().Set("Set-Cookie", "LOGIN=1; Path=/; Secure")
 		}
+		if r.URL.Path == "/embedded/login" {
+			w.Header().Set("Set-Cookie", "LOGIN=1; Path=/; Secure; SameSite=None; Partitioned")
+		}
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Content-Type", "text/html")
+		if strings.HasPrefix(r.URL.Path, "/embedded/") {
+			fmt.Fprintf(w, `<script>parent.postMessage(%q, "*")</script>`, worker)
+			return
+		}
 		hasLogin := len(r.CookiesNamed("LOGIN")) > 0
 		fmt.Fprintf(w, `<link rel="icon" href="data:,"><title>%s</title>%s with login: %t`, worker, r.Method, hasLogin)
 	}
@@ -166,6 +173,26 @@ func TestCheckAffinitySurvivesCrossSitePost(t *testing.T) {
 		next := s.visit(userHost(user), "/account")
 		if posted != want || next != want {
 			t.Errorf("user %d has a session on %s, but the POST reached %s, and the next page %s", user, want, posted, next)
+		}
+	}
+}
+
+func TestCheckAffinityReachesFrames(t *testing.T) {
+	s := startCachedShop(t, chromedp.Flag("test-third-party-cookie-phaseout", true))
+	s.browser.runActions(chromedp.Navigate(s.url("provider.test", "/")))
+	embed := func(path string) string {
+		return mustEvalJS[string](s.browser, `url => new Promise(resolve => {
+			addEventListener("message", event => resolve(event.data), {once: true});
+			document.body.append(Object.assign(document.createElement("iframe"), {src: url}));
+		})`, s.url("shop.test", path))
+	}
+	if first := embed("/embedded/page"); first == embed("/embedded/page") {
+		t.Fatal("the browser accepts unpartitioned cookies in the frame")
+	}
+	want := embed("/embedded/login")
+	for range shopUsers {
+		if got := embed("/embedded/page"); got != want {
+			t.Errorf("the session is on %s, but the frame reaches %s", want, got)
 		}
 	}
 }

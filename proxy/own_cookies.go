@@ -2,49 +2,38 @@ package proxy
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// yieldCookies adapts quorate's cookies to the worker's response. It withdraws each that the response
-// sets too, and warns if the affinity cookie has the name of one of the application's. x.resp must hold
-// the headers.
-func (x *exchange) yieldCookies(d *route.Decision) {
-	if d.Policy.OwnCookie != "" && len(x.response.setCookie) > 0 {
-		cacheable := isCacheable(&x.resp, x.upstreamBuf)
-		withholdsBinding := x.withholdsBinding(d, cacheable)
-		x.response.setCookie = d.ReviseCookies(x.response.setCookie, &x.facts, withholdsBinding, cacheable)
-	}
-	for i := range x.resp.Fields {
-		f := &x.resp.Fields[i]
-		if f.ID != http1.SetCookie {
-			continue
-		}
-		own, isNewConflict := d.YieldCookie(x.response.setCookie, &x.facts, bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf)))
-		x.response.setCookie = own
-		if isNewConflict {
+// addCookies determines quorate's cookies for the worker's response, whose headers x.resp must hold. It
+// omits each that the response sets too, and warns if the affinity cookie has the name of one of the
+// application's.
+func (x *exchange) addCookies(d *route.Decision) {
+	response := route.Response{Failed: x.resp.Status >= 500, MayHideCookies: d.Wanted == "" && x.mayHideCookies()}
+	for setCookie := range x.workerCookies {
+		if d.ReadCookie(&response, &x.facts, setCookie) {
 			x.p.log.Warn("application sets the affinity cookie itself", "cookie", d.Policy.OwnCookie, "worker", d.Node.Route, "context", d.Path,
 				"advice", "name it in route_cookie in shared.applications if it carries the route, or else choose another name for affinity_cookie")
 		}
 	}
+	own := d.AppendCookies(x.response.setCookie[:0], &x.facts, response)
+	for setCookie := range x.workerCookies {
+		own = route.YieldCookie(own, setCookie)
+	}
+	x.response.setCookie = own
 }
 
-// withholdsBinding reports whether the response must not bind the client to the worker, because it has
-// failed or the client may be bound already. A response that sets a cookie may have started a session,
-// so it always binds.
-func (x *exchange) withholdsBinding(d *route.Decision, cacheable bool) bool {
-	setsCookie := slices.ContainsFunc(x.resp.Fields, func(f http1.Field) bool { return f.ID == http1.SetCookie })
-	if setsCookie {
-		return false
+// workerCookies yields the Set-Cookie values of the worker's response.
+func (x *exchange) workerCookies(yield func(setCookie string) bool) {
+	for i := range x.resp.Fields {
+		f := &x.resp.Fields[i]
+		if f.ID == http1.SetCookie && !yield(bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf))) {
+			return
+		}
 	}
-	if x.resp.Status >= 500 {
-		return true
-	}
-	hasRoute := d.Wanted != ""
-	return !hasRoute && x.mayHideCookies(cacheable)
 }
 
 // mayHideCookies reports whether the client can have cookies that the request lacks. A browser omits them
@@ -52,7 +41,7 @@ func (x *exchange) withholdsBinding(d *route.Decision, cacheable bool) bool {
 //
 // A page that a browser gets is never such a file, even if it is cacheable. It must bind the client before
 // its scripts make concurrent calls. An API client may see only cacheable responses, and needs a binding too.
-func (x *exchange) mayHideCookies(cacheable bool) bool {
+func (x *exchange) mayHideCookies() bool {
 	method := x.facts.Method
 	if x.req.isNavigation() {
 		return method == http.MethodPost && x.req.mayBeCrossSite()
@@ -64,7 +53,7 @@ func (x *exchange) mayHideCookies(cacheable bool) bool {
 		return true
 	}
 	authorization, _ := x.req.HeaderValue("Authorization", 0)
-	return cacheable && authorization == "" && x.req.isFromBrowser()
+	return authorization == "" && x.req.isFromBrowser() && isCacheable(&x.resp, x.upstreamBuf)
 }
 
 // mayBeCrossSite reports whether another site can have caused a browser's request. Over plain HTTP, a browser
