@@ -18,19 +18,30 @@ type Files struct {
 	FailingSince time.Time
 }
 
-// Reload calls load if the files have changed; see HasChanged. After a permission error, it calls
-// load every time, because HasChanged does not notice a new owner or mode. It returns the results of
-// load, except for an error that merely persists.
+// A TemporaryError is a failure to load files that can end although they stay as they are.
+type TemporaryError struct{ Err error }
+
+func (e TemporaryError) Error() string { return e.Err.Error() }
+
+// isTemporary reports whether err is a TemporaryError, or an error of the operating system. HasChanged
+// notices neither a new owner or mode, nor that a network file system has recovered.
+func isTemporary(err error) bool {
+	return errors.As(err, new(TemporaryError)) || errors.As(err, new(*fs.PathError))
+}
+
+// Reload calls load if the files have changed (see HasChanged), or if its last error was temporary. It
+// returns the results of load, except for an error that merely persists.
 func (w *Files) Reload(awaitStable bool, load func() (changed bool, err error)) (changed bool, err error) {
 	modified, previous := w.HasChanged(awaitStable), w.Failure
-	if !modified && !errors.Is(previous, fs.ErrPermission) {
+	isBeingWritten := !slices.EqualFunc(w.seen, w.used, sameFile)
+	if !modified && (isBeingWritten || !isTemporary(previous)) {
 		return false, nil
 	}
 	changed, w.Failure = load()
 	if previous == nil {
 		w.FailingSince = time.Now()
 	}
-	if !modified && errors.Is(w.Failure, fs.ErrPermission) {
+	if !modified && w.Failure != nil && w.Failure.Error() == previous.Error() {
 		return false, nil
 	}
 	return changed, w.Failure

@@ -180,6 +180,9 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := r.s.certificates.CheckSuccessors(clusterFiles, upstreamFiles); err != nil {
+		return nil, nil, err
+	}
 	if err := r.s.certificates.Reconfigure(next); err != nil {
 		return nil, nil, err
 	}

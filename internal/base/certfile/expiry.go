@@ -3,6 +3,7 @@ package certfile
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"time"
 )
 
@@ -45,3 +46,14 @@ func (s Summary) ExpiringFrom() time.Time {
 
 // IsExpiring reports whether the chain's renewal is overdue, which includes an expired chain.
 func (s Summary) IsExpiring(now time.Time) bool { return now.After(s.ExpiringFrom()) }
+
+// CheckValid returns an error if clients reject the chain at the given time, because of its dates.
+func (s Summary) CheckValid(now time.Time) error {
+	switch {
+	case now.Before(s.Leaf.NotBefore):
+		return fmt.Errorf("is not valid until %s", s.Leaf.NotBefore.UTC().Format(time.RFC3339))
+	case now.After(s.NotAfter):
+		return fmt.Errorf("expired at %s", s.NotAfter.UTC().Format(time.RFC3339))
+	}
+	return nil
+}

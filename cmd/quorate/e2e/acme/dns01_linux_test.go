@@ -82,7 +82,7 @@ func manualsCommand(t *testing.T, primary *bind) string {
 	}
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "az"), `#!/bin/sh -e
-[ "$1" != login ] || exit 0
+[ "$1" != login ] && [ "$5" != update ] || exit 0
 case $5 in add-record) change=add ;; remove-record) change=delete ;; esac
 printf 'server `+primary.ip+`\nzone %s\nupdate %s %s.%s 10 TXT "%s"\nsend\n' "$9" $change "${11}" "$9" "${12#--value=}" | nsupdate -k `+primary.keyFile+"\n")
 	text := strings.Replace(string(script[1]), "zone=example.org", "PATH="+dir+":$PATH\nzone="+siteZone, 1)

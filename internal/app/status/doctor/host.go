@@ -126,6 +126,8 @@ func (x *report) checkExpiry(chains map[string]certfile.Summary, soon func(what,
 	for _, file := range slices.Sorted(maps.Keys(chains)) {
 		chain := chains[file]
 		switch left := chain.NotAfter.Sub(now); {
+		case now.Before(chain.Leaf.NotBefore):
+			x.fail("certificate "+file, "%v. Check this host's clock, or replace the file", chain.CheckValid(now))
 		case left <= 0:
 			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), problem.For(problem.CertificateExpires, problem.CauseExpired).Advice(true))
 		case chain.IsExpiring(now):

@@ -205,7 +205,7 @@ func (x *report) checkSessions(cookies map[fsm.Path]string) {
 // checkCookieConflicts warns about the workers that set their affinity cookie themselves.
 func (x *report) checkCookieConflicts(cookies map[fsm.JVMRoute]string) {
 	for _, worker := range slices.Sorted(maps.Keys(cookies)) {
-		x.warn("cookie of "+string(worker), "the application sets %[1]s itself, so quorate does not use it as an affinity cookie. "+
+		x.warn("cookie of "+string(worker), "the application sets %[1]s itself, so quorate uses another name for the affinity cookie. "+
 			"If it carries the route, write route_cookie: %[1]s in shared.applications. Otherwise choose another name for affinity_cookie", cookies[worker])
 	}
 }

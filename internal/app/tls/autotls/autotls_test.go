@@ -146,6 +146,28 @@ func TestTransportSendsNothingBeforeRetryAfter(t *testing.T) {
 	}
 }
 
+func TestSuccessfulResponseDelaysThePollByAtMostAMinute(t *testing.T) {
+	ca := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Retry-After", r.URL.Path[1:])
+	}))
+	defer ca.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(ca.Certificate())
+	transport := newCATransport(roots)
+	defer transport.base.CloseIdleConnections()
+	for seconds, want := range map[string]time.Duration{"30": 30 * time.Second, "86400": time.Minute} {
+		before := time.Now()
+		response, err := transport.client().Get(ca.URL + "/" + seconds)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+		if transport.retryAfter.Before(before.Add(want)) || transport.remainingWait() > want {
+			t.Errorf("%s: a wait of %s", seconds, transport.remainingWait())
+		}
+	}
+}
+
 func TestWrongDirectoryURLNamesTheSetting(t *testing.T) {
 	ca := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

@@ -57,6 +57,7 @@ func (t *task) authorize(ctx context.Context, account acme.Account, url string) 
 			return err
 		}
 	}
+	t.markPublished()
 	if err = t.awaitValidation(ctx, account, url, challenge); errors.As(err, new(validationError)) {
 		r.ClearOrder()
 		// Once the validation has failed, some CAs list only the challenge that they have tried.

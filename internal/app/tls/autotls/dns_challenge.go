@@ -3,6 +3,7 @@ package autotls
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -79,7 +80,33 @@ func (t *task) publishTXT(ctx context.Context) error {
 	if err := t.changeTXT(ctx, wanted, solver.Add); err != nil {
 		return err
 	}
-	return solver.Await(ctx, wanted)
+	if err := solver.Await(ctx, wanted); err != nil {
+		return err
+	}
+	t.markPublished()
+	t.awaitSibling(ctx, solver.MaxWait())
+	return nil
+}
+
+// siblingOf returns the other host whose challenge has the same DNS name: a wildcard's apex, or the reverse.
+func siblingOf(host string) string {
+	if apex, isWildcard := strings.CutPrefix(host, "*."); isWildcard {
+		return apex
+	}
+	return "*." + host
+}
+
+// awaitSibling waits until the sibling's value is visible too. The CA's resolver caches the values that it
+// gets for the first validation, and would use them for the second.
+func (t *task) awaitSibling(ctx context.Context, limit time.Duration) {
+	if t.sibling == nil {
+		return
+	}
+	select {
+	case <-t.sibling.published.Done():
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
 }
 
 // deleteLeftoverTXT ends every task. It returns only an error of the Raft log.

@@ -148,6 +148,41 @@ func TestNextLeaderContinuesADNSChallenge(t *testing.T) {
 	}
 }
 
+// The CA's resolver would otherwise cache the first value alone.
+func TestWildcardAndApexArePublishedBeforeEitherIsValidated(t *testing.T) {
+	hosts := []string{testWildcard, "a." + testHost, "b." + testHost, "c." + testHost, "d." + testHost, testHost}
+	l, s := newDNSLeader(t, hosts...)
+	l.configure(func(a *fsm.ACMESettings) { a.Challenges = []string{DNS01} })
+	recording := &apexSolver{testSolver: s}
+	l.cfg.DNSSolver = func() (DNSSolver, error) { return recording, nil }
+	l.start()
+	for _, host := range hosts {
+		l.awaitCertificate(host)
+	}
+}
+
+// An apexSolver is slow to add the second value for testHost, and fails the test if the CA has validated
+// the first one by then.
+type apexSolver struct {
+	*testSolver
+	values atomic.Int64
+}
+
+func (s *apexSolver) Add(_ context.Context, r dns01.Record) error {
+	if r.Name == "_acme-challenge."+testHost && s.values.Add(1) == 2 {
+		s.l.awaitCertificate("a." + testHost)
+		s.l.awaitCertificate("d." + testHost) // starts only when another task has ended
+		for _, host := range []string{testHost, testWildcard} {
+			if s.l.cfg.Store.state().ACMERecord(host).Chain != "" {
+				s.l.Errorf("%s was validated first", host)
+			}
+		}
+	}
+	return s.l.ca.AddTXT(r.Name, r.Value)
+}
+
+func (*apexSolver) Delete(context.Context, dns01.Record) error { return nil }
+
 func TestFailedDeletionBlocksNoCertificateAndIsRetried(t *testing.T) {
 	l, s := newDNSLeader(t, testWildcard)
 	s.failsDelete.Store(true)

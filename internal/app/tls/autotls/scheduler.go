@@ -19,7 +19,8 @@ const (
 )
 
 // A scheduler runs the tasks of one term as leader, at most one per record. No task waits for
-// another, except that orders need a registered account.
+// another, except that orders need a registered account, and that a wildcard and its apex publish their TXT
+// values together.
 type scheduler struct {
 	*Manager
 	running  map[string]*runningTask // by host
@@ -132,14 +133,21 @@ func (s *scheduler) startableTasks(r *round) (tasks []*task) {
 		tasks = append(tasks, r.newTask(account, (*task).updateAccount))
 	}
 	for _, record := range r.dueHosts() {
-		if room <= 0 || s.running[record.Host] != nil {
+		sibling := slices.IndexFunc(tasks, func(t *task) bool { return t.record.Host == siblingOf(record.Host) })
+		if (room <= 0 && sibling < 0) || s.running[record.Host] != nil {
 			continue
 		}
 		step := (*task).checkRenewalInfo
 		if r.needsOrder(record) {
 			step = (*task).obtain
 		}
-		tasks, room = append(tasks, r.newTask(record, step)), room-1
+		t := r.newTask(record, step)
+		if sibling >= 0 {
+			t.sibling = tasks[sibling]
+			t.sibling.sibling = t
+		}
+		tasks = append(tasks, t)
+		room--
 	}
 	return append(tasks, s.cleanUpTasks(r, tasks)...)
 }

@@ -32,11 +32,17 @@ type task struct {
 	client    *acme.Client
 	transport *caTransport
 	resumed   bool // an earlier attempt has created the order
+
+	// published is done once the task's TXT value is visible, or the attempt needs none. See awaitSibling.
+	published     context.Context
+	markPublished context.CancelFunc
+	sibling       *task // the task of the same round whose challenge has the same DNS name, or nil
 }
 
 func (r *round) newTask(record fsm.ACMERecord, step func(*task, context.Context) error) *task {
 	t := &task{round: r, record: record, step: step}
 	t.lastRevision.Store(int64(record.Revision))
+	t.published, t.markPublished = context.WithCancel(context.Background())
 	return t
 }
 
@@ -65,6 +71,7 @@ func (t *task) run(ctx context.Context) error {
 
 // attempt calls the step with a client for the CA. If it fails, attempt stores the error and the backoff.
 func (t *task) attempt(ctx context.Context) error {
+	defer t.markPublished()
 	roots, err := t.cfg.RootCAs()
 	t.lifetime, t.transport = ctx, newCATransport(roots)
 	defer t.transport.base.CloseIdleConnections()

@@ -16,6 +16,10 @@ const (
 	requestTimeout   = 30 * time.Second
 	maxResponseBytes = 256 << 10
 	maxRetryAfter    = 7 * 24 * time.Hour // the longest rate limit of public CAs
+
+	// maxPollWait limits the Retry-After of a successful response, which is only an estimate (RFC 8555,
+	// section 7.5.1). Some CAs ask for a day, and then finish within minutes.
+	maxPollWait = time.Minute
 )
 
 // A caTransport carries the requests of one task, and honors Retry-After. The ACME client does not
@@ -51,10 +55,12 @@ func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	now := time.Now()
-	t.retryAfter = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now))
+	wait := parseRetryAfter(response.Header.Get("Retry-After"), now)
+	t.retryAfter = now.Add(wait)
 	t.refusal = nil
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
 	if response.StatusCode < 400 {
+		t.retryAfter = now.Add(min(wait, maxPollWait))
 		return response, nil
 	}
 	body, _ := io.ReadAll(response.Body) // the status is enough if the body is incomplete

@@ -38,7 +38,8 @@ type testServer struct {
 
 	mu      sync.Mutex
 	records []dns.RR
-	rcode   int // if set, the response to everything
+	rcode   int    // if set, the response to everything
+	broken  string // if set, SOA queries for this name fail
 	asked   []string
 }
 
@@ -113,6 +114,10 @@ func (s *testServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	q := query.Question[0]
 	s.asked = append(s.asked, q.Name)
 	response := new(dns.Msg).SetRcode(query, s.rcode)
+	if q.Name == s.broken && q.Qtype == dns.TypeSOA {
+		w.WriteMsg(response.SetRcode(query, dns.RcodeServerFailure))
+		return
+	}
 	response.Authoritative = true
 	owner := q.Name
 	isOwner := func(rr dns.RR) bool { return rr.Header().Name == owner }
@@ -196,6 +201,25 @@ func TestLocateFollowsOnlyADelegation(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A resolver follows the host's CNAME, here to a load balancer that does not respond to SOA queries.
+func TestLocateSkipsAnAliasThatDoesNotResolve(t *testing.T) {
+	d := startDNS(t, "www.shop.example. CNAME lb.other.test.")
+	d.resolver.mu.Lock()
+	d.resolver.broken = "www.shop.example."
+	d.resolver.mu.Unlock()
+	if found, err := d.inspect(t.Context(), "_acme-challenge.www.shop.example."); found.zone != "shop.example." {
+		t.Errorf("got %+v and %v", found, err)
+	}
+
+	// A name that is no alias can be a zone whose servers are down, so its parent would be a guess.
+	d = startDNS(t, "www.shop.example. NS ns.other.test.")
+	d.resolver.mu.Lock()
+	d.resolver.broken = "www.shop.example."
+	d.resolver.mu.Unlock()
+	_, err := d.Locate(t.Context(), "www.shop.example")
+	wantError(t, err, "SERVFAIL")
 }
 
 func TestLocateNamesWhatFails(t *testing.T) {
@@ -372,7 +396,8 @@ const bindKey = "key \"Quorate\" {\r\n\talgorithm hmac-sha256;\r\n\tsecret \"c2V
 
 func TestParseKey(t *testing.T) {
 	const knotKey = "# hmac-sha256:quorate:c2VjcmV0\nkey:\n  - id: quorate\n    algorithm: hmac-sha256\n    secret: c2VjcmV0\n"
-	for _, text := range []string{bindKey, knotKey, "HMAC-SHA256:quorate.:c2VjcmV0\r\n", `key quorate { secret c2VjcmV0; algorithm "hmac-sha256"; };`} {
+	for _, text := range []string{bindKey, knotKey, "HMAC-SHA256:quorate.:c2VjcmV0\r\n", `key quorate { secret c2VjcmV0; algorithm "hmac-sha256"; };`,
+		`key quorate { secret "c2Vj cmV0"; algorithm hmac-sha256; };`} {
 		if key, err := ParseKey(text); err != nil || *key != (Key{"quorate.", "hmac-sha256.", "c2VjcmV0"}) {
 			t.Errorf("%q: got %+v and %v", text, key, err)
 		}

@@ -23,7 +23,7 @@ var (
 	// The output of BIND's tsig-keygen.
 	keyStatement    = regexp.MustCompile(`(?m)^\s*key\s+"?([^\s"{]+)"?\s*\{([^}]*)\}`)
 	algorithmOption = regexp.MustCompile(`algorithm\s+"?([^\s";]+)`)
-	secretOption    = regexp.MustCompile(`secret\s+"?([^\s";]+)`)
+	secretOption    = regexp.MustCompile(`secret\s+"?([^";]+)`)
 
 	// The argument of nsupdate -y. Knot's keymgr prints it as a comment.
 	keyLine = regexp.MustCompile(`(?im)^[# \t]*(hmac-[^\s:]+):([^\s:]+):(\S+)\s*$`)
@@ -41,7 +41,8 @@ func ParseKey(text string) (*Key, error) {
 		if algorithm == nil || secret == nil {
 			return nil, errors.New("the key needs an algorithm and a secret")
 		}
-		return newKey(name, algorithm[1], secret[1])
+		// Older tools of BIND print a long secret with a space in it.
+		return newKey(name, algorithm[1], strings.Join(strings.Fields(secret[1]), ""))
 	case len(statements) == 0 && len(lines) == 1:
 		return newKey(lines[0][2], lines[0][1], lines[0][3])
 	}

@@ -85,7 +85,9 @@ func (s *Solver) inspect(ctx context.Context, name string) (nameInfo, error) {
 func (s *Solver) enclosingZone(ctx context.Context, name string) (string, error) {
 	for zone := name; zone != ""; zone = parentOf(zone) {
 		response, err := s.resolve(ctx, zone, dns.TypeSOA)
-		if err != nil {
+		if err != nil && s.isAlias(ctx, zone) {
+			continue // the resolver has failed at the alias's target, and an alias is never a zone
+		} else if err != nil {
 			return "", err
 		}
 		if hasRecord(response.Answer, zone, dns.TypeSOA) {
@@ -93,6 +95,12 @@ func (s *Solver) enclosingZone(ctx context.Context, name string) (string, error)
 		}
 	}
 	return "", fmt.Errorf("the resolvers know no zone that contains %s: check acme.dns.resolvers", withoutDot(name))
+}
+
+// isAlias reports whether a name has a CNAME record. A resolver does not follow it for this query.
+func (s *Solver) isAlias(ctx context.Context, name string) bool {
+	response, err := s.resolve(ctx, name, dns.TypeCNAME)
+	return err == nil && aliasTarget(response, name) != ""
 }
 
 // ask queries a zone's servers for the SOA record of a name. If none responds, as behind a firewall,

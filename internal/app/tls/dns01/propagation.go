@@ -18,8 +18,9 @@ const (
 	// maxSilentPolls is how often in a row a server can fail before the others suffice. The CA skips it too.
 	maxSilentPolls = 3
 
-	laggingAdvice = "for a slow server, raise acme.dns.propagation_timeout; if the CA sees another view of the zone, set acme.dns.resolvers"
-	silentAdvice  = "if this replica cannot reach the name servers, set acme.dns.propagation_delay"
+	laggingAdvice = "for a slow server, raise acme.dns.propagation_timeout; if the CA sees another view of the zone, " +
+		"set acme.dns.resolvers, or acme.dns.propagation_delay if this server chooses the view by the client's address"
+	silentAdvice = "if this replica cannot reach the name servers, set acme.dns.propagation_delay"
 )
 
 // Await waits until all name servers of the record's zone that respond have its value.

@@ -25,11 +25,27 @@ func (x certificateIndex) add(cert tls.Certificate) {
 		names = append(names, ip.String())
 	}
 	for _, name := range names {
-		name = strings.ToLower(name)
-		if !slices.ContainsFunc(x[name], func(other *tls.Certificate) bool { return sameKeyType(other, &cert) }) {
-			x[name] = append(x[name], &cert)
-		}
+		x.addName(strings.ToLower(name), &cert)
 	}
+}
+
+func (x certificateIndex) addName(name string, cert *tls.Certificate) {
+	if !slices.ContainsFunc(x[name], func(other *tls.Certificate) bool { return sameKeyType(other, cert) }) {
+		x[name] = append(x[name], cert)
+	}
+}
+
+// wildcardOf returns the wildcard that matches a name, or the name if it has only one label.
+func wildcardOf(name string) string {
+	if _, domain, ok := strings.Cut(name, "."); ok {
+		return "*." + domain
+	}
+	return name
+}
+
+// covers reports whether a certificate has the name, which is in lower case, or its wildcard.
+func (x certificateIndex) covers(name string) bool {
+	return len(x[name]) > 0 || len(x[wildcardOf(name)]) > 0
 }
 
 // sameKeyType reports whether every client that supports the key of a also supports that of b.
@@ -50,13 +66,9 @@ func sameKeyType(a, b *tls.Certificate) bool {
 // supports: for the exact name, else for the wildcard, else the default. The index must not be empty.
 func (x certificateIndex) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := strings.ToLower(hello.ServerName)
-	wildcard := name
-	if _, domain, ok := strings.Cut(name, "."); ok {
-		wildcard = "*." + domain
-	}
 	unnamed := *hello
 	unnamed.ServerName = "" // the index has matched the name; SupportsCertificate only needs to check the key
-	for _, key := range [...]string{name, wildcard, defaultName} {
+	for _, key := range [...]string{name, wildcardOf(name), defaultName} {
 		for _, cert := range x[key] {
 			if unnamed.SupportsCertificate(cert) == nil {
 				return cert, nil

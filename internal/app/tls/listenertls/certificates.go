@@ -1,13 +1,13 @@
 package listenertls
 
 import (
-	"bytes"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/filewatch"
@@ -22,26 +22,21 @@ import (
 //
 //	files ──reload──► key pairs, CAs ──rebuild──► listener ◄──GetConfigForClient── handshake
 //
-// If a file is invalid, its previous contents stay in use. Once the replica is running, only one
+// If a file is invalid, or clients would reject it, its previous contents stay in use. Once the replica is running, only one
 // goroutine calls the methods that change it.
 type Certificates struct {
 	log          *slog.Logger
+	started      time.Time
 	pairs        map[config.Certificate]*keyPair
 	clientTrusts map[clientca.Source]*clientTrust
 	listeners    map[string]*listenerTLS // by configuration key
 	sections     map[string]*Section     // by configuration key; see Watch
+	traffic      []*listenerTLS          // does not change once the replica is running
 	Tickets      *tlstickets.Keyring     // for traffic listeners
 
 	chains   atomic.Pointer[map[string]certfile.Summary] // all certificates in use, by file
 	crls     atomic.Pointer[map[string]*clientca.CRL]    // see crlsByFile
 	failures atomic.Pointer[[]filewatch.Files]           // those whose latest version could not be loaded
-}
-
-// keyPair is a certificate chain and its private key.
-type keyPair struct {
-	filewatch.Files
-	source config.Certificate
-	cert   tls.Certificate
 }
 
 // tlsFiles lists the files of one listener. The first pair is the default for clients that send no
@@ -59,12 +54,14 @@ type listenerTLS struct {
 	base    *tls.Config    // settings that do not come from files
 	acme    *autotls.Store // nil unless the listener has tls.acme
 	current atomic.Pointer[tls.Config]
+	names   atomic.Pointer[servedNames]
 }
 
 // New returns a Certificates without listeners.
 func New(log *slog.Logger) *Certificates {
 	return &Certificates{
 		log:          log,
+		started:      time.Now(),
 		pairs:        map[config.Certificate]*keyPair{},
 		clientTrusts: map[clientca.Source]*clientTrust{},
 		Tickets:      tlstickets.NewKeyring(),
@@ -205,6 +202,7 @@ func (c *Certificates) rebuild() {
 			index.add(c.pairs[k].cert)
 			usedPairs[k] = true
 		}
+		l.names.Store(c.addFormerNames(index, l.files.pairs))
 		if l.files.verifiesClients() {
 			c.clientTrusts[l.files.clients].applyTo(t)
 			usedTrusts[l.files.clients] = true
@@ -223,17 +221,6 @@ func (c *Certificates) rebuild() {
 		chains[k.CertFile] = certfile.Summarize(&p.cert)
 	}
 	c.chains.Store(&chains)
-}
-
-// load reads the key pair and reports whether the certificate has changed.
-func (p *keyPair) load() (changed bool, err error) {
-	cert, err := p.source.Files().Load()
-	if err != nil {
-		return false, err
-	}
-	changed = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
-	p.cert = cert
-	return changed, nil
 }
 
 // Reconfigure switches the listeners to the files that cfg names. On error, no listener is changed.

@@ -54,6 +54,7 @@ func (c *Certificates) ConfigureTraffic(out *proxy.Listener, cfg *config.Config,
 	if err != nil {
 		return err
 	}
+	c.traffic = append(c.traffic, c.listeners[key])
 	if t.ACME {
 		c.listeners[key].acme = acme
 	}

@@ -68,6 +68,20 @@ func (c *Certificates) Watch(s *Section, use func(Contents) error) {
 	c.rebuild()
 }
 
+// CheckSuccessors returns an error if one of the sections, which can be nil, would replace a valid
+// certificate with one that peers reject.
+func (c *Certificates) CheckSuccessors(sections ...*Section) error {
+	for _, s := range sections {
+		if s == nil || c.sections[s.key] == nil {
+			continue
+		}
+		if err := checkSuccessor(s.pair.CertFile, c.sections[s.key].contents.Certificate, s.contents.Certificate); err != nil {
+			return fmt.Errorf("%s: %w; restore the previous file, or reload when this one is valid", s.key, err)
+		}
+	}
+	return nil
+}
+
 func (s *Section) read() (Contents, error) {
 	var contents Contents
 	if s.pair.CertFile != "" {
@@ -97,6 +111,9 @@ func (s *Section) reload() (changed bool, err error) {
 	hasNewChain := !slices.EqualFunc(next.chain(), s.contents.chain(), bytes.Equal)
 	if !hasNewCAs && !hasNewChain {
 		return false, nil
+	}
+	if err := checkSuccessor(s.pair.CertFile, s.contents.Certificate, next.Certificate); err != nil {
+		return false, err
 	}
 	if hasNewCAs { // a bundle that is cut short still loads, but without its last CAs
 		if err := certfile.CheckComplete(s.caFile); err != nil {
