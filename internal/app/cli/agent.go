@@ -82,7 +82,7 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 	f.DurationVar(&a.StatusInterval, "status-interval", 5*time.Second, "time between reports of the load factor")
 	f.DurationVar(&a.Idle, "idle", 0, "before stopping, serve existing sessions until there has been no request for this time")
 	f.DurationVar(&a.StopTimeout, "stop-timeout", 25*time.Second, "maximum duration of the drain, including --idle")
-	f.StringVar(&g.tokenFile, "token-file", "", "`FILE` that contains a token from mcmp.tokens_file")
+	f.StringVar(&g.workerTokenFile, "token-file", "", "`FILE` that contains a token from mcmp.tokens_file")
 	f.StringVar(&copyTo, "copy-to", "", "only copy this binary to `FILE`, for an init container")
 	g.addTLSFlags(f)
 	return c
@@ -219,24 +219,24 @@ func isPage(s, scheme string) bool {
 // agentCredentials implements agent.Config.Credentials. It uses the first token, so that it also accepts
 // a copy of mcmp.tokens_file.
 func (g *globals) agentCredentials() (token string, conf *tls.Config, err error) {
-	if conf, _, err = g.clientTLS(); err != nil || g.tokenFile == "" {
+	if conf, _, err = g.clientTLS(); err != nil || g.workerTokenFile == "" {
 		return "", conf, err
 	}
-	text, err := textfile.Text(g.tokenFile)
+	text, err := textfile.Text(g.workerTokenFile)
 	if err != nil {
 		return "", nil, fmt.Errorf("--token-file: %w", err)
 	}
 	for n, written := range textfile.Lines(text) {
 		line, err := workertoken.Parse(written)
 		if err != nil {
-			return "", nil, fmt.Errorf("--token-file: %s:%d: %w", g.tokenFile, n, err)
+			return "", nil, fmt.Errorf("--token-file: %s:%d: %w", g.workerTokenFile, n, err)
 		}
 		if strings.ContainsFunc(line.Token, func(r rune) bool { return r <= ' ' || r > '~' || r == '/' || r == '?' }) {
-			return "", nil, fmt.Errorf("--token-file: %s:%d: must be a token without spaces, / or ?", g.tokenFile, n)
+			return "", nil, fmt.Errorf("--token-file: %s:%d: must be a token without spaces, / or ?", g.workerTokenFile, n)
 		}
 		return line.Token, conf, nil
 	}
-	return "", nil, fmt.Errorf("--token-file: %s contains no token", g.tokenFile)
+	return "", nil, fmt.Errorf("--token-file: %s contains no token", g.workerTokenFile)
 }
 
 func (g *globals) runAgent(ctx context.Context, a agent.Config) error {

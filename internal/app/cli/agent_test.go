@@ -58,8 +58,8 @@ func TestAgentUsesTheFirstTokenOfItsFile(t *testing.T) {
 		"größe":                    invalid,
 	} {
 		g := &globals{}
-		g.tokenFile = filepath.Join(t.TempDir(), "token")
-		if err := os.WriteFile(g.tokenFile, []byte(content), 0o600); err != nil {
+		g.workerTokenFile = filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(g.workerTokenFile, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		got, _, err := g.agentCredentials()
@@ -67,5 +67,22 @@ func TestAgentUsesTheFirstTokenOfItsFile(t *testing.T) {
 			got = err.Error()
 		}
 		wantText(t, got, want)
+	}
+}
+
+func TestAgentIgnoresTheAdminTokenFile(t *testing.T) {
+	args := strings.Fields("agent --mcmp 127.0.0.1:1 --port 1 -- no-such-program")
+	for variable, want := range map[string]string{
+		"QUORATE_TOKEN_FILE":       "cannot start the command",
+		"QUORATE_AGENT_TOKEN_FILE": "--token-file",
+	} {
+		t.Run(variable, func(t *testing.T) {
+			t.Setenv(variable, filepath.Join(t.TempDir(), "missing"))
+			var out bytes.Buffer
+			run(args, nil, &out, &out)
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("got %q, want %q", &out, want)
+			}
+		})
 	}
 }

@@ -31,6 +31,8 @@ type globals struct {
 
 	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
 
+	workerTokenFile string // the agent sends this token in MCMP URLs, so it must never be tokenFile
+
 	isAddrGiven bool // addr is from --addr
 
 	noVerify bool       // --no-verify of `quorate health` and `quorate compare`
