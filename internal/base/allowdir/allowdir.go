@@ -115,6 +115,9 @@ func (p *Policy) CheckRoot(root string) error {
 // Only the exact spelling of a name is accepted, because access rules compare paths byte by byte. On
 // a file system that ignores case, /ADMIN would otherwise bypass a rule for /admin.
 func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
+	if isServletSource(name) {
+		return nil, nil, errServletSource
+	}
 	s := p.snapshot()
 	if r := s.knownRoot(root); r != nil && isPlainName(name, onWindows) {
 		if f, info, err := s.openDirectly(r, name); err != errNeedsWalk {
@@ -135,6 +138,8 @@ func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 		return nil, nil, oserr.WithoutPath(err)
 	case !isSpelledExactly(rawFS(root), name):
 		return nil, nil, fs.ErrNotExist
+	case isServletSource(filepath.ToSlash(target)):
+		return nil, nil, errServletSource
 	case info.IsDir(): // opening it would require permission to list it
 		return nil, nil, ErrDirectory
 	}
