@@ -44,6 +44,9 @@ func LoadDirectory(dir string) (*Config, error) {
 	setDefaults(root)
 
 	l.file = filepath.Join(dir, operatorFile)
+	if err := checkLinkTarget(dir, l.file); err != nil {
+		return nil, err
+	}
 	if err := l.decodeFile(root, l.file); err != nil {
 		return nil, fmt.Errorf("%w; a directory needs this file, with the sites and the other shared settings", err)
 	}
@@ -58,6 +61,9 @@ func LoadDirectory(dir string) (*Config, error) {
 			continue
 		}
 		file := filepath.Join(teamsDir, entry.Name())
+		if err := checkLinkTarget(dir, file); err != nil {
+			return nil, err
+		}
 		if err := l.decodeTeamFile(file); err != nil {
 			return nil, err
 		}
