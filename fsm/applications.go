@@ -213,7 +213,7 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 	if _, general := hosts.get(""); !general || hosts.size > 1 {
 		for _, alias := range aliases {
 			alias = Lower(alias)
-			needsBalancer := s.IsNameOfAnotherSite(alias, path, aliases, balancer)
+			needsBalancer := s.itemNeedsBalancer(alias, path, aliases, balancer)
 			consider(alias, 6, needsBalancer)
 			for dot := range len(alias) {
 				if alias[dot] == '.' {
@@ -229,6 +229,15 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 }
 
 var defaultApplication Application
+
+// itemNeedsBalancer reports whether an alias of a context is the name of a site in another balancer, or of
+// another site in its own. That site's element can have a secret for its health check.
+func (s *State) itemNeedsBalancer(alias string, path Path, aliases []string, balancer string) bool {
+	if s.Schema() >= explicitSchema && !s.hasSites(balancer) {
+		return s.SiteAt(alias, path) != nil
+	}
+	return s.IsNameOfAnotherSite(alias, path, aliases, balancer)
+}
 
 // Matches reports whether a virtual host with the given aliases in the given balancer can serve the
 // hosts of a. Unlike State.Application, it ignores more specific elements, and the alias "*" matches
@@ -274,7 +283,7 @@ func (s *State) MatchingApplications(path Path, aliases []string, balancer strin
 		visit(hosts.get(""))
 		for _, alias := range aliases {
 			alias = Lower(alias)
-			needsBalancer = s.IsNameOfAnotherSite(alias, path, aliases, balancer)
+			needsBalancer = s.itemNeedsBalancer(alias, path, aliases, balancer)
 			visit(hosts.get(alias))
 			for dot := range len(alias) {
 				if alias[dot] == '.' {

@@ -92,3 +92,29 @@ func TestSiteHostsMustMatchExactly(t *testing.T) {
 		}
 	}
 }
+
+func TestItemOfASiteAppliesOnlyInItsBalancer(t *testing.T) {
+	for _, schema := range []uint16{explicitSchema - 1, explicitSchema} {
+		s := stages(t, schema)
+		c := prodSites(s, "p.example")
+		c.Settings.Applications = []Application{
+			{Context: "/shop", Hosts: []string{"p.example", "q.example"}},
+			{Context: "/shop", Hosts: []string{"p.example"}, Balancer: "beta"},
+		}
+		s = mustAccept(t, s, c)
+		for _, x := range []struct {
+			alias, balancer string
+			hasItem         bool
+		}{
+			{"p.example", "prod", true},
+			{"p.example", "beta", true},
+			{"q.example", "laptops", true},
+			{"p.example", "laptops", schema < explicitSchema},
+		} {
+			item := s.Application("/shop", []string{x.alias}, x.balancer)
+			if hasItem := len(item.Hosts) > 0; hasItem != x.hasItem {
+				t.Errorf("schema %d, %+v: got %+v", schema, x, item)
+			}
+		}
+	}
+}
