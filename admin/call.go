@@ -153,6 +153,9 @@ func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, er
 		command.Source = c.source()
 		command.By = c.user.name
 		command.Reason = reason
+		if c.user.role == roleDeploy {
+			c.state.MarkForTeam(&command)
+		}
 		var result fsm.Result
 		result, index, err = operate.Propose(c.ctx, command)
 		if err != nil {

@@ -108,6 +108,24 @@ func TestDeployTokenEndsOnlyTheHoldsOfItsBalancersTokens(t *testing.T) {
 	}
 }
 
+func TestDeployTokenEndsTheHoldOfItsRevokedPredecessor(t *testing.T) {
+	const body = `{"context": "prod.example/cart"}`
+	for _, predecessor := range []string{"prod-ci", "admin"} {
+		a := newDeployAPI(t)
+		a.callAs(predecessor, "POST /api/v1/contexts/hold", body).wantStatus(200)
+		if err := a.SetTokens([]Token{deployToken("successor", "prod"), deployToken("stage-ci", "stage")}); err != nil {
+			t.Fatal(err)
+		}
+		a.callAs("stage-ci", "POST /api/v1/contexts/release", body).wantBeyondScope("belongs to the balancer prod")
+		got := a.callAs("successor", "POST /api/v1/contexts/release", body)
+		if predecessor == "admin" {
+			got.wantBeyondScope("was set by admin")
+		} else {
+			got.wantStatus(200)
+		}
+	}
+}
+
 func TestDeployTokenCannotEndAnOperatorsHoldUnderAnotherName(t *testing.T) {
 	f := newDeployAPI(t).cluster
 	hold := fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "admin", Alias: "www.prod.example", Context: "/cart"}

@@ -84,7 +84,7 @@ func (s deployScope) checkApplication(host string, path fsm.Path) string {
 	storedHost := s.state.AppHoldAlias(fsm.Lower(host), path)
 	for _, h := range s.state.AppHolds() {
 		isAffected := h.Path == path && (h.Alias == storedHost || h.Alias == fsm.Lower(host))
-		if isAffected && !s.isOwnToken(h.Hold.By) {
+		if isAffected && !h.Hold.IsByTeam() && !s.isOwnToken(h.Hold.By) {
 			return fmt.Sprintf("the %s of %s on all workers was set by %s, which is not a deploy token of that balancer; ask an operator to release it",
 				h.Hold.Mode, name, h.Hold.By)
 		}
@@ -100,7 +100,8 @@ func (s deployScope) siteAdvice() string {
 	return "name the workers, or one of its own sites, as in --context " + sites[0].Hosts[0] + sites[0].Path
 }
 
-// isOwnToken reports whether a name is that of a deploy token of the balancer.
+// isOwnToken reports whether a name is that of a deploy token of the balancer. Before schema
+// version 10, a hold has only that name.
 func (s deployScope) isOwnToken(name string) bool {
 	isStored := slices.ContainsFunc(s.state.Tokens(), func(t *fsm.Token) bool { return t.Name == name && t.Balancer == s.balancer })
 	isInFile := slices.ContainsFunc(s.fileTokens, func(t Token) bool { return t.Name == name && t.Balancer == s.balancer })

@@ -12,11 +12,15 @@ type commandMarks struct {
 	isForOneVersion bool // see Command.SetForOneVersion
 
 	idle int64 // see Command.SetIdle
+
+	isByTeam bool // see State.MarkForTeam
 }
 
 func (m *commandMarks) write(w *writer) {
 	optional := 0 // the optional elements are written up to the last one that is set
 	switch {
+	case m.isByTeam:
+		optional = 3
 	case m.idle != 0:
 		optional = 2
 	case m.isForOneVersion:
@@ -32,10 +36,13 @@ func (m *commandMarks) write(w *writer) {
 	if optional > 1 {
 		w.int(m.idle)
 	}
+	if optional > 2 {
+		w.bool(m.isByTeam)
+	}
 }
 
 func (m *commandMarks) read(r *reader) {
-	optional := r.arrayWithUpTo(3, 2)
+	optional := r.arrayWithUpTo(3, 3)
 	m.isForZone = r.bool()
 	m.hidden.isRollback = r.bool()
 	m.hidden.mode = HoldMode(r.boundedInt(int64(HoldAll)))
@@ -44,5 +51,8 @@ func (m *commandMarks) read(r *reader) {
 	}
 	if optional > 1 {
 		m.idle = r.int()
+	}
+	if optional > 2 {
+		m.isByTeam = r.bool()
 	}
 }

@@ -43,6 +43,7 @@ const (
 	ownerOperator
 	ownerRollout
 	ownerZone // an operator has set it on all workers of a zone, or may have before schema version 8
+	ownerTeam // a deploy token has set it on all workers of an application
 )
 
 // A Node is a worker with its virtual hosts and contexts. It is immutable: every change creates a

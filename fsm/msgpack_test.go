@@ -127,6 +127,7 @@ func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 		{6, Command{Op: OpRememberHosts}},
 		{6, Command{Op: OpForgetHosts}},
 		{10, Command{Op: OpDrain, marks: commandMarks{idle: 1}}},
+		{10, Command{Op: OpHold, marks: commandMarks{isByTeam: true}}},
 	} {
 		for version := uint16(1); version <= SchemaVersion; version++ {
 			if why := raisedState(t, version).NotYet(&c.command); (why == "") != (version >= c.since) {

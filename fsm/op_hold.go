@@ -139,6 +139,8 @@ func (t applier) ownerOfHold() holdOwner {
 		return ownerRollout
 	case t.isForZone():
 		return ownerZone
+	case t.c.marks.isByTeam && t.targetsAllWorkers(t.c):
+		return ownerTeam
 	}
 	return ownerOperator
 }

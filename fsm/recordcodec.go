@@ -67,7 +67,7 @@ func (h *Hold) read(r *reader) {
 	h.Since = r.int()
 	h.All = optional > 0 && r.bool()
 	if optional > 1 {
-		h.owner = holdOwner(r.boundedInt(int64(ownerZone)))
+		h.owner = holdOwner(r.boundedInt(int64(ownerTeam)))
 	}
 	if optional > 2 {
 		h.hidden.read(r)

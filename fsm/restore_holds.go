@@ -57,7 +57,7 @@ func (h Hold) toCommand(c Command) Command {
 	if h.Mode == HoldAll {
 		c.Op = OpHold
 	}
-	c.marks = commandMarks{isForZone: h.owner == ownerZone, hidden: h.hidden.defeat, idle: h.Idle}
+	c.marks = commandMarks{isForZone: h.owner == ownerZone, hidden: h.hidden.defeat, idle: h.Idle, isByTeam: h.IsByTeam()}
 	return c
 }
 

@@ -29,6 +29,8 @@ func (c *Command) unsupportedField(version uint16) string {
 	switch op := c.Op.definition(); {
 	case c.marks.idle != 0 && version < drainIdleSchema:
 		return "the idle time of a drain is new: " + upgradeAdvice
+	case c.marks.isByTeam && version < teamHoldSchema:
+		return "the team of a hold is new: " + upgradeAdvice
 	case version < 9:
 		return c.unsupportedFieldBefore9(version)
 	case op.isTooNewFor(version):
