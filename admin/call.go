@@ -146,6 +146,13 @@ func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, er
 	if err := c.checkScope(commands...); err != nil {
 		return 0, err
 	}
+	if c.user.role == roleDeploy {
+		c.server.deployMu.Lock()
+		defer c.server.deployMu.Unlock()
+		if err := c.checkShare(commands); err != nil {
+			return 0, err
+		}
+	}
 	operate := &c.server.cfg.Operate
 	for _, command := range commands {
 		command.Origin = fsm.FromOperator

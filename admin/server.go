@@ -201,6 +201,7 @@ type Server struct {
 	http       *http.Server
 	streams    context.Context // canceled at shutdown to end streaming responses
 	settingsMu sync.Mutex      // serializes changes to the settings
+	deployMu sync.Mutex // serializes the changes of deploy tokens; see checkShare
 }
 
 // Open binds the listen address. Requests are not served until Run is called.

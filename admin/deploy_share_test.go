@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestDeployTokenTakesAtMostHalfOfWhatOthersLeave(t *testing.T) {
+	page := strings.Repeat("x", fsm.MaxPage)
+	for what, c := range map[string]struct {
+		command       func(balancer string, path fsm.Path) fsm.Command
+		first, second int // how many the first and the second balancer get
+	}{
+		"bytes of maintenance pages": {func(balancer string, path fsm.Path) fsm.Command {
+			return fsm.Command{Op: fsm.OpHold, Alias: balancer + ".example", Context: path, Page: page}
+		}, 8, 4},
+		"unfinished rollouts": {func(balancer string, path fsm.Path) fsm.Command {
+			r := fsm.Rollout{Alias: balancer + ".example", Path: path, Balancer: balancer, Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+			return r.Command(fsm.RolloutStart, fsm.Figures{})
+		}, 50, 25},
+	} {
+		t.Run(what, func(t *testing.T) {
+			a := newDeployAPI(t)
+			paths := 0
+			propose := func(user caller, balancer string) error {
+				paths++
+				request := &call{server: a.Server, request: httptest.NewRequest("POST", "/", nil), ctx: t.Context(), state: a.cluster.state(), user: user}
+				_, err := request.propose("", c.command(balancer, fsm.Path(fmt.Sprint("/cart/", paths))))
+				return err
+			}
+			fill := func(balancer string, share int) {
+				team := caller{name: "ci", role: roleDeploy, balancer: balancer}
+				for range share {
+					if err := propose(team, balancer); err != nil {
+						t.Fatal(err)
+					}
+				}
+				wantContains(t, fmt.Sprint(propose(team, balancer)), what+", but its share")
+			}
+			fill("prod", c.first)
+			fill("stage", c.second)
+			if err := propose(caller{name: "admin", role: roleAdmin}, "prod"); err != nil {
+				t.Errorf("the operator: %v", err)
+			}
+			// A balancer that is above its share can still do what takes no more of it.
+			a.callAs("prod-ci", "POST /api/v1/workers/prod-blue/drain", `{}`).wantStatus(200)
+		})
+	}
+}
