@@ -8,10 +8,17 @@ imagePullSecrets: []
 clusterDomain: cluster.local
 # A Secret whose key "secret" holds the output of `quorate secret`. Required with `helm template` and Argo CD.
 existingSecret: ""
-# quorate's configuration, merged over the chart's defaults.
+# quorate's configuration, merged over the chart's defaults. It must say who can register a worker:
+# set mcmp.tokens_file or mcmp.allowed_cidrs.
 config: {}
 # Secrets, such as TLS certificates. Each is mounted at /etc/quorate/secrets/NAME.
 secretMounts: []
+# Further items of the pod's volumes and initContainers, and of its container's volumeMounts, env and envFrom.
+extraVolumes: []
+extraVolumeMounts: []
+extraInitContainers: []
+extraEnv: []
+extraEnvFrom: []
 service:
   type: ClusterIP
   annotations: {}

@@ -20,7 +20,7 @@ func TestAgentDeployment(t *testing.T) {
 	if out, err := exec.Command("sh", "-c", `python3 image.py localhost/shop:dev "$SHOP_ROOT" / 65532 | ctr -n k8s.io images import -`).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --set image.repository=localhost/quorate")
 	awaitHealthy(t, 3)
 	example, err := os.ReadFile("../agent/deployment.yaml")
 	if err != nil {

@@ -125,7 +125,7 @@ func TestArbitraryUserWithMutualTLS(t *testing.T) {
 	useNamespace(t, "arbitrary")
 	flags := createAdminSecret(t)
 	run(t, "kubectl create serviceaccount proxy")
-	run(t, "helm install quorate ../helm --values testdata/arbitrary-user.yaml --values testdata/admin-tls.yaml --values testdata/client-auth.yaml "+
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --values testdata/arbitrary-user.yaml --values testdata/admin-tls.yaml --values testdata/client-auth.yaml "+
 		"--set image.repository=localhost/quorate,serviceAccountName=proxy")
 	awaitHealthy(t, 3, flags)
 	checkProcessIDs(t, 1000680000, 0)
@@ -135,7 +135,7 @@ func TestArbitraryUserWithMutualTLS(t *testing.T) {
 func TestUpgradeToArbitraryUserWithTLS(t *testing.T) {
 	useNamespace(t, "converted")
 	flags := createAdminSecret(t)
-	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --set image.repository=localhost/quorate")
 	before := awaitHealthy(t, 3)
 	checkProcessIDs(t, 65532, 65532)
 	run(t, "helm upgrade quorate ../helm --reuse-values --values testdata/arbitrary-user.yaml --values testdata/admin-tls.yaml")
@@ -146,13 +146,27 @@ func TestUpgradeToArbitraryUserWithTLS(t *testing.T) {
 	}
 }
 
+func TestStaticFilesFromAnExtraVolume(t *testing.T) {
+	useNamespace(t, "extras")
+	run(t, "kubectl create configmap assets --from-literal site.css=body{}")
+	_, version, _ := strings.Cut(run(t, "helm show chart ../helm"), "appVersion:")
+	image := "localhost/quorate:" + strings.Fields(version)[0]
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --values testdata/extras.yaml "+
+		"--set image.repository=localhost/quorate,extraInitContainers[0].image=%s", image)
+	awaitHealthy(t, 3)
+	address := run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}")
+	if got := run(t, "curl --silent --fail --retry 10 --retry-all-errors http://%s/static/site.css", address); got != "body{}" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestCustomValues(t *testing.T) {
 	useNamespace(t, "custom")
 	cert, key := e2ekit.WriteCertificate(t, "site.test")
 	run(t, "kubectl create secret tls site --cert %s --key %s", cert, key)
 	run(t, "kubectl apply --filename testdata/servicemonitor-crd.yaml")
 	run(t, "kubectl wait --for condition=Established --filename testdata/servicemonitor-crd.yaml")
-	run(t, "helm install quorate ../helm --values testdata/custom.yaml")
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --values testdata/custom.yaml")
 	cluster := awaitHealthy(t, 5).Cluster.ID
 	address := run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}")
 	run(t, "curl --silent --fail --cacert %s --resolve site.test:443:%s https://site.test/.ready", cert, address)
@@ -181,7 +195,7 @@ func TestCustomValues(t *testing.T) {
 
 func TestDefaultValues(t *testing.T) {
 	useNamespace(t, "defaults")
-	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
+	run(t, "helm install quorate ../helm --values testdata/workers.yaml --set image.repository=localhost/quorate")
 	cluster := awaitHealthy(t, 3).Cluster.ID
 	// Without a CPU request, the worker starves on a busy node.
 	const resources = `{"spec":{"containers":[{"name":"worker","resources":{"requests":{"cpu":"500m"}}}]}}`

@@ -11,13 +11,14 @@ import (
 )
 
 func TestChartRenders(t *testing.T) {
-	run(t, "helm lint --strict ../helm")
-	if out := run(t, "helm template ../helm --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
+	run(t, "helm lint --strict ../helm --values testdata/workers.yaml")
+	if out := run(t, "helm template ../helm --values testdata/workers.yaml --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
 		t.Errorf("want a ServiceMonitor and no Secret:\n%s", out)
 	}
 	for _, values := range []string{"replicas=2", "replica=3", "image.tags=1", "recoverFrom=3", "recoverFrom=0,persistence.enabled=false",
-		"openShift=yes", "topologySpreadConstraints=yes", "podSecurityContext=1", "config.admin.tls.cert_file=/c,config.admin.tls.client_auth=require"} {
-		if _, err := try("helm template ../helm --set %s", values); err == nil {
+		"openShift=yes", "topologySpreadConstraints=yes", "podSecurityContext=1", "extraEnv.A=b", "extraVolumeMounts[0].name=a",
+		"config.admin.tls.cert_file=/c,config.admin.tls.client_auth=require"} {
+		if _, err := try("helm template ../helm --values testdata/workers.yaml --set %s", values); err == nil {
 			t.Errorf("%s was accepted", values)
 		}
 	}
@@ -40,8 +41,41 @@ func TestSecuritySettings(t *testing.T) {
 		"--set securityContext.readOnlyRootFilesystem=false": `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":false}`,
 		"--set serviceAccountName=proxy":                     `serviceAccountName: "proxy"`,
 	} {
-		if out := run(t, "helm template ../helm --set recoverFrom=0 %s", flags); strings.Count(out, want) != 2 {
+		if out := run(t, "helm template ../helm --values testdata/workers.yaml --set recoverFrom=0 %s", flags); strings.Count(out, want) != 2 {
 			t.Errorf("with %q, want twice %s in:\n%s", flags, want, out)
+		}
+	}
+}
+
+func TestChartAsksWhoCanRegister(t *testing.T) {
+	const mutualTLS = "config.mcmp.listeners[0].address=:6666,config.mcmp.listeners[0].tls.client_auth=require"
+	for values, isAccepted := range map[string]bool{
+		"replicas=3":                     false,
+		"config.mcmp.listeners[0]=:6666": false,
+		mutualTLS + ",config.mcmp.listeners[1].address=:6667": false,
+		mutualTLS:                    true,
+		"config.mcmp.tokens_file=/t": true,
+		"config.mcmp.allowed_cidrs[0]=10.1.0.0/16": true,
+	} {
+		out, err := try("helm template ../helm --set %s", values)
+		if (err == nil) != isAccepted || strings.Contains(out, "any pod could register") == isAccepted {
+			t.Errorf("with %s: %v", values, err)
+		}
+	}
+}
+
+// The recovery Job loads the same configuration as the replicas, so it needs the same files and variables.
+func TestExtraValuesReachReplicasAndRecovery(t *testing.T) {
+	out := run(t, "helm template ../helm --values testdata/workers.yaml --values testdata/extras.yaml --set recoverFrom=0")
+	for _, want := range []string{
+		`- {"configMap":{"name":"assets"},"name":"assets"}`,
+		`- {"mountPath":"/var/www","name":"assets","readOnly":true}`,
+		`{"name":"QUORATE_TRAFFIC__ALLOWED_DIRECTORIES","value":"/var/www"}`,
+		`envFrom: [{"secretRef":{"name":"dns","optional":true}}]`,
+		`initContainers: [{"args":["version"],`,
+	} {
+		if strings.Count(out, want) != 2 {
+			t.Errorf("want twice %s in:\n%s", want, out)
 		}
 	}
 }
@@ -55,7 +89,7 @@ func TestZoneSettings(t *testing.T) {
 		"--set-json topologySpreadConstraints=[]":                          "topologySpreadConstraints: []\n",
 		"--set zoneLabel=example.com/zone":                                 `{fieldPath: "metadata.labels['example.com/zone']"}`,
 	} {
-		out := run(t, "helm template ../helm %s", flags)
+		out := run(t, "helm template ../helm --values testdata/workers.yaml %s", flags)
 		if !strings.Contains(out, want) || strings.Contains(out, "QUORATE_REPLICA__ZONE") != strings.Contains(flags, "zoneLabel") {
 			t.Errorf("with %q, want %s in:\n%s", flags, want, out)
 		}
@@ -72,7 +106,7 @@ func TestProbesFollowAdminSettings(t *testing.T) {
 		"config.admin.address=localhost:9000": "http://localhost:9000",
 		"config.admin.tls.cert_file=/c":       "https://127.0.0.1:7302",
 	} {
-		out, unverified := run(t, "helm template ../helm --set %s", values), 0
+		out, unverified := run(t, "helm template ../helm --values testdata/workers.yaml --set %s", values), 0
 		if strings.HasPrefix(url, "https") {
 			unverified = 3
 		}
@@ -90,7 +124,7 @@ func TestValuesOfFirstReleaseAreEnough(t *testing.T) {
 	}
 	run(t, "cp testdata/values-0.1.0.yaml %s", filepath.Join(chart, "values.yaml"))
 	render := func(chart string) string {
-		return regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(run(t, "helm template %s --set existingSecret=mine", chart), "")
+		return regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(run(t, "helm template %s --values testdata/workers.yaml --set existingSecret=mine", chart), "")
 	}
 	if got, want := render(chart), render("../helm"); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)

@@ -29,6 +29,18 @@ metrics:
 {{- end }}
 {{- end }}
 
+{{/* Fails unless the values say who can register a worker. The default networks include every pod. */}}
+{{- define "quorate.checkRegistration" -}}
+{{- $mcmp := .Values.config.mcmp | default dict -}}
+{{- $requiresCertificates := not (empty $mcmp.listeners) -}}
+{{- range $mcmp.listeners }}
+{{- if not (and (kindIs "map" .) (eq (dig "tls" "client_auth" "" . | toString) "require")) }}{{ $requiresCertificates = false }}{{ end }}
+{{- end }}
+{{- if not (or $mcmp.tokens_file $mcmp.allowed_cidrs $requiresCertificates) }}
+{{- fail "any pod could register a worker and receive your traffic: set config.mcmp.tokens_file, or set config.mcmp.allowed_cidrs to the workers' networks" }}
+{{- end }}
+{{- end }}
+
 {{/* The URL of the admin port inside a pod. */}}
 {{- define "quorate.adminURL" -}}
 {{- $admin := .Values.config.admin | default dict -}}
@@ -92,17 +104,29 @@ volumes:
   - name: data
     emptyDir: {}
   {{- end }}
+  {{- range .Values.extraVolumes }}
+  - {{ toJson . }}
+  {{- end }}
+{{- with .Values.extraInitContainers }}
+initContainers: {{ toJson . }}
+{{- end }}
 containers:
   - name: quorate
     image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     resources: {{ toJson .Values.resources }}
     securityContext: {{ include "quorate.securityContext" (list $container .Values.securityContext) }}
+    {{- with .Values.extraEnvFrom }}
+    envFrom: {{ toJson . }}
+    {{- end }}
     volumeMounts:
       - {name: data, mountPath: /var/lib/quorate}
       - {name: config, mountPath: /etc/quorate/config, readOnly: true}
       - {name: cluster-secret, mountPath: /etc/quorate/cluster, readOnly: true}
       {{- range $i, $secret := .Values.secretMounts }}
       - {name: secret-{{ $i }}, mountPath: /etc/quorate/secrets/{{ $secret }}, readOnly: true}
+      {{- end }}
+      {{- range .Values.extraVolumeMounts }}
+      - {{ toJson . }}
       {{- end }}
 {{- end }}

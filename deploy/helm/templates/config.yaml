@@ -1,3 +1,4 @@
+{{- include "quorate.checkRegistration" . -}}
 {{- $name := include "quorate.name" . -}}
 apiVersion: v1
 kind: ConfigMap

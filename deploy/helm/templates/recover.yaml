@@ -13,4 +13,7 @@ spec:
       restartPolicy: OnFailure
       {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities "claim" (print "data-" $pod)) | nindent 6 }}
           args: [recover, --yes, --config, /etc/quorate/config/quorate.yaml, --set, replica.name={{ $pod }}]
+          {{- with .Values.extraEnv }}
+          env: {{ toJson . }}
+          {{- end }}
 {{- end }}

@@ -43,6 +43,9 @@ spec:
             {{- end }}
             - name: QUORATE_ADDR
               value: {{ include "quorate.adminURL" . | quote }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           # The startup probe holds a rollout until this replica has joined. It does not run again,
           # so a later loss of quorum does not remove the pod from the Services.
           startupProbe:
