@@ -76,7 +76,7 @@ func TestChangeSourceUsesTokenName(t *testing.T) {
 
 func TestGetSettingsReturnsSharedKeys(t *testing.T) {
 	url := startServer(t, func(c *Config) {
-		c.Settings = func(at string) (SharedKeys, error) {
+		c.Settings = func(at string, _ fsm.Disclosure) (SharedKeys, error) {
 			if at == "never" {
 				return SharedKeys{}, InvalidRequestError{Field: "at", Err: errors.New("no moment")}
 			}

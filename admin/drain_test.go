@@ -52,7 +52,7 @@ func (f *fakeCluster) wireOperations(c *Config) {
 		}
 		return index, err
 	}
-	c.Versions.Base = func(string) (*fsm.State, uint64, error) { return f.state(), 0, nil }
+	c.Versions.Base = func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return f.state(), 0, nil }
 }
 
 // sendChange sends a request with the given body and header pairs, and returns the status code and

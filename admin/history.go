@@ -112,11 +112,11 @@ type ChangesRequest struct {
 	Loads bool   `query:"loads" json:"-"`                // includes load factor changes
 }
 
-func (s *Server) getChanges(_ *call, q *ChangesRequest) (Changes, error) {
+func (s *Server) getChanges(c *call, q *ChangesRequest) (Changes, error) {
 	if q.From == "" {
 		return Changes{}, invalidField("from", "query parameter from is required: the point in time to compare with")
 	}
-	changes, err := s.cfg.Changes(q.From, q.To, q.Loads)
+	changes, err := s.cfg.Changes(q.From, q.To, q.Loads, c.disclosure())
 	return changes, historyError(err)
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 func TestHistoryEndpointsParseQueries(t *testing.T) {
@@ -14,7 +16,7 @@ func TestHistoryEndpointsParseQueries(t *testing.T) {
 			asked = q
 			return History{Until: Moment{At: "7", Index: 7, Time: time.Unix(0, 0).UTC()}, Events: []Happening{}, Leaders: []Span{}, Lost: []Span{}, Notes: []string{}}, nil
 		}
-		c.Changes = func(from, to string, loads bool) (Changes, error) {
+		c.Changes = func(from, to string, loads bool, _ fsm.Disclosure) (Changes, error) {
 			if from == "never" {
 				return Changes{}, InvalidRequestError{Field: "from", Err: errors.New("no moment")}
 			}

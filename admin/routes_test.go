@@ -47,8 +47,8 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		c.Console = map[string]http.Handler{"GET /{$}": http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 		c.Why = func(WhyRequest) (Why, error) { return Why{}, nil }
 		c.History = func(HistoryQuery) (History, error) { return History{}, nil }
-		c.Changes = func(string, string, bool) (Changes, error) { return Changes{}, nil }
-		c.Settings = func(string) (SharedKeys, error) { return SharedKeys{}, nil }
+		c.Changes = func(string, string, bool, fsm.Disclosure) (Changes, error) { return Changes{}, nil }
+		c.Settings = func(string, fsm.Disclosure) (SharedKeys, error) { return SharedKeys{}, nil }
 		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
 		c.Status = floatingIPStatus
 		c.Finalize = func(_ context.Context, _, _ string, q FinalizeRequest) (Finalized, error) {

@@ -64,8 +64,8 @@ type Config struct {
 	WorkersAt func(moment string) (Workers, error) // the moment argument is a log index or a time
 	StatusAt  func(moment string) (Status, error)
 	History   func(HistoryQuery) (History, error)
-	Changes   func(from, to string, loads bool) (Changes, error) // if the "to" argument is empty, it compares with the current state
-	Settings  func(moment string) (SharedKeys, error)            // an empty moment argument means now
+	Changes   func(from, to string, loads bool, d fsm.Disclosure) (Changes, error) // if the "to" argument is empty, it compares with the current state
+	Settings  func(moment string, d fsm.Disclosure) (SharedKeys, error)            // an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
 	// HistoryStart returns the oldest point in the history, or nil if nothing before it is missing.
@@ -201,7 +201,7 @@ type Server struct {
 	http       *http.Server
 	streams    context.Context // canceled at shutdown to end streaming responses
 	settingsMu sync.Mutex      // serializes changes to the settings
-	deployMu sync.Mutex // serializes the changes of deploy tokens; see checkShare
+	deployMu   sync.Mutex      // serializes the changes of deploy tokens; see checkShare
 }
 
 // Open binds the listen address. Requests are not served until Run is called.

@@ -63,10 +63,10 @@ func minimalConfig() Config {
 		NotJoined:        func(context.Context) []string { return nil },
 		ReadyPolled:      func(netip.Addr) {},
 		Versions: &SettingsVersions{
-			Diff:     func(_, _ *fsm.State) string { return "" },
+			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
 			Check:    func([]byte, bool) error { return nil },
 			Warnings: func([]byte) []string { return nil },
-			History:  func(int, bool) SettingsHistory { return SettingsHistory{} },
+			History:  func(int, bool, fsm.Disclosure) SettingsHistory { return SettingsHistory{} },
 		},
 		Operate: Operations{
 			Unmet:   func(*fsm.Settings) []string { return nil },

@@ -56,7 +56,7 @@ type SharedKey struct {
 	Files map[string]string `json:"files,omitempty"`
 }
 
-func (s *Server) getSettings(_ *call, q *AtRequest) (SharedKeys, error) {
-	keys, err := s.cfg.Settings(q.At)
+func (s *Server) getSettings(c *call, q *AtRequest) (SharedKeys, error) {
+	keys, err := s.cfg.Settings(q.At, c.disclosure())
 	return keys, historyError(err)
 }

@@ -15,9 +15,9 @@ import (
 type SettingsVersions struct {
 	// Base returns this replica's state and its index. If the shared settings have changed since ifIndex,
 	// which can be "", it returns a *Refused that describes how.
-	Base func(ifIndex string) (*fsm.State, uint64, error)
+	Base func(ifIndex string, d fsm.Disclosure) (*fsm.State, uint64, error)
 	// Diff returns the value of Settings.Diff.
-	Diff func(before, after *fsm.State) string
+	Diff func(before, after *fsm.State, d fsm.Disclosure) string
 	// Check returns an InvalidRequestError for a request body that must not be applied.
 	Check func(text []byte, prune bool) error
 	// Warnings returns the value of Settings.Warnings for a request body.
@@ -29,7 +29,7 @@ type SettingsVersions struct {
 	// TextAt returns the configuration with all shared settings at a point in time.
 	TextAt func(moment string) (text []byte, warnings []string, err error)
 	// History returns the latest changes.
-	History func(limit int, withDiff bool) SettingsHistory
+	History func(limit int, withDiff bool, d fsm.Disclosure) SettingsHistory
 }
 
 // SettingsHistory is the response to GET /api/v1/settings/history.
@@ -57,9 +57,9 @@ type SettingsHistoryRequest struct {
 	Diff  bool `query:"diff" json:"-"`                     // includes each change as a diff
 }
 
-func (s *Server) getSettingsHistory(_ *call, q *SettingsHistoryRequest) (SettingsHistory, error) {
+func (s *Server) getSettingsHistory(c *call, q *SettingsHistoryRequest) (SettingsHistory, error) {
 	const defaultLimit = 20
-	return s.cfg.Versions.History(cmp.Or(q.Limit, defaultLimit), q.Diff), nil
+	return s.cfg.Versions.History(cmp.Or(q.Limit, defaultLimit), q.Diff, c.disclosure()), nil
 }
 
 // SettingsRequest is the request to change the shared settings.
@@ -71,7 +71,7 @@ type SettingsRequest struct {
 	// IfIndex is the `base_index` of a dry run. If the settings have changed since, the response is 409 with
 	// their diff.
 	IfIndex *string `query:"if_index" json:"-"`
-	// RevertTo applies the settings at this point in time, instead of a body.
+	// RevertTo applies the settings at this point in time, instead of a body. It requires the `admin` role, even in a dry run.
 	RevertTo *string `query:"revert_to" json:"-"`
 	// KeepSecrets restores the secrets in each line of the body that is an unchanged list item from
 	// `GET /api/v1/settings`. It requires `if_index` and the `admin` role.
@@ -134,7 +134,7 @@ func (s *Server) restoreSecrets(c *call, q *SettingsRequest) error {
 	if c.user.role != roleAdmin {
 		return invalidField("keep_secrets", "keep_secrets requires the admin role: omit it, and send the secrets")
 	}
-	st, _, err := s.cfg.Versions.Base(*q.IfIndex)
+	st, _, err := s.cfg.Versions.Base(*q.IfIndex, c.disclosure())
 	if err == nil {
 		q.Configuration = s.cfg.Versions.KeepSecrets(q.Configuration, st)
 	}
@@ -150,6 +150,9 @@ func isGuardFailure(err error) bool {
 func (s *Server) requestedSettings(c *call, q *SettingsRequest) (text []byte, warnings []string, err error) {
 	versions := s.cfg.Versions
 	if q.RevertTo != nil {
+		if c.user.role != roleAdmin { // errors and warnings would quote the earlier values
+			return nil, nil, invalidField("revert_to", "revert_to requires the admin role, even in a dry run: to see what has changed, use `quorate config history --diff`")
+		}
 		return versions.TextAt(*q.RevertTo)
 	}
 	text, err = checkConfiguration(q.Configuration, c.request.Header.Get("Content-Type"))
@@ -183,19 +186,19 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if q.IfIndex != nil {
 		ifIndex = *q.IfIndex
 	}
-	st, baseIndex, err := s.cfg.Versions.Base(ifIndex)
+	st, baseIndex, err := s.cfg.Versions.Base(ifIndex, c.disclosure())
 	if err != nil {
 		return out, err
 	}
 	out.BaseIndex = baseIndex
-	// Only the admin role may learn the secrets in settings. For other roles, run the dry run against
-	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
-	// secret.
-	redact := q.DryRun && c.user.role != roleAdmin
-	if redact {
-		st = st.Redacted()
+	out.Unmet = []string{}
+	out.Doubts = []string{}
+	if c.user.role != roleAdmin {
+		if st, err = s.stateForDryRun(st, text, &out); err != nil {
+			return out, err
+		}
 	}
-	commands, err := s.planSettings(st, text, redact, &out)
+	commands, err := s.planSettings(st, text, &out)
 	if err != nil {
 		return out, err
 	}
@@ -227,29 +230,33 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 		return out, err
 	}
 	after := st.PreviewAll(commands)
-	if redact {
-		after = after.Redacted()
+	if c.user.role != roleAdmin { // otherwise the masks in a changed rule would appear as changed lines
+		st = fsm.NoValues.State(st)
+		after = fsm.NoValues.State(after)
 	}
-	out.Diff = s.cfg.Versions.Diff(st, after)
+	out.Diff = s.cfg.Versions.Diff(st, after, c.disclosure())
 	return out, nil
 }
 
-// planSettings returns the commands that apply a configuration to st, and describes them in out. If
-// redact is set, st has its secrets masked.
-func (s *Server) planSettings(st *fsm.State, text []byte, redact bool, out *Settings) ([]fsm.Command, error) {
-	out.Unmet, out.Doubts = []string{}, []string{}
-	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
+// stateForDryRun returns the state against which a role below admin tries a configuration. It has none of
+// the cluster's values, so no message can quote one, and "no change" cannot confirm a guess.
+func (s *Server) stateForDryRun(st *fsm.State, text []byte, out *Settings) (*fsm.State, error) {
+	masked := fsm.NoValues.State(st)
+	next, _, err := s.cfg.Operate.Settle(text, masked.Settings())
 	if err != nil {
 		return nil, err
 	}
-	if redact {
-		redacted := next.Redacted()
-		for _, key := range next.ChangedKeys(redacted) {
-			out.Doubts = append(out.Doubts, "the secrets in "+key+" were not compared: that requires the admin role")
-			if !slices.Contains(st.Settings().ChangedKeys(redacted), key) {
-				changes = slices.DeleteFunc(changes, func(c SettingChange) bool { return strings.HasPrefix(c.Key, key) })
-			}
-		}
+	for _, key := range next.ChangedKeys(fsm.NoValues.Settings(next)) {
+		out.Doubts = append(out.Doubts, "the values of headers, conditions and parameters in "+key+" were not compared: that requires the admin role")
+	}
+	return masked.AssumingValuesOf(next), nil
+}
+
+// planSettings returns the commands that apply a configuration to st, and describes them in out.
+func (s *Server) planSettings(st *fsm.State, text []byte, out *Settings) ([]fsm.Command, error) {
+	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
+	if err != nil {
+		return nil, err
 	}
 	commands, workerChanges, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
 	if err != nil {

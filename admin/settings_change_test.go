@@ -25,8 +25,8 @@ func newSettingsAPI(t *testing.T) *settingsAPI {
 		c.Operate.Fixed.Together = a.commit
 		c.Operate.Unmet = func(*fsm.Settings) []string { return []string{"port 8443"} }
 		c.Operate.Doubts = func(*fsm.State, []fsm.Command) []string { return []string{"a doubt"} }
-		c.Versions.Base = func(string) (*fsm.State, uint64, error) { return a.cluster.state(), 5, nil }
-		c.Versions.Diff = func(before, after *fsm.State) string {
+		c.Versions.Base = func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return a.cluster.state(), 5, nil }
+		c.Versions.Diff = func(before, after *fsm.State, _ fsm.Disclosure) string {
 			return fmt.Sprint(before.Settings().NoContextStatus, " -> ", after.Settings().NoContextStatus)
 		}
 	})
@@ -169,7 +169,7 @@ func TestInvalidSettingsRequestChangesNothing(t *testing.T) {
 
 func TestIfIndexRefusesAChangeOfOutdatedSettings(t *testing.T) {
 	a := newSettingsAPI(t)
-	a.cfg.Versions.Base = func(ifIndex string) (*fsm.State, uint64, error) {
+	a.cfg.Versions.Base = func(ifIndex string, _ fsm.Disclosure) (*fsm.State, uint64, error) {
 		if ifIndex != "5" {
 			return nil, 0, &Refused{Detail: "changed since " + ifIndex}
 		}
@@ -225,7 +225,7 @@ func TestRevertAppliesEarlierSettingsWithTheirWarnings(t *testing.T) {
 
 func TestSettingsHistoryLimitIsValidated(t *testing.T) {
 	a := newSettingsAPI(t)
-	a.cfg.Versions.History = func(limit int, withDiff bool) SettingsHistory {
+	a.cfg.Versions.History = func(limit int, withDiff bool, _ fsm.Disclosure) SettingsHistory {
 		return SettingsHistory{Changes: []SettingsEntry{{Summary: fmt.Sprint(limit, withDiff)}}}
 	}
 	for query, want := range map[string]string{"": "20 false", "limit=1&diff=true": "1 true", "limit=1000&diff=false": "1000 false"} {

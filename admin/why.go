@@ -37,7 +37,8 @@ type Step struct {
 	Setting string `json:"setting,omitempty"` // in a `setting` step: the name of the setting
 }
 
-func (s *Server) explainRouting(_ *call, q *WhyRequest) (Why, error) {
+func (s *Server) explainRouting(c *call, q *WhyRequest) (Why, error) {
+	q.Disclosure = c.disclosure()
 	why, err := s.cfg.Why(*q)
 	return why, historyError(err)
 }

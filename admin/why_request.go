@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -26,6 +27,9 @@ type WhyRequest struct {
 
 	// URL is the whole URL, instead of Host and Path. It also supplies the default of Scheme.
 	URL string `query:"url"`
+
+	// Disclosure follows from the caller's role, and is not sent.
+	Disclosure fsm.Disclosure `json:"-"`
 }
 
 // ReadQuestion parses the query parameters of GET /api/v1/why. Errors are of type

@@ -8,9 +8,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
 )
@@ -165,11 +163,7 @@ func (l *loader) report(at position, path, value, rule, advice string) {
 	if len(l.errs.List) > maxErrors {
 		return
 	}
-	name := path[strings.LastIndex(path, ".")+1:]
-	isSecretHeader := isAtOrBelow(path, "shared") && strings.Contains(path, "header") && fsm.IsSecretName(name)
-	if isSecretHeader && value != "" && !strings.HasPrefix(value, "/") {
-		value = "*" // errors end up in the logs of pipelines
-	}
+	value = maskQuotedValue(path, value)
 	if advice == "" {
 		advice = cmp.Or(describeLookalike(path), describeLookalike(value))
 	}

@@ -24,7 +24,7 @@ func loadRuleLines(t *testing.T, rules ...string) *Config {
 func TestPatternRulesSurvivePrinting(t *testing.T) {
 	c := loadRuleLines(t,
 		`hosts: ["www.*", "shop-?.example.org"], path_regex: '^/old/(.*)\.do$', rewrite_path: '/new/${lang}/$1', rewrite_query: 'lang=${lang}&$query',
-		when: [{header: X-A, equals: auto, not: true}, {header: Accept, equals: "*"}, {cookie: beta}, {query: lang, regex: '^(?P<lang>de|fr)$'}]`,
+		when: [{header: X-A, equals: auto, not: true}, {header: Accept, regex: '^[*]$'}, {cookie: beta}, {query: lang, regex: '^(?P<lang>de|fr)$'}]`,
 		`path_prefix: /a, rewrite_query: ""`,
 		`when: [{field: host, regex: '^www\.(?P<site>.+)$'}], action: redirect, to: '$scheme://${site}/', keep_path: true`)
 	if query := c.Shared.Rules[1].RewriteQuery; !query.Given || len(c.Warnings) > 0 {

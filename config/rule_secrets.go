@@ -23,10 +23,9 @@ func isMaskReserved(name string) bool {
 
 // checkAsterisk checks an asterisk that is the value for a name.
 func (l *loader) checkAsterisk(path, name string) {
-	switch {
-	case isMaskReserved(name):
+	if isMaskReserved(name) {
 		l.reportMask(path)
-	case fsm.IsSecretName(name):
+	} else {
 		l.warnAboutPossibleMask(path)
 	}
 }
@@ -43,7 +42,7 @@ func (l *loader) reportMask(path string) {
 	} else {
 		l.warn(path, maskedSecret+"; restore the secret")
 		at, value := l.cfg.sourceOf(path)
-		l.cfg.masks = append(l.cfg.masks, Error{at.place, path, value, maskedSecret, "restore the secret", at.order})
+		l.cfg.masks = append(l.cfg.masks, Error{at.place, path, maskQuotedValue(path, value), maskedSecret, "restore the secret", at.order})
 	}
 }
 
@@ -78,6 +77,9 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 		if c.Equals == "*" && !isMaskReserved(name) { // a reserved one makes the condition invalid
 			l.checkAsterisk(condition+".equals", name)
 		}
+		if strings.HasPrefix(c.Regex, fsm.MaskedPattern+"(?P<") {
+			l.warnAboutPossibleMask(condition + ".regex")
+		}
 		if c.Field == "query" {
 			l.checkMaskedQuery(condition+".equals", c.Equals)
 			l.checkMaskedQueryPattern(condition+".regex", c.Regex)
@@ -95,7 +97,7 @@ func (l *loader) checkMaskedURL(path, url string) {
 	l.checkMaskedQuery(path, query+"&"+fragment)
 	for segment := range strings.SplitSeq(base, "/") {
 		_, parameters, _ := strings.Cut(segment, ";")
-		if slices.ContainsFunc(namesWithAsterisk(parameters), fsm.IsSecretName) {
+		if len(namesWithAsterisk(parameters)) > 0 {
 			l.warnAboutPossibleMask(path)
 			return
 		}
@@ -106,7 +108,7 @@ func (l *loader) checkMaskedQuery(path, query string) {
 	switch names := namesWithAsterisk(query); {
 	case slices.ContainsFunc(names, isMaskReserved):
 		l.reportMask(path)
-	case slices.ContainsFunc(names, fsm.IsSecretName):
+	case len(names) > 0:
 		l.warnAboutPossibleMask(path)
 	}
 }

@@ -83,7 +83,7 @@ func (l *loader) addError(path, rule, advice string) {
 // warn adds a warning about the key at path.
 func (l *loader) warn(path, what string) {
 	at, value := l.cfg.sourceOf(path)
-	l.cfg.Warnings = append(l.cfg.Warnings, Error{Place: at.place, Key: path, Value: value, Rule: what}.String())
+	l.cfg.Warnings = append(l.cfg.Warnings, Error{Place: at.place, Key: path, Value: maskQuotedValue(path, value), Rule: what}.String())
 }
 
 // checkNames validates the keys of a map against a string format.

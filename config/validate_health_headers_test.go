@@ -11,7 +11,7 @@ func TestHealthCheckHeadersAreValidated(t *testing.T) {
 	for headers, want := range map[string]string{
 		"X-Forwarded-Proto: https, User-Agent: a b, X-Key: a$b": "",
 
-		"host: a":                         "host: a: has its own setting",
+		"host: a":                         "host: *: has its own setting",
 		"Content-Length: 1":               "framing header",
 		"Quorate-Check: a":                "reserved",
 		"'A B': c":                        "not a valid header name",

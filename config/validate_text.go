@@ -12,7 +12,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/logformat"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -403,7 +402,7 @@ func checkWildcard(rule, s string) string {
 	case "context":
 		return "must not contain *: " + segments + " already includes all paths below it"
 	}
-	if _, parameters, _ := strings.Cut(begin, ";"); strings.HasSuffix(parameters, "=") && fsm.IsSecretName(parameters) {
+	if _, parameters, _ := strings.Cut(begin, ";"); strings.HasSuffix(parameters, "=") {
 		return maskedSecret
 	}
 	return "must not contain *: the rest of the path after path_prefix is appended automatically"

@@ -39,11 +39,11 @@ func (l *acmeLog) apply(commands ...Command) Result {
 	if err != nil || s.Hash() != s.HashFromNothing() || restored.Redacted().Hash() != s.Redacted().Hash() {
 		l.Fatalf("inconsistent hash or snapshot: %v", err)
 	}
-	redacted, _ := mustApply(l.T, before.Redacted(), e.Redacted())
+	redacted, _ := mustApply(l.T, before.Redacted(), OrdinaryValues.Entry(e))
 	if redacted.Hash() != s.Redacted().Hash() || redacted.Hash() != s.Redacted().HashFromNothing() {
 		l.Fatal("the redacted entry has another effect")
 	}
-	encoded, _ = EncodeEntry(e.Redacted())
+	encoded, _ = EncodeEntry(OrdinaryValues.Entry(e))
 	if bytes.Contains(append(encoded, snapshotBytes(l.T, s.Redacted())...), []byte("sealed")) {
 		l.Fatal("a redacted entry or state contains a key")
 	}

@@ -226,7 +226,7 @@ func (t *transcript) addEncodings(e fsm.Entry) {
 	} else {
 		t.addEncoding("decoded", decoded)
 	}
-	t.addEncoding("redacted", e.Redacted())
+	t.addEncoding("redacted", fsm.OrdinaryValues.Entry(e))
 	t.addEncoding("renamed", e.Renamed(pseudonym))
 }
 

@@ -9,12 +9,6 @@ import (
 // redacted entry has the same effect on a redacted state as the original entry had on the original
 // state. The hashes in archives depend on what is masked: see redact_archive.go before changing it.
 
-// Redacted returns e with its secrets and encrypted private keys masked.
-func (e Entry) Redacted() Entry {
-	e.Commands = latestMasking.maskCommands(e.Commands)
-	return e
-}
-
 // maskCommands returns a masked copy of commands, or commands itself if none can have a secret.
 func (m masking) maskCommands(commands []Command) []Command {
 	if !mayHaveSecrets(commands) {
@@ -94,6 +88,9 @@ func (m masking) maskRule(r *Rule) {
 		r.RewritePath = m.maskPathParameters(r.RewritePath, m.hasSecretInParameter)
 	}
 	maskRequestValues(r, m.hasSecretInTemplate)
+	if m == maskingAll {
+		r.RequestHeaders.Edit = mapSlice(r.RequestHeaders.Edit, maskWholeEdit)
+	}
 }
 
 func (m masking) maskHealthCheck(c *HealthCheck) {
@@ -131,6 +128,8 @@ func (c Condition) RedactedInSchema(schema uint16) Condition {
 
 func (m masking) maskCondition(c Condition) Condition {
 	switch {
+	case m == maskingAll:
+		return maskWholeOperand(c)
 	case c.Field == "query":
 		c.Equals = m.maskParameters(c.Equals, m.hasSecretLiteral)
 		c.Regex = m.maskQueryPattern(c.Regex)

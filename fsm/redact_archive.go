@@ -9,11 +9,12 @@ import "slices"
 type masking uint8
 
 const (
-	masking5 masking = iota // also for all earlier versions
-	masking6                // adds URLs and query conditions, but keeps switches and variables
-	masking8                // adds names, and parameters after a semicolon; it hides all that masking6 does
+	masking5   masking = iota // also for all earlier versions
+	masking6                  // adds URLs and query conditions, but keeps switches and variables
+	masking8                  // adds names, and parameters after a semicolon; it hides all that masking6 does
+	maskingAll                // ignores names. It is for NoValues, and no archive depends on it
 
-	latestMasking = masking8 // for what is shown, in any schema version
+	latestMasking = masking8 // for OrdinaryValues, in any schema version
 )
 
 // The schema versions from which archives use masking6 and masking8.

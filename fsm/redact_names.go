@@ -19,7 +19,7 @@ var (
 func IsSecretName(name string) bool { return latestMasking.isSecretName(name) }
 
 func (m masking) isSecretName(name string) bool {
-	if hasAnyPart(name, secretPartsSince5) {
+	if m == maskingAll || hasAnyPart(name, secretPartsSince5) {
 		return true
 	}
 	if m < masking8 {

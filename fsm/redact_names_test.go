@@ -27,7 +27,7 @@ func TestSemicolonStartsASecretButDoesNotEndOne(t *testing.T) {
 		"/keys;v=2?a=key;b=3":     "/keys;v=2?a=key;b=3",
 		"/?a=1;sig=off":           "/?a=1;sig=off",
 	} {
-		if got := MaskURLQuery(url); got != want {
+		if got := latestMasking.maskURL(url, false); got != want {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}
 		if got := masking6.maskURL(url, false); got != url {

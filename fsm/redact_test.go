@@ -48,6 +48,8 @@ func TestQueryPatternsKeepTheirStructure(t *testing.T) {
 	}
 }
 
+func maskOrdinaryURL(url string) string { return latestMasking.maskURL(url, true) }
+
 func FuzzMasking(f *testing.F) {
 	for pattern := range queryPatterns {
 		f.Add(pattern)
@@ -60,7 +62,7 @@ func FuzzMasking(f *testing.F) {
 		if len(masking6.maskSettings(s).Redacted().ChangedKeys(s.Redacted())) > 0 {
 			t.Errorf("the masks of %q depend on whether it was archived", text)
 		}
-		for _, mask := range []func(string) string{MaskQuery, MaskURLQuery} {
+		for _, mask := range []func(string) string{maskOrdinaryURL, MaskURLQuery} {
 			if masked := mask(text); len(masked) > len(text) || mask(masked) != masked {
 				t.Errorf("%q becomes %q, and then %q", text, masked, mask(masked))
 			}

@@ -23,6 +23,9 @@ func (m masking) hasSecretLiteral(h Header) bool { return m.hasSecret(h) && !isS
 
 // hasSecretInParameter is the test for a query parameter that can contain variables and captures.
 func (m masking) hasSecretInParameter(h Header) bool {
+	if m == maskingAll {
+		return m.hasSecretLiteral(h) && !hasOnlyReferences(h.Value)
+	}
 	return m.hasSecretLiteral(h) && !startsWithReference(h.Value)
 }
 
@@ -70,21 +73,19 @@ func (m masking) hasSecretInTemplate(h Header) bool {
 	return false
 }
 
-// MaskQuery replaces the values of the parameters whose names suggest a secret with "*". It keeps a
-// value that starts with a capture or variable, because that value comes from the request.
-func MaskQuery(query string) string {
-	return latestMasking.maskParameters(query, latestMasking.hasSecretInParameter)
-}
-
-// MaskURLQuery is like MaskQuery for a URL that cannot contain variables. It also masks the user
-// info, and the parameters in the path and the fragment.
-func MaskURLQuery(url string) string { return latestMasking.maskURL(url, false) }
+// MaskURLQuery masks the user info of a URL, and the values of the parameters in its path, query and
+// fragment, as NoValues does. The URL cannot contain variables.
+func MaskURLQuery(url string) string { return maskingAll.maskURL(url, false) }
 
 func (m masking) maskURL(url string, hasReferences bool) string {
 	isSecret := m.hasSecretLiteral
 	if hasReferences {
 		isSecret = m.hasSecretInParameter
 	}
+	return m.maskURLParameters(url, isSecret)
+}
+
+func (m masking) maskURLParameters(url string, isSecret func(Header) bool) string {
 	url, fragment, hasFragment := strings.Cut(maskUserInfo(url), "#")
 	url, query, hasQuery := strings.Cut(url, "?")
 	if m >= masking8 {

@@ -54,7 +54,7 @@ func TestURLMaskCoversTheUserInfoTheQueryAndTheFragment(t *testing.T) {
 		"http://h/a@b":              "http://h/a@b",
 		"/a?key=$1&q=2#token=x&r=3": "/a?key=*&q=2#token=*&r=3",
 	} {
-		if got := MaskURLQuery(url); got != want {
+		if got := latestMasking.maskURL(url, false); got != want {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}
 	}

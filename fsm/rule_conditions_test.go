@@ -54,7 +54,7 @@ func TestSecretsInConditionsAreRedacted(t *testing.T) {
 	r.When = append(r.When, Condition{Header: "X-Api-Key", Equals: "hunter2"}, Condition{Query: "token", Regex: "^hunter2$"})
 	entry := Entry{Schema: 4, Commands: []Command{setRulesCommand(r)}}
 	state, _ := mustApply(t, stateWithSchema(t, 4), entry)
-	redacted, _ := mustApply(t, stateWithSchema(t, 4), entry.Redacted())
+	redacted, _ := mustApply(t, stateWithSchema(t, 4), OrdinaryValues.Entry(entry))
 	if state.Redacted().Hash() != redacted.Hash() {
 		t.Error("the redacted entry does not result in the redacted state")
 	}

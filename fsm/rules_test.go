@@ -238,7 +238,7 @@ func TestRuleSecretsAreRedacted(t *testing.T) {
 	r.RequestHeaders.Add = append(r.RequestHeaders.Add, Header{"X-Api-Key", "geheim"})
 	e := Entry{Schema: 3, Commands: []Command{setRulesCommand(r)}}
 	s, _ := mustApply(t, stateWithSchema(t, 3), e)
-	clean, _ := mustApply(t, stateWithSchema(t, 3), e.Redacted())
+	clean, _ := mustApply(t, stateWithSchema(t, 3), OrdinaryValues.Entry(e))
 	if s.Redacted().Hash() != clean.Hash() || clean.Hash() == s.Hash() || s.Redacted().HashFromNothing() != clean.Hash() {
 		t.Error("a redacted entry makes another state than the redacted one")
 	}

@@ -53,7 +53,7 @@ func (c *Console) loadCompare(q *request) (any, error) {
 	from = cmp.Or(from, q.At, "1h")
 	p := &comparePage{Shown: v.Get("loads") == "true"}
 	var err error
-	if p.Changes, err = c.Changes(from, v.Get("to"), p.Shown); err != nil {
+	if p.Changes, err = c.Changes(from, v.Get("to"), p.Shown, q.disclosure()); err != nil {
 		return nil, err
 	}
 	p.Took = textfmt.Duration(p.To.Time.Sub(p.From.Time))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // The comparison includes changes that are not in the Raft log. A group of events is listed at the
@@ -16,7 +17,7 @@ func TestCompareShowsObservedChangesAndOrderedEvents(t *testing.T) {
 	url := startConsole(t, func(c *Config) {
 		c.Status = func() admin.Status { return now }
 		c.StatusAt = func(string) (admin.Status, error) { return sampleStatus(), nil }
-		c.Changes = func(string, string, bool) (admin.Changes, error) {
+		c.Changes = func(string, string, bool, fsm.Disclosure) (admin.Changes, error) {
 			return admin.Changes{From: admin.Moment{At: "12"}}, nil
 		}
 		c.History = func(admin.HistoryQuery) (admin.History, error) {

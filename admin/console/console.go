@@ -59,15 +59,15 @@ type Config struct {
 	StatusAt  func(moment string) (admin.Status, error)
 	Moment    func(moment string) (admin.Moment, error)
 	History   func(admin.HistoryQuery) (admin.History, error)
-	Changes   func(from, to string, loads bool) (admin.Changes, error)
+	Changes   func(from, to string, loads bool, d fsm.Disclosure) (admin.Changes, error)
 	Why       func(admin.WhyRequest) (admin.Why, error)
-	Settings  func(moment string) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
+	Settings  func(moment string, d fsm.Disclosure) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
 	Drained   func(ctx context.Context, route fsm.JVMRoute, id appid.ID) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 
 	// SettingsHistory is like admin.SettingsVersions.History, but can omit old changes.
-	SettingsHistory func(limit int, withDiff bool) admin.SettingsHistory
+	SettingsHistory func(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory
 
 	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas.
 	Requests func(context.Context, url.Values) (requestlog.Result, error)
@@ -311,6 +311,8 @@ func (c *Console) Build() string { return c.Version + " " + c.assets["/console.j
 // MayAct reports whether the page shows the buttons that require the given role. Historical views
 // have no buttons.
 func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
+
+func (q *request) disclosure() fsm.Disclosure { return admin.DisclosureFor(q.Role) }
 
 // May reports whether the user has at least the given role. The deploy role has no rank, so the console
 // offers it no actions.

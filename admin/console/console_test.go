@@ -43,7 +43,7 @@ func startConsole(t *testing.T, change func(*Config)) testConsole {
 		History:         func(admin.HistoryQuery) (admin.History, error) { return admin.History{}, nil },
 	}
 	c.Traffic = func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }
-	c.SettingsHistory = func(int, bool) admin.SettingsHistory { return admin.SettingsHistory{} }
+	c.SettingsHistory = func(int, bool, fsm.Disclosure) admin.SettingsHistory { return admin.SettingsHistory{} }
 	if change != nil {
 		change(&c)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 const hostile = `<img src=x onerror=alert(1)>"'`
@@ -37,7 +38,7 @@ func startWithHistory(t *testing.T, asked *[]admin.HistoryQuery) testConsole {
 			return admin.History{Until: m, Events: []admin.Happening{event}, Earlier: "700", Next: "813", Notes: []string{hostile},
 				Leaders: []admin.Span{{Name: hostile, From: then}}, Lost: []admin.Span{{Name: "app-3", From: then, To: &then}}}, err
 		}
-		c.Changes = func(from, to string, loads bool) (admin.Changes, error) {
+		c.Changes = func(from, to string, loads bool, _ fsm.Disclosure) (admin.Changes, error) {
 			a, err := moment(from)
 			return admin.Changes{From: a, To: admin.Moment{Time: then.Add(time.Minute)}, Loads: 7, Changes: []admin.Difference{
 				{Change: "changed", Detail: "voters 3 -> 5"}, {Change: "changed", Route: "app-2", Context: "/api", Detail: "enabled -> stopped", Cause: &event},

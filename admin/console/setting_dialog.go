@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // settingDialog is the dialog that edits one setting.
@@ -26,7 +27,7 @@ type settingDialog struct {
 const maxEditableBytes = 64 << 10
 
 func (c *Console) loadSettingDialog(q *request) (any, error) {
-	all, err := c.Settings("")
+	all, err := c.Settings("", q.disclosure())
 	if err != nil {
 		return nil, err
 	}
@@ -44,15 +45,15 @@ func (c *Console) loadSettingDialog(q *request) (any, error) {
 		s.Fixed = "This value is too long to edit in the console. To change it, edit the configuration file and apply it:"
 	}
 	if since, err := strconv.ParseUint(v.Get("since"), 10, 64); err == nil && v.Get("seen") != s.Seen {
-		s.Since = c.settingsChangesAfter(since)
+		s.Since = c.settingsChangesAfter(since, q.disclosure())
 	}
 	return s, nil
 }
 
 // settingsChangesAfter returns the latest changes after a log index, with their diffs.
-func (c *Console) settingsChangesAfter(index uint64) []admin.SettingsEntry {
+func (c *Console) settingsChangesAfter(index uint64, d fsm.Disclosure) []admin.SettingsEntry {
 	const limit = 10
-	return slices.DeleteFunc(c.SettingsHistory(limit, true).Changes, func(e admin.SettingsEntry) bool { return e.Index <= index })
+	return slices.DeleteFunc(c.SettingsHistory(limit, true, d).Changes, func(e admin.SettingsEntry) bool { return e.Index <= index })
 }
 
 // TakesWordList reports whether the value is either auto or a list of words, which fits on one line.

@@ -36,7 +36,7 @@ var groupTitles = map[string]string{
 }
 
 func (c *Console) loadSettings(q *request) (any, error) {
-	all, err := c.Settings(q.At)
+	all, err := c.Settings(q.At, q.disclosure())
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // The page shows each shared setting with its description. Long lists are abbreviated.
@@ -16,7 +17,9 @@ func TestSettingsPage(t *testing.T) {
 		rules,
 	}
 	base := startConsole(t, func(c *Config) {
-		c.Settings = func(at string) (admin.SharedKeys, error) { return admin.SharedKeys{Index: 7, Keys: keys}, nil }
+		c.Settings = func(at string, _ fsm.Disclosure) (admin.SharedKeys, error) {
+			return admin.SharedKeys{Index: 7, Keys: keys}, nil
+		}
 	}).URL
 	assertPageContains(t, base+"/settings", "The configuration file on <bdi>lb2</bdi>", "<code>410</code> <span class=\"quiet\">default: 404</span>", "Status of &lt;b&gt;", "9,000 items", "Showing the first 20 of 9,000 items.",
 		`<a href="/settings/change?key=shared.failover" data-dialog`)
@@ -37,8 +40,8 @@ func TestSettingsPage(t *testing.T) {
 func TestOnlyTheLatestChangeOfTheSettingsCanBeUndone(t *testing.T) {
 	past := admin.SettingsHistory{Changes: []admin.SettingsEntry{{Index: 7, Source: "console:<ann>", Summary: "rules 0 -> 1"}}}
 	base := startConsole(t, func(c *Config) {
-		c.Settings = func(string) (admin.SharedKeys, error) { return admin.SharedKeys{}, nil }
-		c.SettingsHistory = func(int, bool) admin.SettingsHistory { return past }
+		c.Settings = func(string, fsm.Disclosure) (admin.SharedKeys, error) { return admin.SharedKeys{}, nil }
+		c.SettingsHistory = func(int, bool, fsm.Disclosure) admin.SettingsHistory { return past }
 	}).URL
 	assertPageContains(t, base+"/settings", "/settings/undo?index=7", "console:&lt;ann&gt;")
 	assertPageContains(t, base+"/settings/undo?index=7", `data-index="7" data-revert="6"`)

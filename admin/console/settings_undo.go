@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // settingsUndo is the dialog that reverts a change of the shared settings. A revert restores all of
@@ -33,7 +34,7 @@ func (u *settingsUndo) Before() uint64 { return u.Index - 1 }
 // latestSettingsChange returns the latest change in the history, or nil. The first entry of a
 // complete history is the formation of the cluster, which is no change.
 func (c *Console) latestSettingsChange() *admin.SettingsEntry {
-	past := c.SettingsHistory(1, false)
+	past := c.SettingsHistory(1, false, fsm.NoValues)
 	if past.Complete || len(past.Changes) == 0 {
 		return nil
 	}

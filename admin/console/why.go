@@ -64,6 +64,7 @@ func (c *Console) loadWhy(q *request) (any, error) {
 	question, err := admin.ReadQuestion(v)
 	if err == nil {
 		var answer admin.Why
+		question.Disclosure = q.disclosure()
 		answer, err = c.Why(question)
 		y.Answer = &answer
 	}

@@ -86,7 +86,11 @@ var backtrackingSyntax = regexp.MustCompile(`^(\(\?<?[=!]|\\[1-9])`)
 func describeSyntaxError(err error) error {
 	detail, advice := err.Error(), ""
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		detail = fmt.Sprintf("%s: %s", e.Code, e.Expr)
+		detail = e.Code.String()
+		quotesWholePattern := e.Code == syntax.ErrMissingParen || e.Code == syntax.ErrUnexpectedParen || e.Code == syntax.ErrMissingBracket
+		if !quotesWholePattern { // a pattern can have a secret
+			detail += ": " + e.Expr
+		}
 		if backtrackingSyntax.MatchString(e.Expr) {
 			advice = "; RE2 has no lookarounds or backreferences, so exclude requests with a `when` condition that has not: true"
 		}

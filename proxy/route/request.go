@@ -3,6 +3,7 @@ package route
 import (
 	"net/netip"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
@@ -19,6 +20,8 @@ type Request struct {
 	IsFull func(*Node, *Context) bool
 
 	PartialBody bool // the request body has not arrived completely
+
+	Disclosure fsm.Disclosure // how much of the rules' values Explain shows
 
 	// Inputs for matching shared.rules.
 	HTTPS        bool // the client used HTTPS

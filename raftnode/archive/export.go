@@ -19,7 +19,7 @@ import (
 // and applies the entries again to compute their hashes and results, so the bundle can be verified like any other.
 type ExportOptions struct {
 	Redact bool   // consistently replace every name with a pseudonym
-	Mask   bool   // also mask the secrets that the archives of earlier schema versions show
+	Mask   bool   // also mask the values that archives keep, as fsm.NoValues does
 	After  uint64 // with Redact or Mask, omit the entries up to this index
 
 	// Attach, if set, can add files with observations. The names are nil unless Redact is set.
@@ -120,7 +120,7 @@ type rewriting struct {
 
 func (x *rewriting) state(s *fsm.State) *fsm.State {
 	if x.mask {
-		s = s.Redacted()
+		s = fsm.NoValues.State(s)
 	}
 	if x.names != nil {
 		s = s.Renamed(x.names)
@@ -130,7 +130,7 @@ func (x *rewriting) state(s *fsm.State) *fsm.State {
 
 func (x *rewriting) entry(e fsm.Entry) fsm.Entry {
 	if x.mask {
-		e = e.Redacted()
+		e = fsm.NoValues.Entry(e)
 	}
 	if x.names != nil {
 		e = e.Renamed(x.names)

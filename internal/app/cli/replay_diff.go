@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/observation"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
@@ -62,7 +63,7 @@ with a hyphen. Each argument is
 			}
 			before, after := history.RedactAlike(pasts[0].State, pasts[1].State)
 			out.Changes = history.Changes(before, after)
-			out.Diff = sharedsettings.Diff(before, after)
+			out.Diff = sharedsettings.Diff(before, after, fsm.OrdinaryValues)
 			defer r.printNotes(notes)
 			if r.output == "json" {
 				return r.printJSON(out)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/spf13/cobra"
 )
@@ -33,6 +34,7 @@ differ from the actual one.`,
 			if err != nil {
 				return err
 			}
+			q.Disclosure = fsm.OrdinaryValues // the caller can read the files
 			why := past.Explain(q, localconfig.RequestSettings(conf))
 			if r.output == "json" {
 				return r.printJSON(why)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
@@ -44,6 +45,7 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 		q := admin.WhyRequest{Method: r.Method, Host: r.Host, Path: r.Target, Headers: o.Headers, Client: client,
 			Scheme: o.New.Scheme, Port: port, Certificate: o.TLS != nil && len(o.TLS.Certificates) > 0}
 		rules := []Rule{}
+		q.Disclosure = fsm.OrdinaryValues // the caller has supplied the rules
 		for _, s := range history.Explain(table, 0, time.Now(), q, settings, func(*route.Candidate) {}).Steps {
 			key := s.Setting
 			if m := appliedRule.FindStringSubmatch(s.Detail); m != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/eventlog"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
@@ -12,7 +13,7 @@ import (
 
 // handleChanges implements GET /api/v1/changes: the differences between two points in time and
 // their causes.
-func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, error) {
+func (s *Server) handleChanges(from, to string, loads bool, d fsm.Disclosure) (admin.Changes, error) {
 	a, err := s.stateAt("from", from)
 	if _, wrong := errors.AsType[admin.InvalidRequestError](err); err != nil && !wrong {
 		a, err = s.earliestState(err)
@@ -29,7 +30,7 @@ func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, erro
 	}
 	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.Warnings, b.Warnings...)}
 	before, after := history.RedactAlike(a.State, b.State)
-	out.SettingsDiff = sharedsettings.Diff(before, after)
+	out.SettingsDiff = sharedsettings.Diff(before, after, d)
 	changes := history.Changes(before, after)
 	if !loads {
 		changes = slices.DeleteFunc(changes, func(c history.Change) bool {

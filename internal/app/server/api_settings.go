@@ -2,21 +2,22 @@ package server
 
 import (
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
 // handleSettings implements GET /api/v1/settings. The argument is a log index or a time; empty
 // means now.
-func (s *Server) handleSettings(at string) (admin.SharedKeys, error) {
+func (s *Server) handleSettings(at string, d fsm.Disclosure) (admin.SharedKeys, error) {
 	if at != "" {
 		t, err := s.stateAt("at", at)
 		if err != nil {
 			return admin.SharedKeys{}, err
 		}
-		return admin.SharedKeys{Index: t.Index, Keys: sharedsettings.Describe(t.State)}, nil
+		return admin.SharedKeys{Index: t.Index, Keys: sharedsettings.Describe(t.State, d)}, nil
 	}
 	now := s.replica.State()
-	out := admin.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State)}
+	out := admin.SharedKeys{Index: now.Index, Keys: s.settingsCache.Get(now.State, d)}
 	for _, m := range s.replica.Members() {
 		differ := m.Report.Shared
 		if m.Self {

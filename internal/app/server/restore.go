@@ -46,7 +46,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	}
 	restored := now.PreviewAll(plan.Commands)
 	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
-		Diff: sharedsettings.Diff(now, restored), Impact: o.impact(now, restored)}
+		Diff: sharedsettings.Diff(now, restored, fsm.OrdinaryValues), Impact: o.impact(now, restored)}
 	if dry || len(out.Changes) == 0 {
 		return out, nil
 	}

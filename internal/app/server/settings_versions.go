@@ -30,7 +30,7 @@ func (s *Server) settingsVersions() *admin.SettingsVersions {
 }
 
 // settingsBase implements admin.SettingsVersions.Base.
-func (s *Server) settingsBase(ifIndex string) (*fsm.State, uint64, error) {
+func (s *Server) settingsBase(ifIndex string, d fsm.Disclosure) (*fsm.State, uint64, error) {
 	now := s.replica.State()
 	if ifIndex == "" {
 		return now.State, now.Index, nil
@@ -46,7 +46,7 @@ func (s *Server) settingsBase(ifIndex string) (*fsm.State, uint64, error) {
 		return nil, 0, &admin.Refused{Detail: fmt.Sprintf("this replica cannot compare with index %d, so repeat the dry run: %v", index, err)}
 	}
 	before, after := history.RedactAlike(then.State, now.State)
-	diff := sharedsettings.Diff(before, after)
+	diff := sharedsettings.Diff(before, after, d)
 	if diff == "" && s.secretsMayDiffer(index, now, after.Settings()) {
 		diff = "Only secrets can differ."
 	}
@@ -87,9 +87,9 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 }
 
 // settingsHistory implements admin.SettingsVersions.History.
-func (s *Server) settingsHistory(limit int, withDiff bool) admin.SettingsHistory {
+func (s *Server) settingsHistory(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory {
 	events, whole := s.eventLog.Between(0, s.replica.State().Index)
-	changes, hasMore := s.settingsChangesIn(events, limit, withDiff)
+	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
 	out := admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 	if !whole && !hasMore {
 		out.Start = s.eventLog.HistoryStart()
@@ -99,14 +99,14 @@ func (s *Server) settingsHistory(limit int, withDiff bool) admin.SettingsHistory
 
 // recentSettingsHistory is like settingsHistory, but does not search the archive, because an open page of the
 // console calls it every second.
-func (s *Server) recentSettingsHistory(limit int, withDiff bool) admin.SettingsHistory {
+func (s *Server) recentSettingsHistory(limit int, withDiff bool, d fsm.Disclosure) admin.SettingsHistory {
 	events, whole := s.eventLog.Recent()
-	changes, hasMore := s.settingsChangesIn(events, limit, withDiff)
+	changes, hasMore := s.settingsChangesIn(events, limit, withDiff, d)
 	return admin.SettingsHistory{Changes: changes, Complete: whole && !hasMore}
 }
 
 // settingsChangesIn returns the first changes of the settings among events, and whether there are more.
-func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff bool) (changes []admin.SettingsEntry, hasMore bool) {
+func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff bool, d fsm.Disclosure) (changes []admin.SettingsEntry, hasMore bool) {
 	changes = []admin.SettingsEntry{}
 	for len(events) > 0 {
 		n := 1
@@ -118,7 +118,7 @@ func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff boo
 			continue
 		}
 		if withDiff || mayBeStatic {
-			diff, known := s.diffOfEntry(entry.Index)
+			diff, known := s.diffOfEntry(entry.Index, d)
 			if mayBeStatic && known && diff == "" {
 				continue
 			} else if withDiff {
@@ -134,7 +134,7 @@ func (s *Server) settingsChangesIn(events []admin.Event, limit int, withDiff boo
 }
 
 // diffOfEntry returns the change of the shared settings in a log entry, if the history has both states.
-func (s *Server) diffOfEntry(index uint64) (diff string, known bool) {
+func (s *Server) diffOfEntry(index uint64, d fsm.Disclosure) (diff string, known bool) {
 	var states [2]*fsm.State
 	for i := range states {
 		t, err := s.stateAt("at", strconv.FormatUint(index-1+uint64(i), 10))
@@ -146,5 +146,6 @@ func (s *Server) diffOfEntry(index uint64) (diff string, known bool) {
 		}
 		states[i] = t.State
 	}
-	return sharedsettings.Diff(history.RedactAlike(states[0], states[1])), true
+	before, after := history.RedactAlike(states[0], states[1])
+	return sharedsettings.Diff(before, after, d), true
 }

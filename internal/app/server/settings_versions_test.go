@@ -11,7 +11,7 @@ import (
 func TestSettingsBaseDetectsChangesSinceTheDryRun(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		since := func(index uint64) error {
-			_, _, err := f.settingsBase(fmt.Sprint(index))
+			_, _, err := f.settingsBase(fmt.Sprint(index), fsm.OrdinaryValues)
 			return err
 		}
 		setSecret := func(secret string) uint64 {
@@ -42,17 +42,17 @@ func TestEarlierSettingsCanBeListedComparedAndRestored(t *testing.T) {
 	withLeader(t, func(t *testing.T, f *fixture) {
 		first := fmt.Sprint(f.changeSettings(func(s *fsm.Settings) { s.NoContextStatus = 410 }))
 		second := fmt.Sprint(f.changeSettings(func(s *fsm.Settings) { s.NoContextStatus, s.Voters = 421, 3 }))
-		changes, err := f.handleChanges(first, second, false)
+		changes, err := f.handleChanges(first, second, false, fsm.OrdinaryValues)
 		if err != nil || !strings.Contains(changes.SettingsDiff, "no_context_status: 421") {
 			t.Errorf("the changes are %+v, %v", changes, err)
 		}
-		if all := f.settingsHistory(10, true); !all.Complete || len(all.Changes) != 3 || all.Changes[0].Diff != changes.SettingsDiff || all.Changes[2].Diff != "" {
+		if all := f.settingsHistory(10, true, fsm.OrdinaryValues); !all.Complete || len(all.Changes) != 3 || all.Changes[0].Diff != changes.SettingsDiff || all.Changes[2].Diff != "" {
 			t.Errorf("the history is %+v", all)
 		}
-		if latest := f.settingsHistory(1, false); latest.Complete || len(latest.Changes) != 1 || latest.Changes[0].Diff != "" {
+		if latest := f.settingsHistory(1, false, fsm.OrdinaryValues); latest.Complete || len(latest.Changes) != 1 || latest.Changes[0].Diff != "" {
 			t.Errorf("the latest change is %+v", latest)
 		}
-		wantEqual(t, "the recent history", f.recentSettingsHistory(10, true), f.settingsHistory(10, true))
+		wantEqual(t, "the recent history", f.recentSettingsHistory(10, true, fsm.OrdinaryValues), f.settingsHistory(10, true, fsm.OrdinaryValues))
 		for moment, want := range map[string]string{first: "a revert does not change shared.voters, which was 1 and stays 3", second: ""} {
 			_, warnings, err := f.settingsTextAt(moment)
 			must(t, err)

@@ -142,11 +142,12 @@ func AutoToPtr[T any](a config.Auto[T]) *T {
 	return &a.Value
 }
 
-// settingsDifferences compares settings in their configuration file form. It masks secrets, because
-// the status and dry runs are available to roles that may not read them.
-func settingsDifferences(a, b *fsm.Settings) []config.Difference {
+// settingsDifferences compares settings in their configuration file form. It also lists the keys that
+// differ only in masked values.
+func settingsDifferences(a, b *fsm.Settings, disclosure fsm.Disclosure) []config.Difference {
 	all := config.Differences(ToConfig(a), ToConfig(b))
-	x, y := a.Redacted(), b.Redacted()
+	x := disclosure.Settings(a)
+	y := disclosure.Settings(b)
 	if x == a && y == b {
 		return all
 	}

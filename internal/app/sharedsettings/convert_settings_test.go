@@ -30,7 +30,7 @@ func TestDifferencesWithoutSecrets(t *testing.T) {
 		{with(410, "hunter3"), "status: 410"},
 	} {
 		got := ""
-		for _, d := range settingsDifferences(with(404, "hunter2"), x.b) {
+		for _, d := range settingsDifferences(with(404, "hunter2"), x.b, fsm.OrdinaryValues) {
 			got += d.Key + d.A + d.B
 		}
 		if strings.Contains(got, "hunter") || !strings.Contains(got, x.want) || (got == "") != (x.want == "") {

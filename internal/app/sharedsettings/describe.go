@@ -10,9 +10,9 @@ import (
 )
 
 // Describe describes the shared settings of a state, with secrets masked.
-func Describe(state *fsm.State) []admin.SharedKey {
+func Describe(state *fsm.State, d fsm.Disclosure) []admin.SharedKey {
 	settings := state.Settings()
-	hidden := settings.Redacted()
+	hidden := d.Settings(settings)
 	shared := ToConfigWithWorkers(hidden, state)
 	masked := settings.ChangedKeys(hidden)
 	var list []admin.SharedKey
@@ -23,17 +23,17 @@ func Describe(state *fsm.State) []admin.SharedKey {
 	return list
 }
 
-// Descriptions caches the last result of Describe. The console requests it every second,
+// Descriptions caches the last results of Describe. The console requests it every second,
 // and formatting thousands of rules is slow.
 type Descriptions struct {
 	sync.Mutex
 	settings *fsm.Settings
 	workers  string
-	list     []admin.SharedKey
+	lists    map[fsm.Disclosure][]admin.SharedKey
 }
 
 // Get returns a copy of the settings list for state, which the caller may modify.
-func (k *Descriptions) Get(state *fsm.State) []admin.SharedKey {
+func (k *Descriptions) Get(state *fsm.State, d fsm.Disclosure) []admin.SharedKey {
 	var workers strings.Builder
 	for _, w := range SortedWorkers(StaticWorkers(state, state.Settings().DefaultBalancer)) {
 		workers.WriteString(w.String())
@@ -43,7 +43,10 @@ func (k *Descriptions) Get(state *fsm.State) []admin.SharedKey {
 	if k.settings != state.Settings() || k.workers != workers.String() {
 		k.settings = state.Settings()
 		k.workers = workers.String()
-		k.list = Describe(state)
+		k.lists = map[fsm.Disclosure][]admin.SharedKey{}
 	}
-	return slices.Clone(k.list)
+	if k.lists[d] == nil {
+		k.lists[d] = Describe(state, d)
+	}
+	return slices.Clone(k.lists[d])
 }

@@ -31,7 +31,7 @@ func TestSettingsListMasksSecrets(t *testing.T) {
 	var shown Descriptions
 	for range 2 { // the second result comes from the cache
 		keys := map[string]admin.SharedKey{}
-		for _, k := range shown.Get(state) {
+		for _, k := range shown.Get(state, fsm.OrdinaryValues) {
 			keys[k.Key] = k
 		}
 		if k := keys["shared.rules"]; !k.Secrets || !k.List || strings.Contains(k.Value, "hunter") || !strings.HasPrefix(k.Value, "- {path_prefix: /api, ") {
@@ -51,7 +51,7 @@ func TestDescriptionsFollowSettingsAndWorkers(t *testing.T) {
 	withWorker := changed.PreviewAll(BootstrapWorkerCommands(mustLoad(t, "shared: {workers: [{name: a, url: 'http://a'}]}")))
 	var shown Descriptions
 	for i, state := range []*fsm.State{emptyNewestState(), changed, withWorker} {
-		if !reflect.DeepEqual(shown.Get(state), Describe(state)) {
+		if !reflect.DeepEqual(shown.Get(state, fsm.OrdinaryValues), Describe(state, fsm.OrdinaryValues)) {
 			t.Errorf("the description of state %d is stale", i)
 		}
 	}

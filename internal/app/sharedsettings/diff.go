@@ -8,18 +8,18 @@ import (
 
 // Diff returns the change of the shared settings, including the static workers, as a unified diff
 // of YAML. A changed secret appears as a changed line, but is masked.
-func Diff(a, b *fsm.State) string {
-	hunks := linediff.Unified(settingsLines(a), settingsLines(b))
+func Diff(a, b *fsm.State, d fsm.Disclosure) string {
+	hunks := linediff.Unified(settingsLines(a, d), settingsLines(b, d))
 	if hunks == "" {
 		return ""
 	}
 	return "--- before\n+++ after\n" + hunks
 }
 
-func settingsLines(s *fsm.State) []linediff.Line {
+func settingsLines(s *fsm.State, d fsm.Disclosure) []linediff.Line {
 	plain := ToConfigWithWorkers(s.Settings(), s).Lines()
 	masked := plain
-	if hidden := s.Redacted().Settings(); hidden != s.Settings() {
+	if hidden := d.Settings(s.Settings()); hidden != s.Settings() {
 		masked = ToConfigWithWorkers(hidden, s).Lines() // masking changes only the contents of lines
 	}
 	lines := make([]linediff.Line, len(plain))

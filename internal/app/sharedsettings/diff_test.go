@@ -63,7 +63,7 @@ func TestDiffShowsEveryChangeAndRevertUndoesIt(t *testing.T) {
 		texts := [2]string{someSettings(r), someSettings(r)}
 		a := replaceSettings(t, emptyNewestState(), texts[0])
 		b := replaceSettings(t, a, texts[1])
-		diff := Diff(a, b)
+		diff := Diff(a, b, fsm.OrdinaryValues)
 		if strings.Contains(diff, "hush") {
 			r.Fatalf("a secret is shown:\n%s", diff)
 		}
@@ -79,7 +79,7 @@ func TestDiffShowsEveryChangeAndRevertUndoesIt(t *testing.T) {
 			}
 		}
 		back := replaceSettings(t, b, string(ToConfigWithWorkers(a.Settings(), a).Text()))
-		if left := Diff(a, back); left != "" || len(a.Settings().Differences(back.Settings())) > 0 {
+		if left := Diff(a, back, fsm.OrdinaryValues); left != "" || len(a.Settings().Differences(back.Settings())) > 0 {
 			r.Fatalf("after the revert:\n%s", left)
 		}
 	})
@@ -106,7 +106,7 @@ func TestDiffOfTenThousandRules(t *testing.T) {
 		"moved": {func(r []fsm.Rule) []fsm.Rule { return append(r[1:], r[0]) }, 6},
 	} {
 		after, began := state(c.change), time.Now()
-		diff := Diff(before, after)
+		diff := Diff(before, after, fsm.OrdinaryValues)
 		t.Logf("figure: one of 10,000 rules %s: %d lines in %s", name, strings.Count(diff, "\n"), time.Since(began).Round(time.Millisecond))
 		if got := len(regexp.MustCompile(`(?m)^[-+] `).FindAllString(diff, -1)); got != c.want {
 			t.Errorf("%s: %d changed lines, want %d:\n%s", name, got, c.want, diff[:min(len(diff), 2000)])

@@ -46,7 +46,7 @@ func (c *Drift) differentSettings(conf *config.Config, log *fsm.Settings) map[st
 		compared.Rules = nil // their difference would be slow to describe, and is not reported
 	}
 	keys := map[string]string{}
-	for _, d := range settingsDifferences(own, &compared) {
+	for _, d := range settingsDifferences(own, &compared, fsm.NoValues) { // every role reads the status
 		if d.Key == "shared.voters" && !conf.Shared.Voters.Given {
 			continue // "voters: auto" accepts whatever number the cluster was formed with
 		}

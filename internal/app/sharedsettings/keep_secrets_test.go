@@ -3,6 +3,8 @@ package sharedsettings
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 func TestKeepSecretsRestoresOnlyUnchangedItems(t *testing.T) {
@@ -11,7 +13,7 @@ func TestKeepSecretsRestoresOnlyUnchangedItems(t *testing.T) {
 		{path_prefix: /b, when: [{header: X-Key, equals: two}], action: reject},
 		{path_prefix: /b, when: [{header: X-Key, equals: three}], action: reject}]}`)
 	var masked []string
-	for _, k := range Describe(s) {
+	for _, k := range Describe(s, fsm.OrdinaryValues) {
 		if k.Key == "shared.rules" {
 			masked = strings.Split(k.Value, "\n")
 		}

@@ -1,6 +1,7 @@
 package sharedsettings
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -12,10 +13,10 @@ import (
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
-// Under names such as sig, an asterisk is both a valid value and the mask of a secret. Package config
+// Under most names, an asterisk is both a valid value and the mask of a secret. Package config
 // accepts it, because only the current settings show whether it replaces a secret.
 
-// A secretValue is a value whose name suggests a secret.
+// A secretValue is a value that a printed configuration can mask.
 type secretValue struct {
 	name, text string
 	isAsterisk bool
@@ -74,7 +75,7 @@ func checkArchivedMasks(then *fsm.State) error {
 	}
 	for _, h := range secretHolders(then.Settings()) {
 		for _, v := range h.values {
-			if v.isAsterisk {
+			if v.isAsterisk && (v.name == queryPatternName || fsm.IsSecretName(v.name)) {
 				return maskError(h, v, "can be the mask of a secret that this replica no longer knows")
 			}
 		}
@@ -111,14 +112,18 @@ func secretsOfRule(r fsm.Rule) (values []secretValue) {
 		named = append(named, parametersOf(*r.RewriteQuery)...)
 	}
 	for _, edit := range r.RequestHeaders.Edit {
-		named = append(named, fsm.Header{Name: edit.Name, Value: edit.Replacement})
+		isAsterisk := edit.Replacement == "*" || edit.Regex == fsm.MaskedPattern
+		values = append(values, secretValue{fsm.Lower(edit.Name), edit.Regex + "\n" + edit.Replacement, isAsterisk})
 	}
 	for _, c := range r.When {
 		if c.Field == "query" {
 			named = append(named, parametersOf(c.Equals)...)
 			values = append(values, secretsOfPattern(c.Regex)...)
-		} else {
-			named = append(named, fsm.Header{Name: c.Header + c.Cookie + c.Query, Value: c.Equals + c.Regex})
+		}
+		if operand := c.Equals + c.Regex; operand != "" {
+			name := cmp.Or(fsm.Lower(c.Header+c.Cookie+c.Query), "the condition on the "+c.Field)
+			isAsterisk := c.Equals == "*" || strings.HasPrefix(c.Regex, fsm.MaskedPattern+"(?P<")
+			values = append(values, secretValue{name, operand, isAsterisk})
 		}
 	}
 	return append(values, secretsAmong(named)...)
@@ -126,22 +131,24 @@ func secretsOfRule(r fsm.Rule) (values []secretValue) {
 
 func secretsAmong(named []fsm.Header) (values []secretValue) {
 	for _, h := range named {
-		if h.Value != "" && fsm.IsSecretName(h.Name) {
+		if h.Value != "" {
 			values = append(values, secretValue{fsm.Lower(h.Name), h.Value, h.Value == "*"})
 		}
 	}
 	return values
 }
 
+const queryPatternName = "the query pattern"
+
 // secretsOfPattern treats a pattern for a whole query as one value, which can have both a secret and an asterisk.
 func secretsOfPattern(pattern string) (values []secretValue) {
-	const name, marker = "the query pattern", "\x00\x00"
+	const marker = "\x00\x00"
 	mask := func(p string) string { return fsm.Condition{Field: "query", Regex: p}.Redacted().Regex }
 	if mask(pattern) != pattern {
-		values = append(values, secretValue{name, pattern, false})
+		values = append(values, secretValue{queryPatternName, pattern, false})
 	}
 	if strings.Count(mask(strings.ReplaceAll(pattern, `\*`, marker)), marker) < strings.Count(pattern, `\*`) {
-		values = append(values, secretValue{name, pattern, true})
+		values = append(values, secretValue{queryPatternName, pattern, true})
 	}
 	return values
 }

@@ -44,7 +44,7 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 		return nil, nil, err
 	}
 	var changes []admin.SettingChange
-	for _, d := range settingsDifferences(now, next) {
+	for _, d := range settingsDifferences(now, next, fsm.OrdinaryValues) {
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
 	}
 	return next, changes, nil

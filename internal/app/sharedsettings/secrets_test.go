@@ -60,7 +60,7 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 	if !strings.Contains(settingsText(old), "hush") {
 		t.Fatal("the released archive has no secrets")
 	}
-	if shown := fmt.Sprint(Describe(old), Diff(fsm.New(), old)); strings.Contains(shown, "hush") {
+	if shown := fmt.Sprint(Describe(old, fsm.OrdinaryValues), Diff(fsm.New(), old, fsm.OrdinaryValues)); strings.Contains(shown, "hush") {
 		t.Errorf("an archived secret is shown: %s", shown)
 	}
 	live, archived := withReleasedSecrets(t, old), old
@@ -82,7 +82,7 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 		if live.Schema() == 5 && archived.Hash() != old.Hash() {
 			t.Errorf("after %v, the archive differs from that of release 0.4.0", c.Op)
 		}
-		if diff := Diff(history.RedactAlike(old, live)) + Diff(history.RedactAlike(old, archived)); diff != "" {
+		if diff := diffAlike(old, live) + diffAlike(old, archived); diff != "" {
 			t.Errorf("after %v, masks appear as changes:\n%s", c.Op, diff)
 		}
 		for _, from := range []*fsm.State{old, archived} {
@@ -130,7 +130,7 @@ func archivedRedirect(t *testing.T, to string) *fsm.State {
 func TestSecretsThatArchivesStoreAreRevertedButNotShown(t *testing.T) {
 	for _, to := range []string{"/?sig=hush", "/?a=1;pwd=hush", "/?t%6Fken=hush", "/a;pw=hush/b"} {
 		s := archivedRedirect(t, to)
-		if shown := fmt.Sprint(Describe(s), Diff(fsm.New(), s)); strings.Contains(shown, "hush") {
+		if shown := fmt.Sprint(Describe(s, fsm.OrdinaryValues), Diff(fsm.New(), s, fsm.OrdinaryValues)); strings.Contains(shown, "hush") {
 			t.Errorf("%s is shown", to)
 		}
 		if _, _, err := new(Bodies).Merge([]byte(settingsText(s.Redacted())), s.Settings(), false); !strings.Contains(fmt.Sprint(err), "is the mask") {
@@ -156,4 +156,9 @@ func TestRefusedRevertQuotesNoSecret(t *testing.T) {
 	if err == nil || strings.Contains(err.Error(), "hush") {
 		t.Errorf("got %v", err)
 	}
+}
+
+func diffAlike(a, b *fsm.State) string {
+	a, b = history.RedactAlike(a, b)
+	return Diff(a, b, fsm.OrdinaryValues)
 }

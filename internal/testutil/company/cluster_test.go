@@ -152,7 +152,7 @@ func (c *cluster) adminConfig() admin.Config {
 			list, _ := c.view().Workers(raftnode.Applied{State: c.state()}, nil)
 			return list
 		},
-		Settings: func(string) (admin.SharedKeys, error) {
+		Settings: func(string, fsm.Disclosure) (admin.SharedKeys, error) {
 			return admin.SharedKeys{Keys: []admin.SharedKey{{Key: "shared.zones", Value: "[{name: dc1}, {name: dc2}]"}}}, nil
 		},
 		Impact:    func(before, after *fsm.State) []string { return appid.Strings(c.view().Impact(before, after)) },
@@ -169,8 +169,8 @@ func (c *cluster) adminConfig() admin.Config {
 		Traffic:   func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} },
 		Hosts:     func() admin.Hosts { return stateview.HostsOf(c.table) },
 		Versions: &admin.SettingsVersions{
-			Base:     func(string) (*fsm.State, uint64, error) { return c.state(), 0, nil },
-			Diff:     func(_, _ *fsm.State) string { return "" },
+			Base:     func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return c.state(), 0, nil },
+			Diff:     func(_, _ *fsm.State, _ fsm.Disclosure) string { return "" },
 			Check:    func([]byte, bool) error { return nil },
 			Warnings: func([]byte) []string { return nil },
 		},

@@ -11,7 +11,7 @@ func TestSecretsThatAnEarlierReleaseRecordedAreMasked(t *testing.T) {
 		events := []event{{Time: 1, Op: Failing, Route: "w1", Detail: text, Brief: text}}
 		first := record{Time: 1, Checkpoint: &checkpoint{Version: formatVersion, Open: events}}
 		second := record{Time: 2, Events: events}
-		harmless := appendLine(nil, []byte(`{"t":3,"unknown":1,"events":[{"detail":"GET /keys?design=2: key=3"}]}`))
+		harmless := appendLine(nil, []byte(`{"t":3,"unknown":1,"events":[{"detail":"GET /keys?design=1: key=3"}]}`))
 		return string(second.appendTo(first.appendTo(nil))) + string(harmless) + "damaged " + text + "\n"
 	}
 	stored, want := fileWith("hush"), fileWith("*")

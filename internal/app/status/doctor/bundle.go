@@ -48,7 +48,7 @@ func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 		{"workers.json", asJSON(func() any { return r.Workers })},
 		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: ExamineReplica(ctx, r)} })},
 		{"hashes.json", asJSON(r.Hashes)},
-		{"state.snapshot", r.State.Redacted().WriteSnapshot},
+		{"state.snapshot", fsm.NoValues.State(r.State).WriteSnapshot},
 		{historyfile.BundleName, func(w io.Writer) error { historyErr = r.writeHistory(w); return nil }},
 		{"history.txt", func(w io.Writer) error { return errors.Join(r.describeHistory(w), historyErr) }},
 		{"metrics.txt", r.writeMetrics},
@@ -96,13 +96,11 @@ func (r *Replica) describeHistory(w io.Writer) error {
 // are part of the state.
 func writeConfigWithoutSecrets(w io.Writer, cfg config.Config) error {
 	cfg.Shared.Rules = nil
-	cfg.Shared.Applications = sharedsettings.ToConfig(sharedsettings.FromConfig(cfg.Shared, 1).Redacted()).Applications
+	cfg.Shared.Applications = sharedsettings.ToConfig(fsm.NoValues.Settings(sharedsettings.FromConfig(cfg.Shared, 1))).Applications
 	cfg.Upstream.Health.Path = fsm.MaskURLQuery(cfg.Upstream.Health.Path)
 	cfg.Upstream.HealthHeaders = maps.Clone(cfg.Upstream.HealthHeaders)
 	for name := range cfg.Upstream.HealthHeaders {
-		if fsm.IsSecretName(name) {
-			cfg.Upstream.HealthHeaders[name] = "*"
-		}
+		cfg.Upstream.HealthHeaders[name] = "*"
 	}
 	if cfg.ACME.DNS != nil {
 		section := *cfg.ACME.DNS

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 func TestSecretsInHealthCheckHeadersAreSentButNotShown(t *testing.T) {
@@ -37,7 +38,7 @@ shared: {applications: [{context: /, health_check: {path: /, headers: {Authoriza
 		t.Fatal(err)
 	}
 	var bundle strings.Builder
-	if err := writeConfigWithoutSecrets(&bundle, *c); err != nil || strings.Contains(bundle.String(), "hunter") || strings.Count(bundle.String(), ": shown") != 2 {
+	if err := writeConfigWithoutSecrets(&bundle, *c); err != nil || strings.Contains(bundle.String(), "hunter") || strings.Contains(bundle.String(), "shown") {
 		t.Errorf("the bundle (%v):\n%s", err, &bundle)
 	}
 	if u, err := localconfig.ProxyUpstream(c); err != nil || u.Health.Headers != "X-A: shown\r\nX-Api-Key: hunter1\r\n" {
@@ -50,7 +51,7 @@ shared: {applications: [{context: /, health_check: {path: /, headers: {Authoriza
 			t.Fatal(err)
 		}
 	}
-	for _, k := range sharedsettings.Describe(state) {
+	for _, k := range sharedsettings.Describe(state, fsm.OrdinaryValues) {
 		if k.Secrets != (k.Key == "shared.applications") || strings.Contains(fmt.Sprint(k), "hunter") {
 			t.Errorf("%+v", k)
 		}
@@ -108,6 +109,16 @@ func TestBundleDescribesTheReplica(t *testing.T) {
 	var checks admin.Findings
 	must(t, json.Unmarshal([]byte(files["lb1/doctor.json"]), &checks))
 	wantFindings(t, checks.Findings, "data directory: writable", "open files: ", "ok configuration: ", "ok cluster: ", "ok workers: 0 of 0 reachable")
+}
+
+func TestBundleHasNoValueOfARule(t *testing.T) {
+	settings := fsm.DefaultSettings()
+	settings.Rules = []fsm.Rule{{RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-Code", Value: "hush"}}}}}
+	r := standaloneReplica(t)
+	r.State = statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
+	if state := bundleOf(t, r)["lb1/state.snapshot"]; !strings.Contains(state, "X-Code") || strings.Contains(state, "hush") {
+		t.Errorf("the state is %q", state)
+	}
 }
 
 func TestBundleExplainsAMissingDataDirectory(t *testing.T) {

@@ -53,7 +53,7 @@ func newAuth(r *Rule) *Auth {
 func (r *Rule) describeAuth() string {
 	switch a := &r.Auth; {
 	case a.Type == "forward":
-		return "auth forward (only if " + fsm.MaskURLQuery(a.URL) + " grants access)"
+		return "auth forward (only if " + a.URL + " grants access)"
 	case a.Type == "basic" && len(a.Users) > 0:
 		return "auth basic (401 without the password of " + textfmt.Some(a.Users, 3) + " in " + a.File + ")"
 	case a.Type == "basic":
@@ -144,7 +144,7 @@ func newRateLimit(r *Rule) *RateLimit {
 	}
 	return &RateLimit{
 		Limit: ratelimit.Limit{
-			ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(), r.When, l)), // the description omits secrets
+			ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(fsm.NoValues), r.When, l)), // the description omits secrets
 			Interval: time.Duration(l.Per) * time.Millisecond / time.Duration(l.Requests),
 			Burst:    cmp.Or(l.Burst, l.Requests),
 		},

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
 )
 
@@ -43,7 +44,7 @@ func (s *Set) Counters() []counters.Rule {
 				alone.ruleForKey[k] = r
 			}
 		}
-		list[i] = counters.Rule{Matches: r.describeMatchers(), Effects: alone.appliedKeys(r), Requests: r.requests.Load()}
+		list[i] = counters.Rule{Matches: r.describeMatchers(fsm.NoValues), Effects: alone.appliedKeys(r, fsm.NoValues), Requests: r.requests.Load()}
 	}
 	return list
 }

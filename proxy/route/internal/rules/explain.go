@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/rewrite"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
@@ -14,8 +15,8 @@ import (
 
 // Explain describes what the rules do to a request, one step per line. original is the request before
 // Match, and forwarded is its path afterwards.
-func (s *Set) Explain(original Request, forwarded *urlpath.Path, m *Matched) []string {
-	tr := trace{request: original}
+func (s *Set) Explain(original Request, forwarded *urlpath.Path, m *Matched, d fsm.Disclosure) []string {
+	tr := trace{request: original, disclosure: d}
 	tr.addUnmetConditions(s)
 	tr.addRules(m)
 	tr.addRewrite(forwarded, m)
@@ -24,8 +25,9 @@ func (s *Set) Explain(original Request, forwarded *urlpath.Path, m *Matched) []s
 
 // A trace collects the result of Explain.
 type trace struct {
-	request Request
-	lines   []string
+	request    Request
+	disclosure fsm.Disclosure
+	lines      []string
 }
 
 func (tr *trace) add(format string, args ...any) {
@@ -35,8 +37,8 @@ func (tr *trace) add(format string, args ...any) {
 // addRules records the rules that apply to a request, and the keys that each contributes.
 func (tr *trace) addRules(m *Matched) {
 	for _, r := range m.effective {
-		if does := m.appliedKeys(r); len(does) > 0 {
-			tr.add("%s for %s: %s", r.Name(), r.describeMatchers(), strings.Join(does, ", "))
+		if does := m.appliedKeys(r, tr.disclosure); len(does) > 0 {
+			tr.add("%s for %s: %s", r.Name(), r.describeMatchers(tr.disclosure), strings.Join(does, ", "))
 			tr.addCaptures(r)
 		}
 	}
@@ -45,14 +47,32 @@ func (tr *trace) addRules(m *Matched) {
 	}
 }
 
+// masked returns a copy of r for descriptions.
+func (r *Rule) masked(d fsm.Disclosure) *Rule {
+	shown := *r
+	shown.Rule = d.Rule(&r.Rule)
+	return &shown
+}
+
+// MaskProduced masks the values that r has put into the URL of a rewrite or redirect.
+func (r *Rule) MaskProduced(url string, d fsm.Disclosure) string {
+	shown := d.Rule(&r.Rule)
+	templates := []string{shown.To, shown.RewritePath, shown.ReplacePrefix}
+	if shown.RewriteQuery != nil {
+		templates = append(templates, *shown.RewriteQuery)
+	}
+	return fsm.MaskLike(url, templates...)
+}
+
 // appliedKeys describes the keys of r that take effect. If the request is rejected or redirected,
 // the keys that concern forwarding are omitted.
-func (m *Matched) appliedKeys(r *Rule) (list []string) {
+func (m *Matched) appliedKeys(r *Rule, d fsm.Disclosure) (list []string) {
 	answers := m.respondsLocally()
+	shown := r.masked(d)
 	for k, by := range m.ruleForKey {
 		takesEffect := !answers || ruleKey(k) == keyAction || ruleKey(k) == keyTrace
 		if by == r && takesEffect {
-			list = append(list, ruleKeys[k].describe(r))
+			list = append(list, ruleKeys[k].describe(shown))
 		}
 	}
 	if !answers {
@@ -80,7 +100,7 @@ func appliedHeaders(key string, all, own rewrite.Headers) (list []string) {
 }
 
 // describeMatchers describes the requests that the rule matches.
-func (r *Rule) describeMatchers() string {
+func (r *Rule) describeMatchers(d fsm.Disclosure) string {
 	var hosts, ports []string
 	for _, h := range r.HostNames {
 		hosts = append(hosts, hostname.Display(h))
@@ -103,7 +123,7 @@ func (r *Rule) describeMatchers() string {
 		words = append(words, "over "+r.Scheme)
 	}
 	if words = textfmt.NonEmpty(words...); len(words) == 0 {
-		return "all requests" + r.describePatterns()
+		return "all requests" + r.describePatterns(d)
 	}
-	return strings.Join(words, " ") + r.describePatterns()
+	return strings.Join(words, " ") + r.describePatterns(d)
 }

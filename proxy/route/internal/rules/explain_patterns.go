@@ -33,7 +33,7 @@ func (tr *trace) addUnmetConditions(s *Set) {
 		}
 		for k := range conditions {
 			if holds, _ := conditions[k].test(f, path); !holds {
-				tr.add("%s does not apply: it requires that %s, but %s", r.Name(), conditions[k].describe(), conditions[k].describeValues(f))
+				tr.add("%s does not apply: it requires that %s, but %s", r.Name(), conditions[k].describe(tr.disclosure), conditions[k].describeValues(f))
 				found++
 				break
 			}
@@ -63,13 +63,17 @@ func (tr *trace) addCaptures(r *Rule) {
 // access keys apply.
 func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 	if m.rewrites() && m.badRewrite == nil && !m.respondsLocally() {
-		tr.add("%s is rewritten to %s", tr.request.Path.Target, fsm.MaskURLQuery(forwarded.Target))
+		target := forwarded.Target
+		for _, r := range m.effective {
+			target = r.MaskProduced(target, tr.disclosure)
+		}
+		tr.add("%s is rewritten to %s", tr.request.Path.Target, target)
 	}
 	for _, g := range m.guards {
 		var does []string
 		for k := range ruleKeys {
 			if g.keys&(1<<k) != 0 && (ruleKey(k) != keyAction || g.rule.Action == "reject") {
-				does = append(does, ruleKeys[k].describe(g.rule))
+				does = append(does, ruleKeys[k].describe(g.rule.masked(tr.disclosure)))
 			}
 		}
 		because := "the rewritten request"
@@ -79,19 +83,19 @@ func (tr *trace) addRewrite(forwarded *urlpath.Path, m *Matched) {
 			because = "another value of a repeated header, cookie or parameter"
 		}
 		if len(does) > 0 {
-			tr.add("%s for %s also applies, because of %s: %s", g.rule.Name(), g.rule.describeMatchers(), because, strings.Join(does, ", "))
+			tr.add("%s for %s also applies, because of %s: %s", g.rule.Name(), g.rule.describeMatchers(tr.disclosure), because, strings.Join(does, ", "))
 		}
 	}
 }
 
 // describePatterns describes the rule's path_regex and conditions, or returns "".
-func (r *Rule) describePatterns() string {
+func (r *Rule) describePatterns(d fsm.Disclosure) string {
 	var list []string
 	if r.PathRegex != "" {
 		list = append(list, "the path matches "+r.PathRegex)
 	}
 	for i := range r.conditions {
-		list = append(list, r.conditions[i].describe())
+		list = append(list, r.conditions[i].describe(d))
 	}
 	if len(list) == 0 {
 		return ""
@@ -99,13 +103,13 @@ func (r *Rule) describePatterns() string {
 	return " where " + strings.Join(list, " and ")
 }
 
-func (c *condition) describe() string {
+func (c *condition) describe(d fsm.Disclosure) string {
 	if c.testsRegistry() {
 		return c.describeRegistered(!c.Not)
 	}
 	positive, negative := " is present", " is absent"
 	operand := ""
-	switch shown := c.Redacted(); {
+	switch shown := d.Condition(c.Condition); {
 	case shown != c.Condition:
 		positive, negative = " has ", " does not have "
 		operand = "the configured value"

@@ -35,7 +35,7 @@ func judge(s *Set, f *Request) (r response) {
 func explain(s *Set, f *Request) string {
 	forwarded, m := *f, new(Matched)
 	s.Match(&forwarded, m)
-	return strings.Join(s.Explain(*f, &forwarded.Path, m), "\n")
+	return strings.Join(s.Explain(*f, &forwarded.Path, m, fsm.OrdinaryValues), "\n")
 }
 
 func wantExplanation(t *testing.T, s *Set, f *Request, want string) {

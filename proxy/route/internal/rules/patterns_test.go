@@ -284,7 +284,7 @@ func TestConditionsAreDescribedWithTheirSubject(t *testing.T) {
 		"the query string is present":         {Field: "query"},
 		`the method is "GET"`:                 {Field: "method", Equals: "GET"},
 	} {
-		if got := (&condition{Condition: c}).describe(); got != want {
+		if got := (&condition{Condition: c}).describe(fsm.OrdinaryValues); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

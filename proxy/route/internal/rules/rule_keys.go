@@ -43,7 +43,7 @@ const _ = keySet(1) << (keyCount - 1) // does not compile if there are more keys
 // ruleKeys describes every ruleKey. Packages config and fsm have corresponding tables.
 var ruleKeys = [keyCount]struct {
 	isSet    func(*fsm.Rule) bool
-	describe func(*Rule) string // describes the key's value for Explain
+	describe func(*Rule) string // describes the key's value in a rule from Rule.masked
 }{
 	keyAction: {
 		isSet:    func(r *fsm.Rule) bool { return r.Action != "" },
@@ -76,14 +76,14 @@ var ruleKeys = [keyCount]struct {
 		},
 		describe: func(r *Rule) string {
 			if r.RewritePath != "" {
-				return "rewrite_path " + fsm.MaskURLQuery(r.RewritePath)
+				return "rewrite_path " + r.RewritePath
 			}
-			return "replace_prefix " + fsm.MaskURLQuery(r.ReplacePrefix)
+			return "replace_prefix " + r.ReplacePrefix
 		},
 	},
 	keyRewriteQuery: {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteQuery != nil },
-		describe: func(r *Rule) string { return "rewrite_query " + strconv.Quote(fsm.MaskQuery(*r.RewriteQuery)) },
+		describe: func(r *Rule) string { return "rewrite_query " + strconv.Quote(*r.RewriteQuery) },
 	},
 	keyRewriteResponse: {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteResponse != nil },
@@ -136,7 +136,7 @@ func (r *Rule) describeAction() string {
 	case r.Action == "files":
 		return r.describeFiles()
 	case r.Action == "redirect":
-		return "redirect to " + fsm.MaskURLQuery(r.To)
+		return "redirect to " + r.To
 	}
 	return r.Action
 }

@@ -37,7 +37,7 @@ func TestSamplesFollowAReplacedPath(t *testing.T) {
 	} {
 		r := newRule(0, c.rule)
 		if prefix, sample := r.WorkerPrefix(), r.SamplePath("/shop/x"); prefix != c.prefix || sample != c.sample {
-			t.Errorf("%s: got %s and %s, want %s and %s", r.describeMatchers(), prefix, sample, c.prefix, c.sample)
+			t.Errorf("%s: got %s and %s, want %s and %s", r.describeMatchers(fsm.OrdinaryValues), prefix, sample, c.prefix, c.sample)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestContextsBelowARuleStartLikeItsPaths(t *testing.T) {
 	} {
 		r := newRule(0, c.rule)
 		if got := r.ContextsBelow(contexts); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %q, want %q", r.describeMatchers(), got, c.want)
+			t.Errorf("%s: got %q, want %q", r.describeMatchers(fsm.OrdinaryValues), got, c.want)
 		}
 	}
 }

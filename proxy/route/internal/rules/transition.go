@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
@@ -73,8 +74,8 @@ func (m *Matched) LostSettings(next *Matched) (*Rule, []string) {
 
 // lostKeys returns the keys that r supplies in m, and no rule supplies in next.
 func (m *Matched) lostKeys(r *Rule, next *Matched) (lost []string) {
-	for _, key := range m.appliedKeys(r) {
-		applies := func(other *Rule) bool { return slices.Contains(next.appliedKeys(other), key) }
+	for _, key := range m.appliedKeys(r, fsm.NoValues) {
+		applies := func(other *Rule) bool { return slices.Contains(next.appliedKeys(other, fsm.NoValues), key) }
 		isHeader := strings.HasPrefix(key, "request_headers") || strings.HasPrefix(key, "response_headers") // see lostHeaders
 		if !isHeader && !slices.ContainsFunc(next.effective, applies) {
 			lost = append(lost, key)

@@ -48,7 +48,7 @@ func TestCoversComparesOnlyTheHostAndThePath(t *testing.T) {
 	} {
 		r := newRule(0, c.rule)
 		if got := r.Covers("a.example", "/shop/cart"); got != c.want {
-			t.Errorf("%s: got %t", r.describeMatchers(), got)
+			t.Errorf("%s: got %t", r.describeMatchers(fsm.OrdinaryValues), got)
 		}
 	}
 }
