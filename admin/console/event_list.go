@@ -35,16 +35,29 @@ func (h eventRow) ListedAt() time.Time {
 // Lasted reports whether the row's last event happened noticeably after the listed time.
 func (h eventRow) Lasted() bool { return h.Time.Sub(h.ListedAt()) >= time.Second }
 
-// Lately returns the recent events for the worker, replica or application that its argument names,
-// or all recent events if the argument is empty. Any page can show them with {{template "lately"
-// ($.Lately "app-1")}}.
+// Lately returns the recent events for the worker or application that its argument names. Any page can
+// show them with {{template "lately" ($.Lately "app-1")}}.
 func (q *request) Lately(about string) recentEvents {
-	const limit = 8
-	past, err := q.History(admin.HistoryQuery{Until: q.At, About: about, Limit: limit})
+	return q.listRecent(admin.HistoryQuery{Until: q.At, About: about})
+}
+
+// LastDay is like Lately for all events. For the present, it looks back only a day, so that the overview
+// costs the same however long a quiet history is.
+func (q *request) LastDay() recentEvents {
+	if q.At != "" {
+		return q.Lately("")
+	}
+	since := time.Now().Add(-24 * time.Hour).Truncate(time.Hour) // equal queries share their result
+	return q.listRecent(admin.HistoryQuery{Since: since.UTC().Format(time.RFC3339)})
+}
+
+func (q *request) listRecent(ask admin.HistoryQuery) recentEvents {
+	ask.Limit = 8
+	past, err := q.History(ask)
 	if err != nil {
 		q.Log.Debug("failed to read the history", "error", err)
 	}
-	return recentEvents{q.eventRows(past.Events[:min(limit, len(past.Events))]), q.To("/time", "about", about)}
+	return recentEvents{q.eventRows(past.Events[:min(ask.Limit, len(past.Events))]), q.To("/time", "about", ask.About)}
 }
 
 type recentEvents struct {

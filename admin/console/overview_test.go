@@ -3,6 +3,7 @@ package console
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/eligibility"
@@ -147,5 +148,20 @@ func TestProblemsAreGroupedByCause(t *testing.T) {
 func TestTraceLinkHasOnlyAnExactHost(t *testing.T) {
 	for alias, want := range map[string]string{"": "", "*.a.example": "", "a.example": "http://a.example"} {
 		wantEqual(t, alias, aliasURL(alias), want)
+	}
+}
+
+func TestOverviewReadsOnlyADayOfHistory(t *testing.T) {
+	queries := make(chan admin.HistoryQuery, 10)
+	base := startShop(t, func(c *Config) {
+		c.History = func(q admin.HistoryQuery) (admin.History, error) {
+			queries <- q
+			return admin.History{}, nil
+		}
+	}).URL
+	fetchPageText(t, base+"/")
+	q := <-queries
+	if since, err := time.Parse(time.RFC3339, q.Since); err != nil || time.Since(since) > 26*time.Hour {
+		t.Errorf("the overview asks for %+v", q)
 	}
 }

@@ -149,6 +149,7 @@ func replayInfoCommand(r *replay) *cobra.Command {
 
 func (r *replay) printInfo(h *historyfile.History) error {
 	list := h.Entries.Info()
+	h.Observations.Check()
 	spans, last := []observation.Span{}, h.Observations.Last()
 	for _, s := range h.Observations.Spans(time.Time{}, last) {
 		s.To = slices.MinFunc([]time.Time{s.To, last}, time.Time.Compare) // a running replica's span extends a little into the future

@@ -72,5 +72,5 @@ func (l *Log) PictureAt(t time.Time) observation.Picture {
 // MembersAt returns those of the current members that were members at t, with their voting status
 // at that time.
 func (l *Log) MembersAt(current []raftnode.Member, t time.Time) []raftnode.Member {
-	return membersAt(current, l.observationsAround(time.Now()), t)
+	return membersAt(current, l.observationsAround(t, time.Now()), t)
 }

@@ -137,11 +137,11 @@ func (x *historyQuery) run(news *recentEvents) admin.History {
 	if !x.now {
 		x.collectArchived()
 	}
-	seen := x.log.observationsAround(x.until.Instant)
 	from := x.since
 	if x.began.After(from) && !x.whole {
 		from = x.began
 	}
+	seen := x.log.observationsAround(from, x.until.Instant)
 	out := admin.History{Events: []admin.Happening{}, Since: x.began.UTC(), Leaders: leaderSpans(seen, from, x.until.Instant),
 		Lost: unreachableSpans(seen, news.events, from, x.until.Instant), Notes: append([]string{}, x.until.Warnings...)}
 	out.Notes = append(out.Notes, x.log.archive.describeGaps(x.after, x.until.Index)...)

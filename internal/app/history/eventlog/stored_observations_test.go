@@ -1,7 +1,10 @@
 package eventlog
 
 import (
+	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -91,7 +94,7 @@ func TestQueriesSeeFilesThatHaveGrown(t *testing.T) {
 	dir := t.TempDir()
 	l := New(dir, "lb1", slog.New(slog.DiscardHandler))
 	around := func(clock string) string {
-		return formatEvents(l.entries.stored.around(historytest.At(clock), historytest.At("23:00:00")))
+		return formatEvents(l.entries.stored.around(time.Time{}, historytest.At(clock), historytest.At("23:00:00")))
 	}
 	historytest.Observe(t, dir, "lb2", "20:00:00")
 	wantEqual(t, "observers", l.PictureAt(historytest.At("20:00:00")).Replicas(), []string{"lb2"})
@@ -113,7 +116,34 @@ func TestFullPageDoesNotHideEarlierObservations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(historytest.At("21:00:00")))
 		l := New(dir, "lb1", slog.New(slog.DiscardHandler))
-		wantEqual(t, "now", len(l.observationsAround(time.Now())), maxStoredObservations+1)
-		wantEqual(t, "earlier", formatEvents(l.observationsAround(historytest.At("08:00:00"))), "START  version 1; SHUTDOWN  terminated")
+		wantEqual(t, "now", len(l.observationsAround(time.Time{}, time.Now())), maxStoredObservations+1)
+		wantEqual(t, "earlier", formatEvents(l.observationsAround(time.Time{}, historytest.At("08:00:00"))), "START  version 1; SHUTDOWN  terminated")
+	})
+}
+
+func TestQueryWithAStartReadsNoEarlierFiles(t *testing.T) {
+	dir := t.TempDir()
+	leader := admin.Event{Op: observation.Leader, Peer: "lb2", Term: 2}
+	lost := admin.Event{Op: observation.Lost, Route: "w1"}
+	historytest.Observe(t, dir, "lb1", "08:00:00").See("08:00:01", 1, leader, lost).Stop("20:30:00", 1)
+	damaged := filepath.Join(dir, observation.DirName, fmt.Sprint(historytest.At("07:00:00").UnixMilli(), "-00000000.obs"))
+	if err := os.WriteFile(damaged, []byte("reading this causes a warning\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(historytest.At("21:00:00")))
+		l := New(dir, "lb1", slog.New(slog.DiscardHandler))
+		l.Observe(viewAt("21:00:00", nil))
+		current := raftnode.Applied{Index: 6, State: fsm.New()}
+		h, err := l.History(current, admin.HistoryQuery{Since: "1h"})
+		if err != nil || len(h.Leaders) != 1 || len(h.Lost) != 1 || !h.Lost[0].From.Equal(historytest.At("08:00:01")) {
+			t.Errorf("the earlier conditions must be known: %+v, %v", h, err)
+		}
+		wantEqual(t, "events of the last hour", len(h.Events), 1)
+		wantEqual(t, "warnings", len(l.entries.stored.reader.Warnings()), 0)
+
+		h, _ = l.History(current, admin.HistoryQuery{})
+		wantEqual(t, "all events", len(h.Events), 4)
+		wantEqual(t, "warnings without a start", len(l.entries.stored.reader.Warnings()), 1)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -22,7 +23,7 @@ type Application struct {
 	Counts
 	Episodes        []Episode `json:"episodes"`
 	OmittedEpisodes int       `json:"omitted_episodes,omitempty"`
-	Minutes         []Minute  `json:"minutes"` // those with requests
+	Minutes         Minutes   `json:"minutes"` // those with requests
 
 	id appid.ID
 }
@@ -31,13 +32,7 @@ type Application struct {
 type Traffic struct {
 	Name string `json:"name"` // as in Application
 	Counts
-	Minutes []Minute `json:"minutes,omitempty"` // only in a report with a Context
-}
-
-// A Minute holds the counts of one minute.
-type Minute struct {
-	Start time.Time `json:"start"`
-	Counts
+	Minutes Minutes `json:"minutes,omitzero"` // only in a report with a Context
 }
 
 // An Episode is a time in which an application was unavailable, had many errors or slow responses,
@@ -102,7 +97,8 @@ func (b *builder) addApplications(r *Report, selector appid.ID, conditions []Con
 	}
 	var all []Application
 	for _, id := range slices.Compact(ids) {
-		all = append(all, b.describe(id, minutes[id], outages[id]))
+		all = append(all, b.describe(id, minutes[id].list(), outages[id]))
+		delete(minutes, id)
 	}
 	slices.SortStableFunc(all, func(x, y Application) int {
 		affectedFirst := cmp.Compare(min(len(y.Episodes), 1), min(len(x.Episodes), 1))
@@ -130,17 +126,17 @@ func (b *builder) addApplications(r *Report, selector appid.ID, conditions []Con
 	return nil
 }
 
-// countMinutes returns the counts of each application, from lookBack before the period, oldest first.
-func (b *builder) countMinutes() map[appid.ID][]Minute {
-	counts := map[appid.ID][]Minute{}
+// countMinutes returns the counts of each application, from lookBack before the period.
+func (b *builder) countMinutes() map[appid.ID]*minuteSums {
+	counts := map[appid.ID]*minuteSums{}
 	for m := range b.observations.Minutes(b.From.Add(-lookBack), b.To) {
-		for _, t := range m.Traffic {
+		for i := range m.Traffic {
+			t := &m.Traffic[i]
 			id := appid.ID{Host: t.Host, Path: fsm.Path(t.Context)}
-			i, exists := slices.BinarySearchFunc(counts[id], m.Start, func(x Minute, start time.Time) int { return x.Start.Compare(start) })
-			if !exists {
-				counts[id] = slices.Insert(counts[id], i, Minute{Start: m.Start})
+			if counts[id] == nil {
+				counts[id] = new(minuteSums)
 			}
-			counts[id][i].add(countsOf(&t))
+			counts[id].add(m.Start, countsOf(t))
 		}
 	}
 	return counts
@@ -153,16 +149,16 @@ func (i Interval) overlaps(other Interval) bool {
 }
 
 func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) Application {
-	a := Application{Name: id.String(), id: id, Minutes: []Minute{}}
+	a := Application{Name: id.String(), id: id}
 	usual := maxUsualClientErrors // the lowest share of 4xx responses
 	for _, m := range minutes {
 		if m.Requests >= minErrors {
 			usual = min(usual, share(m.ClientErrors, m.Requests))
 		}
-		if m.interval().overlaps(b.Interval) {
-			a.Minutes = append(a.Minutes, m)
-			a.add(m.Counts)
-		}
+	}
+	inPeriod := overlapping(minutes, b.Interval)
+	for _, m := range inPeriod {
+		a.add(m.Counts)
 	}
 	if id.Path == "" { // nearly all of these are 4xx, so only their number can rise
 		usual = 1
@@ -183,7 +179,7 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 	relevance := sync.OnceValue(func() func(*admin.Event) bool { return b.relevanceFor(id) }) // it visits every worker
 	a.Episodes = append(a.Episodes, b.moveEpisodes(minutes, func(e *admin.Event) bool { return relevance()(e) })...)
 	a.Episodes = append(a.Episodes, b.refusalEpisodes(minutes)...)
-	a.Episodes = append(a.Episodes, b.errorEpisodes(a.Minutes, a.Episodes, usual)...)
+	a.Episodes = append(a.Episodes, b.errorEpisodes(inPeriod, a.Episodes, usual)...)
 	slices.SortStableFunc(a.Episodes, func(x, y Episode) int { return x.From.Compare(y.From) })
 	for i := range a.Episodes {
 		e := &a.Episodes[i]
@@ -191,10 +187,8 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 		if e.IsOutage { // requests fail for a moment before a replica records an outage
 			seen.From = seen.From.Add(-observation.DetectionDelay)
 		}
-		for _, m := range a.Minutes {
-			if m.interval().overlaps(seen) {
-				e.add(m.Counts)
-			}
+		for _, m := range overlapping(inPeriod, seen) {
+			e.add(m.Counts)
 		}
 		e.confirmStandouts()
 		if e.run != nil {
@@ -206,10 +200,18 @@ func (b *builder) describe(id appid.ID, minutes []Minute, outages []Condition) A
 		return cmp.Or(backgroundLast(x, y), cmp.Compare(y.Duration(), x.Duration()))
 	})
 	a.confirmStandouts()
-	for i := range a.Minutes {
-		a.Minutes[i].confirmStandouts()
+	for i := range inPeriod {
+		inPeriod[i].confirmStandouts()
 	}
+	a.Minutes.append(inPeriod)
 	return a
+}
+
+// overlapping returns the part of a sorted list of minutes that overlaps an interval.
+func overlapping(minutes []Minute, i Interval) []Minute {
+	end := sort.Search(len(minutes), func(n int) bool { return !minutes[n].Start.Before(i.To) })
+	first := sort.Search(end, func(n int) bool { return minutes[n].interval().To.After(i.From) })
+	return minutes[first:end]
 }
 
 // isSurge reports whether requests have only just begun to arrive, or their number has risen tenfold.

@@ -19,7 +19,7 @@ func (p presenter) Table() [][]string {
 	rows := [][]string{{"Application", "Requests", "Failed", "Slow", "p50", "p99", "Outcomes"}}
 	for _, t := range p.Traffic {
 		rows = append(rows, t.cells(cmp.Or(t.Name, "(none)")))
-		for _, m := range t.Minutes {
+		for m := range t.Minutes.All() {
 			rows = append(rows, m.cells("  "+p.Clock(m.Start)))
 		}
 	}

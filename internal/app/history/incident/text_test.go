@@ -32,7 +32,7 @@ func TestTextHasEveryPartOfTheReport(t *testing.T) {
 	r := &Report{
 		From: at("21:00:00"), To: at("21:03:00"), Context: "/shop",
 		Observers: []observation.Span{{Replica: "lb1", From: at("21:00:00"), To: at("21:03:00")}, {Replica: "lb2", From: outage.From, To: outage.To}},
-		Traffic:   []Traffic{{Name: "/shop", Counts: counts, Minutes: []Minute{{Start: outage.From}}}},
+		Traffic:   []Traffic{{Name: "/shop", Counts: counts, Minutes: minutesOf(Minute{Start: outage.From})}},
 		Applications: []Application{{Name: "/shop", Counts: counts, OmittedEpisodes: 1, Episodes: []Episode{{
 			Interval: outage, IsOutage: true, What: "unavailable",
 			BeforeStart: seen("21:01:00", observation.Lost), BeforeEnd: seen("21:02:00", observation.Back),
@@ -88,7 +88,7 @@ func TestTextHasNoControlCharactersFromNames(t *testing.T) {
 	const name = "/shop\x1b[2J"
 	counts := Counts{Requests: 9, Failed: 9}
 	for part, r := range map[string]*Report{
-		"table": {Traffic: []Traffic{{Name: name, Counts: counts, Minutes: []Minute{{}}}}},
+		"table": {Traffic: []Traffic{{Name: name, Counts: counts, Minutes: minutesOf(Minute{})}}},
 		"lines": {Holds: []Hold{{Context: name}}},
 	} {
 		var text strings.Builder

@@ -8,13 +8,13 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// contents is a parsed file.
+// contents is a parsed file, without its request counts.
 type contents struct {
 	size      int64
 	replica   string
 	stretches []stretch
 	events    []admin.Event // also those outside the stretches
-	minutes   []Minute
+	weight    int64         // the length of the lines with events or checkpoints
 	isDamaged bool
 }
 
@@ -24,12 +24,6 @@ type stretch struct {
 	lastRecord time.Time  // Span.To can be later, by grace
 	open       Conditions // at its start
 	first, end int        // its part of contents.events
-}
-
-// A Minute holds one replica's counts for a minute, or for a part of it.
-type Minute struct {
-	Start   time.Time
-	Traffic []Traffic
 }
 
 // parseContents reads as much as it can. After a damaged line, the conditions are unknown until the next
@@ -45,12 +39,11 @@ func parseContents(content []byte) *contents {
 	}
 	var last time.Time
 	for line := range bytes.Lines(content) {
-		r, ok := parseRecord(line)
-		if !ok && !bytes.HasSuffix(line, []byte("\n")) {
-			break // the replica is writing the line, or was killed while it did
+		if isBeingWritten(line) {
+			break
 		}
-		isReadable := ok && (r.Checkpoint == nil || r.Checkpoint.Version == formatVersion)
-		if !isReadable || r.time().Before(last) {
+		r, ok := parseOutline(line)
+		if !ok || !r.canFollow(last) {
 			c.isDamaged = true
 			endStretch(last)
 			continue
@@ -70,7 +63,10 @@ func parseContents(content []byte) *contents {
 		if open != nil {
 			current = &stretch{Span: Span{Replica: c.replica, From: now}, open: open, first: len(c.events)}
 		}
-		c.add(&r)
+		c.events = append(c.events, loadEvents(r.Events, c.replica)...)
+		if r.Checkpoint != nil || r.Events != nil {
+			c.weight += int64(len(line))
+		}
 		if current != nil {
 			current.lastRecord = now
 		}
@@ -84,13 +80,6 @@ func parseContents(content []byte) *contents {
 		c.events[i].Replica = c.replica
 	}
 	return c
-}
-
-func (c *contents) add(r *record) {
-	c.events = append(c.events, loadEvents(r.Events, c.replica)...)
-	if r.Traffic != nil {
-		c.minutes = append(c.minutes, Minute{time.UnixMilli(r.Minute).UTC(), r.Traffic})
-	}
 }
 
 // conditionsAt returns the conditions at a time within s.

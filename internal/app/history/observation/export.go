@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"os"
 	"path"
 	"time"
 
@@ -15,21 +16,13 @@ import (
 // nil, it replaces every name with its pseudonym, and omits the details, which can have names too.
 func (r *Reader) Export(out *tar.Writer, since time.Time, names fsm.Names) error {
 	for _, f := range r.filesIn(since, endOfTime) {
-		content, err := f.readCurrent()
+		size, content, err := f.exportForm(names)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // it has just been deleted
-		} else if errors.Is(err, fs.ErrPermission) {
+		} else if err != nil {
 			return err
 		}
-		if names != nil {
-			content = redact(content, names)
-		} else {
-			content = maskFile(content)
-		}
-		name := file{id: f.id, size: int64(len(content)), isSealed: true}.path()
-		if content, err = compress(content); err != nil {
-			return err
-		}
+		name := file{id: f.id, size: int64(size), isSealed: true}.path()
 		if err := out.WriteHeader(&tar.Header{Name: path.Join(DirName, name), Mode: 0o600, Size: int64(len(content))}); err != nil {
 			return err
 		}
@@ -38,6 +31,28 @@ func (r *Reader) Export(out *tar.Writer, since time.Time, names fsm.Names) error
 		}
 	}
 	return nil
+}
+
+// exportForm returns the size of the content to export, and that content compressed.
+func (f file) exportForm(names fsm.Names) (size int, compressed []byte, err error) {
+	original, err := f.readCurrent(nil)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return 0, nil, err
+	}
+	var content []byte
+	if names != nil {
+		content = redact(original, names)
+	} else {
+		content = maskFile(original)
+	}
+	isComplete := err == nil && int64(len(original)) == f.size
+	if f.isSealed && isComplete && bytes.Equal(content, original) {
+		if stored, err := os.ReadFile(f.path()); err == nil { // compressing it again would take most of the time
+			return len(content), stored, nil
+		}
+	}
+	compressed, err = compress(content)
+	return len(content), compressed, err
 }
 
 func redact(content []byte, names fsm.Names) (redacted []byte) {

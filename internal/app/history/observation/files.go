@@ -1,6 +1,7 @@
 package observation
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -30,7 +32,6 @@ type file struct {
 	id       string // the time of its first record in Unix ms, and a random part
 	size     int64  // of its content
 	isSealed bool   // it is compressed
-	onDisk   int64
 }
 
 // fileName matches ID.obs and ID-SIZE.obs.zst.
@@ -38,6 +39,16 @@ var fileName = regexp.MustCompile(`^([0-9]{13}-[0-9a-f]{8})(?:\.obs|-([0-9]{1,9}
 
 // IsFileName reports whether a name, without a directory, is that of a file of observations.
 func IsFileName(name string) bool { return fileName.MatchString(name) }
+
+// fileNamed returns the file with a name. Only the name of a compressed file has its size.
+func fileNamed(dir, name string) (file, bool) {
+	m := fileName.FindStringSubmatch(name)
+	if m == nil {
+		return file{}, false
+	}
+	size, _ := strconv.ParseInt(m[2], 10, 64)
+	return file{dir: dir, id: m[1], size: size, isSealed: m[2] != ""}, true
+}
 
 func (f file) path() string {
 	if f.isSealed {
@@ -54,6 +65,15 @@ func (f file) start() time.Time {
 // end returns a time after which f covers nothing.
 func (f file) end() time.Time { return f.start().Add(fileSpan + grace) }
 
+// sizeOnDisk returns 0 for a file that has been deleted.
+func (f file) sizeOnDisk() int64 {
+	info, err := os.Stat(f.path())
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
 // listAll returns the files in a directory, which need not exist.
 func listAll(dir string) (list []file, err error) {
 	entries, err := os.ReadDir(dir)
@@ -61,14 +81,16 @@ func listAll(dir string) (list []file, err error) {
 		return nil, nil
 	}
 	for _, entry := range entries {
-		m := fileName.FindStringSubmatch(entry.Name())
-		info, infoErr := entry.Info()
-		if m == nil || infoErr != nil || !info.Mode().IsRegular() {
+		f, ok := fileNamed(dir, entry.Name())
+		if !ok || !entry.Type().IsRegular() {
 			continue
 		}
-		f := file{dir: dir, id: m[1], size: info.Size(), onDisk: info.Size(), isSealed: m[2] != ""}
-		if f.isSealed {
-			f.size, _ = strconv.ParseInt(m[2], 10, 64)
+		if !f.isSealed {
+			info, err := entry.Info()
+			if err != nil {
+				continue
+			}
+			f.size = info.Size()
 		}
 		list = append(list, f)
 	}
@@ -92,27 +114,25 @@ func listFiles(dirs ...string) ([]file, error) {
 }
 
 // read returns the content of f, or as much of it as can be read and the error.
-func (f file) read() ([]byte, error) {
+func (f file) read() ([]byte, error) { return f.readInto(nil) }
+
+// readInto is like read, but overwrites the buffer if that is large enough.
+func (f file) readInto(buffer []byte) ([]byte, error) {
 	stored, err := fsutil.OpenFile(f.path(), os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer stored.Close()
-	var in io.Reader = stored
+	buffer = slices.Grow(buffer[:0], int(min(f.size, maxFileBytes))+bytes.MinRead)
 	if f.isSealed {
-		z, err := zstd.NewReader(stored, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxFileBytes))
-		if err != nil {
-			return nil, err
-		}
-		defer z.Close()
-		in = z
+		return decompress(stored, buffer)
 	}
-	return io.ReadAll(io.LimitReader(in, maxFileBytes))
+	return readLimited(stored, buffer)
 }
 
-// readCurrent is like read, but also finds a file that has been compressed or extended since it was listed.
-func (f file) readCurrent() ([]byte, error) {
-	content, err := f.read()
+// readCurrent is like readInto, but also finds a file that has been compressed or extended since it was listed.
+func (f file) readCurrent(buffer []byte) ([]byte, error) {
+	content, err := f.readInto(buffer)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return content, err
 	}
@@ -121,7 +141,33 @@ func (f file) readCurrent() ([]byte, error) {
 	if at < 0 {
 		return nil, err
 	}
-	return files[at].read()
+	return files[at].readInto(buffer)
+}
+
+// readLimited appends up to maxFileBytes to an empty buffer.
+func readLimited(in io.Reader, buffer []byte) ([]byte, error) {
+	content := bytes.NewBuffer(buffer)
+	_, err := content.ReadFrom(io.LimitReader(in, maxFileBytes))
+	return content.Bytes(), err
+}
+
+// decoders holds idle zstd decoders, whose buffers cost more than decoding a file.
+var decoders sync.Pool
+
+// decompress is like readLimited for compressed input.
+func decompress(in io.Reader, buffer []byte) (content []byte, err error) {
+	z, isReused := decoders.Get().(*zstd.Decoder)
+	if !isReused {
+		z, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxFileBytes))
+		if err != nil {
+			return nil, err
+		}
+	}
+	defer decoders.Put(z)
+	if err := z.Reset(in); err != nil {
+		return nil, err
+	}
+	return readLimited(z, buffer)
 }
 
 // write stores content under the name of f, which replaces an existing file atomically.
@@ -143,12 +189,17 @@ func (f file) write(content []byte) (err error) {
 	return os.Rename(temporary, f.path())
 }
 
+// compress returns the stored form of a finished file: its outline, unless that saves little, and then its content.
 func compress(content []byte) ([]byte, error) {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true))
 	if err != nil {
 		return nil, err
 	}
-	return z.EncodeAll(content, nil), nil
+	var stored []byte
+	if outline := outlineOf(content); len(outline)*minOutlineSaving < len(content) {
+		stored = outlineFrame(z.EncodeAll(outline, nil))
+	}
+	return z.EncodeAll(content, stored), nil
 }
 
 // seal compresses f.

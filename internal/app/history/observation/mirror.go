@@ -151,12 +151,16 @@ func (s *Store) Tidy(now time.Time) error {
 	best, err := listFiles(s.dir)
 	all, _ := listAll(s.dir)
 	errs, oldest := []error{err}, s.oldestWanted(best, now)
+	isBest := map[file]bool{}
+	for _, f := range best {
+		isBest[f] = true
+	}
 	for _, f := range all {
 		switch {
 		case f.id == s.id:
 		case f.size == 0: // a full disk leaves one for each retry
 			errs = append(errs, os.Remove(f.path()))
-		case !slices.Contains(best, f) || f.start().Before(oldest): // a crash can leave two copies
+		case !isBest[f] || f.start().Before(oldest): // a crash can leave two copies
 			errs = append(errs, os.Remove(f.path()))
 		case !f.isSealed && now.After(f.end().Add(2*time.Minute)):
 			errs = append(errs, f.seal())
@@ -170,7 +174,7 @@ func (s *Store) trim() error {
 	files, err := listFiles(s.dir)
 	var total int64
 	for _, f := range slices.Backward(files) {
-		total += f.onDisk
+		total += f.sizeOnDisk()
 		if s.retention.MaxBytes == 0 || total <= s.retention.MaxBytes || f.id == s.id {
 			continue
 		}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // The cache is emptied when it has reached both limits. They are enough for two hours of several replicas, even
-// if one restarts all the time and so writes many small files.
+// if one restarts all the time and so writes many small files, and for several quiet weeks.
 const (
 	maxCachedFiles = 32
 	maxCachedBytes = 8 << 20
@@ -25,12 +26,13 @@ const (
 // A Reader reads the observations of all replicas in some directories. It parses only the files that a
 // query needs, and is safe for concurrent use. A nil Reader has no observations.
 type Reader struct {
-	dirs []string
+	dirs    []string
+	parseMu sync.Mutex // keeps concurrent queries from parsing the same file; taken before mu
 
 	mu       sync.Mutex
-	files    []file
+	files    []file               // never modified in place, because queries keep parts of it
 	cache    map[string]*contents // by ID
-	cached   int64                // the size of the contents in cache
+	cached   int64                // the weight of the contents in cache
 	warnings map[string]string    // by the ID of a file, or "" for a directory
 }
 
@@ -56,6 +58,12 @@ func (r *Reader) Refresh() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.files = files
+	for id, c := range r.cache {
+		if len(files) == 0 || id < files[0].id { // it has expired
+			r.cached -= c.weight
+			delete(r.cache, id)
+		}
+	}
 	if err != nil {
 		r.warnings[""] = "failed to list the observations: " + err.Error()
 	}
@@ -71,42 +79,88 @@ func (r *Reader) Warnings() []string {
 	return slices.Sorted(maps.Values(r.warnings))
 }
 
-// filesIn returns the files that can have records of a period, oldest first.
-func (r *Reader) filesIn(from, to time.Time) []file {
+// allFiles returns the files, oldest first. The caller must not modify the list.
+func (r *Reader) allFiles() []file {
 	if r == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(r.files), func(f file) bool { return f.start().After(to) || f.end().Before(from) })
+	return r.files
 }
 
+// filesIn returns the part of allFiles that can have records of a period.
+func (r *Reader) filesIn(from, to time.Time) []file {
+	files := r.allFiles()
+	end := sort.Search(len(files), func(i int) bool { return files[i].start().After(to) })
+	first := sort.Search(end, func(i int) bool { return !files[i].end().Before(from) })
+	return files[first:end]
+}
+
+// buffers holds the buffers for files that are parsed and then discarded.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
 func (r *Reader) contentsOf(f file) *contents {
+	r.parseMu.Lock()
+	defer r.parseMu.Unlock()
+	if c := r.cachedContents(f); c != nil {
+		return c
+	}
+	content, hasOutline := f.readOutline()
+	var err error
+	if !hasOutline {
+		buffer := buffers.Get().(*[]byte)
+		defer buffers.Put(buffer)
+		content, err = f.readCurrent(*buffer)
+		*buffer = content
+	}
+	c := parseContents(content)
+	c.size = f.size
+	if errors.Is(err, fs.ErrNotExist) { // it has just been deleted
+		return c
+	}
+	if err == nil && c.isDamaged {
+		err = errDamagedLine
+	}
+	r.noteFailure(f, err)
+	r.cacheContents(f, c)
+	return c
+}
+
+func (r *Reader) cachedContents(f file) *contents {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.cache[f.id]; c != nil && c.size == f.size {
 		return c
 	}
-	content, err := f.readCurrent()
-	c := parseContents(content)
-	c.size = f.size
-	switch {
-	case errors.Is(err, fs.ErrNotExist): // it has just been deleted
-		return c
-	case err != nil:
-		r.warnings[f.id] = "failed to read " + f.path() + ": " + err.Error()
-	case c.isDamaged:
-		r.warnings[f.id] = f.path() + " is damaged, so some observations are missing"
-	}
+	return nil
+}
+
+func (r *Reader) cacheContents(f file, c *contents) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if len(r.cache) >= maxCachedFiles && r.cached >= maxCachedBytes {
 		clear(r.cache)
 		r.cached = 0
 	}
 	if old := r.cache[f.id]; old != nil {
-		r.cached -= old.size
+		r.cached -= old.weight
 	}
-	r.cache[f.id], r.cached = c, r.cached+c.size
-	return c
+	r.cache[f.id] = c
+	r.cached += c.weight
+}
+
+// noteFailure adds a warning if a file that still exists could not be read.
+func (r *Reader) noteFailure(f file, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err == nil, errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, errDamagedLine):
+		r.warnings[f.id] = f.path() + " is damaged, so some observations are missing"
+	default:
+		r.warnings[f.id] = "failed to read " + f.path() + ": " + err.Error()
+	}
 }
 
 // At returns what the replicas observed at a time.
@@ -135,7 +189,7 @@ var endOfTime = time.UnixMilli(1 << 50)
 
 // First returns the time of the first record, or zero if there is none.
 func (r *Reader) First() time.Time {
-	if files := r.filesIn(time.Time{}, endOfTime); len(files) > 0 {
+	if files := r.allFiles(); len(files) > 0 {
 		return files[0].start()
 	}
 	return time.Time{}
@@ -146,7 +200,7 @@ func (r *Reader) First() time.Time {
 func (r *Reader) Last() (last time.Time) {
 	files := r.filesIn(time.Time{}, time.Now().Add(fileSpan))
 	if len(files) == 0 {
-		files = r.filesIn(time.Time{}, endOfTime)
+		files = r.allFiles()
 	}
 	for _, f := range slices.Backward(files) {
 		if f.end().Before(last) {
@@ -325,17 +379,4 @@ func (r *Reader) eventsBetween(from, end, last time.Time) (list []admin.Event) {
 		}
 	}
 	return list
-}
-
-// Minutes yields the request counts of all replicas for the minutes that overlap a period.
-func (r *Reader) Minutes(from, to time.Time) iter.Seq[Minute] {
-	return func(yield func(Minute) bool) {
-		for _, f := range r.filesIn(from, to.Add(2*time.Minute)) {
-			for _, m := range r.contentsOf(f).minutes {
-				if m.Start.Add(time.Minute).After(from) && !m.Start.After(to) && !yield(m) {
-					return
-				}
-			}
-		}
-	}
 }

@@ -29,7 +29,7 @@ func TestReaderOfAnArchiveFollowsTheObservationsNextToIt(t *testing.T) {
 	s.Close()
 	r.Refresh()
 	checkAt(t, r, map[int]string{20: w1Lost})
-	wantEqual(t, "cached bytes", r.cached, r.files[0].size)
+	wantEqual(t, "cached bytes", r.cached, r.contentsOf(r.files[0]).weight)
 	wantEqual(t, "bytes before the file", r.BytesBefore(epoch), 0)
 	wantEqual(t, "bytes after its start", r.BytesBefore(second(1)), r.files[0].size)
 	wantEqual(t, "first record", r.First(), epoch)
@@ -48,14 +48,14 @@ func TestReaderWarnsOfWhatItCannotRead(t *testing.T) {
 }
 
 func TestCacheIsEmptiedWhenItHasReachedBothLimits(t *testing.T) {
-	dir := t.TempDir()
+	r := NewReader(t.TempDir())
 	for n := range maxCachedFiles + 2 {
-		putFile(t, dir, fmt.Sprintf("%d-%08x-%d.obs.zst", epoch.UnixMilli(), n, maxCachedBytes), "")
+		r.cacheContents(file{id: fmt.Sprint(n)}, &contents{weight: maxCachedBytes})
 	}
-	r := NewReader(dir)
-	r.At(epoch)
 	wantEqual(t, "files", len(r.cache), 2)
 	wantEqual(t, "bytes", r.cached, 2*maxCachedBytes)
+	r.Refresh()
+	wantEqual(t, "bytes of deleted files", r.cached, 0)
 }
 
 func TestLatestCheckpointWinsWhereFilesOverlap(t *testing.T) {

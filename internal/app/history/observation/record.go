@@ -112,13 +112,27 @@ func appendLine(b, text []byte) []byte {
 	return fmt.Appendf(b, "%08x %s\n", crc32.Checksum(text, castagnoli), text)
 }
 
-// parseRecord parses a line, and reports whether it is complete and intact.
-func parseRecord(line []byte) (r record, ok bool) {
+// textOf returns the JSON text of a line, and reports whether the line is complete and intact.
+func textOf(line []byte) ([]byte, bool) {
 	line, isComplete := bytes.CutSuffix(line, []byte("\n"))
 	checksum, text, _ := bytes.Cut(line, []byte(" "))
 	want, err := strconv.ParseUint(string(checksum), 16, 32)
-	if !isComplete || err != nil || uint32(want) != crc32.Checksum(text, castagnoli) {
+	return text, isComplete && err == nil && uint32(want) == crc32.Checksum(text, castagnoli)
+}
+
+// isBeingWritten reports whether the replica is writing a line, or was killed while it did.
+func isBeingWritten(line []byte) bool { return !bytes.HasSuffix(line, []byte("\n")) }
+
+// parseRecord parses a line, and reports whether it is complete and intact.
+func parseRecord(line []byte) (r record, ok bool) {
+	text, isIntact := textOf(line)
+	if !isIntact {
 		return r, false
 	}
 	return r, json.Unmarshal(text, &r) == nil && r.Time > 0
+}
+
+// canFollow reports whether r has a known version, and is not earlier than the record before it.
+func (r *record) canFollow(last time.Time) bool {
+	return (r.Checkpoint == nil || r.Checkpoint.Version == formatVersion) && !r.time().Before(last)
 }

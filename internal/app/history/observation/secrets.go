@@ -37,14 +37,17 @@ func maskEvents(list []event) (changed bool) {
 }
 
 // maskFile returns the content of a file with its secrets masked. Lines without one stay as they are.
-func maskFile(content []byte) (masked []byte) {
+func maskFile(content []byte) []byte {
+	masked := make([]byte, 0, len(content))
 	for line := range bytes.Lines(content) {
-		r, isIntact := parseRecord(line)
+		r, isIntact := parseOutline(line)
 		hadSecrets := r.maskSecrets()
 		switch {
 		case !isIntact:
 			masked = append(masked, maskURLs(string(line))...)
 		case hadSecrets:
+			r, _ = parseRecord(line)
+			r.maskSecrets()
 			masked = r.appendTo(masked)
 		default:
 			masked = append(masked, line...)

@@ -15,6 +15,7 @@ func TestSecretsThatAnEarlierReleaseRecordedAreMasked(t *testing.T) {
 		return string(second.appendTo(first.appendTo(nil))) + string(harmless) + "damaged " + text + "\n"
 	}
 	stored, want := fileWith("hush"), fileWith("*")
-	wantEqual(t, "read", parseContents([]byte(stored)), parseContents([]byte(want)))
+	wantEqual(t, "read", parseContents([]byte(stored)).events, parseContents([]byte(want)).events)
+	wantEqual(t, "conditions", parseContents([]byte(stored)).stretches, parseContents([]byte(want)).stretches)
 	wantEqual(t, "exported", exportFile(t, stored, nil), want)
 }
