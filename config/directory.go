@@ -67,6 +67,9 @@ func LoadDirectory(dir string) (*Config, error) {
 		if err := l.decodeTeamFile(file); err != nil {
 			return nil, err
 		}
+		if l.size.hasTooMuchText() {
+			return nil, l.errs
+		}
 		readFiles = append(readFiles, file)
 	}
 	l.requireTeamFiles(teamsDir)

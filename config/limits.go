@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/ruletext"
 	"go.yaml.in/yaml/v3"
@@ -18,12 +19,18 @@ const (
 	maxSections = 50_000 // total number of list items that are sections, which cost far more than other items
 )
 
+// maxSeparators limits the characters that can start a value, in all files together. The parser needs up
+// to 400 bytes for each, before any other limit can be checked. The largest settings that a cluster can
+// store have fewer.
+const maxSeparators = 1 << 19
+
 // maxErrors is the maximum number of errors reported: two per rule of the longest valid list.
 const maxErrors = 20_000
 
 // expansion is the size of a configuration with its aliases expanded.
 type expansion struct {
 	items, keys, bytes, sections int
+	textBytes, separators        int // of the files as they are written
 
 	instructions int                 // the total size of the rules' patterns
 	patterns     []*ruletext.Pattern // keeps these patterns compiled until all checks have run
@@ -73,6 +80,40 @@ func (e *expansion) add(n *yaml.Node, depth int) (culprit *yaml.Node, path strin
 		}
 	}
 	return nil, ""
+}
+
+// countSeparators returns the number of characters in text that can start a YAML or JSON value. It
+// includes those in strings and comments, because only a parser can tell them apart.
+func countSeparators(text []byte) (n int) {
+	for i, c := range text {
+		switch c {
+		case ',', '[', '{', '?', ':':
+			n++
+		case '-': // a hyphen within a word starts no list item
+			if i+1 == len(text) || text[i+1] <= ' ' || text[i+1] >= utf8.RuneSelf {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// admitText measures a text before it is parsed, and reports an error if the configuration is too large with it.
+func (l *loader) admitText(text []byte) bool {
+	l.size.textBytes += len(text)
+	l.size.separators += countSeparators(text)
+	switch {
+	case l.size.textBytes > maxBytes:
+		l.failWhole(l.linePosition(1, 0), fmt.Sprintf("with this file, the directory exceeds the limit of %d MiB: shorten its files", maxBytes>>20))
+	case l.size.separators > maxSeparators:
+		l.failWhole(l.linePosition(1, 0), fmt.Sprintf("the configuration has too many values: it exceeds the limit of %d commas, colons, "+
+			"dashes, question marks and opening brackets. Check that this is the right file, or merge rules that differ only in their hosts", maxSeparators))
+	}
+	return !l.size.hasTooMuchText()
+}
+
+func (e *expansion) hasTooMuchText() bool {
+	return e.textBytes > maxBytes || e.separators > maxSeparators
 }
 
 // withinLimits measures a document before any of it is copied, and reports an error if it is too large.

@@ -3,6 +3,8 @@ package config
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -98,6 +100,56 @@ func TestKeyErrorsHideNoOthers(t *testing.T) {
 		_, err := Load(Source{File: "q.yaml"})
 		if all, _ := errors.AsType[Errors](err); len(all.List) != 2 || !strings.Contains(err.Error(), "access_log.format: csv: must be") {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestTinyValuesAreRefusedBeforeTheyAreParsed(t *testing.T) {
+	for _, form := range [][3]string{
+		{"x: [", "{a},", "]"},
+		{"x: {", "a,", "}"},
+		{`{"x": [`, "1,", "1]}"},
+		{"x:\n", "-\n", ""},
+		{"x:\n", "-\u0085", ""},
+		{"", "a:\n", ""},
+		{"", "?\n", ""},
+	} {
+		text := []byte(form[0] + strings.Repeat(form[1], maxSeparators+1) + form[2])
+		var err error
+		allocations := testing.AllocsPerRun(1, func() { _, err = LoadSent("q.yaml", text) })
+		if !strings.Contains(fmt.Sprint(err), "q.yaml:1: the configuration has too many values") || allocations > 10_000 {
+			t.Errorf("%q: %.0f allocations and the error %.400v", form, allocations, err)
+		}
+	}
+}
+
+func TestLargeTextWithASyntaxErrorIsParsedOnce(t *testing.T) {
+	items := "x:\n" + strings.Repeat("  - a\n", maxDiagnosedBytes/5)
+	parsing := testing.AllocsPerRun(1, func() { firstError([]byte(items)) })
+	text := []byte(items + "  b: *:80\n")
+	var err error
+	allocations := testing.AllocsPerRun(1, func() { _, err = LoadSent("q.yaml", text) })
+	if !strings.Contains(fmt.Sprint(err), "invalid YAML") || allocations > 1.5*parsing {
+		t.Errorf("%.0f allocations instead of %.0f, and the error %.400v", allocations, parsing, err)
+	}
+}
+
+func TestFilesOfADirectoryShareTheLimits(t *testing.T) {
+	for want, comment := range map[string]string{
+		"d.yaml:1: with this file, the directory exceeds the limit of 16 MiB": strings.Repeat("a", MaxFile-1),
+		"c.yaml:1: the configuration has too many values":                     strings.Repeat(",", maxSeparators/3+1),
+	} {
+		dir := t.TempDir()
+		err := errors.Join(os.Mkdir(filepath.Join(dir, teamsDirectory), 0o700), os.WriteFile(filepath.Join(dir, operatorFile), []byte("#"), 0o600))
+		for _, team := range []string{"a", "b", "c", "d", "e"} {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, teamsDirectory, team+teamExtension), []byte("#"+comment), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = LoadDirectory(dir)
+		if all, _ := errors.AsType[Errors](err); len(all.List) != 1 || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.400v, want %q", err, want)
 		}
 	}
 }

@@ -73,7 +73,8 @@ of the listeners, the cluster port and the connections to workers are [reloaded 
 
 | Item | Limit |
 |---|---|
-| Configuration file | 4 MiB |
+| Configuration file | 4 MiB, and 16 MiB for all files of a directory |
+| Commas, colons, dashes of list items, question marks and opening brackets, also in strings and comments | 524,288 in all files |
 | Keys, values and error page files, with YAML anchors expanded | 16 MiB |
 | Number of keys, with anchors expanded | 524,288 |
 | Number of list items, with anchors expanded | 1,048,576 |

@@ -41,6 +41,9 @@ func (l *loader) decodeText(root reflect.Value, text []byte) {
 // parseText parses YAML or JSON, and passes its top node to decode, unless the text is empty, invalid or too large.
 func (l *loader) parseText(text []byte, decode func(top *yaml.Node)) {
 	text = textfile.Decode(text)
+	if !l.admitText(text) {
+		return
+	}
 	if top := parseJSON(text); top != nil {
 		if l.withinLimits(top) {
 			decode(top)
@@ -96,6 +99,9 @@ var (
 	yamlAnchor   = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
 )
 
+// maxDiagnosedBytes is the size up to which a syntax error is examined further, which parses the text dozens of times.
+const maxDiagnosedBytes = 128 << 10
+
 // addSyntaxError adds an error from the YAML package. Its messages start with "yaml: line N: ",
 // except for errors in the first line and errors about anchors.
 func (l *loader) addSyntaxError(text []byte, err error) {
@@ -109,7 +115,7 @@ func (l *loader) addSyntaxError(text []byte, err error) {
 	if m := yamlAnchor.FindStringSubmatch(what); m != nil {
 		before, _, _ := bytes.Cut(text, []byte("*"+m[1]))
 		line = 1 + bytes.Count(before, []byte("\n"))
-	} else if yamlBlock.MatchString(what) {
+	} else if yamlBlock.MatchString(what) && len(text) <= maxDiagnosedBytes {
 		line = firstLineWith(text, what)
 	} else if yamlFromZero.MatchString(what) {
 		line++

@@ -34,6 +34,9 @@ var (
 // tries the line of the error and then the adjacent lines. It returns the line and description of
 // the mistake, or 0.
 func diagnoseSyntax(text []byte, at int) (line int, say string) {
+	if len(text) > maxDiagnosedBytes {
+		return 0, ""
+	}
 	lines := slices.Collect(bytes.Lines(text))
 	before := firstError(text)
 	for _, n := range []int{at, at + 1, at - 1} {

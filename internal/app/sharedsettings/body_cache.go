@@ -15,7 +15,8 @@ const bodyLifetime = 2 * time.Second
 // Bodies checks and plans the configurations in request bodies. Each step of a request receives the text,
 // and parsing thousands of rules is slow, so it briefly caches the last one. It is safe for concurrent use.
 type Bodies struct {
-	last atomic.Pointer[body]
+	last    atomic.Pointer[body]
+	parseMu sync.Mutex // parsing can need 50 times the size of the text, so requests take turns
 }
 
 // A body is a parsed configuration, which must not be modified.
@@ -33,6 +34,8 @@ func (b *Bodies) load(text []byte) (*body, error) {
 	if last := b.last.Load(); last != nil && bytes.Equal(last.text, text) {
 		return last, nil
 	}
+	b.parseMu.Lock()
+	defer b.parseMu.Unlock()
 	conf, err := loadBody(text)
 	if err != nil {
 		return nil, err
