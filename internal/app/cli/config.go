@@ -55,9 +55,15 @@ A directory has the files of several teams, as for config apply.`,
 			for _, note := range conf.Notes {
 				fmt.Fprintln(g.stdout, "note: "+note)
 			}
-			would := g.previewApply(cmd.Context(), g.file, conf)
-			if would.Doubts == nil { // no replica has responded
+			would, err := g.previewApply(cmd.Context(), g.file, conf)
+			if cmd.Context().Err() != nil {
+				return cmd.Context().Err()
+			}
+			if err != nil {
 				would.Doubts = describeOpenRules(conf)
+			}
+			if err != nil && !errors.Is(err, errNoReplica) {
+				g.printWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run`")
 			}
 			for _, what := range would.Doubts {
 				g.printWarning(what)

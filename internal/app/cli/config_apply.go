@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -145,25 +146,35 @@ func printSettings(w io.Writer, did admin.Settings) {
 	}
 }
 
-// previewApply performs a dry run of `config apply` against the replica that the file configures.
-// It returns an empty result if that replica does not respond within a second.
-func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (would admin.Settings) {
-	if info, err := os.Stat(file); err != nil || !(info.Mode().IsRegular() || info.IsDir()) {
-		return would // a pipe cannot be read again
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	g.addr = cmp.Or(os.Getenv("QUORATE_ADDR"), conf.Admin.Address)
+// errNoReplica means that no replica runs at the file's admin address, and the user has named no other.
+var errNoReplica = errors.New("no replica is running")
+
+// previewApply performs a dry run of `config apply` against the replica that the file configures. That
+// replica has a second to show that it is running, and then as long as `config apply` would wait.
+func (g *globals) previewApply(ctx context.Context, file string, conf *config.Config) (admin.Settings, error) {
+	namedAddr := os.Getenv("QUORATE_ADDR")
+	g.addr = cmp.Or(namedAddr, conf.Admin.Address)
 	g.tokenFile = os.Getenv("QUORATE_TOKEN_FILE")
 	client, err := g.newClient()
 	if err != nil {
-		return would
+		return admin.Settings{}, err
+	}
+	client.http.Timeout = time.Second
+	_, _, err = client.roundTrip(ctx, admin.CheckLive.Request(endpoint.None{}))
+	if namedAddr == "" && errors.Is(err, syscall.ECONNREFUSED) {
+		return admin.Settings{}, errNoReplica
+	} else if err != nil {
+		return admin.Settings{}, err
+	}
+	if info, err := os.Stat(file); err != nil || !(info.Mode().IsRegular() || info.IsDir()) {
+		return admin.Settings{}, errors.New("a pipe cannot be read again")
 	}
 	// Load the file alone, without overrides from the environment or --set.
-	if shared, err := loadSharedSettings(file); err == nil {
-		_, did, _ := settingsChange{admin.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
-		shared.addPlaces(did.Doubts)
-		would = *did
+	shared, err := loadSharedSettings(file)
+	if err != nil {
+		return admin.Settings{}, err
 	}
-	return would
+	_, did, err := settingsChange{admin.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
+	shared.addPlaces(did.Doubts)
+	return *did, err
 }

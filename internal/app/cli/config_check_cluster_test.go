@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+func TestConfigCheckReportsAFailedComparison(t *testing.T) {
+	t.Parallel()
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			http.Error(w, `{"error": "no_quorum", "detail": "there is no leader"}`, http.StatusServiceUnavailable)
+		}
+	}))
+	check := strings.Replace(applyCommandFor(t, "no_context_status: 410"), "config apply", "config check --set admin.address="+refusing.Listener.Addr().String(), 1)
+	runCheck := func() commandResult {
+		var stdout, stderr strings.Builder
+		code := run(strings.Fields(check), strings.NewReader(""), &stdout, &stderr)
+		return commandResult{check, code, stdout.String(), stderr.String()}
+	}
+	runCheck().want(t, 0, "valid", "not compared with the cluster", "there is no leader", "config apply --dry-run")
+	refusing.Close()
+	if result := runCheck(); result.stderr != "" {
+		t.Errorf("without a replica: %s", result.stderr)
+	}
+}
+
+// A slowReplica responds to a dry run after ten seconds.
+type slowReplica struct{}
+
+func (slowReplica) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	if r.Method == http.MethodPost {
+		if err := syncutil.Sleep(r.Context(), 10*time.Second); err != nil {
+			return nil, err
+		}
+		w.WriteString(`{"doubts": ["compared"]}`)
+	}
+	return w.Result(), nil
+}
+
+func TestConfigCheckWaitsForARunningReplica(t *testing.T) {
+	t.Parallel()
+	file := strings.TrimPrefix(applyCommandFor(t, "no_context_status: 410"), "config apply ")
+	synctest.Test(t, func(t *testing.T) {
+		var conf config.Config
+		conf.Admin.Address = "127.0.0.1:1"
+		g := &globals{transport: slowReplica{}}
+		would, err := g.previewApply(t.Context(), file, &conf)
+		if err != nil || len(would.Doubts) != 1 {
+			t.Errorf("%+v, %v", would, err)
+		}
+	})
+}
