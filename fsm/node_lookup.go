@@ -56,3 +56,11 @@ func (n *Node) origins() []string {
 	}
 	return slices.Compact([]string{n.Source, strings.Trim(n.Config.Host, "[]")})
 }
+
+// ContextCount returns the number of contexts in all virtual hosts of n.
+func (n *Node) ContextCount() (count int) {
+	for i := range n.VHosts {
+		count += len(n.VHosts[i].Contexts)
+	}
+	return count
+}

@@ -68,7 +68,7 @@ func (s *Server) observe(ctx context.Context) error {
 	var problems []admin.Event
 	for age := 0; ctx.Err() == nil; age++ {
 		state := s.replica.State().State
-		if age == 0 || age >= roundsPerStatus(state.WorkerCount()+len(state.Outages())) {
+		if age == 0 || age >= roundsPerStatus(sizeOf(state)) {
 			problems, age = clusterstatus.Conditions(s.statusInput(), problems), 0
 		}
 		view := s.currentView(problems)
@@ -81,6 +81,18 @@ func (s *Server) observe(ctx context.Context) error {
 		syncutil.Sleep(ctx, time.Second)
 	}
 	return nil
+}
+
+// sizeOf returns the number of workers and outages. A worker with many contexts counts as several.
+func sizeOf(state *fsm.State) int {
+	const contextsPerWorker = 50
+	size := len(state.Outages())
+	for _, n := range state.Nodes() {
+		if n.Removed == 0 {
+			size += max(1, n.ContextCount()/contextsPerWorker)
+		}
+	}
+	return size
 }
 
 // roundsPerStatus returns how many seconds the observed problems last in a cluster with the given number of
@@ -168,6 +180,11 @@ func (s *Server) supplyObservations(q observationsQuery) ([]observation.Suppleme
 		s.observations.store.Flush() // the store logs a failing disk
 	}
 	return s.observations.store.Supplements(q.Inventory)
+}
+
+// checkHistory looks for damaged files in the history until ctx is done.
+func (s *Server) checkHistory(ctx context.Context) error {
+	return s.scrubber.Run(ctx, s.cfg.Replica.DataDir)
 }
 
 // mirrorObservations copies the observations of the other replicas, and applies the retention limits, until ctx is done.

@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -175,4 +177,20 @@ func TestShutdownIsRecordedWithTheLastRequests(t *testing.T) {
 	if len(slices.Collect(r.Minutes(time.Now().Add(-time.Hour), time.Now().Add(time.Hour)))) == 0 {
 		t.Error("the request is not recorded")
 	}
+}
+
+func TestDamagedHistoryIsReported(t *testing.T) {
+	withLeader(t, func(t *testing.T, f *fixture) {
+		dir := filepath.Join(f.cfg.Replica.DataDir, observation.DirName)
+		path := filepath.Join(dir, "1795554000000-00000000.obs")
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(path, []byte("damaged\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		f.runTask(f.checkHistory)
+		testenv.Eventually(t, "the report names the file", func() bool {
+			return slices.ContainsFunc(f.localFailures(), func(x raftnode.LocalFailure) bool {
+				return x.Code == problem.HistoryDamaged && strings.Contains(x.Detail, path)
+			})
+		})
+	})
 }

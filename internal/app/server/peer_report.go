@@ -162,7 +162,7 @@ func (s *Server) drainingReport(all []proxy.Draining) (list []raftnode.Draining)
 const maxAuthFailures = 10
 
 // localFailures lists this replica's unusable roots, password files, authentication services, TLS
-// files, name servers and trace collector, and its recent panics, for its report.
+// files, name servers, trace collector and history files, and its recent panics, for its report.
 func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
 		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
@@ -193,6 +193,13 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 		}
 		first := slices.MinFunc(failures, func(a, b dnscache.Failure) int { return a.Since.Compare(b.Since) })
 		add(problem.DNSFailing, "cannot resolve "+textfmt.Some(hosts, 3)+" in DNS ("+first.Cause+"), and uses the last known addresses", first.Since)
+	}
+	if damaged := s.scrubber.Damaged(); len(damaged) > 0 {
+		var files []string
+		for _, d := range damaged {
+			files = append(files, d.Path+" ("+d.Err.Error()+")")
+		}
+		add(problem.HistoryDamaged, "has damaged files in its history: "+textfmt.Some(files, 3), damaged[0].Since)
 	}
 	return append(list, recentPanics()...)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/app/deadworkers"
 	"github.com/quorate/quorate/internal/app/deployment/rollout"
 	"github.com/quorate/quorate/internal/app/history/eventlog"
+	"github.com/quorate/quorate/internal/app/history/scrub"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/logging"
@@ -124,6 +125,7 @@ type Server struct {
 	trafficHistory func(context.Context) admin.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
 	eventLog       *eventlog.Log
 	observations   *observations
+	scrubber       scrub.Scrubber
 
 	applicationErrors func() []errorrate.Application // cached, because every report contains the result
 }
@@ -169,6 +171,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("readiness", s.watchReadiness)
 	running.run("observations", s.observe)
 	running.run("observations of peers", func(ctx context.Context) error { return runDetached(ctx, s.mirrorObservations) })
+	running.run("history check", func(ctx context.Context) error { return runDetached(ctx, s.checkHistory) })
 	running.run("removal", s.stopOnRemoval(stop))
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
