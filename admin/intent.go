@@ -221,7 +221,9 @@ func (s *Server) previewIntent(c *call, command fsm.Command, q *IntentRequest) (
 	}
 	if command.Op != fsm.OpRelease {
 		now.Unserved = s.unservedWithout(string(command.Route), q.Context, q.Alias, q.Without...)
-		now.Impact = s.impactOf(c.state, command)
+		if s.cfg.HasTwin == nil || !s.cfg.HasTwin(string(command.Route)) {
+			now.Impact = s.impactOf(c.state, command)
+		}
 	}
 	return now, nil
 }

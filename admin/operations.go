@@ -37,7 +37,7 @@ type Operations struct {
 	Unmet func(*fsm.Settings) []string
 	// Doubts returns warnings about probably unintended effects of the settings after the commands
 	// have been applied.
-	Doubts func(*fsm.State, []fsm.Command) []string
+	Doubts func(before, after *fsm.State, commands []fsm.Command) []string
 	// Hazards returns a refusal for each way in which a change of the settings sends
 	// requests to another site or past an access rule.
 	Hazards func(before, after *fsm.State) []*endpoint.Error

@@ -74,6 +74,8 @@ type Config struct {
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
 	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too.
 	UnservedWithout func(worker, path, alias string, others ...string) []string
+	// HasTwin, if set, reports whether another worker can take all requests of a worker. It is much faster than Impact.
+	HasTwin func(worker string) bool
 	// Impact returns the applications that are available in the first state but not in the second.
 	Impact func(before, after *fsm.State) []string
 	// CheckKeep returns why a drain or hold would leave an application with fewer than keep workers, or "".

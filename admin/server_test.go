@@ -70,7 +70,7 @@ func minimalConfig() Config {
 		},
 		Operate: Operations{
 			Unmet:   func(*fsm.Settings) []string { return nil },
-			Doubts:  func(*fsm.State, []fsm.Command) []string { return nil },
+			Doubts:  func(_, _ *fsm.State, _ []fsm.Command) []string { return nil },
 			Hazards: func(_, _ *fsm.State) []*endpoint.Error { return nil },
 			Fixed: Fixed{
 				Arrange: func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []SettingChange, error) { return nil, nil, nil },

@@ -202,17 +202,18 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if err != nil {
 		return out, err
 	}
+	after := previewAsOperator(st, commands) // once, so that all checks share its routing table
 	if len(commands) > 0 || q.DryRun {
-		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, commands)...)
+		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, after, commands)...)
 	}
 	if len(commands) == 0 {
 		return out, nil
 	}
 	// The refusal for the impact comes second, because the operator may force that without knowing the hazards.
-	if err := s.checkHazards(st, text, commands, q, &out); err != nil {
+	if err := s.checkHazards(st, after, text, q, &out); err != nil {
 		return out, err
 	}
-	out.Impact = s.impactOf(st, commands...)
+	out.Impact = s.cfg.Impact(st, after)
 	if len(out.Impact) > 0 && !q.Force && slices.ContainsFunc(out.Changes, changesSites) {
 		if !q.DryRun {
 			return out, refuseSites(out.Impact)
@@ -229,7 +230,6 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if err != nil {
 		return out, err
 	}
-	after := st.PreviewAll(commands)
 	if c.user.role != roleAdmin { // otherwise the masks in a changed rule would appear as changed lines
 		st = fsm.NoValues.State(st)
 		after = fsm.NoValues.State(after)

@@ -24,7 +24,7 @@ func newSettingsAPI(t *testing.T) *settingsAPI {
 		c.Operate.Settle = settleStatus
 		c.Operate.Fixed.Together = a.commit
 		c.Operate.Unmet = func(*fsm.Settings) []string { return []string{"port 8443"} }
-		c.Operate.Doubts = func(*fsm.State, []fsm.Command) []string { return []string{"a doubt"} }
+		c.Operate.Doubts = func(_, _ *fsm.State, _ []fsm.Command) []string { return []string{"a doubt"} }
 		c.Versions.Base = func(string, fsm.Disclosure) (*fsm.State, uint64, error) { return a.cluster.state(), 5, nil }
 		c.Versions.Diff = func(before, after *fsm.State, _ fsm.Disclosure) string {
 			return fmt.Sprint(before.Settings().NoContextStatus, " -> ", after.Settings().NoContextStatus)

@@ -9,8 +9,7 @@ const forceHint = "--force (force=true in the API) applies the change anyway"
 
 // checkHazards refuses commands that send requests to another site or past an access rule. For a dry run or a
 // forced change, it describes them in out instead.
-func (s *Server) checkHazards(st *fsm.State, text []byte, commands []fsm.Command, q *SettingsRequest, out *Settings) error {
-	after := previewAsOperator(st, commands)
+func (s *Server) checkHazards(st, after *fsm.State, text []byte, q *SettingsRequest, out *Settings) error {
 	hazards := append(s.cfg.Operate.Hazards(st, after), s.cfg.Operate.Fixed.Hazards(text, st, after)...)
 	if len(hazards) == 0 {
 		return nil

@@ -35,7 +35,9 @@ func TestHazardsRequireForce(t *testing.T) {
 			}
 		})
 		var got Settings
-		err := a.checkHazards(a.cluster.state(), nil, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}}, &c.request, &got)
+		before := a.cluster.state()
+		after := previewAsOperator(before, []fsm.Command{{Op: fsm.OpHold, Route: "app-1"}})
+		err := a.checkHazards(before, after, nil, &c.request, &got)
 		var refusal error
 		if c.hint != "" {
 			refusal = &endpoint.Error{Code: endpoint.Refused, Detail: "after this change, a is open", Hint: c.hint}

@@ -134,19 +134,20 @@ func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHo
 	hasSite := func(p Path) bool {
 		return slices.ContainsFunc(planned, func(v *siteVHost) bool { return v.routesTo(p, x) })
 	}
+	var contexts []Context // reused, so that each virtual host needs one allocation
 	for _, site := range planned {
 		source := r.vhostFor(site.hosts)
 		if source == nil {
 			continue
 		}
-		v := VHost{Aliases: site.hosts}
+		contexts = contexts[:0]
 		for _, c := range source.Contexts {
 			if site.routesTo(c.Path, x) || (site.isSelectedByRule(c.Path) && !hasSite(c.Path)) {
-				v.Contexts = append(v.Contexts, c)
+				contexts = append(contexts, c)
 			}
 		}
-		if len(v.Contexts) > 0 {
-			vhosts = append(vhosts, v)
+		if len(contexts) > 0 {
+			vhosts = append(vhosts, VHost{Aliases: site.hosts, Contexts: slices.Clone(contexts)})
 		}
 	}
 	return vhosts
@@ -155,15 +156,17 @@ func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHo
 // continueVHosts gives each resolved virtual host of n the ID and the slow starts of its predecessor, or
 // else a new ID. Replicas keep health, sessions and requests in flight by that ID.
 func (n *Node) continueVHosts(previous *Node) {
-	isTaken := make([]bool, len(previous.VHosts))
+	var untaken []int // positions in previous.VHosts; the first usually matches
+	for at := range previous.VHosts {
+		untaken = append(untaken, at)
+	}
 	continuesOnlyVHost := len(previous.VHosts) == 1 && (len(n.VHosts) == 1 || previous.registered == nil)
-	predecessorOf := func(v *VHost) int {
-		if continuesOnlyVHost && !isTaken[0] {
-			return 0
-		}
-		for at := range previous.VHosts {
+	takePredecessor := func(v *VHost) int {
+		for i, at := range untaken {
 			old := &previous.VHosts[at]
-			if !isTaken[at] && shareAlias(old.Aliases, v.Aliases) && old.sharesPathWith(*v) {
+			if continuesOnlyVHost || (shareAlias(old.Aliases, v.Aliases) && old.sharesPathWith(*v)) {
+				copy(untaken[1:], untaken[:i])
+				untaken = untaken[1:]
 				return at
 			}
 		}
@@ -175,8 +178,7 @@ func (n *Node) continueVHosts(previous *Node) {
 	}
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		if at := predecessorOf(v); at >= 0 {
-			isTaken[at] = true
+		if at := takePredecessor(v); at >= 0 {
 			v.continueFrom(&previous.VHosts[at])
 		} else {
 			lastID++

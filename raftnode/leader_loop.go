@@ -52,12 +52,13 @@ type leadership struct {
 
 // A proposal is a group of commands that is waiting to be committed.
 type proposal struct {
-	ctx     context.Context
-	cmds    []fsm.Command // a single command, except for ProposeAll
-	routes  []string
-	isRetry bool                // an earlier attempt may be in the log
-	size    int                 // estimated size in bytes
-	done    chan proposalResult // buffered, so that the one send never blocks
+	ctx      context.Context
+	cmds     []fsm.Command // a single command, except for ProposeAll
+	routes   []string
+	isRetry  bool                // an earlier attempt may be in the log
+	isChange bool                // its sender has previewed it on the current settings, and it changes them
+	size     int                 // estimated size in bytes
+	done     chan proposalResult // buffered, so that the one send never blocks
 }
 
 type proposalResult struct {
@@ -323,6 +324,8 @@ func (l *leadership) checkGuards(taken []*proposal) []*proposal {
 			}
 			p.cmds = slices.Clone(p.cmds) // a retry needs the guard again
 			p.cmds[0].Unguard()
+			next := p.cmds[0].Settings
+			p.isChange = next != nil && len(now.State.Settings().ChangedKeys(next)) > 0
 		}
 		afterChange = afterChange || slices.ContainsFunc(p.cmds, func(c fsm.Command) bool {
 			addsOrDropsWorker := c.Op == fsm.OpConfig || c.Op == fsm.OpDrop
@@ -342,7 +345,7 @@ func (l *leadership) filterNoOps(taken []*proposal) []*proposal {
 	var write []*proposal
 	var busy pendingRoutes // workers that have a command in this entry
 	for _, p := range taken {
-		mayBeNoOp := !p.isRetry && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick
+		mayBeNoOp := !p.isRetry && !p.isChange && len(p.cmds) == 1 && p.cmds[0].Op != fsm.OpTick
 		if mayBeNoOp && !busy.containsAny(p.routes) {
 			now := l.r.fsm.Committed()
 			if res, idle := fsm.Idle(now.State, p.cmds[0]); idle {

@@ -37,7 +37,7 @@ func compileSites(list []fsm.Site) *siteTable {
 	x := &siteTable{byHost: map[string][]*declaredSite{}, byBalancer: map[string][]*declaredSite{}}
 	for i := range list {
 		s := &declaredSite{Site: &list[i], position: i, vhost: newSiteAliases(list[i].Hosts, list[i].Balancer)}
-		s.usageKey = s.vhost.key + s.Path
+		s.usageKey = usageKeyOf(s.vhost, s.Path)
 		x.hasPaths = x.hasPaths || s.Path != "/"
 		x.byBalancer[s.Balancer] = append(x.byBalancer[s.Balancer], s)
 		for _, name := range s.vhost.names {
@@ -219,13 +219,42 @@ func (t *Table) findAmongSites(s *contextFilter, sites []*declaredSite, host, pa
 
 func (s *declaredSite) filter() contextFilter { return contextFilter{site: s, balancer: s.Balancer} }
 
-// countSiteUsage counts a context of a site for its path and for each enclosing one.
-func (b *builder) countSiteUsage(x *entry, delta int) {
-	if x.aliases.owner == "" {
+func usageKeyOf(vhost *aliasSet, path string) string {
+	if path == "/" {
+		return vhost.key
+	}
+	return vhost.key + path
+}
+
+// isAnyBelowRoot reports whether some site has another path than /. x can be nil.
+func (x *siteTable) isAnyBelowRoot() bool { return x != nil && x.hasPaths }
+
+// setSites replaces the declared sites.
+func (b *builder) setSites(sites *siteTable) {
+	needsRecount := sites.isAnyBelowRoot() != b.sites.isAnyBelowRoot()
+	b.sites = sites
+	if !needsRecount {
 		return
 	}
-	for path := range contextPrefixes(string(x.id.path)) {
-		b.siteUsage.add(b.cow, x.aliases.key+path, delta)
+	b.siteUsage = counterMap{}
+	b.nodes.each(func(_ string, w *worker) {
+		for i := range w.entries {
+			b.countSiteUsage(&w.entries[i], +1)
+		}
+	})
+}
+
+// countSiteUsage counts a context of a site for its path and for each enclosing one. While all sites are
+// at /, it counts only that.
+func (b *builder) countSiteUsage(x *entry, delta int) {
+	switch {
+	case x.aliases.owner == "":
+	case b.sites.isAnyBelowRoot():
+		for path := range contextPrefixes(string(x.id.path)) {
+			b.siteUsage.add(b.cow, usageKeyOf(x.aliases, path), delta)
+		}
+	default:
+		b.siteUsage.add(b.cow, usageKeyOf(x.aliases, "/"), delta)
 	}
 }
 

@@ -35,6 +35,7 @@ func (s *Server) openAdmin() error {
 		Status:           s.handleStatus,
 		Workers:          s.workers.list,
 		UnservedWithout:  s.workers.unservedWithout,
+		HasTwin:          func(worker string) bool { return s.workers.view().HasTwin(fsm.JVMRoute(worker)) },
 		Impact:           s.workers.impact,
 		CheckKeep:        s.workers.checkKeep,
 		CheckMove:        clusterstatus.CheckMove,

@@ -28,7 +28,7 @@ func TestStaticWorkerWithoutHostsNamesTheSitesThatItAffects(t *testing.T) {
 			fsm.Command{Op: fsm.OpConfig, Route: "shop-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 			fsm.Command{Op: fsm.OpEnable, Route: "shop-1", Aliases: []string{c.alias}, Contexts: []fsm.Path{c.path}})
 		w := config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Hosts: c.hosts}
-		got := strings.Join(Warnings(s, RegistrationCommands(w.Canonical("mycluster"), nil)), "\n")
+		got := strings.Join(warningsAfter(s, RegistrationCommands(w.Canonical("mycluster"), nil)), "\n")
 		if (got != "") != c.warns || strings.Contains(got, "for /api of shop.example") != c.warns {
 			t.Errorf("%s: got %q", name, got)
 		}

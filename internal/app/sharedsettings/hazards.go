@@ -58,13 +58,13 @@ func compareAccess(before, after *fsm.State) (opened, tolerated []OpenRule) {
 	if len(after.Settings().Rules) == 0 {
 		return nil, nil
 	}
-	next := proxy.TableOf(after)
+	next := proxy.PreviewTableOf(after)
 	search := route.NewBypassSearch(next)
 	found := findOpenRules(next, search)
 	if len(found) == 0 && !(hasRuleForOtherHosts(before) && hasRuleForOtherHosts(after)) {
 		return nil, nil
 	}
-	old := proxy.TableOf(before)
+	old := proxy.PreviewTableOf(before)
 	earlier := newEarlierRules(old)
 	for _, x := range found {
 		if x.IsStated || earlier.takePredecessor(&after.Settings().Rules[x.Rule], x) {

@@ -18,7 +18,7 @@ func listedHostWarnings(before, after *fsm.State) (list []string) {
 	if len(changed) == 0 {
 		return nil
 	}
-	old, next := proxy.TableOf(before), proxy.TableOf(after)
+	old, next := proxy.PreviewTableOf(before), proxy.PreviewTableOf(after)
 	paths := unnamedPaths(old)
 	isChecked := map[string]bool{}
 	for _, i := range changed {

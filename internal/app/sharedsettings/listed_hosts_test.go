@@ -31,7 +31,7 @@ func TestWarningAboutApplicationsThatLoseAListedHost(t *testing.T) {
 			fsm.Command{Op: fsm.OpConfig, Route: "hr-1", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 8080}},
 			fsm.Command{Op: fsm.OpEnable, Route: "hr-1", Aliases: []string{c.alias}, Contexts: []fsm.Path{"/hr"}},
 			fsm.Command{Op: fsm.OpStatus, Route: "hr-1", Load: 1})
-		got := strings.Join(Warnings(s, []fsm.Command{c.after}), "\n")
+		got := strings.Join(warningsAfter(s, []fsm.Command{c.after}), "\n")
 		if strings.Contains(got, "the requests for portal.example no longer reach /hr") != c.warns {
 			t.Errorf("%s: got %q", name, got)
 		}

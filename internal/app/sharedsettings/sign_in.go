@@ -13,7 +13,7 @@ func signInWarnings(s *fsm.State) (list []string) {
 	if !slices.ContainsFunc(s.Settings().Rules, func(r fsm.Rule) bool { return r.Auth.SignInURL != "" }) {
 		return nil
 	}
-	found := proxy.TableOf(s).MisroutedSignIns()
+	found := proxy.PreviewTableOf(s).MisroutedSignIns()
 	for _, x := range found[:min(maxWarnings, len(found))] {
 		list = append(list, fmt.Sprintf("shared.rules[%d].auth.sign_in_url: %s%s goes to the site's balancer %s, not to the worker %s, so browsers cannot sign in. "+
 			"Start the rules with {path_prefix: %s, action: route, balancer: %s, auth: {type: none}}",

@@ -63,7 +63,7 @@ func TestSignInPageThatASiteTakesIsReported(t *testing.T) {
 			if c.toolContext != "" {
 				s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpEnable, Route: "tool", Aliases: []string{"localhost"}, Contexts: []fsm.Path{c.toolContext}})
 			}
-			got := slices.DeleteFunc(Warnings(s, nil), func(w string) bool { return !strings.Contains(w, "sign_in_url") })
+			got := slices.DeleteFunc(warningsAfter(s, nil), func(w string) bool { return !strings.Contains(w, "sign_in_url") })
 			if c.isReported && (len(got) != 1 || !strings.HasSuffix(got[0], want)) {
 				t.Errorf("got %q, want %q", got, want)
 			}

@@ -28,11 +28,11 @@ func TestRuleWarningsDependOnWorkers(t *testing.T) {
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
-	if got := Warnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
+	if got := warningsAfter(s, []fsm.Command{change}); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	worker := fsm.Command{Op: fsm.OpConfig, Route: "x", Config: &fsm.NodeConfig{Fixed: true, Balancer: "nix", Type: "http", Host: "10.0.0.2", Port: 80}}
-	if got := Warnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
+	if got := warningsAfter(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
 	}
 }
@@ -49,7 +49,7 @@ func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
 		{Context: "/shop/cart"},
 	}
 	change := []fsm.Command{{Op: fsm.OpSettings, Settings: &next}}
-	if got := Warnings(empty, change); len(got) > 0 {
+	if got := warningsAfter(empty, change); len(got) > 0 {
 		t.Errorf("without workers: %q", got)
 	}
 	s := statetest.MustApply(t, empty,
@@ -61,7 +61,7 @@ func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
 		"shared.applications[4]: /shop: no worker of this context path matches the item's hosts and balancer; see `quorate contexts`",
 		"shared.applications: no worker matches 1 more item",
 	}
-	if got := Warnings(s, change); !slices.Equal(got, want) {
+	if got := warningsAfter(s, change); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -91,12 +91,12 @@ func TestZoneWarningsNameTheWorkersThatAreLeftOut(t *testing.T) {
 	}
 	s := statetest.MustApply(t, statetest.Newest(t),
 		register("near", "10.1.0.1", ""), register("far", "10.2.0.1", ""), register("pod", "10.3.0.1", "dc1"), register("typo", "10.1.0.2", "cd1"))
-	if got := Warnings(s, nil); len(got) > 0 {
+	if got := warningsAfter(s, nil); len(got) > 0 {
 		t.Errorf("without zones: %q", got)
 	}
 	next := *s.Settings()
 	next.Zones = []fsm.Zone{{Name: "dc1", Networks: []string{"10.1.0.0/16"}}}
-	got := Warnings(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &next}})
+	got := warningsAfter(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &next}})
 	if len(got) != 2 || !strings.Contains(got[0], "named by typo (cd1);") || !strings.Contains(got[1], "no network contains far;") {
 		t.Errorf("%q", got)
 	}
@@ -122,9 +122,19 @@ func TestRuleThatTakesRequestsFromItsBalancerIsReported(t *testing.T) {
 	} {
 		settings := *s.Settings()
 		settings.Rules = []fsm.Rule{c.rule}
-		got := strings.Join(Warnings(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &settings}}), "\n")
+		got := strings.Join(warningsAfter(s, []fsm.Command{{Op: fsm.OpSettings, Settings: &settings}}), "\n")
 		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+// warningsAfter returns the warnings about an operator's commands.
+func warningsAfter(before *fsm.State, commands []fsm.Command) []string {
+	after := before
+	for _, c := range commands {
+		c.Origin = fsm.FromOperator
+		after, _ = fsm.Preview(after, c)
+	}
+	return Warnings(before, after, commands)
 }

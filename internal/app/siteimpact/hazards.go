@@ -24,7 +24,7 @@ func Hazards(before, after *fsm.State) (list []*endpoint.Error) {
 	if !canBeHazardous(before, after) {
 		return nil
 	}
-	old, next := proxy.TableOf(before), proxy.TableOf(after)
+	old, next := proxy.PreviewTableOf(before), proxy.PreviewTableOf(after)
 	for _, x := range findBypasses(old, next) {
 		list = append(list, refuseBypass(after, x))
 	}
@@ -40,14 +40,14 @@ func MismatchWarnings(before, after *fsm.State) (list []string) {
 	if len(after.Settings().Sites) == 0 {
 		return nil
 	}
-	next := proxy.TableOf(after)
+	next := proxy.PreviewTableOf(after)
 	all := Mismatches(next)
 	if len(all) == 0 {
 		return nil
 	}
 	var refused []Mismatch
 	if canBeHazardous(before, after) {
-		refused = addedMismatches(proxy.TableOf(before), next)
+		refused = addedMismatches(proxy.PreviewTableOf(before), next)
 	}
 	tolerated := without(all, refused)
 	for _, m := range tolerated[:min(len(tolerated), maxHazards)] {

@@ -8,6 +8,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync/atomic"
+	"weak"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
@@ -31,18 +33,45 @@ func ChangesSites(before, after *fsm.State) bool {
 	})
 }
 
-// Of returns the impact of a change from one state to another. It is empty if their sites are equal.
+// latest is the last result of Of, because both the warnings and the refusal of a change need it.
+var latest atomic.Pointer[knownImpact]
+
+type knownImpact struct {
+	before, after weak.Pointer[fsm.State]
+	Impact
+}
+
+// Of returns the impact of a change from one state to another. It is empty if their sites are equal. The
+// caller must not modify its lists.
 func Of(before, after *fsm.State) Impact {
 	if !ChangesSites(before, after) {
 		return Impact{}
 	}
-	c := comparison{before: proxy.TableOf(before), after: proxy.TableOf(after), stillReached: map[workerContext]bool{}}
-	samples, isComplete := samplesOf(before, after)
+	known := latest.Load()
+	if known == nil || known.before.Value() != before || known.after.Value() != after {
+		known = &knownImpact{weak.Make(before), weak.Make(after), compareSites(before, after)}
+		latest.Store(known)
+	}
+	return known.Impact
+}
+
+func compareSites(before, after *fsm.State) Impact {
+	samples, isComplete := samplesOf(before, after, settledHosts(before, after))
+	c := compareSamples(before, after, samples)
+	if len(c.diversions) > 0 { // whether they are losses depends on what all hosts still reach
+		samples, isComplete = samplesOf(before, after, nil)
+		c = compareSamples(before, after, samples)
+	}
+	return Impact{Lost: c.losses(), Warnings: c.warnings(isComplete)}
+}
+
+func compareSamples(before, after *fsm.State, samples map[address]bool) *comparison {
+	c := &comparison{before: proxy.PreviewTableOf(before), after: proxy.PreviewTableOf(after), stillReached: map[workerContext]bool{}}
 	byHostAndPath := func(a, b address) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path)) }
 	for _, a := range slices.SortedFunc(maps.Keys(samples), byHostAndPath) {
 		c.compare(a)
 	}
-	return Impact{Lost: c.losses(), Warnings: c.warnings(isComplete)}
+	return c
 }
 
 // losses returns Impact.Lost. An application appears under its identity only if it loses none of its own addresses.

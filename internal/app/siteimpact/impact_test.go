@@ -1,6 +1,7 @@
 package siteimpact
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -90,5 +91,23 @@ func TestImpact(t *testing.T) {
 				t.Errorf("warnings %q, want %q", warnings, c.warning)
 			}
 		})
+	}
+}
+
+func TestChangeOfOneSiteSamplesOnlyItsHosts(t *testing.T) {
+	var others string
+	for i := range 100 {
+		others += fmt.Sprintf(";shop %d.example /", i)
+	}
+	before := withSites(t, withWorkers(t, "shop localhost / /a"), "shop a.example /"+others, nil)
+	after := withSites(t, before, "shop a.example,b.example /"+others, nil)
+	if samples, _ := samplesOf(before, after, settledHosts(before, after)); len(samples) != 4 {
+		t.Errorf("the samples are %v", samples)
+	}
+	if impact := Of(before, after); len(impact.Lost)+len(impact.Warnings) > 0 {
+		t.Errorf("%+v", impact)
+	}
+	if n := testing.AllocsPerRun(1, func() { Of(before, after) }); n > 0 {
+		t.Errorf("the same question again needs %.0f allocations", n)
 	}
 }

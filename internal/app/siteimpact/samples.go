@@ -95,8 +95,8 @@ func balancersByAddress(sites []fsm.Site) map[address]string {
 }
 
 // samplesOf returns the addresses to compare: those that either state lists, and then all of their paths
-// under each host whose declaration changes.
-func samplesOf(before, after *fsm.State) (samples map[address]bool, isComplete bool) {
+// under each host whose declaration changes. It omits the listed addresses of the given hosts.
+func samplesOf(before, after *fsm.State, omitted map[string]bool) (samples map[address]bool, isComplete bool) {
 	samples = map[address]bool{}
 	paths := map[string]bool{}
 	for _, s := range []*fsm.State{after, before} {
@@ -104,7 +104,10 @@ func samplesOf(before, after *fsm.State) (samples map[address]bool, isComplete b
 			if len(samples) == maxSamples {
 				return samples, false
 			}
-			samples[a], paths[a.path] = true, true
+			paths[a.path] = true
+			if !omitted[a.host] {
+				samples[a] = true
+			}
 		}
 	}
 	sortedPaths := slices.Sorted(maps.Keys(paths))

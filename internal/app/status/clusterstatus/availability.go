@@ -26,6 +26,7 @@ type workerStatus struct {
 	reachable map[string]bool                       // see reachableByReplica
 	obstacles func(*fsm.VHost, *fsm.Context) across // of a context of node
 	isAwaited bool                                  // see View.isAwaited
+	vhosts    map[int]*fsm.VHost                    // those of node, by ID; recordOf fills it
 }
 
 // isUsable reports whether the worker is available for at least one application.

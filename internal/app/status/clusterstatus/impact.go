@@ -36,8 +36,8 @@ type loss struct {
 // the workers stay as healthy as they are, and that a worker which only the second state has is healthy.
 func (w View) whatIf(before, after *fsm.State) (losses []loss) {
 	// Tables that derive from each other share their nodes, so each state needs one of its own.
-	old := w.availabilityIn(proxy.TableOf(before))
-	next := w.availabilityIn(proxy.TableOf(after))
+	old := w.availabilityIn(proxy.PreviewTableOf(before))
+	next := w.availabilityIn(proxy.PreviewTableOf(after))
 	var wasRouted, isRouted map[appid.ID]bool
 	if !reflect.DeepEqual(before.Settings().Rules, after.Settings().Rules) {
 		wasRouted, isRouted = routedApplications(old.table), routedApplications(next.table)

@@ -48,9 +48,16 @@ func (w View) lostBy(s *fsm.State, x withdrawal, others []string) (names []appid
 // UnservedWithout returns the paths of a worker's applications that depend on it and the other workers. A
 // non-empty path or alias selects some. The worker can already be drained or held.
 func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) (paths []string) {
+	if w.HasTwin(worker, others...) {
+		return nil
+	}
 	s := w.Table.State()
-	releases := []fsm.Command{{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker}}
-	for _, h := range s.EffectiveIntent(worker).Contexts {
+	intent := s.EffectiveIntent(worker)
+	var releases []fsm.Command // without any, the state keeps its routing table
+	if intent.Hold != (fsm.Hold{}) || len(intent.Contexts) > 0 {
+		releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker})
+	}
+	for _, h := range intent.Contexts {
 		releases = append(releases, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: worker, Context: h.Path})
 	}
 	for _, name := range w.lostBy(s.PreviewAll(releases), withdrawal{worker, path, alias}, others) {

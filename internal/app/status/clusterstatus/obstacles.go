@@ -78,17 +78,21 @@ func (s *workerStatus) onAllReplicas(v *fsm.VHost, c *fsm.Context) eligibility.O
 // recordOf returns a deployment's virtual host and context in the worker's record. Both are nil if the
 // record lacks it.
 func (s *workerStatus) recordOf(d route.Deployment) (*fsm.VHost, *fsm.Context) {
-	for i := range s.node.VHosts {
-		v := &s.node.VHosts[i]
-		if v.ID != d.VHost {
-			continue
-		}
-		at, found := slices.BinarySearchFunc(v.Contexts, d.Context.Path, func(c fsm.Context, p fsm.Path) int { return cmp.Compare(c.Path, p) })
-		if found {
-			return v, &v.Contexts[at]
+	if s.vhosts == nil {
+		s.vhosts = make(map[int]*fsm.VHost, len(s.node.VHosts))
+		for i := range s.node.VHosts {
+			s.vhosts[s.node.VHosts[i].ID] = &s.node.VHosts[i]
 		}
 	}
-	return nil, nil
+	v := s.vhosts[d.VHost]
+	if v == nil {
+		return nil, nil
+	}
+	at, found := slices.BinarySearchFunc(v.Contexts, d.Context.Path, func(c fsm.Context, p fsm.Path) int { return cmp.Compare(c.Path, p) })
+	if !found {
+		return nil, nil
+	}
+	return v, &v.Contexts[at]
 }
 
 // obstaclesOf returns the obstacles of a deployment in a.table.

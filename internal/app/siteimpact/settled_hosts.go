@@ -1,0 +1,52 @@
+package siteimpact
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// settledHosts returns hosts whose requests a change of sites cannot divert: those of the sites at / that
+// keep their declaration and their workers' contexts. It returns none if anything else decides where
+// requests go and may have changed.
+func settledHosts(before, after *fsm.State) map[string]bool {
+	was, is := before.Settings(), after.Settings()
+	changesOnlySites := slices.Equal(was.ChangedKeys(is), []string{"shared.sites"})
+	hasDirectingRule := slices.ContainsFunc(is.Rules, func(r fsm.Rule) bool { return directsRequests(&r) })
+	if !changesOnlySites || hasDirectingRule || !after.RoutesExplicitly() {
+		return nil
+	}
+	changed := slices.Concat(changedHosts(was.Sites, is.Sites), aliasesOnlyIn(before, after), aliasesOnlyIn(after, before))
+	if slices.ContainsFunc(changed, func(host string) bool { return strings.Contains(host, "*") }) {
+		return nil
+	}
+	settled := map[string]bool{}
+	for _, site := range is.Sites {
+		for _, host := range site.Hosts {
+			settled[host] = settled[host] || site.Path == "/"
+		}
+	}
+	for _, host := range changed {
+		delete(settled, host)
+	}
+	return settled
+}
+
+// aliasesOnlyIn returns the aliases of the virtual hosts in s that the other state lacks, or has in another form.
+func aliasesOnlyIn(s, other *fsm.State) (aliases []string) {
+	for _, n := range s.Nodes() {
+		others := map[int]fsm.VHost{}
+		if same := other.Node(n.Route); same != nil && same.Config == n.Config {
+			for _, v := range same.VHosts {
+				others[v.ID] = v
+			}
+		}
+		for _, v := range n.VHosts {
+			if !slices.Equal(v.Aliases, others[v.ID].Aliases) || !slices.Equal(v.Contexts, others[v.ID].Contexts) {
+				aliases = append(aliases, v.Aliases...)
+			}
+		}
+	}
+	return aliases
+}
