@@ -48,6 +48,9 @@ func decodeJSON(body []byte, into any) error {
 	return InvalidRequestError{Err: err}
 }
 
+// maxFields is far more than the top-level fields of any request.
+const maxFields = 1000
+
 // checkJSON returns an InvalidRequestError unless the body is exactly one JSON value without
 // duplicate top-level fields. Like encoding/json, it ignores the case of field names.
 func checkJSON(body []byte) error {
@@ -67,6 +70,9 @@ func checkJSON(body []byte) error {
 			return InvalidRequestError{Field: name, Err: fmt.Errorf("duplicate field %q", name)}
 		}
 		seen[folded] = true
+		if len(seen) > maxFields {
+			return InvalidRequestError{Err: fmt.Errorf("the request body has more than %d fields: check that it is the right one", maxFields)}
+		}
 	}
 	return nil
 }
