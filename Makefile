@@ -352,6 +352,10 @@ check-scale:    ## Count the work per worker and per rule in a small and a large
 	$(ISOLATED) $(CHECK) $(E2E)/scale
 	$(RECORD)
 
+check-growth: build ## Measure the commands, API routes and console pages in a usual cluster and in larger ones
+	$(CHECK) $(E2E)/growth
+	$(RECORD)
+
 cost:           ## Compare the instructions per request with the last release; COST passes flags to cmd/bench
 	.ci/install cost
 	go run ./cmd/bench -cost $(LAST_RELEASE) $(if $(SHORT),-short) $(COST)

@@ -46,6 +46,7 @@ suites:
   - {name: scorecard, alone: true}
 
   - {name: check-shared-faults, alone: true, not_in_gate: is a part of the scorecard}
+  - {name: check-growth, alone: true, not_in_gate: is a benchmark}
   - {name: check-older-servers, alone: true, not_in_gate: needs JDKs from conda-forge}
   - {name: check-kubernetes, alone: true, not_in_gate: needs Kubernetes}
   - {name: check-windows, alone: true, not_in_gate: needs Wine}
@@ -296,6 +297,7 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/grpc], suites: [check-grpc]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/interop], suites: [check-tomcat, check-interop]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/olderservers], suites: [check-older-servers]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/growth], suites: [check-growth]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/openapi], suites: [check-api]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/packaging], suites: [check-packaging, check-alerts]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}

@@ -1,0 +1,117 @@
+//go:build check
+
+package growth
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// A cost is what an operation has used.
+type cost struct {
+	cpu     time.Duration // of the replica and the command together
+	peakMiB int64         // the resident memory of whichever needed more
+}
+
+// measure runs an operation just after a restart, and checks its result.
+func (c *cluster) measure(op operation) cost {
+	text := strings.NewReplacer(
+		"REQUEST", c.restart(),
+		"WORKER", workerOf(0, 0),
+		"HOST", hostOf(0, 0),
+		"START", c.start.Add(time.Hour).UTC().Format(time.RFC3339),
+	).Replace(op.text)
+	pid := c.Replicas[0].PID()
+	c.resetPeak(pid)
+	before := c.cpuTimeOf(pid)
+	var used cost
+	var output []byte
+	var err error
+	if target, isRequest := strings.CutPrefix(text, "GET "); isRequest {
+		output, err = c.get(target)
+	} else {
+		output, used, err = c.run(strings.Fields(text))
+	}
+	used.cpu += c.cpuTimeOf(pid) - before
+	used.peakMiB = max(used.peakMiB, c.peakOf(pid))
+	if err != nil || !bytes.Contains(output, []byte(op.want)) {
+		c.T.Errorf("%s: %v, want %q in:\n%.1000s", text, err, op.want, e2ekit.Tail(output, 10))
+	}
+	return used
+}
+
+func (c *cluster) get(target string) ([]byte, error) {
+	defer http.DefaultClient.CloseIdleConnections()
+	response, err := http.Get("http://" + c.Replicas[0].Admin + target)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("status %s", response.Status)
+	}
+	return body, err
+}
+
+// run runs a command in the cluster's directory.
+func (c *cluster) run(args []string) ([]byte, cost, error) {
+	if args[0] == "replay" {
+		args = append(args, "--dir", c.Replicas[0].Dir)
+	}
+	cmd := exec.Command(e2ekit.Binary, args...)
+	cmd.Dir = c.Dir
+	cmd.Env = append(cmd.Environ(), "QUORATE_ADDR="+c.Replicas[0].Admin)
+	debug.FreeOSMemory()
+	c.resetPeak(os.Getpid()) // Linux starts the peak of a child at that of its parent
+	output, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		return nil, cost{}, err
+	}
+	state := cmd.ProcessState
+	if state.ExitCode() == 3 && (args[0] == "doctor" || slices.Contains(args, "--dry-run")) {
+		err = nil // it has found something
+	}
+	return output, cost{state.UserTime() + state.SystemTime(), int64(state.SysUsage().(*syscall.Rusage).Maxrss) / 1024}, err
+}
+
+// cpuTimeOf is more precise than Cluster.CPUTime.
+func (c *cluster) cpuTimeOf(pid int) (sum time.Duration) {
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
+	c.Must(err)
+	for _, file := range threads {
+		text, err := os.ReadFile(file)
+		c.Must(err)
+		var used time.Duration
+		_, err = fmt.Sscan(string(text), &used)
+		c.Must(err)
+		sum += used
+	}
+	return sum
+}
+
+func (c *cluster) resetPeak(pid int) {
+	c.Must(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0))
+}
+
+func (c *cluster) peakOf(pid int) int64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	c.Must(err)
+	_, value, _ := strings.Cut(string(text), "VmHWM:")
+	var kib int64
+	_, err = fmt.Sscan(value, &kib)
+	c.Must(err)
+	return kib / 1024
+}
