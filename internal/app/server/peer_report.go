@@ -180,7 +180,7 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	for _, w := range s.certificates.ReloadFailures() {
 		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.Failure.Error(), w.FailingSince)
 	}
-	for _, gap := range s.certificates.Gaps(s.replica.State().State, time.Now()) {
+	for _, gap := range s.certificates.Gaps(s.proxy.Table().State(), time.Now()) {
 		add(problem.CertificateMissing, gap.Detail, gap.Since)
 	}
 	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
