@@ -104,6 +104,7 @@ func (s *Server) setHistoryStart(headers http.Header) {
 func writeEvents(ctx context.Context, w http.ResponseWriter, events iter.Seq[Event]) {
 	var err error
 	control := http.NewResponseController(w)
+	control.Flush() // finding the first event in a long history can take longer than clients wait for the headers
 	data := json.NewEncoder(w)
 	data.SetEscapeHTML(false)
 	quiet := false // nothing was sent since the last flush

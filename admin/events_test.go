@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -114,4 +115,9 @@ func TestWhyRequestRoundTrips(t *testing.T) {
 			t.Errorf("%s %s: %v", field, value, err)
 		}
 	}
+}
+
+func TestHeadersDoNotWaitForTheFirstEvent(t *testing.T) {
+	w := httptest.NewRecorder()
+	writeEvents(t.Context(), w, func(func(Event) bool) { wantEqual(t, "flushed", w.Flushed, true) })
 }
