@@ -17,6 +17,7 @@ spec:
       labels: {{- include "quorate.labels" . | nindent 8 }}
       annotations:
         checksum/config: {{ print (include "quorate.config" .) (toJson .Values.config) | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: quorate  # otherwise kubectl prints a notice if there are init containers
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
