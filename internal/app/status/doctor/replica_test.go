@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"crypto/x509"
 	"log/slog"
 	"net"
 	"net/http"
@@ -34,9 +35,18 @@ func TestDoctorAdvisesRouteCookie(t *testing.T) {
 
 // Each expiring certificate yields exactly one finding, whether it belongs to this replica or to a
 // peer.
+func TestDoctorFailsForACertificateThatIsNotValidYet(t *testing.T) {
+	var x report
+	tomorrow := time.Now().Add(24 * time.Hour)
+	x.checkExpiry(map[string]certfile.Summary{"own.pem": {Leaf: &x509.Certificate{NotBefore: tomorrow}, NotAfter: tomorrow.AddDate(1, 0, 0)}}, x.warn)
+	if len(x.findings) != 1 || x.findings[0].Result != "fail" || !strings.Contains(x.findings[0].Detail, "is not valid until") {
+		t.Errorf("got %+v", x.findings)
+	}
+}
+
 func TestDoctorReportsCertificateOnce(t *testing.T) {
 	var x report
-	x.checkExpiry(map[string]certfile.Summary{"own.pem": {NotAfter: time.Now().Add(50*time.Hour - time.Minute)}}, x.fail)
+	x.checkExpiry(map[string]certfile.Summary{"own.pem": {Leaf: new(x509.Certificate), NotAfter: time.Now().Add(50*time.Hour - time.Minute)}}, x.fail)
 	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},
