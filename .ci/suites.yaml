@@ -196,7 +196,7 @@ changes:
     paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
     suites: [test, test-e2e, check-console, check-api]
   - subject: The affinity cookie
-    paths: ['proxy/route/affinity_*', proxy/cookie_conflict.go]
+    paths: ['proxy/route/affinity_*', proxy/own_cookies.go]
     suites: [check-console]
   - {subject: The CORS recipe, paths: [docs/rules.md], suites: [check-console]}
   - subject: quorate migrate

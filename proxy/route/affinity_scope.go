@@ -2,12 +2,11 @@ package route
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -32,36 +31,28 @@ const (
 // that of a brief one would end the affinity of a longer session.
 const lastingMaxAge = "; Max-Age=34560000"
 
-// alternateSuffix completes the name of the alternate affinity cookie, which takes precedence. It is set
-// where the configured name cannot be used: if a cookie of that name is not quorate's, and for plain
-// HTTP. Only a Secure cookie can have SameSite=None, so one cookie cannot reach both plain HTTP and the
-// POST of an identity provider.
+// alternateSuffix completes the name of the alternate affinity cookie, which counts if the request has no
+// other. It is set where the configured name cannot be used: if a cookie of that name is not quorate's, and
+// for another scheme. Only a Secure cookie can have SameSite=None or Partitioned, so one cookie cannot reach
+// both plain HTTP and other sites.
 const alternateSuffix = "_ALT"
 
-// parseCookieAttributes returns a cookie with the attributes of a Set-Cookie value, and whether that
-// value has already expired (RFC 6265, section 5.3).
-func parseCookieAttributes(setCookie string) (c *http.Cookie, isDeletion bool) {
-	_, attributes, _ := strings.Cut(setCookie, ";")
-	c, _ = http.ParseSetCookie("name=;" + attributes) // the parser rejects some values that browsers accept, but no attributes
-	if c.MaxAge != 0 {
-		return c, c.MaxAge < 0 // Max-Age takes precedence over Expires
-	}
-	return c, !c.Expires.IsZero() && c.Expires.Before(time.Now())
-}
-
-// scopeOf returns the scope that the affinity cookie needs to follow c, a cookie of the response to f.
-func (p *Policy) scopeOf(c *http.Cookie, f *Request) (scope cookieScope) {
-	if c.MaxAge > 0 || !c.Expires.IsZero() {
+// scopeOf returns the scope that the affinity cookie needs to follow a cookie of the response to f.
+func (p *Policy) scopeOf(c cookieAttributes, f *Request) (scope cookieScope) {
+	if c.hasLifetime {
 		scope |= scopeLasting
 	}
-	if c.Partitioned {
+	if c.partitioned {
 		scope |= scopePartitioned
 	}
-	if !c.Secure && f.HTTPS && p.secure == nil && !rewrite.RequiresSecure(p.OwnCookie) {
+	if !c.secure && f.HTTPS && p.followsScheme() {
 		scope |= scopePlainHTTP
 	}
 	return scope
 }
+
+// followsScheme reports whether the affinity cookie is Secure only because of the client's scheme.
+func (p *Policy) followsScheme() bool { return p.secure == nil && !rewrite.RequiresSecure(p.OwnCookie) }
 
 // cutScope splits the scope off the value of an affinity cookie that has no domain.
 func cutScope(value string) (entries string, scope cookieScope) {
@@ -80,20 +71,35 @@ func (s cookieScope) appendMarker(to []byte) []byte {
 	return strconv.AppendUint(append(to, scopeMarker...), uint64(s), 10)
 }
 
+// firstCookie returns the value of the request's first cookie with the given name, or "".
+func (f *Request) firstCookie(name string) string {
+	for _, line := range f.Cookies {
+		if _, start, end := findCookie(line, name, 0); end > start {
+			return bytesconv.TrimQuotes(line[start:end])
+		}
+	}
+	return ""
+}
+
+// hasOwnCookie reports whether the request has a value of quorate's under the configured name.
+func (f *Request) hasOwnCookie(p *Policy) bool {
+	return strings.HasPrefix(f.firstCookie(p.OwnCookie), ".")
+}
+
 // affinityName returns the name under which the request has its affinity cookie, if it has one.
 func (f *Request) affinityName(p *Policy) string {
-	for _, line := range f.Cookies {
-		if _, start, end := findCookie(line, p.alternateCookie, 0); end > start {
-			return p.alternateCookie
-		}
+	if !f.hasOwnCookie(p) && f.firstCookie(p.alternateCookie) != "" {
+		return p.alternateCookie
 	}
 	return p.OwnCookie
 }
 
 // affinityScope returns the scope of the request's affinity cookies.
 func (f *Request) affinityScope(p *Policy) (scope cookieScope) {
-	for v := range f.affinityValues(f.affinityName(p)) {
-		scope |= v.scope
+	for _, name := range [...]string{p.OwnCookie, p.alternateCookie} {
+		for v := range f.affinityValues(name) {
+			scope |= v.scope
+		}
 	}
 	return scope
 }
@@ -117,7 +123,10 @@ func (d *Decision) appendCookieForms(forms []cookieForm, f *Request, r *Response
 	first := cookieForm{name: p.OwnCookie, scope: f.affinityScope(p) | r.scope, secure: f.HTTPS}
 	overrideIfSet(&first.secure, p.secure)
 	first.secure = first.secure || rewrite.RequiresSecure(p.OwnCookie)
-	if r.takesName || d.isNameTaken(f) {
+	// A cookie that was set over HTTP would become Secure, so it is left as it is if only its scope grows.
+	isBound := d.Sticky && f.hasOwnCookie(p) && f.HTTPS && p.followsScheme()
+	onlyGrows := isBound && first.scope != f.affinityScope(p) && first.scope&scopePlainHTTP == 0
+	if r.takesName || d.isNameTaken(f) || onlyGrows {
 		first.name = p.alternateCookie
 	}
 	if first.scope&scopePartitioned != 0 && first.secure {
@@ -128,14 +137,14 @@ func (d *Decision) appendCookieForms(forms []cookieForm, f *Request, r *Response
 
 	alternate := first
 	alternate.name = p.alternateCookie
-	if first.scope&scopePlainHTTP != 0 && p.secure == nil && !rewrite.RequiresSecure(p.OwnCookie) {
+	if first.scope&scopePlainHTTP != 0 && p.followsScheme() {
 		alternate.secure = false
 	}
 	if first.name == alternate.name {
 		return append(forms, alternate)
 	}
 	forms = append(forms, first)
-	if alternate.secure != first.secure || f.affinityName(p) == alternate.name {
+	if alternate.secure != first.secure || f.firstCookie(alternate.name) != "" {
 		forms = append(forms, alternate)
 	}
 	return forms

@@ -196,7 +196,10 @@ func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 			t.Errorf("a response with %s: sets %q, conflict %t", c.response, got, conflicts)
 		}
 	}
-	got, _ := exchange("SID=.a2")
+	if got, _ := exchange("SID=.a2"); got != "" {
+		t.Errorf("a client that has quorate's value gets %q", got)
+	}
+	got, _ := exchange("JSESSIONID=x.a2")
 	if _, again := exchange("SID=.a2", "SID=other"); got != "SID_ALT=.a2" || again || w.table.CookieConflicts()["a2"] != "SID" {
 		t.Errorf("after the conflict: sets %q, reported again %t, conflicts %v", got, again, w.table.CookieConflicts())
 	}

@@ -16,7 +16,7 @@ import (
 // isNameTaken reports whether the name of the affinity cookie is known to hold a value that quorate must
 // not overwrite. Its own entries start with a dot. A bare route is not the application's either.
 func (d *Decision) isNameTaken(f *Request) bool {
-	if d.Context.setsCookie(d.Policy.OwnCookie) {
+	if d.Context.setsCookie(d.Policy.OwnCookie) && !f.hasOwnCookie(d.Policy) {
 		return true
 	}
 	var memory [maxAffinityEntries]string
@@ -42,8 +42,8 @@ func (d *Decision) ReadCookie(r *Response, f *Request, setCookie string) (isNewC
 		return false
 	}
 	// An application can delete all cookies at a logout, or repeat those of the request.
-	attributes, isDeletion := parseCookieAttributes(setCookie)
-	if isDeletion {
+	attributes := parseCookieAttributes(setCookie)
+	if attributes.hasExpired {
 		return false
 	}
 	r.scope |= d.Policy.scopeOf(attributes, f)
