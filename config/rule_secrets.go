@@ -118,6 +118,8 @@ func namesWithAsterisk(query string) (names []string) {
 	for parameter := range strings.SplitSeq(query, "&") {
 		if name, hasAsterisk := strings.CutSuffix(parameter, "=*"); hasAsterisk {
 			names = append(names, name)
+		} else if parameter == "*" {
+			names = append(names, "")
 		}
 	}
 	return names

@@ -147,6 +147,8 @@ func MaskLike(url string, maskedTemplates ...string) string {
 	for _, part := range strings.FieldsFunc(strings.Join(maskedTemplates, "&"), isSeparator) {
 		if name, isMasked := strings.CutSuffix(part, "=*"); isMasked {
 			names = append(names, name)
+		} else if part == "*" {
+			names = append(names, "") // a parameter without a name
 		}
 	}
 	hasComputedName := slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, "$") })

@@ -21,7 +21,7 @@ func TestNoValuesMasksEveryLiteralWhateverItsName(t *testing.T) {
 			{Field: "query", Equals: "hush"}, {Field: "query", Regex: "hush"},
 		},
 	}}
-	settings.Applications = []Application{{HealthCheck: HealthCheck{Path: "/health?code=hush", Headers: headers}}}
+	settings.Applications = []Application{{HealthCheck: HealthCheck{Path: "/health?code=hush&hush", Headers: headers}}}
 
 	masked := NoValues.Settings(&settings)
 	if text, _ := json.Marshal(masked); strings.Contains(string(text), "hush") {

@@ -118,6 +118,9 @@ func (m masking) maskParameters(query string, isSecret func(Header) bool) string
 	parameters := strings.Split(query, "&")
 	for i, p := range parameters {
 		parameters[i] = m.maskParameter(p, isSecret)
+		if m == maskingAll && !strings.Contains(p, "=") && isSecret(Header{Value: p}) {
+			parameters[i] = "*" // a token can stand alone
+		}
 	}
 	return strings.Join(parameters, "&")
 }

@@ -2,15 +2,17 @@ package allowdir
 
 import (
 	"errors"
-	"path"
-	"slices"
+	"regexp"
 	"strings"
 )
 
 var errServletSource = errors.New("WEB-INF, META-INF and JSP files are not served; to publish a directory below the first two, make it the root")
 
-// copySuffixes end the names of compressed copies and backups.
-var copySuffixes = []string{".gz", ".br", ".zst", ".bak", ".orig", "~"}
+// jspName matches the names of JSP files, and of their compressed copies and backups.
+var jspName = regexp.MustCompile(`(?i)\.jsp[xf]?([^a-z][^/]*)?$`)
+
+// assetName matches the names of files that are only named after a JSP file, such as login.jsp.css.
+var assetName = regexp.MustCompile(`(?i)\.(css|js|map|html|png|gif|jpe?g|svg)(\.(gz|br|zst))?$`)
 
 // isServletSource reports whether a servlet container would never send the file with this slash-separated
 // name, or the file of which it is a copy. An unpacked application keeps its code and passwords there.
@@ -20,9 +22,5 @@ func isServletSource(name string) bool {
 			return true
 		}
 	}
-	original := strings.ToLower(path.Base(name))
-	for _, suffix := range copySuffixes {
-		original = strings.TrimSuffix(original, suffix)
-	}
-	return slices.Contains([]string{".jsp", ".jspx", ".jspf"}, path.Ext(original))
+	return jspName.MatchString(name) && !assetName.MatchString(name)
 }
