@@ -12,6 +12,9 @@ type ReloadResult struct {
 	// IgnoredShared lists the shared settings whose value in the file differs from the cluster's. A reload
 	// never applies them.
 	IgnoredShared []string `json:"ignored_shared,omitempty"`
+
+	// UnusableFiles says why TLS files have not been loaded. Their previous contents remain in use.
+	UnusableFiles []string `json:"unusable_files,omitempty"`
 }
 
 func (s *Server) reloadConfiguration(c *call, _ *endpoint.None) (ReloadResult, error) {

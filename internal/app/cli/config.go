@@ -29,7 +29,8 @@ func configCommand(g *globals) *cobra.Command {
 		SuggestFor: []string{"validate", "configtest"},
 		Short:      "Validate a configuration file or directory",
 		Long: `Reports every error with its line number, and exits with 2 if there are any.
-A directory has the files of several teams, as for config apply.`,
+A directory has the files of several teams, as for config apply. If a replica
+runs at admin.address or QUORATE_ADDR, the shared settings are compared with it.`,
 		Example: `  quorate config check quorate.yaml
   quorate config check quorate.yaml --set traffic.listeners=:8000`,
 		Args: cobra.MaximumNArgs(1),
@@ -63,7 +64,7 @@ A directory has the files of several teams, as for config apply.`,
 				would.Doubts = describeOpenRules(conf)
 			}
 			if err != nil && !errors.Is(err, errNoReplica) {
-				g.printWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run`")
+				g.printWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run` with a token that has the role view or admin")
 			}
 			for _, what := range would.Doubts {
 				g.printWarning(what)

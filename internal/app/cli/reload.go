@@ -24,7 +24,8 @@ replica keeps its current configuration. Other replicas are not affected. To
 change shared settings, use "quorate config apply".
 
 The exit code is 3 if the replica has applied what it can, but a setting of its
-file is not in effect: it needs a restart, or differs from a shared setting.`,
+file is not in effect: it needs a restart, differs from a shared setting, or
+names a certificate that clients would reject.`,
 		Example: "  quorate reload\n  quorate reload --addr 10.0.0.12:7302\n  quorate reload --logs",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,7 +37,7 @@ file is not in effect: it needs a restart, or differs from a shared setting.`,
 				return fmt.Errorf("reload: %w", err)
 			}
 			summary, incomplete := "Configuration reloaded.", error(nil)
-			if len(result.NeedsRestart)+len(result.IgnoredShared) > 0 {
+			if len(result.NeedsRestart)+len(result.IgnoredShared)+len(result.UnusableFiles) > 0 {
 				summary, incomplete = "Configuration reloaded, but not all of it is in effect.", exitCodeError(3)
 			}
 			if g.output == "json" {
@@ -53,6 +54,9 @@ file is not in effect: it needs a restart, or differs from a shared setting.`,
 				fmt.Fprintln(g.stdout, "Not applied:", strings.Join(result.IgnoredShared, ", "))
 				fmt.Fprintln(g.stdout, "A reload does not change shared settings. Run quorate config apply with the replica's file.")
 				fmt.Fprintln(g.stdout, "If the cluster's values are the right ones, delete these settings from the file.")
+			}
+			for _, cause := range result.UnusableFiles {
+				fmt.Fprintf(g.stdout, "Not loaded: %s. The previous contents remain in use until the file is valid.\n", cause)
 			}
 			return incomplete
 		},

@@ -131,6 +131,9 @@ func (r *reloader) reload() (admin.ReloadResult, error) {
 	r.s.log.Info("configuration reloaded", "changed", result.Changed, "needs_restart", result.NeedsRestart)
 	result.IgnoredShared = slices.Sorted(maps.Keys(r.s.sharedKeyDrift()))
 	r.s.warnIgnoredSharedKeys()
+	for _, files := range r.s.certificates.ReloadFailures() {
+		result.UnusableFiles = append(result.UnusableFiles, files.Failure.Error())
+	}
 	return result, nil
 }
 

@@ -86,6 +86,7 @@ func TestReloadAppliesAllSettingsOrNone(t *testing.T) {
 	})
 	must(t, err)
 	wantEqual(t, "changes of a second reload", got.Changed, []string{})
+	wantEqual(t, "unusable files", len(got.UnusableFiles), 1)
 	if got := f.localFailures(); !slices.ContainsFunc(got, func(x raftnode.LocalFailure) bool { return x.Code == problem.TLSFileUnusable }) {
 		t.Errorf("the failures lack the missing key: %+v", got)
 	}

@@ -3,6 +3,7 @@ package listenertls
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -56,24 +57,32 @@ func DescribeExpiry(end, now time.Time) string {
 func (c *Certificates) DescribeFiles(now time.Time) (list []admin.Certificate) {
 	chains := c.CurrentChains()
 	for _, file := range slices.Sorted(maps.Keys(chains)) {
-		chain := chains[file]
-		leaf := chain.Leaf
-		x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
-		for _, ip := range leaf.IPAddresses {
-			x.Names = append(x.Names, ip.String())
-		}
-		if len(x.Names) == 0 {
-			x.Names = []string{leaf.Subject.String()}
-		}
-		if now.After(chain.NotAfter) {
-			x.State = admin.CertificateExpired
-		} else if chain.IsExpiring(now) {
-			x.State = admin.CertificateExpiring
-		}
-		stateview.SetCertificateDetails(&x, chain)
+		list = append(list, describeChain(file, chains[file], now))
+	}
+	for _, f := range c.formerCertificates() {
+		x := describeChain(f.file+" (replaced)", certfile.Summarize(f.cert), now)
+		x.Names = slices.DeleteFunc(x.Names, func(name string) bool { return c.coversHost(strings.ToLower(name)) })
 		list = append(list, x)
 	}
 	return list
+}
+
+func describeChain(file string, chain certfile.Summary, now time.Time) admin.Certificate {
+	leaf := chain.Leaf
+	x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
+	for _, ip := range leaf.IPAddresses {
+		x.Names = append(x.Names, ip.String())
+	}
+	if len(x.Names) == 0 {
+		x.Names = []string{leaf.Subject.String()}
+	}
+	if now.After(chain.NotAfter) {
+		x.State = admin.CertificateExpired
+	} else if chain.IsExpiring(now) {
+		x.State = admin.CertificateExpiring
+	}
+	stateview.SetCertificateDetails(&x, chain)
+	return x
 }
 
 // Inspect loads the TLS files of all listeners and Sections without using them. It returns the

@@ -124,6 +124,19 @@ func (c *Certificates) formerCertificateOf(host string) (formerCertificate, bool
 	return formerCertificate{}, false
 }
 
+// formerCertificates returns the replaced certificates that traffic listeners still serve.
+func (c *Certificates) formerCertificates() (list []formerCertificate) {
+	for _, l := range c.traffic {
+		former := l.names.Load().former
+		for _, name := range slices.Sorted(maps.Keys(former)) {
+			if !slices.Contains(list, former[name]) {
+				list = append(list, former[name])
+			}
+		}
+	}
+	return list
+}
+
 // isACMEHost reports whether ACME is responsible for a host. Its problems have their own codes.
 func isACMEHost(state *fsm.State, host string) bool {
 	hosts := state.Settings().ACME.Hosts

@@ -136,6 +136,9 @@ func TestDroppedNameKeepsItsCertificate(t *testing.T) {
 	wantServed("a.blog.example", first)
 	s.wantGaps(state, "only a replaced certificate for www.shop.example, a.blog.example, because the renewed "+k.CertFile)
 	s.wantGaps(siteState(t, []string{"shop.example"}))
+	if list := s.DescribeFiles(time.Now()); len(list) != 2 || len(list[1].Names) != 3 || list[1].File != k.CertFile+" (replaced)" {
+		t.Errorf("the list is %+v", list)
+	}
 	if former := s.pairs[k].former; len(former) != 1 {
 		t.Errorf("%d former certificates", len(former))
 	}
