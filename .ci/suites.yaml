@@ -111,6 +111,7 @@ changes:
       - cmd/quorate/*.go
       - internal/app/cli/serve*
       - internal/app/server
+      - internal/app/handover
       - internal/app/hostenv
       - internal/app/logging
       - internal/base/logwriter

@@ -53,7 +53,7 @@ func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {
 		}
 	}
 	slices.Sort(local)
-	wantEqual(t, "the local changes", local, []string{"/api/v1/init", "/api/v1/logs/reopen", "/api/v1/reload"})
+	wantEqual(t, "the local changes", local, []string{"/api/v1/init", "/api/v1/logs/reopen", "/api/v1/reload", "/api/v1/restart"})
 	if code, _ := s.request(t, "GET", "/api/v1/workers/app-1/drain", ""); code != 200 {
 		t.Errorf("a query: %d", code)
 	}

@@ -501,6 +501,18 @@ var (
 		Name: "ReloadConfiguration", Method: http.MethodPost, Path: "/api/v1/reload", Role: roleAdmin, Local: true,
 	}
 
+	// RestartReplica begins to [replace this replica's process](operations.md#restarting-a-replica).
+	//
+	// It does not wait for the result. A replica that cannot restart in place, as in a container, responds with 409.
+	RestartReplica = endpoint.Endpoint[endpoint.None, Restart]{
+		Name: "RestartReplica", Method: http.MethodPost, Path: "/api/v1/restart", Role: roleAdmin, Local: true,
+	}
+
+	// GetRestart describes this replica's last restart in place.
+	GetRestart = endpoint.Endpoint[endpoint.None, Restart]{
+		Name: "GetRestart", Method: http.MethodGet, Path: "/api/v1/restart", Role: roleAdmin,
+	}
+
 	// ReopenLogs reopens this replica's log files after rotation.
 	ReopenLogs = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "ReopenLogs", Method: http.MethodPost, Path: "/api/v1/logs/reopen", Role: roleAdmin, Local: true,

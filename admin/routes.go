@@ -80,6 +80,8 @@ func (s *Server) apiRoutes() []route {
 		serve(s, MoveFloatingIP, s.moveFloatingIP),
 		serve(s, ReloadConfiguration, s.reloadConfiguration),
 		serve(s, ReopenLogs, s.reopenLogs),
+		serve(s, RestartReplica, s.restartReplica),
+		serve(s, GetRestart, s.getRestart),
 
 		serve(s, ListRollouts, s.listRollouts),
 		serve(s, StartRollout, s.startRollout),

@@ -64,6 +64,8 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
 		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
 		c.Reload = func(context.Context) (ReloadResult, error) { s.changes.Add(1); return ReloadResult{}, nil }
+		c.Restart = func() (Restart, error) { s.changes.Add(1); return Restart{State: RestartRunning}, nil }
+		c.LastRestart = func() Restart { return Restart{State: RestartNone} }
 		c.ReopenLogs = func(context.Context) error { s.changes.Add(1); return nil }
 		c.Members.Remove = func(_ context.Context, name string) (Removed, error) {
 			s.changes.Add(1)
@@ -219,6 +221,8 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"POST /api/v1/floating-ips/{address}/move":     {"admin", ""},
 	"POST /api/v1/reload":                          {"admin", ""},
 	"POST /api/v1/logs/reopen":                     {"admin", ""},
+	"POST /api/v1/restart":                         {"admin", ""},
+	"GET /api/v1/restart":                          {"admin", ""},
 	"POST /api/v1/init":                            {"admin", ""},
 	"GET /api/v1/rollouts":                         {"view", ""},
 	"POST /api/v1/rollouts/start":                  {"admin", ""},

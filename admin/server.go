@@ -38,6 +38,7 @@ import (
 // concurrent use.
 type Config struct {
 	Address  string         // host:port
+	Listener net.Listener   // optional; replaces Address
 	Name     string         // name of this replica
 	Cluster  func() string  // returns the cluster ID, to recognise health checks from peers; optional
 	TLS      *tls.Config    // nil for plain HTTP
@@ -112,6 +113,10 @@ type Config struct {
 	// Reload and ReopenLogs implement quorate reload.
 	Reload     func(context.Context) (ReloadResult, error)
 	ReopenLogs func(context.Context) error
+
+	// Restart begins a restart in place, and LastRestart describes it, also in the new process.
+	Restart     func() (Restart, error)
+	LastRestart func() Restart
 
 	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica.
 	NotJoined func(context.Context) []string
@@ -209,11 +214,13 @@ type Server struct {
 // Open binds the listen address. Requests are not served until Run is called.
 func Open(c Config) (*Server, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	l, err := net.Listen("tcp", c.Address)
-	if err != nil {
-		return nil, err
+	if c.Listener == nil {
+		var err error
+		if c.Listener, err = net.Listen("tcp", c.Address); err != nil {
+			return nil, err
+		}
 	}
-	s := &Server{cfg: c, listener: persistentListener{l}, rejections: rate.NewLimiter(rate.Every(time.Second), 10)}
+	s := &Server{cfg: c, listener: persistentListener{c.Listener}, rejections: rate.NewLimiter(rate.Every(time.Second), 10)}
 	s.active.open = map[*activeRequest]bool{}
 	if c.Tokens != nil {
 		s.tokens.Store(&c.Tokens)

@@ -10,38 +10,69 @@ import (
 	"testing"
 )
 
-// runPackageScript runs a script as if systemd were running, with stand-ins for the given programs and no others.
-// It returns their calls.
-func runPackageScript(t *testing.T, script, argument string, programs ...string) string {
+// runPackageScript runs a script as if systemd were running. programs has the shell code of stand-ins by
+// name, which can keep files in $dir. It returns their calls and the script's output.
+func runPackageScript(t *testing.T, script, argument string, programs map[string]string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
-	for _, name := range programs {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\necho "+name+` "$@"`), 0o700); err != nil {
+	for name, code := range programs {
+		text := "#!/bin/sh\ndir=" + dir + "\necho " + name + ` "$@" >&2` + "\n" + code
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	text := strings.ReplaceAll(readFile(t, filepath.Join("package", script)), "/run/systemd/system", dir)
+	text := strings.NewReplacer("/run/systemd/system", dir, "/usr/sbin", dir).Replace(readFile(t, filepath.Join("package", script)))
 	cmd := exec.Command("/bin/sh", "-c", text, script, argument, "0.8.0")
 	cmd.Env = []string{"PATH=" + dir}
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v: %s", script, argument, err, out)
-	}
-	return string(out)
+	return string(out), err
 }
 
-func TestPackageScriptsLeaveRestartsAndStopsToDebiansPolicy(t *testing.T) {
-	for _, c := range []struct{ script, ofDpkg, ofRPM, action string }{
-		{"postinstall", "configure", "2", " try-restart quorate.service"},
-		{"preremove", "remove", "0", " stop quorate.socket quorate.service"},
+func TestRemovalLeavesTheStopToDebiansPolicy(t *testing.T) {
+	const action = " stop quorate.socket quorate.service"
+	calls, err := runPackageScript(t, "preremove", "remove", map[string]string{"systemctl": "", "deb-systemd-invoke": ""})
+	if err != nil || !strings.Contains(calls, "deb-systemd-invoke"+action) || strings.Contains(calls, "systemctl"+action) {
+		t.Errorf("on Debian: %v\n%s", err, calls)
+	}
+	calls, err = runPackageScript(t, "preremove", "0", map[string]string{"systemctl": ""})
+	if err != nil || !strings.Contains(calls, "systemctl"+action) {
+		t.Errorf("with rpm: %v\n%s", err, calls)
+	}
+}
+
+// fakeService stands in for systemctl. After the signal, the service has the given main process and status.
+func fakeService(pid, status string) string {
+	return `pid=10 status="Restart failed at 01:00"
+[ ! -e $dir/signaled ] || pid=` + pid + ` status="` + status + `"
+case $* in
+kill*) : >$dir/signaled ;;
+*MainPID*) echo $pid ;;
+*StatusText*) echo "$status" ;;
+esac`
+}
+
+func TestUpgradeRestartsInPlace(t *testing.T) {
+	for name, c := range map[string]struct {
+		systemctl, policy        string
+		signals, restarts, fails bool
+	}{
+		"success":         {systemctl: fakeService("11", "Healthy"), signals: true},
+		"failure":         {systemctl: fakeService("10", "Restart failed at 02:00: cause"), signals: true, fails: true},
+		"earlier release": {systemctl: fakeService("10", "Restart failed at 01:00"), signals: true, restarts: true},
+		"not running":     {systemctl: `[ "$1" != is-active ]`},
+		"forbidden":       {systemctl: fakeService("11", "Healthy"), policy: "exit 101"},
+		"allowed":         {systemctl: fakeService("11", "Healthy"), policy: "exit 104", signals: true},
 	} {
-		calls := runPackageScript(t, c.script, c.ofDpkg, "systemctl", "deb-systemd-invoke")
-		if !strings.Contains(calls, "deb-systemd-invoke"+c.action) || strings.Contains(calls, "systemctl"+c.action) {
-			t.Errorf("%s on Debian:\n%s", c.script, calls)
+		programs := map[string]string{"systemctl": c.systemctl, "sleep": ""}
+		if c.policy != "" {
+			programs["policy-rc.d"] = c.policy
 		}
-		calls = runPackageScript(t, c.script, c.ofRPM, "systemctl")
-		if !strings.Contains(calls, "systemctl"+c.action) {
-			t.Errorf("%s with rpm:\n%s", c.script, calls)
+		calls, err := runPackageScript(t, "postinstall", "configure", programs)
+		if (err != nil) != c.fails || strings.Contains(calls, "quorate: Restart failed at 02:00: cause") != c.fails {
+			t.Errorf("%s: %v\n%s", name, err, calls)
+		}
+		if strings.Contains(calls, "USR2") != c.signals || strings.Contains(calls, "try-restart") != c.restarts {
+			t.Errorf("%s:\n%s", name, calls)
 		}
 	}
 }

@@ -307,12 +307,12 @@ func (l *listener) startDrain() {
 }
 
 // accept returns the next connection. During a graceful shutdown it closes the listener once the
-// queue is empty, or immediately if systemd keeps the socket and its queue for the next process.
+// queue is empty, or immediately if the socket and its queue stay open for the next process.
 func (l *listener) accept() (wire.Socket, error) {
 	quiet := false // no connection has arrived for queueQuietTime
 	for failed := 0; ; {
 		closing := l.p.shutdown.closing.Load()
-		if closing && (l.kept || !l.continueDraining(quiet)) {
+		if closing && (l.kept || l.p.shutdown.released.Load() || !l.continueDraining(quiet)) {
 			l.Close()
 			return nil, net.ErrClosed
 		}

@@ -109,6 +109,11 @@ func New(c Config) (*Proxy, error) {
 	p.parking = parking.New(p.goroutines)
 	p.streams = streamSet{open: map[*exchange]struct{}{}, tunnels: tunnel.Group{Goroutines: p.goroutines, Parking: p.parking, Log: p.log}}
 	p.shutdown.lifetime, p.shutdown.stop = context.WithCancel(context.Background())
+	p.shutdown.checks, p.shutdown.stopChecks = context.WithCancel(context.Background())
+	p.shutdown.resumed, p.shutdown.resume = context.WithCancel(context.Background())
+	if !c.Paused {
+		p.Resume()
+	}
 	c.Tuning.upstream = u
 	p.tuning.Store(&c.Tuning)
 	if err := p.workers.init(p); err != nil {
@@ -152,6 +157,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 			failed <- err
 		}
 		background.Go(func() {
+			<-p.shutdown.resumed.Done()
 			if err := l.serve(); err != nil && !p.shutdown.draining.Load() && ctx.Err() == nil {
 				failed <- fmt.Errorf("serve %s: %w", l.Addr(), err)
 			}
@@ -160,7 +166,11 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.shutdown.running.Store(true)
 	p.workers.health.Start()
 	background.Go(func() { p.runMaintenance(ctx) })
-	background.Go(func() { p.workers.applications.Run(ctx) })
+	background.Go(func() {
+		p.workers.applications.Run(p.shutdown.checks)
+		<-p.shutdown.checks.Done()
+		p.workers.health.Stop()
+	})
 	if len(p.clients.listeners) > 0 { // a witness needs neither password files nor roots
 		background.Go(func() { p.auth.Run(ctx) })
 		background.Go(func() { p.watchRoots(ctx) })
@@ -172,9 +182,10 @@ func (p *Proxy) Run(ctx context.Context) error {
 	case err = <-failed:
 	}
 	p.shutdown.running.Store(false)
-	p.workers.health.Stop()
+	p.shutdown.stopChecks()
 	cancel()
 	p.abortAll()
+	p.Resume() // the closed listeners accept nothing
 	background.Wait()
 	p.abortAll() // abort again, to close connections accepted since the first call
 	pollUntil(context.Background(), func() bool { return p.stats.inFlight() == 0 && p.clients.open.Load() == 0 })

@@ -16,6 +16,7 @@ type shutdownState struct {
 	running   atomic.Bool // Run is in progress
 	draining  atomic.Bool
 	closing   atomic.Bool               // Drain has told the listeners to empty their queues and close
+	released  atomic.Bool               // the listeners belong to another process; see ReleaseListeners
 	graceOver atomic.Bool               // Drain's grace period for idle connections is over
 	aborting  atomic.Bool               // abortAll has been called
 	deadline  atomic.Pointer[time.Time] // when Drain aborts the remaining requests; nil if unknown
@@ -24,6 +25,12 @@ type shutdownState struct {
 
 	lifetime context.Context // cancelled by abortAll, at the end of Run or at Drain's deadline
 	stop     context.CancelFunc
+
+	resumed context.Context // done once the listeners may accept; see Config.Paused
+	resume  context.CancelFunc
+
+	checks     context.Context // ends the health checks
+	stopChecks context.CancelFunc
 }
 
 // idleGrace is how long idle client connections stay open during a graceful shutdown, so that a
@@ -120,6 +127,9 @@ const handoverMargin = 5 * time.Second
 // accepting.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 	kept := slices.ContainsFunc(p.clients.listeners, func(l *listener) bool { return l.kept })
+	if p.shutdown.released.Load() {
+		return false
+	}
 	if !kept && (p.cfg.LastReplica == nil || !p.cfg.LastReplica()) {
 		return false
 	}

@@ -103,6 +103,9 @@ type Config struct {
 // A Network listens on the cluster port and dials the cluster ports of other replicas.
 type Network = transport.Network
 
+// TCP is the default Network.
+type TCP = transport.TCP
+
 func (c *Config) validateAndSetDefaults() error {
 	switch {
 	case c.Dir == "":

@@ -3,6 +3,7 @@ replica:
   name: ""                        # host name; unique in the cluster
   data_dir: /var/lib/quorate      # ./quorate-data when serve runs without a file
   drain_timeout: 60s              # at SIGTERM: how long requests may take to end
+  restart_drain_timeout: 1h
   floating_ip_interface: auto
   floating_ip_drain_timeout: 10s
   ready_delay: auto               # at SIGTERM: not ready, still accepting; auto = 5s with traffic.ready_path, else 0s

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
@@ -18,6 +21,9 @@ type Process struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
+
+	replacing sync.Mutex                 // held during Replace
+	current   atomic.Pointer[os.Process] // that of cmd, or its latest successor
 }
 
 // Start starts cmd in a new process group and appends its output to the given log file. When the
@@ -36,16 +42,47 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 		return nil, err
 	}
 	p := &Process{cmd: cmd, log: log, ended: make(chan struct{})}
+	p.current.Store(cmd.Process)
 	go func() {
 		defer close(p.ended)
 		cmd.Wait()
+		for p.hasSuccessor() {
+			time.Sleep(10 * time.Millisecond)
+		}
 		childproc.KillGroup(cmd.Process)
 	}()
 	return p, nil
 }
 
 // PID returns the process ID.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
+func (p *Process) PID() int { return p.current.Load().Pid }
+
+// Replace calls restart, which must return the ID of a process that this one has started in its place. The
+// methods of p then refer to that one, except that State stays that of the first process.
+func (p *Process) Replace(restart func() (pid int, err error)) error {
+	p.replacing.Lock()
+	defer p.replacing.Unlock()
+	pid, err := restart()
+	if err != nil {
+		return err
+	}
+	successor, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	p.current.Store(successor)
+	return nil
+}
+
+// hasSuccessor reports whether a process of Replace is running. It is no child, so it must be polled.
+func (p *Process) hasSuccessor() bool {
+	p.replacing.Lock()
+	defer p.replacing.Unlock()
+	current := p.current.Load()
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", current.Pid))
+	isZombie := bytes.Contains(stat, []byte(") Z ")) // a container's first process may not reap it
+	return current != p.cmd.Process && !isZombie && current.Signal(syscall.Signal(0)) == nil
+}
 
 // Ended returns a channel that is closed when the process has exited.
 func (p *Process) Ended() <-chan struct{} { return p.ended }
@@ -69,7 +106,7 @@ func (p *Process) State() *os.ProcessState {
 }
 
 // Signal sends a signal to the process, but not to its group.
-func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
+func (p *Process) Signal(s os.Signal) error { return p.current.Load().Signal(s) }
 
 // Kill sends SIGKILL and waits for the process to exit. It succeeds if the process has already
 // exited.
@@ -77,6 +114,7 @@ func (p *Process) Kill() error {
 	if err := p.Signal(os.Kill); err != nil && !p.hasExited(err) {
 		return fmt.Errorf("kill process %d: %w", p.PID(), err)
 	}
+	p.cmd.Process.Kill() // it can still be serving after Replace
 	<-p.ended
 	return nil
 }
@@ -96,15 +134,15 @@ func (p *Process) hasExited(err error) bool {
 }
 
 // Freeze suspends the process with SIGSTOP. Its connections stay open, but it does not respond.
-func (p *Process) Freeze() error { return childproc.Suspend(p.cmd.Process) }
+func (p *Process) Freeze() error { return childproc.Suspend(p.current.Load()) }
 
 // Thaw resumes a frozen process.
-func (p *Process) Thaw() error { return childproc.Resume(p.cmd.Process) }
+func (p *Process) Thaw() error { return childproc.Resume(p.current.Load()) }
 
 // Stop sends SIGTERM, and kills the process if it is still running after limit. It returns an error
 // if the process had to be killed or its exit code is not 0.
 func (p *Process) Stop(limit time.Duration) error {
-	if err := childproc.Terminate(p.cmd.Process); err != nil && !p.hasExited(err) {
+	if err := childproc.Terminate(p.current.Load()); err != nil && !p.hasExited(err) {
 		return fmt.Errorf("stop process %d: %w", p.PID(), err)
 	}
 	select {

@@ -49,6 +49,21 @@ func (r *Replica) Start() error {
 	return nil
 }
 
+// RestartInPlace runs `quorate restart`, and follows the new process.
+func (r *Replica) RestartInPlace() error {
+	return r.Process().Replace(func() (int, error) {
+		code, stdout, stderr, err := r.Run("restart", "-o", "json")
+		if err == nil && code != 0 {
+			err = fmt.Errorf("%s: exit code %d: %s", r.Name, code, stderr)
+		}
+		var restart admin.Restart
+		if err == nil {
+			err = json.Unmarshal([]byte(stdout), &restart)
+		}
+		return restart.PID, err
+	})
+}
+
 // advertisedAddress converts a listen address to the address that the other replicas use.
 func (r *Replica) advertisedAddress(address string) string {
 	if r.host == "" {

@@ -180,6 +180,7 @@ func foreignChanges(backup string) []foreignChange {
 		{"POST /api/v1/tokens/revoke", "", `{"name": "second"}`, 200},
 		{"POST /api/v1/upgrade/finalize", "", `{}`, 200},
 		{"POST /api/v1/reload", "", `{}`, 200},
+		{"POST /api/v1/restart", "", `{}`, 409},
 		{"POST /api/v1/logs/reopen", "", `{}`, 200},
 		{"POST /api/v1/restore", "", backup, 200},
 

@@ -93,6 +93,7 @@ the replicas share the registrations through Raft.`,
 
 		configCommand(g),
 		reloadCommand(g),
+		restartCommand(g),
 		tokensCommand(g),
 		upgradeCommand(g),
 		backupCommand(g),

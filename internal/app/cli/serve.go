@@ -4,6 +4,7 @@ import (
 	"fmt"
 	stdlog "log"
 	"log/slog"
+	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime/debug"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/server"
@@ -31,12 +33,19 @@ func serveCommand(g *globals) *cobra.Command {
 
 SIGTERM or Ctrl-C starts a graceful shutdown; a second signal stops the replica
 immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
-"quorate reload" does the same on all platforms.`,
+"quorate reload" does the same on all platforms. SIGUSR2 is "quorate restart".`,
 		Example: `  quorate serve
   quorate serve --config /etc/quorate/quorate.yaml
   quorate serve --set traffic.listeners=:8000`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			predecessor, err := handover.Inherit(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if predecessor != nil {
+				defer func() { predecessor.Leave(err) }()
+			}
 			conf, err := g.loadConfig()
 			if err != nil {
 				return err
@@ -46,6 +55,8 @@ immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
 				return err
 			}
 			defer o.Logs.Close()
+			o.Command = os.Args
+			o.Predecessor = predecessor
 			if textfmt.IsTerminal(g.stderr) {
 				o.Ready = func(listening admin.Addresses, workers int) {
 					printWithTimeout(g.stderr, readyText(conf, listening, workers))

@@ -69,11 +69,13 @@ type Agent struct {
 	status   atomic.Pointer[Status]
 	peers    peerTable
 	stopping atomic.Bool
+	detached atomic.Bool      // see Detach
 	wake     chan struct{}    // requests a decision before the next tick
 	commands chan fsm.Command // holders to record
 	tasks    sync.WaitGroup
 
 	// Only the goroutine of Run uses the remaining fields.
+	inherited  []netip.Addr // see Inherit
 	addresses  []*address
 	ports      map[int]*port // by link index
 	probers    map[probeGroup]*prober
@@ -101,6 +103,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer a.net.close()
 	defer a.tasks.Wait()
 	_ = a.net.blockConnections(nil) // a socket that systemd keeps can still have the filter of a crashed process
+	a.takeInherited()
 	a.tasks.Go(func() { a.pollCluster(ctx) })
 	a.tasks.Go(func() { a.recordHolders(ctx) })
 	for {
@@ -114,7 +117,10 @@ func (a *Agent) Run(ctx context.Context) error {
 		case <-a.wake:
 		case <-ctx.Done():
 			for _, ip := range a.addresses {
-				a.release(ip, decision{reason: "this replica has stopped"}, time.Now())
+				a.endHandover(ip)
+				if !a.detached.Load() {
+					a.release(ip, decision{reason: "this replica has stopped"}, time.Now())
+				}
 			}
 			a.updateBlocked()
 			return nil

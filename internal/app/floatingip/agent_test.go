@@ -36,6 +36,23 @@ func (s *simulation) expectRecord(holder *host, generation int) {
 	}
 }
 
+func TestRestartInPlaceMovesNoAddress(t *testing.T) {
+	simulate(t, "holder and standby", func(t *testing.T, s *simulation, lb1, lb2, _ *host) {
+		s.do(func() { lb1.busyUntil = time.Now().Add(time.Hour) })
+		for _, h := range []*host{lb1, lb2, lb1} {
+			h.agent.Detach()
+			h.stop()
+			h.start(h.agent.Held()...)
+			s.expect(0, lb1)
+			s.expect(2*lifetime, lb1)
+		}
+		s.expectRecord(lb1, 1)
+		if lb1.aborted > 0 {
+			t.Error("connections were reset")
+		}
+	})
+}
+
 func TestFailover(t *testing.T) {
 	simulate(t, "crash", func(t *testing.T, s *simulation, lb1, lb2, _ *host) {
 		lb1.kill()

@@ -115,7 +115,7 @@ type wildcardListener struct{ net.Listener }
 
 func (wildcardListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6zero, Port: 80} }
 
-func (h *host) start() {
+func (h *host) start(inherited ...netip.Addr) {
 	agent := newAgent(Config{Name: h.name, DrainTimeout: 10 * time.Second, Traffic: []net.Listener{wildcardListener{}}, Log: slog.New(slog.DiscardHandler),
 		Cluster: h.cluster, Exchange: h.exchange, Propose: h.propose, Drain: func(netip.Addr, time.Time) {},
 		EndDrain: func(_ netip.Addr, reset bool) {
@@ -125,6 +125,7 @@ func (h *host) start() {
 				}
 			})
 		}}, h)
+	agent.Inherit(inherited)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	h.s.do(func() { h.agent, h.running, h.inbox = agent, true, nil })

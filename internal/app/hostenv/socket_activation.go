@@ -36,21 +36,23 @@ func InheritedSockets() (Sockets, error) {
 
 // Take removes and returns the socket that listens on address, or returns nil if there is none.
 func (all *Sockets) Take(address string) net.Listener {
+	i := slices.IndexFunc(*all, func(s socket) bool { return ListensOn(s, address) })
+	if i < 0 {
+		return nil
+	}
+	l := (*all)[i].Listener
+	*all = slices.Delete(*all, i, i+1)
+	return l
+}
+
+// ListensOn reports whether l has the address, which is written as in the configuration.
+func ListensOn(l net.Listener, address string) bool {
 	want, err := net.ResolveTCPAddr("tcp", address)
-	if err != nil {
-		return nil // the caller's subsequent Listen reports the invalid address
+	a, isTCP := l.Addr().(*net.TCPAddr)
+	if err != nil || !isTCP || a.Port != want.Port {
+		return false // a subsequent Listen reports an invalid address
 	}
-	for i, s := range *all {
-		a, ok := s.Addr().(*net.TCPAddr)
-		if !ok || a.Port != want.Port {
-			continue
-		}
-		if a.IP.Equal(want.IP) || (isWildcard(a.IP) && isWildcard(want.IP)) {
-			*all = slices.Delete(*all, i, i+1)
-			return s.Listener
-		}
-	}
-	return nil
+	return a.IP.Equal(want.IP) || (isWildcard(a.IP) && isWildcard(want.IP))
 }
 
 func isWildcard(ip net.IP) bool { return ip == nil || ip.IsUnspecified() }

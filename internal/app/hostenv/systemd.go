@@ -17,10 +17,12 @@ import (
 // Supervisor reports the state of this process to systemd through sd_notify(3), or to the service
 // control manager of Windows. The methods of a nil Supervisor do nothing.
 type Supervisor struct {
-	send     func(assignments []string) error
-	watchdog bool        // systemd restarts the process unless it receives WATCHDOG=1 regularly
-	failing  atomic.Bool // the last notification failed
-	log      *slog.Logger
+	send        func(assignments []string) error
+	watchdog    bool        // systemd restarts the process unless it receives WATCHDOG=1 regularly
+	environment []string    // see Environment
+	muted       atomic.Bool // another process is the service's main process
+	failing     atomic.Bool // the last notification failed
+	log         *slog.Logger
 }
 
 // OpenSupervisor connects to NOTIFY_SOCKET and unsets the related environment variables so that
@@ -44,6 +46,10 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 		log.Warn("cannot connect to the service manager", "notify_socket", socket, "error", err)
 		return nil
 	}
+	v.environment = []string{"NOTIFY_SOCKET=" + socket}
+	if v.watchdog {
+		v.environment = append(v.environment, fmt.Sprintf("WATCHDOG_USEC=%d", timeout.Microseconds()))
+	}
 	v.send = func(assignments []string) error {
 		conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
 		_, err := conn.Write([]byte(strings.Join(assignments, "\n")))
@@ -55,12 +61,33 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 // Tell sends assignments such as READY=1. It waits up to five seconds, because the service manager
 // can be busy during boot.
 func (v *Supervisor) Tell(assignments ...string) {
-	if v == nil {
+	if v == nil || v.muted.Load() {
 		return
 	}
 	err := v.send(assignments)
 	if was := v.failing.Swap(err != nil); err != nil && !was {
 		v.log.Warn("cannot notify the service manager", "what", assignments[0], "error", err)
+	}
+}
+
+// Environment returns the variables with which a successor reaches the service manager.
+func (v *Supervisor) Environment() []string {
+	if v == nil {
+		return nil
+	}
+	return v.environment
+}
+
+// HandOver makes another process the service's main process.
+func (v *Supervisor) HandOver(pid int) {
+	v.Tell(fmt.Sprintf("MAINPID=%d", pid))
+	v.SetMuted(true)
+}
+
+// SetMuted stops or resumes all notifications. systemd accepts them only from the main process.
+func (v *Supervisor) SetMuted(muted bool) {
+	if v != nil {
+		v.muted.Store(muted)
 	}
 }
 

@@ -25,11 +25,10 @@ func (s *Server) openAdmin() error {
 	s.trafficHistory = s.newTrafficHandler()
 	s.recentSettings.Note(s.replica.State(), true)
 	ac := admin.Config{
-		Address:          a.Address,
 		Name:             s.cfg.Replica.Name,
 		Cluster:          s.replica.ClusterID,
 		Allowed:          a.AllowedCIDRs.Or(loopback),
-		NotReady:         s.notReady,
+		NotReady:         s.notReadyForClients,
 		NotJoined:        s.notJoined,
 		ReadyPolled:      s.readinessPolled,
 		Status:           s.handleStatus,
@@ -65,6 +64,8 @@ func (s *Server) openAdmin() error {
 		Bundle:           s.writeBundle,
 		Reload:           s.reloader.Reload,
 		ReopenLogs:       s.reloader.ReopenLogs,
+		Restart:          s.restarts.Begin,
+		LastRestart:      s.restarts.Last,
 		Members:          o.membership(),
 		Operate:          o.operations(),
 		Manager:          s.managerConfig(),
@@ -92,8 +93,11 @@ func (s *Server) openAdmin() error {
 		s.registerMetrics()
 		ac.Metrics = s.registry
 	}
-	if s.admin, err = admin.Open(ac); err != nil {
+	if ac.Listener, err = s.listen(a.Address, func() (net.Listener, error) { return net.Listen("tcp", a.Address) }); err != nil {
 		return hostenv.ExplainListen(err, "admin.address", a.Address)
+	}
+	if s.admin, err = admin.Open(ac); err != nil {
+		return err
 	}
 	s.addresses.Admin = s.admin.Addr().String()
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
+	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/raftnode"
@@ -23,7 +24,8 @@ import (
 type floatingIPs struct {
 	*floatingip.Agent
 	traffic, mcmp []net.Listener
-	reachingMore  atomic.Pointer[[]string] // see floatingip.Cluster.ReachingMore; nil if there is none
+	frozen        atomic.Pointer[floatingip.Cluster] // replaces the state of Raft during a restart
+	reachingMore  atomic.Pointer[[]string]           // see floatingip.Cluster.ReachingMore; nil if there is none
 }
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
@@ -38,19 +40,11 @@ func (s *Server) openFloatingIPs() error {
 		Traffic:      s.floating.traffic,
 		MCMP:         s.floating.mcmp,
 		Log:          s.log,
-		Cluster: func() floatingip.Cluster {
-			records := s.replica.State().State.FloatingIPs()
-			if len(records) == 0 {
-				return floatingip.Cluster{}
-			}
-			c := floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
-			if names := s.floating.reachingMore.Load(); names != nil {
-				c.ReachingMore = *names
-				c.HealthInterval = s.latestCfg.Load().Upstream.Health.Interval
-			}
-			return c
-		},
+		Cluster:      s.floatingCluster,
 		Exchange: func(ctx context.Context, id string, own floatingip.Status) (theirs floatingip.Status, err error) {
+			if s.floating.frozen.Load() != nil {
+				return theirs, errRestart // the successor has the cluster port
+			}
 			err = s.replica.ExchangeFloating(ctx, id, own, &theirs)
 			return theirs, err
 		},
@@ -62,12 +56,31 @@ func (s *Server) openFloatingIPs() error {
 			return err
 		},
 		Drain: func(ip netip.Addr, streamsBefore time.Time) {
-			s.proxy.DrainAddress(ip, streamsBefore)
+			s.drainAddress(handover.DrainAddress{Address: ip, StreamsBefore: streamsBefore})
 			s.mcmp.CloseIdle(ip)
 		},
-		EndDrain: s.proxy.EndAddressDrain,
+		EndDrain: func(ip netip.Addr, reset bool) {
+			s.drainAddress(handover.DrainAddress{Address: ip, End: true, Reset: reset})
+		},
 	})
 	return nil
+}
+
+// floatingCluster implements floatingip.Config.Cluster.
+func (s *Server) floatingCluster() floatingip.Cluster {
+	if frozen := s.floating.frozen.Load(); frozen != nil {
+		return *frozen
+	}
+	records := s.replica.State().State.FloatingIPs()
+	if len(records) == 0 {
+		return floatingip.Cluster{}
+	}
+	c := floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
+	if names := s.floating.reachingMore.Load(); names != nil {
+		c.ReachingMore = *names
+		c.HealthInterval = s.latestCfg.Load().Upstream.Health.Interval
+	}
+	return c
 }
 
 // compareReach records which peers reach more workers than this replica, which cannot reach the

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"net"
+
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/hostenv"
 )
@@ -11,7 +13,7 @@ func (s *Server) openMetricsListener() error {
 	if c.Address == "" {
 		return nil
 	}
-	l, err := hostenv.Listen(c.Address, "metrics.address", s.log)
+	l, err := s.listen(c.Address, func() (net.Listener, error) { return hostenv.Listen(c.Address, "metrics.address", s.log) })
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &Server{tracer: new(tracing.Tracer), proxy: p, certificates: new(listenertls.Certificates)}
+	s.restarts = newRestarter(s)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(panicCounters{})
 	counted := func() (sum float64) {

@@ -183,6 +183,9 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	for _, gap := range s.certificates.Gaps(s.proxy.Table().State(), time.Now()) {
 		add(problem.CertificateMissing, gap.Detail, gap.Since)
 	}
+	if last, hasFailed := s.restarts.recentFailure(); hasFailed {
+		add(problem.RestartFailed, "has failed to restart, and keeps its previous process: "+last.Error, last.Started)
+	}
 	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
 		add(problem.TraceExportFailing, "cannot export traces: "+f.Err.Error(), f.Since)
 	}

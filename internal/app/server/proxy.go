@@ -3,6 +3,7 @@ package server
 import (
 	"sync/atomic"
 
+	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/status/clusterstatus"
@@ -35,6 +36,7 @@ func (s *Server) openTraffic() error {
 		NotReady:          s.notReady,
 		ReadyPolled:       s.readinessPolled,
 		KeyAuthorization:  s.acme.store.KeyAuthorization,
+		Paused:            s.takeover.Predecessor != nil,
 		LastReplica:       s.isLastReplica,
 		Learning:          func() bool { return !s.hasState.Load() },
 		Tuning:            localconfig.ProxyTuning(t, s.log),
@@ -72,26 +74,29 @@ func (s *Server) openTraffic() error {
 		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
 		if l.TLS != nil {
 			if err := s.certificates.ConfigureTraffic(&pl, s.cfg, i, s.acme.store); err != nil {
-				closeAll(pc.Listeners)
 				return err
 			}
 		}
-		if pl.Listener = sockets.Take(l.Address); pl.Listener != nil {
-			pl.Kept = true
-		} else if pl.Listener, err = hostenv.Listen(l.Address, key, s.log); err != nil {
-			closeAll(pc.Listeners)
+		socket, err := s.listenOrKeep(l.Address, func() (socket handover.Socket, err error) {
+			if kept := sockets.Take(l.Address); kept != nil {
+				return handover.Socket{Listener: kept, Kept: true}, nil
+			}
+			socket.Listener, err = hostenv.Listen(l.Address, key, s.log)
+			return socket, err
+		})
+		if err != nil {
 			return err
 		}
+		pl.Listener = socket.Listener
+		pl.Kept = socket.Kept
 		pc.Listeners = append(pc.Listeners, pl)
 		s.floating.traffic = append(s.floating.traffic, pl.Listener)
 		s.addresses.Traffic = append(s.addresses.Traffic, pl.Listener.Addr().String())
 	}
 	if err := sockets.Unused(); err != nil {
-		closeAll(pc.Listeners)
 		return localconfig.Error{Err: err}
 	}
 	if s.proxy, err = proxy.New(pc); err != nil {
-		closeAll(pc.Listeners)
 		return err
 	}
 	s.applicationErrors = cachePerSecond(s.proxy.ApplicationErrors)
@@ -100,10 +105,4 @@ func (s *Server) openTraffic() error {
 	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
 	s.eventLog.Reset(s.replica.State().Index)
 	return nil
-}
-
-func closeAll(ls []proxy.Listener) {
-	for _, l := range ls {
-		l.Listener.Close()
-	}
 }

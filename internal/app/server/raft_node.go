@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
@@ -66,6 +67,7 @@ func (s *Server) openReplica() error {
 			return fmt.Errorf("cluster.advertise_address: %w", err)
 		}
 		rc.Listen, rc.Advertise = c.Cluster.Address, host
+		rc.Network = raftnode.TCP{Bind: s.listenForPeers}
 		secrets, err := localconfig.ClusterSecrets(c)
 		if err != nil {
 			return err
@@ -118,4 +120,14 @@ func (s *Server) openReplica() error {
 		return hostenv.ExplainListen(err, "cluster.gossip_address", c.Cluster.GossipAddress)
 	}
 	return nil
+}
+
+// listenForPeers opens the cluster port. It outlives a restart, because peers take a refused connection for
+// the replica's exit, and would take over its floating IP addresses.
+func (s *Server) listenForPeers(address string) (net.Listener, error) {
+	open := func() (net.Listener, error) { return net.Listen("tcp", address) }
+	if address != s.cfg.Cluster.Address {
+		return open() // a temporary port
+	}
+	return s.listen(address, open)
 }

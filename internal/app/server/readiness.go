@@ -12,6 +12,9 @@ import (
 
 // notReady returns the reasons why this replica should not receive traffic, or nil if it is ready.
 func (s *Server) notReady() []string {
+	if frozen := s.frozenReadiness.Load(); frozen != nil {
+		return *frozen
+	}
 	var reasons []string
 	if s.stopping.Load() {
 		reasons = append(reasons, "stopping")
@@ -42,6 +45,14 @@ func (s *Server) notReady() []string {
 		reasons = append(reasons, "removed from the cluster: delete the data directory to bring it back")
 	}
 	return append(reasons, s.successorReasons()...)
+}
+
+// notReadyForClients is like notReady, except while a predecessor still serves the clients.
+func (s *Server) notReadyForClients() []string {
+	if reasons := s.predecessorReadiness.Load(); reasons != nil {
+		return *reasons
+	}
+	return s.notReady()
 }
 
 // isLastReplica reports whether no other replica is ready to take this one's traffic.

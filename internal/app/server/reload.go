@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/tls/listenertls"
@@ -245,6 +246,7 @@ func appendUnique(keys []string, key string) []string {
 
 // reopenLogs reopens the log files and logs the result.
 func (r *reloader) reopenLogs() error {
+	r.s.takeover.send(handover.Message{ReopenLogs: true})
 	err := r.s.options.Logs.Reopen()
 	if err != nil {
 		r.s.log.Error("failed to reopen a log file", "output", r.running.Log.Output, "error", err)

@@ -7,15 +7,11 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"os/signal"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,6 +20,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/deadworkers"
 	"github.com/quorate/quorate/internal/app/deployment/rollout"
+	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/history/eventlog"
 	"github.com/quorate/quorate/internal/app/history/scrub"
 	"github.com/quorate/quorate/internal/app/hostenv"
@@ -36,7 +33,6 @@ import (
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/mcmp/advertise"
@@ -51,6 +47,10 @@ type Options struct {
 	ConfigFile string                         // path from which Config was loaded
 	Reload     func() (*config.Config, error) // rereads the configuration for a reload
 	Logs       *logging.Log
+
+	// Command is the command line with which the replica restarts in place. If it is empty, it cannot.
+	Command     []string
+	Predecessor *handover.Predecessor // the process that this one replaces, or nil
 
 	Version, Revision string
 	WriteVersion      func(io.Writer) error // writes the output of `quorate version` for support bundles
@@ -104,6 +104,13 @@ type Server struct {
 	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
+	sockets  handover.Sockets // all TCP listeners
+	restarts *restarter
+	takeover takeover
+	// During a restart, these replace the reasons why the replica is not ready: for the clients of the old
+	// process, and for the admin port of the new one.
+	frozenReadiness, predecessorReadiness atomic.Pointer[[]string]
+
 	addresses      admin.Addresses // listen addresses, except the cluster and gossip ones; see listenAddresses
 	registry       *prometheus.Registry
 	accepting      atomic.Bool // all listeners accept connections
@@ -136,6 +143,8 @@ func New(o Options) *Server {
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: listenertls.New(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
 	s.observations = s.newObservations()
+	s.restarts = newRestarter(s)
+	s.takeover.Predecessor = o.Predecessor
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
@@ -147,85 +156,109 @@ func New(o Options) *Server {
 }
 
 // Run opens and runs all components, and shuts down gracefully when ctx is canceled. A further
-// SIGINT or SIGTERM during the shutdown terminates the process immediately.
+// SIGINT or SIGTERM during the shutdown terminates the process immediately. After a restart, it returns
+// when the last of its requests has ended.
 func (s *Server) Run(ctx context.Context) error {
+	s.supervisor = hostenv.OpenSupervisor(s.log)
+	s.supervisor.SetMuted(s.options.Predecessor != nil)
+	return s.run(ctx)
+}
+
+func (s *Server) run(ctx context.Context) (err error) {
 	s.reloader = newReloader(s, s.options.Reload)
 	defer s.reloader.close()
+	s.restarts.open()
+	defer s.restarts.close()
+	if p := s.options.Predecessor; p != nil {
+		defer func() { p.Leave(err) }()
+	}
 	s.log.Info("starting", "version", s.options.Version, "config", s.options.ConfigFile)
-	s.supervisor = hostenv.OpenSupervisor(s.log)
+	if err := s.awaitStart(ctx); err != nil {
+		return err
+	}
 	if err := s.openOrAbort(ctx); err != nil {
 		return err
 	}
 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	running := newTaskGroup()
-	accessLog := newTaskGroup() // a separate group that stops last, because the other tasks write to the access log
-	accessLog.run("tracing", s.tracer.Run)
-	accessLog.run("observation files", s.observations.store.Run)
-	if s.access != nil {
-		accessLog.run("access log", s.access.Run)
-	}
-	running.run("replica", s.replica.Run)
-	running.run("first state", s.runCatchUp)
-	running.run("readiness", s.watchReadiness)
-	running.run("observations", s.observe)
-	running.run("observations of peers", func(ctx context.Context) error { return runDetached(ctx, s.mirrorObservations) })
-	running.run("history check", func(ctx context.Context) error { return runDetached(ctx, s.checkHistory) })
-	running.run("removal", s.stopOnRemoval(stop))
-	running.run("traffic", s.proxy.Run)
-	running.run("mcmp", s.mcmp.Run)
-	running.run("dead workers", s.deadWorkers.Run)
-	running.run("list of dead workers", func(ctx context.Context) error { return runDetached(ctx, s.deadWorkersFile.Run) })
-	running.run("applications with sessions", func(ctx context.Context) error { return runDetached(ctx, s.rememberSessionApplications) })
-	running.run("floating IPs", s.floating.Run)
-	running.run("ACME", s.acme.manager.Run)
-	running.run("rollouts", s.rollouts.Run)
-	running.run("concurrency limits", s.shareLimits)
-	running.run("locality", s.planLocality)
-	running.run("admin", s.admin.Run)
-	if s.metricsListener != nil {
-		running.run("metrics", s.metricsListener.Run)
-	}
-	if s.adverts != nil {
-		running.run("advertise", s.adverts.Run)
-	}
-	running.run("reload", s.reloader.Run)
-	if s.gossip != nil {
-		running.run("gossip", s.gossip.Run)
-	}
+	t := s.startTasks(stop)
 	s.accepting.Store(true)
+	if err := s.takeOver(ctx, t); err != nil {
+		s.proxy.ReleaseListeners()
+		return s.stop(t, err, nil)
+	}
+	t.traffic.run("floating IPs", s.floating.Run)
+	t.control.run("restart", s.restarts.Run)
 	s.announceReady()
 	if s.supervisor != nil {
 		s.supervisor.Tell("READY=1")
-		running.run("service status", func(ctx context.Context) error { return s.supervisor.Follow(ctx, s.statusLine) })
+		t.control.run("service status", func(ctx context.Context) error { return s.supervisor.Follow(ctx, s.statusLine) })
 	}
 
-	failed := s.waitForStop(ctx, running)
-	began := time.Now()
-	defer exitOnNextSignal(s.options.Logs, began)()
-	s.stopping.Store(true) // readiness checks fail from now on
-	readyDelay := s.readyDelay()
-	s.supervisor.Stopping(s.shutdownTimeout(readyDelay))
-	if failed != nil {
-		s.log.Error("stopping", "reason", failed)
-	} else {
-		s.shutDownGracefully(running, context.Cause(ctx), readyDelay)
+	for {
+		select {
+		case <-ctx.Done():
+			return s.stop(t, nil, context.Cause(ctx))
+		case err := <-t.control.failed:
+			return s.stop(t, err, nil)
+		case err := <-t.traffic.failed:
+			return s.stop(t, err, nil)
+		case o := <-s.diverged:
+			s.stopRegistrations(t.control, o)
+		case next := <-s.restarts.prepared:
+			sockets, err := s.sockets.Duplicate()
+			if err == nil {
+				return s.handOver(ctx, t, next, sockets)
+			}
+			s.restarts.record(s.restarts.fail(next.Abandon(err)))
+		}
 	}
-	running.stopAll()
-	if err := running.wait(); failed == nil {
-		failed = err
+}
+
+// tasks are the goroutines of a replica, in the order in which a restart stops them.
+type tasks struct {
+	control *taskGroup // need Raft or the data directory
+	traffic *taskGroup
+	logs    *taskGroup // the other tasks write to these
+}
+
+// startTasks starts the components. They call stop if the replica has been removed.
+func (s *Server) startTasks(stop context.CancelCauseFunc) tasks {
+	t := tasks{control: newTaskGroup(), traffic: newTaskGroup(), logs: newTaskGroup()}
+	t.logs.run("tracing", s.tracer.Run)
+	t.logs.run("observation files", s.observations.store.Run)
+	if s.access != nil {
+		t.logs.run("access log", s.access.Run)
 	}
-	s.recordShutdown(cmp.Or(failed, context.Cause(ctx)))
-	accessLog.stopAll()
-	if err := accessLog.wait(); err != nil {
-		s.log.Warn("access log is incomplete", "error", err)
+	t.traffic.run("traffic", s.proxy.Run)
+	t.control.run("replica", s.replica.Run)
+	t.control.run("first state", s.runCatchUp)
+	t.control.run("readiness", s.watchReadiness)
+	t.control.run("observations", s.observe)
+	t.control.run("observations of peers", func(ctx context.Context) error { return runDetached(ctx, s.mirrorObservations) })
+	t.control.run("history check", func(ctx context.Context) error { return runDetached(ctx, s.checkHistory) })
+	t.control.run("removal", s.stopOnRemoval(stop))
+	t.control.run("mcmp", s.mcmp.Run)
+	t.control.run("dead workers", s.deadWorkers.Run)
+	t.control.run("list of dead workers", func(ctx context.Context) error { return runDetached(ctx, s.deadWorkersFile.Run) })
+	t.control.run("applications with sessions", func(ctx context.Context) error { return runDetached(ctx, s.rememberSessionApplications) })
+	t.control.run("ACME", s.acme.manager.Run)
+	t.control.run("rollouts", s.rollouts.Run)
+	t.control.run("concurrency limits", s.shareLimits)
+	t.control.run("locality", s.planLocality)
+	t.control.run("admin", s.admin.Run)
+	if s.metricsListener != nil {
+		t.control.run("metrics", s.metricsListener.Run)
 	}
-	s.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
-	if failed == nil && context.Cause(ctx) == errMustRejoin {
-		return errMustRejoin
+	if s.adverts != nil {
+		t.control.run("advertise", s.adverts.Run)
 	}
-	return failed
+	t.control.run("reload", s.reloader.Run)
+	if s.gossip != nil {
+		t.control.run("gossip", s.gossip.Run)
+	}
+	return t
 }
 
 // openOrAbort opens all components. If ctx is canceled in the meantime, it waits only briefly, so
@@ -260,6 +293,10 @@ func (s *Server) open() error {
 			return err
 		}
 	}
+	if p := s.takeover.Predecessor; p != nil {
+		p.Sockets.Close() // those of addresses that the configuration no longer has
+		s.inherit(s.takeover.start.InFlight)
+	}
 	return nil
 }
 
@@ -277,6 +314,7 @@ func (s *Server) close() {
 	if s.access != nil {
 		s.access.Close()
 	}
+	s.sockets.Close()
 }
 
 // listenAddresses returns the addresses of this replica. The advertised cluster addresses can
@@ -297,75 +335,4 @@ func (s *Server) announceReady() {
 	}
 	s.log.Info("ready", "traffic", s.addresses.Traffic, "mcmp", s.addresses.MCMP, "admin", s.addresses.Admin,
 		"cluster", s.listenAddresses().Cluster, "gossip", s.listenAddresses().Gossip, "took", time.Since(s.start).Round(time.Millisecond))
-}
-
-// waitForStop returns nil when ctx is canceled, or the error of the first task that exits
-// unexpectedly.
-func (s *Server) waitForStop(ctx context.Context, running *taskGroup) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case err := <-running.failed:
-			return err
-		case o := <-s.diverged:
-			s.stopRegistrations(running, o)
-		}
-	}
-}
-
-// shutDownGracefully stops the components in an order that loses no request and no registration.
-func (s *Server) shutDownGracefully(running *taskGroup, reason error, readyDelay time.Duration) {
-	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight, "ready_delay", readyDelay.Round(time.Millisecond))
-	ctx, cancel := context.WithTimeout(context.Background(), s.shutdownTimeout(readyDelay))
-	defer cancel()
-
-	// Workers remember advertised addresses, so stop advertising first.
-	if s.adverts != nil {
-		running.stop("advertise")
-	}
-	// Front-end load balancers need time to notice that the replica is not ready.
-	noticed := time.Now().Add(readyDelay)
-	s.floating.HandOver(ctx)
-	syncutil.Sleep(ctx, time.Until(noticed))
-	handOver, done := context.WithTimeout(ctx, 5*time.Second)
-	if err := s.replica.HandOver(handOver); err != nil {
-		s.log.Warn("leadership transfer failed", "error", err)
-	}
-	done()
-	running.stop("mcmp")
-	drain, done := context.WithTimeout(ctx, s.cfg.Replica.DrainTimeout)
-	if err := s.proxy.Drain(drain); err != nil {
-		s.log.Warn("in-flight requests were aborted", "in_flight", s.proxy.Stats().InFlight, "error", err)
-	}
-	done()
-	if s.gossip != nil {
-		s.gossip.Leave(time.Second)
-	}
-}
-
-// shutdownTimeout returns the maximum duration of a graceful shutdown.
-func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
-	return max(readyDelay, s.floating.HandOverTimeout()) + s.cfg.Replica.DrainTimeout + 10*time.Second
-}
-
-// exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately. The returned
-// function undoes this.
-func exitOnNextSignal(log *logging.Log, began time.Time) (cancel func()) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	done := make(chan struct{})
-	go func() {
-		select {
-		case <-signals:
-			log.Warn("stopped immediately", "after", time.Since(began).Round(time.Millisecond))
-			log.Flush(time.Second)
-			os.Exit(1)
-		case <-done:
-		}
-	}()
-	return func() {
-		signal.Stop(signals)
-		close(done)
-	}
 }

@@ -23,6 +23,13 @@ func (s *Server) handleStatus() admin.Status {
 
 // statusLine returns the first line of `quorate status`.
 func (s *Server) statusLine() string {
+	// The packages' scripts look for the first words.
+	if s.restarts.Last().State == admin.RestartRunning {
+		return restartingStatus
+	}
+	if last, hasFailed := s.restarts.recentFailure(); hasFailed {
+		return textfmt.Plain("Restart failed at " + last.Started.Format("15:04:05.000") + " UTC: " + last.Error)
+	}
 	now := s.currentStatus()
 	return textfmt.Plain(statusline.Of(&now, time.Now(), false)) // no colours, because systemctl prints it
 }

@@ -14,17 +14,21 @@ import (
 type taskGroup struct {
 	group  errgroup.Group
 	cancel map[string]context.CancelFunc
+	done   map[string]chan struct{}
 	failed chan error // receives the error of the first task that exits unexpectedly
 }
 
 func newTaskGroup() *taskGroup {
-	return &taskGroup{cancel: map[string]context.CancelFunc{}, failed: make(chan error, 1)}
+	return &taskGroup{cancel: map[string]context.CancelFunc{}, done: map[string]chan struct{}{}, failed: make(chan error, 1)}
 }
 
 func (t *taskGroup) run(name string, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.cancel[name] = cancel
+	done := make(chan struct{})
+	t.done[name] = done
 	t.group.Go(func() error {
+		defer close(done)
 		err := run(ctx)
 		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			err = nil
@@ -44,6 +48,12 @@ func (t *taskGroup) run(name string, run func(context.Context) error) {
 
 // stop cancels a task without waiting for it to exit.
 func (t *taskGroup) stop(name string) { t.cancel[name]() }
+
+// stopAndWait cancels a task, and waits until it has exited.
+func (t *taskGroup) stopAndWait(name string) {
+	t.stop(name)
+	<-t.done[name]
+}
 
 func (t *taskGroup) stopAll() {
 	for _, cancel := range t.cancel {

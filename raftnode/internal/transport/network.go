@@ -14,18 +14,39 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// tcpNetwork is the operating system's network.
-type tcpNetwork struct{}
+// TCP is the operating system's network.
+type TCP struct {
+	Bind func(addr string) (net.Listener, error) // optional; replaces net.Listen
+}
 
-// Listen enables aggressive TCP keep-alives on accepted connections. Raft reads an incoming
+// Listen implements Network.
+func (n TCP) Listen(addr string) (l net.Listener, err error) {
+	if n.Bind != nil {
+		l, err = n.Bind(addr)
+	} else {
+		l, err = net.Listen("tcp", addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return keepAliveListener{l}, nil
+}
+
+// A keepAliveListener enables aggressive TCP keep-alives on accepted connections. Raft reads an incoming
 // snapshot in its main loop, without a deadline. If the leader's host fails during the transfer,
 // this replica cannot vote until the connection times out, which takes 150 s with Go's defaults and
 // 10 s with these values.
-func (tcpNetwork) Listen(addr string) (net.Listener, error) {
-	alive := net.ListenConfig{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 5}}
-	return alive.Listen(context.Background(), "tcp", addr)
+type keepAliveListener struct{ net.Listener }
+
+func (l keepAliveListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: time.Second, Count: 5}) // fails only if the peer has gone
+	}
+	return conn, err
 }
 
-func (tcpNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+// Dial implements Network.
+func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return dnscache.System.Dial(ctx, "tcp", addr)
 }

@@ -9,7 +9,7 @@ import (
 
 func TestPeerIsReachedWhileDNSFails(t *testing.T) {
 	dnstest.CheckOutage(t, func(address string) error {
-		conn, err := tcpNetwork{}.Dial(t.Context(), address)
+		conn, err := TCP{}.Dial(t.Context(), address)
 		if err != nil {
 			return err
 		}

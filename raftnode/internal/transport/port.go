@@ -100,7 +100,7 @@ func Open(c Config) (*Port, error) {
 		c.Lookup = func(string) (string, bool) { return "", false }
 	}
 	if c.Network == nil {
-		c.Network = tcpNetwork{}
+		c.Network = TCP{}
 	}
 	listener, err := c.Network.Listen(c.Listen)
 	if err != nil {

@@ -113,6 +113,38 @@ func TestCheckFloatingIPMoveWithOpenConnections(t *testing.T) {
 	})
 }
 
+// The connections of an address would not survive its move, so a restart in place must cause none.
+func TestCheckFloatingIPStaysDuringARestart(t *testing.T) {
+	t.Parallel()
+	if !e2ekit.RunInNamespaces(t) {
+		return
+	}
+	c := startSharedAddressCluster(t, byQuorate)
+	holder := c.settle()
+	target := net.JoinHostPort(e2ekit.SharedAddresses[0], "8080")
+	load := loadgen.Start(t, loadgen.Config{Targets: []string{target}, Clients: 8, Rate: 200, Visit: loadgen.Get("/shop/")})
+	countMoves := func() (moves int) {
+		for i := range c.Replicas {
+			moves += len(c.LogLines(i, "floating IP released"))
+			if i != holder {
+				moves += len(c.LogLines(i, "floating IP acquired"))
+			}
+		}
+		return moves
+	}
+	before := countMoves()
+	for _, i := range []int{holder, (holder + 1) % 3, (holder + 2) % 3, holder, holder} {
+		c.Must(c.Replicas[i].RestartInPlace())
+		load.WaitRequests(200)
+	}
+	load.WaitRequests(1000) // longer than the lifetime of an address that is not renewed
+	load.Stop()
+	c.awaitOnlyHolder(holder)
+	if moves := countMoves() - before; moves > 0 {
+		t.Errorf("%d addresses were acquired or released", moves)
+	}
+}
+
 // A deleted address is restored, an address leaves a hung holder, and a replica takes the addresses
 // when it starts alone.
 func TestCheckFloatingIPLifetime(t *testing.T) {

@@ -138,14 +138,14 @@ var changes = []operation{
 var unmeasured = []string{
 	// They read neither the state nor the history, or take as long as they are told to.
 	"agent", "compare", "completion", "demo", "demo worker", "migrate", "secret", "serve", "tokens generate", "version",
-	"GET /api/v1/profiles/cpu", "GET /api/v1/profiles/mutex", "GET /console.css", "GET /console.js",
+	"GET /api/v1/profiles/cpu", "GET /api/v1/profiles/mutex", "GET /api/v1/restart", "GET /console.css", "GET /console.js",
 	// It needs a terminal.
 	"replay step",
 	// They only list their subcommands.
 	"config", "replay", "rollout", "upgrade",
 	// They make other changes.
 	"certificates renew", "certificates rotate-account-key", "config revert", "contexts forget", "floating-ips move", "hosts forget",
-	"init", "recover", "reload", "replay import", "replicas remove", "replicas transfer", "restore",
+	"init", "recover", "reload", "replay import", "replicas remove", "replicas transfer", "restart", "restore",
 	"rollout finish", "rollout pause", "rollout promote", "rollout resume", "rollout rollback", "rollout set-live", "rollout start",
 	"tokens add", "tokens revoke", "upgrade finalize", "workers add", "workers roll",
 }

@@ -1,0 +1,176 @@
+// Package handover connects a replica's process to the one that replaces it in a restart.
+//
+// The predecessor starts the successor with its listeners and one end of a socket pair, over which
+// they exchange Messages as lines of JSON:
+//
+//	predecessor                          successor
+//	Sockets      ──────────────────────►
+//	             ◄──────────────────────  Prepared   its configuration is valid
+//	Start        ──────────────────────►             the data directory is free
+//	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
+//	TakeOver     ──────────────────────►             the predecessor accepts no more
+//	InFlight     ──────────────────────►             repeated until the predecessor exits
+//	             ◄──────────────────────  ReopenLogs, DrainAddress or Stop
+//
+// The two can be different releases, so fields keep their names and meanings.
+package handover
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A Message has one field set.
+type Message struct {
+	Sockets  *[]Socket    `json:"sockets,omitempty"`
+	Start    *Start       `json:"start,omitempty"`
+	TakeOver *TakeOver    `json:"take_over,omitempty"`
+	InFlight *[]route.Use `json:"in_flight,omitempty"`
+
+	Prepared     bool          `json:"prepared,omitempty"`
+	Ready        *Ready        `json:"ready,omitempty"`
+	Failure      string        `json:"failure,omitempty"` // instead of Prepared or Ready
+	ReopenLogs   bool          `json:"reopen_logs,omitempty"`
+	DrainAddress *DrainAddress `json:"drain_address,omitempty"`
+	Stop         bool          `json:"stop,omitempty"`
+}
+
+// Start describes the predecessor at the time when it has given up the data directory.
+type Start struct {
+	Restart  admin.Restart `json:"restart"`
+	InFlight []route.Use   `json:"in_flight"`
+	NotReady []string      `json:"not_ready"`
+	// MustBeHealthy is true if the predecessor was ready and had a leader, so that a successor without
+	// either has failed.
+	MustBeHealthy bool `json:"must_be_healthy"`
+}
+
+// Ready describes a successor that can take over.
+type Ready struct {
+	Version string `json:"version"`
+}
+
+// TakeOver passes on what the predecessor has kept until the successor was ready.
+type TakeOver struct {
+	Restart     admin.Restart `json:"restart"`
+	FloatingIPs []netip.Addr  `json:"floating_ips"` // those that are configured on this host
+}
+
+// DrainAddress repeats a step of a floating IP address's move for the predecessor's connections.
+type DrainAddress struct {
+	Address       netip.Addr `json:"address"`
+	StreamsBefore time.Time  `json:"streams_before"`
+	End           bool       `json:"end,omitempty"`
+	Reset         bool       `json:"reset,omitempty"`
+}
+
+// ErrEnded means that the other process has exited.
+var ErrEnded = errors.New("the process has ended")
+
+// maxQueuedMessages is how many messages can wait for a process that is paused.
+const maxQueuedMessages = 1024
+
+// A Link is one end of the connection between the two processes. It is safe for concurrent use.
+type Link struct {
+	conn     net.Conn
+	incoming chan Message
+	outgoing chan Message
+	ended    chan struct{} // closed when nothing more can arrive
+	written  chan struct{} // closed when the writer has exited
+
+	closing   chan struct{}
+	closeOnce sync.Once
+}
+
+func newLink(conn net.Conn) *Link {
+	l := &Link{
+		conn:     conn,
+		incoming: make(chan Message, maxQueuedMessages),
+		outgoing: make(chan Message, maxQueuedMessages),
+		ended:    make(chan struct{}),
+		written:  make(chan struct{}),
+		closing:  make(chan struct{}),
+	}
+	go l.read()
+	go l.write()
+	return l
+}
+
+func (l *Link) read() {
+	defer close(l.ended)
+	defer close(l.incoming)
+	for decoder := json.NewDecoder(l.conn); ; {
+		var m Message
+		if decoder.Decode(&m) != nil {
+			return
+		}
+		select {
+		case l.incoming <- m:
+		case <-l.closing:
+			return
+		}
+	}
+}
+
+func (l *Link) write() {
+	defer close(l.written)
+	encoder := json.NewEncoder(l.conn)
+	for {
+		select {
+		case m := <-l.outgoing:
+			_ = encoder.Encode(m) // the reader notices that the other process has ended
+		case <-l.closing:
+			for len(l.outgoing) > 0 {
+				_ = encoder.Encode(<-l.outgoing)
+			}
+			return
+		}
+	}
+}
+
+// Send queues a message. It never blocks, so that a paused process cannot stall the other one.
+func (l *Link) Send(m Message) {
+	select {
+	case l.outgoing <- m:
+	default:
+	}
+}
+
+// Messages returns the messages that arrive. The channel is closed when the other process has ended.
+func (l *Link) Messages() <-chan Message { return l.incoming }
+
+// Receive waits for the next message. It returns a Failure as an error.
+func (l *Link) Receive(ctx context.Context) (Message, error) {
+	select {
+	case m, ok := <-l.incoming:
+		if !ok {
+			return m, ErrEnded
+		} else if m.Failure != "" {
+			return m, errors.New(m.Failure)
+		}
+		return m, nil
+	case <-ctx.Done():
+		return Message{}, context.Cause(ctx)
+	}
+}
+
+// Ended returns a channel that is closed when the other process has ended, or the link is closed.
+func (l *Link) Ended() <-chan struct{} { return l.ended }
+
+// Close sends the queued messages, for up to a second, and closes the link.
+func (l *Link) Close() {
+	l.closeOnce.Do(func() {
+		l.conn.SetWriteDeadline(time.Now().Add(time.Second))
+		close(l.closing)
+		<-l.written
+		l.conn.Close()
+	})
+}

@@ -1,0 +1,44 @@
+package handover
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// Obstacle returns why this process cannot be replaced, or nil. That is so if whatever has started it would
+// take its exit for the end of the service. Only systemd can be told of a successor, and isNotified is true
+// if it listens. Call it at the start, before the parent can have changed.
+func Obstacle(isNotified bool) error {
+	if isNotified && os.Getpid() != 1 {
+		return nil
+	}
+	return obstacleOf(os.DirFS("/proc"), os.Getpid(), os.Getppid(), os.Getenv("SYSTEMD_EXEC_PID"))
+}
+
+var supervisors = []string{"runsv", "s6-supervise", "supervise", "supervisord", "supervise-daemo"} // the kernel keeps 15 characters
+
+func obstacleOf(proc fs.FS, pid, parent int, systemdChild string) error {
+	// A container ends with its first process, and an init such as tini ends with its first child.
+	children, _ := fs.ReadFile(proc, "1/task/1/children")
+	firstChild, _, _ := strings.Cut(string(children), " ")
+	name, _ := fs.ReadFile(proc, fmt.Sprintf("%d/comm", parent))
+	switch supervisor := strings.TrimSpace(string(name)); {
+	case pid == 1 || firstChild == strconv.Itoa(pid):
+		return errors.New("the container would end with this process: restart the containers instead, one at a time")
+	case systemdChild == strconv.Itoa(pid):
+		return errors.New("systemd would stop the service with this process: set Type=notify in the unit, and run systemctl restart")
+	case slices.Contains(supervisors, supervisor):
+		return fmt.Errorf("%s would treat the end of this process as that of the service: restart the service instead", supervisor)
+	}
+	return nil
+}
+
+func siblingAttributes() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Cloneflags: syscall.CLONE_PARENT}
+}

@@ -1,0 +1,32 @@
+package handover
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestOnlyAProcessThatItsSupervisorWouldMissCannotBeReplaced(t *testing.T) {
+	proc := fstest.MapFS{
+		"1/task/1/children": {Data: []byte("7 80 ")},
+		"20/comm":           {Data: []byte("bash\n")},
+		"30/comm":           {Data: []byte("runsv\n")},
+	}
+	for _, c := range []struct {
+		pid, parent        int
+		systemdChild, want string
+	}{
+		{1, 0, "", "container"},
+		{7, 1, "", "container"},
+		{80, 1, "", "<nil>"}, // started with nohup
+		{90, 20, "", "<nil>"},
+		{90, 20, "20", "<nil>"}, // its shell belongs to a service
+		{90, 1, "90", "Type=notify"},
+		{90, 30, "", "runsv"},
+	} {
+		if got := fmt.Sprint(obstacleOf(proc, c.pid, c.parent, c.systemdChild)); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/handover"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A process that replaces another one opens its components as usual, but on the predecessor's listeners. It
+// accepts clients only once it is ready. From then on, it counts the predecessor's requests as its own.
+
+const (
+	// healthyTimeout is how long a successor has to become as healthy as its predecessor was.
+	healthyTimeout = 30 * time.Second
+	// catchUpPatience is how long it waits if the predecessor was not healthy either.
+	catchUpPatience = 5 * time.Second
+)
+
+// A takeover is a replica's connection to the process that it has replaced. Its methods do nothing without one.
+type takeover struct {
+	*handover.Predecessor
+	start     handover.Start
+	inherited route.Inherited
+	remaining atomic.Int64 // the predecessor's requests
+}
+
+// awaitStart tells the predecessor that the configuration is valid, and waits until the data directory is free.
+func (s *Server) awaitStart(ctx context.Context) error {
+	t := &s.takeover
+	if t.Predecessor == nil {
+		return nil
+	}
+	t.Send(handover.Message{Prepared: true})
+	m, err := t.Receive(ctx)
+	if err != nil || m.Start == nil {
+		return fmt.Errorf("the previous process has not handed over: %w", err)
+	}
+	t.start = *m.Start
+	s.restarts.record(t.start.Restart)
+	s.predecessorReadiness.Store(&t.start.NotReady)
+	return nil
+}
+
+// listen returns the predecessor's listener for an address, or else calls open.
+func (s *Server) listen(address string, open func() (net.Listener, error)) (net.Listener, error) {
+	socket, err := s.listenOrKeep(address, func() (handover.Socket, error) {
+		l, err := open()
+		return handover.Socket{Listener: l}, err
+	})
+	return socket.Listener, err
+}
+
+func (s *Server) listenOrKeep(address string, open func() (handover.Socket, error)) (socket handover.Socket, err error) {
+	isInherited := false
+	if p := s.takeover.Predecessor; p != nil {
+		socket, isInherited = p.Sockets.Take(address)
+	}
+	if !isInherited {
+		if socket, err = open(); err != nil {
+			return handover.Socket{}, err
+		}
+	}
+	socket.Address = address
+	s.sockets = append(s.sockets, socket)
+	return socket, nil
+}
+
+// inherit counts the predecessor's requests.
+func (s *Server) inherit(uses []route.Use) {
+	s.takeover.inherited.Set(s.proxy.Table(), uses, s.proxy.Uptime())
+	var total int64
+	for _, use := range uses {
+		total += use.Requests
+	}
+	s.takeover.remaining.Store(total)
+}
+
+// takeOver waits until this replica is ready, and then takes the clients and the floating IP addresses from
+// its predecessor.
+func (s *Server) takeOver(ctx context.Context, t tasks) error {
+	if s.takeover.Predecessor == nil {
+		return nil
+	}
+	if err := s.awaitHealth(ctx, t); err != nil {
+		return err
+	}
+	s.takeover.Send(handover.Message{Ready: &handover.Ready{Version: s.options.Version}})
+	m, err := s.takeover.Receive(ctx)
+	switch {
+	case m.TakeOver != nil:
+		s.floating.Inherit(m.TakeOver.FloatingIPs)
+		s.restarts.record(m.TakeOver.Restart)
+	case errors.Is(err, handover.ErrEnded): // it has been killed
+		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: s.takeover.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
+	default:
+		return fmt.Errorf("the previous process has not handed over: %w", err)
+	}
+	s.proxy.Resume()
+	s.predecessorReadiness.Store(nil)
+	s.supervisor.SetMuted(false)
+	t.traffic.run("predecessor", s.followPredecessor)
+	return nil
+}
+
+// awaitHealth waits until this replica is ready and has a leader.
+func (s *Server) awaitHealth(ctx context.Context, t tasks) error {
+	for began := time.Now(); ; {
+		reasons := s.notReady()
+		if !s.replica.HasLeader() {
+			reasons = append(reasons, "no leader")
+		}
+		switch waited := time.Since(began); {
+		case len(reasons) == 0 || (!s.takeover.start.MustBeHealthy && waited > catchUpPatience):
+			return nil
+		case waited > healthyTimeout:
+			return fmt.Errorf("the new process is not ready after %s: %s", healthyTimeout, strings.Join(reasons, ", "))
+		case len(t.control.failed) > 0:
+			return <-t.control.failed
+		}
+		if err := syncutil.Sleep(ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// followPredecessor counts the predecessor's requests until it exits, and returns when ctx is canceled.
+func (s *Server) followPredecessor(ctx context.Context) error {
+	for {
+		m, err := s.takeover.Receive(ctx)
+		if err != nil {
+			s.inherit(nil)
+			<-ctx.Done()
+			return nil
+		}
+		if m.InFlight != nil {
+			s.inherit(*m.InFlight)
+		}
+	}
+}
+
+func (t *takeover) send(m handover.Message) {
+	if t.Predecessor != nil {
+		t.Send(m)
+	}
+}
+
+// await waits until the predecessor has exited, or ctx is done.
+func (t *takeover) await(ctx context.Context) {
+	if t.Predecessor == nil {
+		return
+	}
+	select {
+	case <-t.Ended():
+	case <-ctx.Done():
+	}
+}
+
+// drainAddress carries out a step of a floating IP address's move, in this process and in its predecessor.
+func (s *Server) drainAddress(step handover.DrainAddress) {
+	s.takeover.send(handover.Message{DrainAddress: &step})
+	if step.End {
+		s.proxy.EndAddressDrain(step.Address, step.Reset)
+	} else {
+		s.proxy.DrainAddress(step.Address, step.StreamsBefore)
+	}
+}

@@ -1,0 +1,65 @@
+//go:build unix
+
+package proxy
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+)
+
+// shareListener returns a change of Config that makes a second proxy wait on the listener of the first.
+func shareListener(t *testing.T, first *rig) func(*Config) {
+	file, err := first.clients.listeners[0].Listener.(*net.TCPListener).File()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	shared, err := net.FileListener(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(c *Config) {
+		c.Listeners[0].Listener.Close()
+		c.Listeners[0].Listener = shared
+		c.Paused = true
+	}
+}
+
+func TestReplacedProxyKeepsOnlyItsStreams(t *testing.T) {
+	old := startStreams(t, "WebSocket", nil)
+	tunnel, _ := openStream(t, old, "WebSocket")
+	next := startProxy(t, shareListener(t, old))
+	next.register("w2", startWorker(t, respondWithName("new")))
+	for range 10 {
+		old.get("/").want(t, 200, "page")
+	}
+	idle := dial(t, old.addr)
+	idle.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	expectBytes(t, idle.r, []byte("HTTP/1.1 200"))
+
+	// A client that connects between the two waits in the listener's queue.
+	old.ReleaseListeners()
+	early := dial(t, old.addr)
+	early.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	next.Resume()
+	expectBytes(t, early.r, []byte("HTTP/1.1 200"))
+	old.get("/").want(t, 200, "new")
+
+	lingered, end := context.WithCancel(t.Context())
+	go func() {
+		defer end()
+		old.Linger(t.Context())
+	}()
+	if _, err := io.ReadAll(idle.r); err != nil {
+		t.Errorf("the idle connection: %v", err)
+	}
+	if n := old.InFlight("w1", "/"); n != 1 || lingered.Err() != nil {
+		t.Errorf("%d tunnels remain, and Linger has returned: %v", n, lingered.Err())
+	}
+	tunnel.Close()
+	<-lingered.Done()
+	startDrain(t, old)()
+	old.get("/").want(t, 200, "new")
+}
