@@ -22,7 +22,8 @@ type Process struct {
 	log   string
 	ended chan struct{}
 
-	replacing sync.Mutex                 // held during Replace
+	replacing sync.Mutex // held during Replace
+	killed    atomic.Bool
 	current   atomic.Pointer[os.Process] // that of cmd, or its latest successor
 }
 
@@ -105,12 +106,16 @@ func (p *Process) State() *os.ProcessState {
 	return p.cmd.ProcessState
 }
 
+// Succeeded reports whether the process has exited with 0. A process of Replace has unless it was killed.
+func (p *Process) Succeeded() bool { return p.State().Success() && !p.killed.Load() }
+
 // Signal sends a signal to the process, but not to its group.
 func (p *Process) Signal(s os.Signal) error { return p.current.Load().Signal(s) }
 
 // Kill sends SIGKILL and waits for the process to exit. It succeeds if the process has already
 // exited.
 func (p *Process) Kill() error {
+	p.killed.Store(p.killed.Load() || p.Running())
 	if err := p.Signal(os.Kill); err != nil && !p.hasExited(err) {
 		return fmt.Errorf("kill process %d: %w", p.PID(), err)
 	}

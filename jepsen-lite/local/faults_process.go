@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"strings"
 	"time"
 
@@ -21,6 +22,8 @@ var processFaults = []Fault{
 	{Name: "freeze", Text: "a replica is suspended for up to 4 s with its connections open", inject: (*localRunner).freezeReplica},
 	{Name: "stop", Text: "a replica shuts down gracefully and restarts", inject: (*localRunner).stopOne},
 	{Name: "rolling-restart", Text: "each replica in turn shuts down gracefully and restarts", inject: (*localRunner).rollingRestart},
+	{Name: "restart-in-place", Text: "each replica in turn replaces its process, which excuses no failed request",
+		inject: (*localRunner).restartInPlace, unsupported: requireRestartInPlace},
 	{Name: "transfer", Text: "leadership is transferred", inject: (*localRunner).transferLeadership},
 }
 
@@ -46,7 +49,7 @@ func (l *localRunner) startReplicas(ctx context.Context, began time.Time, replic
 	var errs []error
 	how := map[*localcluster.Replica]string{}
 	for _, r := range replicas {
-		if r.Process().State().Success() {
+		if r.Process().Succeeded() {
 			how[r] = history.InOrder
 		}
 		errs = append(errs, r.Start())
@@ -205,4 +208,20 @@ func (l *localRunner) transferLeadership(ctx context.Context) (string, error) {
 		err = fmt.Errorf("%s is the leader", now.Name)
 	}
 	return to.Name, err
+}
+
+func requireRestartInPlace(c Config) error {
+	if runtime.GOOS == "windows" {
+		return errors.New("requires Unix")
+	}
+	return requireOneVersion(c)
+}
+
+func (l *localRunner) restartInPlace(context.Context) (string, error) {
+	for _, r := range l.replicas {
+		if err := r.RestartInPlace(); err != nil {
+			return r.Name, err
+		}
+	}
+	return "all", nil
 }

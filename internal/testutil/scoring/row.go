@@ -27,6 +27,7 @@ type Goals struct {
 	NoFailures          bool // no request fails or is slow
 	NoAvoidableFailures bool // requests may be slow
 	NoLostSessions      bool
+	KeepsWebSockets     bool
 	NoWrongSite         bool
 	MatchesPeer         bool // no more requests fail than with the peer
 	HalvesPeer          bool // at most half as many requests fail as with the peer
@@ -134,6 +135,9 @@ func (g Goals) missedBy(candidate, peer Figures) (list []string) {
 	}
 	if g.NoLostSessions && candidate.LostSessions > 0 {
 		list = append(list, fmt.Sprintf("%d lost sessions, want none", candidate.LostSessions))
+	}
+	if g.KeepsWebSockets && candidate.WebSockets > 0 {
+		list = append(list, fmt.Sprintf("%d dropped WebSockets, want none", candidate.WebSockets))
 	}
 	if g.MatchesPeer && candidate.Failed > withNoise(peer.Failed) {
 		list = append(list, fmt.Sprintf("%d failed requests, against %d with the peer", candidate.Failed, peer.Failed))

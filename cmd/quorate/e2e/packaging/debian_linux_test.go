@@ -27,7 +27,8 @@ import (
 type debian struct {
 	t      *testing.T
 	dir    string
-	holder int // PID of the process that holds the namespaces
+	root   string // the path of dir in the mount namespace
+	holder int    // PID of the process that holds the namespaces
 }
 
 // bootstrapDebian returns the archive of a clean system, which it installs once on each host from the
@@ -84,13 +85,20 @@ func newRootDir(t *testing.T) string {
 	return dir
 }
 
-// bootDebian unpacks the archive of a Debian system, and starts it.
-func bootDebian(t *testing.T, archive string) *debian {
+func unpackDebian(t *testing.T, archive string) *debian {
 	t.Helper()
 	d := &debian{t: t, dir: newRootDir(t)}
+	d.root = d.dir
 	if out, err := exec.Command("tar", "--numeric-owner", "-C", d.dir, "-xf", archive).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, e2ekit.Tail(out, 10))
 	}
+	return d
+}
+
+// bootDebian unpacks the archive of a Debian system, and starts it.
+func bootDebian(t *testing.T, archive string) *debian {
+	t.Helper()
+	d := unpackDebian(t, archive)
 	cmd := exec.Command("sh", "-ec", `mount --make-rprivate /; mount -t proc proc "$0/proc"; ip link set lo up; echo up; exec sleep infinity`, d.dir)
 	const namespaces = syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: namespaces, Pdeathsig: syscall.SIGKILL}
@@ -125,8 +133,8 @@ func (d *debian) powerOff() {
 
 // command returns a command that runs a shell script as root in the system.
 func (d *debian) command(script string) *exec.Cmd {
-	return exec.Command("nsenter", "--target", strconv.Itoa(d.holder), "--mount", "--net", "--pid", "--uts",
-		"chroot", d.dir, "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "HOME=/root",
+	return exec.Command("nsenter", "--target", strconv.Itoa(d.holder), "--mount", "--cgroup", "--net", "--pid", "--uts",
+		"chroot", d.root, "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", "HOME=/root",
 		"sh", "-ec", script)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/scoring"
 	"github.com/quorate/quorate/internal/testutil/sitetest"
 )
 
@@ -17,7 +18,7 @@ var replicaEvents = []event{
 	{name: "leader-killed", title: "The leader, or one HAProxy, is killed and restarts",
 		prepare: withTwoWorkers, happen: (*shop).killLeader, goals: unnoticed},
 	{name: "rolling-restart", title: "All replicas restart in turn; HAProxy reloads",
-		prepare: withTwoWorkers, happen: (*shop).restartInTurn, goals: unnoticed},
+		prepare: withTwoWorkers, happen: (*shop).restartInTurn, goals: scoring.Goals{NoFailures: true, NoLostSessions: true, KeepsWebSockets: true}},
 	{name: "upgrade", title: "The same, as an upgrade from the release before",
 		isUpgrade: true, prepare: withTwoWorkers, happen: (*shop).upgrade, goals: unnoticed},
 	{name: "restart-without-quorum", title: "Two load balancers are down, and the third crashes and restarts",
@@ -65,13 +66,24 @@ func (s *shop) killLeader() {
 	time.Sleep(registrationTime)
 }
 
-// restartInTurn follows docs/upgrades.md.
+// restartInTurn follows docs/upgrades.md. Only the checkout can restart in place.
 func (s *shop) restartInTurn() {
+	s.restartEach(func(c *cluster) bool { return c.version.Release == "" })
+}
+
+func (s *shop) restartEach(isInPlace func(*cluster) bool) {
 	for i := range replicaCount {
 		s.haproxy.reload(i)
-		s.inEachCluster(func(c *cluster) error { return c.Replicas[i].Stop(e2ekit.Timeout) })
+		s.inEachCluster(func(c *cluster) error {
+			if isInPlace(c) {
+				return c.Replicas[i].RestartInPlace()
+			}
+			return c.Replicas[i].Stop(e2ekit.Timeout)
+		})
 		for _, c := range s.clusters {
-			c.StartReplica(i)
+			if !isInPlace(c) {
+				c.StartReplica(i)
+			}
 		}
 		s.runCommand("status", "--wait", "60s")
 	}
@@ -82,7 +94,7 @@ func (s *shop) upgrade() {
 	for _, c := range s.clusters {
 		c.Program = c.version.Binary
 	}
-	s.restartInTurn()
+	s.restartEach(func(*cluster) bool { return false })
 	s.runCommand("upgrade", "finalize")
 	time.Sleep(returnTime)
 }
