@@ -21,15 +21,21 @@ func Obstacle(isNotified bool) error {
 	return obstacleOf(os.DirFS("/proc"), os.Getpid(), os.Getppid(), os.Getenv("SYSTEMD_EXEC_PID"))
 }
 
-var supervisors = []string{"runsv", "s6-supervise", "supervise", "supervisord", "supervise-daemo"} // the kernel keeps 15 characters
+// These are names of parent processes, of which the kernel keeps 15 characters.
+var (
+	supervisors    = []string{"runsv", "s6-supervise", "supervise", "supervisord", "supervise-daemo"}
+	containerInits = []string{"tini", "tini-static", "docker-init", "podman-init", "catatonit", "dumb-init", "sh", "dash", "ash", "bash"}
+)
 
 func obstacleOf(proc fs.FS, pid, parent int, systemdChild string) error {
-	// A container ends with its first process, and an init such as tini ends with its first child.
+	name, _ := fs.ReadFile(proc, fmt.Sprintf("%d/comm", parent))
+	supervisor := strings.TrimSpace(string(name))
+	// A container ends with its first process, and an init ends with its first child. Its other children are orphans.
 	children, _ := fs.ReadFile(proc, "1/task/1/children")
 	firstChild, _, _ := strings.Cut(string(children), " ")
-	name, _ := fs.ReadFile(proc, fmt.Sprintf("%d/comm", parent))
-	switch supervisor := strings.TrimSpace(string(name)); {
-	case pid == 1 || firstChild == strconv.Itoa(pid):
+	isMainChild := firstChild == strconv.Itoa(pid) && slices.Contains(containerInits, supervisor)
+	switch {
+	case pid == 1 || isMainChild:
 		return errors.New("the container would end with this process: restart the containers instead, one at a time")
 	case systemdChild == strconv.Itoa(pid):
 		return errors.New("systemd would stop the service with this process: set Type=notify in the unit, and run systemctl restart")

@@ -10,6 +10,7 @@ import (
 func TestOnlyAProcessThatItsSupervisorWouldMissCannotBeReplaced(t *testing.T) {
 	proc := fstest.MapFS{
 		"1/task/1/children": {Data: []byte("7 80 ")},
+		"1/comm":            {Data: []byte("tini\n")},
 		"20/comm":           {Data: []byte("bash\n")},
 		"30/comm":           {Data: []byte("runsv\n")},
 	}

@@ -117,7 +117,8 @@ func TestCheckRestartUnderSystemd(t *testing.T) {
 	d, clientTLS := startSingleReplica(t)
 	post := loadgen.Browse(loadgen.Request{Method: http.MethodPost, Path: "/order"})
 	var loads []*loadgen.Load
-	for _, cfg := range []loadgen.Config{{}, {Fresh: true}, {HTTP2: true}} {
+	// With Failover, an idle client notices GOAWAY, as a browser does.
+	for _, cfg := range []loadgen.Config{{}, {Fresh: true}, {HTTP2: true, Failover: true}} {
 		cfg.Targets = []string{floatingAddress}
 		cfg.TLS = clientTLS
 		cfg.Clients = 4
