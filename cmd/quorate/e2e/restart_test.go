@@ -210,7 +210,7 @@ func TestFailedRestartKeepsTheReplica(t *testing.T) {
 
 	// The replica still votes: there would be no quorum without it.
 	c.KillReplica(1)
-	e2ekit.AwaitCLI(t, c, "workers weight w1 50", 0)
+	e2ekit.AwaitCLI(t, c, "workers weight w1 50%", 0)
 	c.Must(syscall.Kill(pid, 0))
 	c.WriteConfig(r, "")
 	c.Must(r.RestartInPlace())
