@@ -46,7 +46,7 @@ func (p *Proxy) Linger(ctx context.Context) {
 				}
 			}
 		}
-		if isGraceOver {
+		if isGraceOver && p.shutdown.checks.Err() == nil && len(p.WaitingRequests()) == 0 {
 			p.shutdown.stopChecks() // no more requests are routed, and the workers' addresses can change
 		}
 		if syncutil.Sleep(ctx, lingerInterval) != nil {

@@ -75,6 +75,18 @@ func awaitExit(t *testing.T, pid int) {
 	})
 }
 
+// preparedSuccessor starts a script that acts as a successor, until the old process has stopped Raft.
+const preparedSuccessor = `#!/bin/bash
+read -r _ <&3; echo '{"prepared": true}' >&3; read -r _ <&3
+`
+
+// installScript writes a program. It cannot run while it is open for writing, so this process, whose children
+// briefly inherit its files, does not open it.
+func installScript(c *e2ekit.Cluster, program, text string) {
+	c.WriteFile(program+".text", text)
+	c.Must(exec.Command("install", program+".text", program).Run())
+}
+
 func TestRestartInPlaceDropsNothing(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
@@ -187,32 +199,40 @@ func TestFailedRestartKeepsTheReplica(t *testing.T) {
 	c.Must(err)
 	defer occupied.Close()
 
-	const prepared = `#!/bin/bash` + "\n" + `read -r _ <&3; echo '{"prepared": true}' >&3; read -r _ <&3` + "\n"
+	valid, err := os.ReadFile(r.File)
+	c.Must(err)
+
 	for _, failure := range []struct{ program, section, cause string }{
 		{program: "\x00not a program", cause: "cannot run the program"},
 		{program: "#!/bin/sh\nexit 7", cause: "has ended (exit status 7)"},
-		{program: prepared + "kill -SEGV $$", cause: "has ended (signal: segmentation fault"},
+		{program: preparedSuccessor + "kill -SEGV $$", cause: "has ended (signal: segmentation fault"},
 		{section: "unknown_key: 1", cause: "unknown_key"},
 		{section: "metrics: {address: '" + occupied.Addr().String() + "'}", cause: "address already in use"},
 	} {
 		c.Must(os.Remove(program))
 		if failure.program != "" {
-			c.Must(os.WriteFile(program+".new", []byte(failure.program), 0o700))
-			c.Must(exec.Command("cp", program+".new", program).Run()) // a child of this process could have the file open for writing
+			installScript(c, program, failure.program)
 		} else {
 			c.Must(os.Symlink(c.Program, program))
-			c.WriteConfig(r, failure.section)
+			c.WriteFile(r.File, string(valid)+failure.section)
 		}
 		c.WantOutput("restart", 1, failure.cause, "keeps running")
 		e2ekit.AwaitCLI(t, c, "status", 0, "3/3 voters", "has failed to restart")
 		awaitRequests(loads)
 	}
 
+	// With this secret, neither process could return to the cluster.
+	secret, err := os.ReadFile(c.Secret)
+	c.Must(err)
+	c.WriteFile(c.Secret, e2ekit.Run(t, "secret"))
+	c.WantOutput("restart", 1, "cluster.secret_file", "keeps running")
+	c.WriteFile(c.Secret, string(secret))
+
 	// The replica still votes: there would be no quorum without it.
 	c.KillReplica(1)
 	e2ekit.AwaitCLI(t, c, "workers weight w1 50%", 0)
 	c.Must(syscall.Kill(pid, 0))
-	c.WriteConfig(r, "")
+	c.WriteFile(r.File, string(valid))
 	c.Must(r.RestartInPlace())
 	awaitRequests(loads)
 	for _, load := range loads {
@@ -221,4 +241,26 @@ func TestFailedRestartKeepsTheReplica(t *testing.T) {
 	c.Must(echo(conn))
 	conn.Close()
 	awaitExit(t, pid)
+}
+
+func TestStopDuringARestartIsGraceful(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	r := c.Replicas[0]
+	dir := t.TempDir()
+	program, started := filepath.Join(dir, "quorate"), filepath.Join(dir, "started")
+	r.Command = func(cmd *exec.Cmd) { cmd.Args[0] = program }
+	c.StartAll()
+	startEchoWorker(c, "w1")
+	installScript(c, program, preparedSuccessor+"touch "+started+"; exec sleep 600")
+	c.SignalReplica(syscall.SIGUSR2)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the handover", func() error {
+		_, err := os.Stat(started)
+		return err
+	})
+	c.Must(echo(openEchoSocket(c, r)))
+	c.StopReplica(0)
+	if len(c.LogLines(0, "stopped")) != 1 {
+		t.Errorf("the log ends with %s", r.Said(1))
+	}
 }

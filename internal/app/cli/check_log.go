@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"time"
 
@@ -41,7 +42,7 @@ func checkLogCommand(g *globals) *cobra.Command {
 // checkLog runs check-log in a child process. If no child process can be started, it checks the
 // Raft log in this process.
 func checkLog(path string, thorough bool) error {
-	self, err := os.Executable()
+	self, err := ownProgram()
 	if err != nil {
 		return raftnode.CheckLog(path, thorough)
 	}
@@ -88,4 +89,13 @@ func exitReason(stderr string, err error) string {
 		}
 	}
 	return err.Error()
+}
+
+// ownProgram returns a path of this process's program. On Linux, that is so even if an upgrade has replaced the file.
+func ownProgram() (string, error) {
+	const link = "/proc/self/exe"
+	if _, err := os.Stat(link); err == nil && runtime.GOOS == "linux" {
+		return link, nil
+	}
+	return os.Executable()
 }

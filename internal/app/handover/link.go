@@ -9,7 +9,7 @@
 //	Start        ──────────────────────►             the data directory is free
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
-//	InFlight     ──────────────────────►             repeated until the predecessor exits
+//	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
 //	             ◄──────────────────────  ReopenLogs, DrainAddress or Stop
 //
 // The two can be different releases, so fields keep their names and meanings.
@@ -48,9 +48,9 @@ type Start struct {
 	Restart  admin.Restart `json:"restart"`
 	InFlight []route.Use   `json:"in_flight"`
 	NotReady []string      `json:"not_ready"`
-	// MustBeHealthy is true if the predecessor was ready and had a leader, so that a successor without
-	// either has failed.
-	MustBeHealthy bool `json:"must_be_healthy"`
+	// A successor has failed unless it becomes ready and finds a leader, as far as these fields demand.
+	MustBeReady    bool `json:"must_be_ready"`
+	MustHaveLeader bool `json:"must_have_leader"`
 }
 
 // Ready describes a successor that can take over.
@@ -143,9 +143,6 @@ func (l *Link) Send(m Message) {
 	default:
 	}
 }
-
-// Messages returns the messages that arrive. The channel is closed when the other process has ended.
-func (l *Link) Messages() <-chan Message { return l.incoming }
 
 // Receive waits for the next message. It returns a Failure as an error.
 func (l *Link) Receive(ctx context.Context) (Message, error) {

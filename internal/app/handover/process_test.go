@@ -99,6 +99,14 @@ func TestSocketIsFoundByItsConfiguredOrActualAddress(t *testing.T) {
 	}
 }
 
+func TestClosedSocketIsNotHandedOver(t *testing.T) {
+	sockets := listen(t, "closed", "open")
+	sockets[0].Listener.Close()
+	if got := sockets.StillOpen(); len(got) != 1 || got[0].Address != "open" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestSendNeverWaitsForAPausedProcess(t *testing.T) {
 	own, paused := net.Pipe()
 	link := newLink(own)

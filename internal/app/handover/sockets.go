@@ -34,6 +34,14 @@ func (all *Sockets) Take(address string) (Socket, bool) {
 	return s, true
 }
 
+// StillOpen returns the sockets that have not been closed, as those for MCMP are after a divergence.
+func (all Sockets) StillOpen() Sockets {
+	return slices.DeleteFunc(slices.Clone(all), func(s Socket) bool {
+		raw, err := s.Listener.(*net.TCPListener).SyscallConn()
+		return err != nil || raw.Control(func(uintptr) {}) != nil
+	})
+}
+
 // Duplicate returns sockets that stay open when the original ones are closed.
 func (all Sockets) Duplicate() (copies Sockets, err error) {
 	for _, s := range all {

@@ -15,10 +15,7 @@ import (
 // take its exit for the end of the service. Only systemd can be told of a successor, and isNotified is true
 // if it listens. Call it at the start, before the parent can have changed.
 func Obstacle(isNotified bool) error {
-	if isNotified && os.Getpid() != 1 {
-		return nil
-	}
-	return obstacleOf(os.DirFS("/proc"), os.Getpid(), os.Getppid(), os.Getenv("SYSTEMD_EXEC_PID"))
+	return obstacleOf(os.DirFS("/proc"), os.Getpid(), os.Getppid(), isNotified, os.Getenv("SYSTEMD_EXEC_PID"))
 }
 
 // These are names of parent processes, of which the kernel keeps 15 characters.
@@ -27,16 +24,22 @@ var (
 	containerInits = []string{"tini", "tini-static", "docker-init", "podman-init", "catatonit", "dumb-init", "sh", "dash", "ash", "bash"}
 )
 
-func obstacleOf(proc fs.FS, pid, parent int, systemdChild string) error {
-	name, _ := fs.ReadFile(proc, fmt.Sprintf("%d/comm", parent))
-	supervisor := strings.TrimSpace(string(name))
-	// A container ends with its first process, and an init ends with its first child. Its other children are orphans.
+func obstacleOf(proc fs.FS, pid, parent int, isNotified bool, systemdChild string) error {
+	nameOf := func(pid int) string {
+		name, _ := fs.ReadFile(proc, fmt.Sprintf("%d/comm", pid))
+		return strings.TrimSpace(string(name))
+	}
+	supervisor := nameOf(parent)
+	// A container ends with its first process, and an init ends with its first child, which can be a script
+	// that runs quorate. The init's other children are orphans.
 	children, _ := fs.ReadFile(proc, "1/task/1/children")
 	firstChild, _, _ := strings.Cut(string(children), " ")
-	isMainChild := firstChild == strconv.Itoa(pid) && slices.Contains(containerInits, supervisor)
+	isMain := firstChild == strconv.Itoa(pid) || (firstChild == strconv.Itoa(parent) && slices.Contains(containerInits, supervisor))
 	switch {
-	case pid == 1 || isMainChild:
+	case parent == 0 || (isMain && slices.Contains(containerInits, nameOf(1))): // 0 is outside the container
 		return errors.New("the container would end with this process: restart the containers instead, one at a time")
+	case isNotified:
+		return nil
 	case systemdChild == strconv.Itoa(pid):
 		return errors.New("systemd would stop the service with this process: set Type=notify in the unit, and run systemctl restart")
 	case slices.Contains(supervisors, supervisor):

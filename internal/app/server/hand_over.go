@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // In the second step of a restart, the old process stops everything that only one process can have, such
@@ -49,17 +51,32 @@ func (s *Server) handOver(ctx context.Context, t tasks, next *handover.Successor
 		s.log.Info("replaced process stopped", "pid", os.Getpid())
 		return nil
 	}
-	restart = s.restarts.fail(next.Abandon(err))
-	start.MustBeHealthy = false // nothing else could take over
+	err = next.Abandon(err)
+	if ctx.Err() == nil {
+		restart = s.restarts.fail(err)
+	}
 	link, result := s.reopen(ctx, sockets, start)
 	sockets.Close()
 	if link == nil {
-		s.drainTraffic(context.Background())
-		s.stopTraffic(t)
+		s.stopFrozen(t, context.Cause(ctx))
 		return nil
 	}
 	s.linger(ctx, t, link, restart)
 	return <-result
+}
+
+// stopFrozen shuts down a replica that has been stopped before any successor has taken over.
+func (s *Server) stopFrozen(t tasks, reason error) {
+	began := time.Now()
+	defer exitOnNextSignal(s.options.Logs, began)()
+	s.reportNotReady("stopping")
+	readyDelay := s.readyDelay()
+	s.supervisor.Stopping(s.shutdownTimeout(readyDelay))
+	s.log.Info("stopping", "reason", reason, "in_flight", s.proxy.Stats().InFlight, "ready_delay", readyDelay.Round(time.Millisecond))
+	time.Sleep(readyDelay)
+	s.drainTraffic(context.Background())
+	s.stopTraffic(t)
+	s.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
 }
 
 // freeze records what the proxy and the floating IP agent go on using while Raft is stopped.
@@ -67,7 +84,7 @@ func (s *Server) freeze() handover.Start {
 	notReady := s.notReady()
 	s.floating.frozen.Store(new(s.floatingCluster()))
 	s.frozenReadiness.Store(&notReady)
-	return handover.Start{Restart: s.restarts.Last(), NotReady: notReady, MustBeHealthy: len(notReady) == 0 && s.replica.HasLeader()}
+	return handover.Start{Restart: s.restarts.Last(), NotReady: notReady, MustBeReady: len(notReady) == 0, MustHaveLeader: s.replica.HasLeader()}
 }
 
 // stopControlPlane frees the data directory and the gossip port.
@@ -85,9 +102,12 @@ func (s *Server) stopControlPlane(t tasks) {
 // startSuccessor waits until a prepared successor is ready to take over.
 func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start handover.Start) (*handover.Ready, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("the new process is not ready after %s", startTimeout))
-	defer cancel()
 	start.InFlight = s.proxy.Table().Uses()
 	link.Send(handover.Message{Start: &start})
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	defer cancel()
+	reporting.Go(func() { s.reportInFlight(ctx, link) })
 	for {
 		if m, err := link.Receive(ctx); err != nil || m.Ready != nil {
 			return m.Ready, err
@@ -95,9 +115,18 @@ func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start 
 	}
 }
 
+// reportInFlight tells a successor of this process's requests, until ctx is canceled.
+func (s *Server) reportInFlight(ctx context.Context, link *handover.Link) {
+	for range syncutil.Every(ctx, inFlightInterval) {
+		link.Send(handover.Message{InFlight: new(s.proxy.Table().Uses())})
+	}
+}
+
 // reopen starts a second Server in this process. It returns the link to it once it is ready, and a channel
 // for the result of its Run. Both are nil if ctx is canceled first.
 func (s *Server) reopen(ctx context.Context, sockets handover.Sockets, start handover.Start) (*handover.Link, <-chan error) {
+	start.MustBeReady = false // nothing else could take over
+	start.MustHaveLeader = false
 	options := s.options
 	options.Config = s.reloader.running
 	options.Ready = nil
@@ -118,6 +147,7 @@ func (s *Server) reopen(ctx context.Context, sockets handover.Sockets, start han
 		if ctx.Err() == nil {
 			s.log.Error("cannot resume after the failed restart", "error", err, "advice", "this process serves with its last routing table, and tries again")
 			s.reportNotReady("cannot resume after a failed restart")
+			s.supervisor.Tell("STATUS=Restart failed, and the replica cannot resume: " + textfmt.Plain(err.Error()))
 			_ = syncutil.Sleep(ctx, reopenInterval)
 		}
 	}
@@ -142,16 +172,21 @@ func (s *Server) linger(ctx context.Context, t tasks, link *handover.Link, resta
 	link.Send(handover.Message{TakeOver: &handover.TakeOver{Restart: restart, FloatingIPs: s.floating.Held()}})
 	s.proxy.ReleaseListeners()
 
-	ctx, stop := context.WithTimeout(ctx, s.cfg.Replica.RestartDrainTimeout)
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	obeying := newTaskGroup()
-	obeying.run("successor", func(ctx context.Context) error { return s.followSuccessor(ctx, link, stop) })
+	if restart.State == admin.RestartDone { // after a failure, the process stays anyway
+		defer time.AfterFunc(s.cfg.Replica.RestartDrainTimeout, stop).Stop()
+	}
+	following, endFollowing := context.WithCancel(context.Background())
+	var followers sync.WaitGroup
+	followers.Go(func() { s.reportInFlight(following, link) })
+	followers.Go(func() { s.obeySuccessor(following, link, stop) })
 	s.proxy.Linger(ctx)
 	// The successor hears of an earlier process only through this one.
 	s.takeover.await(ctx)
 	s.drainTraffic(context.Background())
-	obeying.stopAll()
-	obeying.wait()
+	endFollowing()
+	followers.Wait()
 	s.stopTraffic(t)
 }
 
@@ -164,29 +199,19 @@ func (s *Server) stopTraffic(t tasks) {
 	s.stopLogs(t)
 }
 
-// followSuccessor reports this process's requests to its successor and carries out its orders, until ctx is
-// canceled. It calls stop if the successor stops.
-func (s *Server) followSuccessor(ctx context.Context, link *handover.Link, stop func()) error {
-	tick := time.NewTicker(inFlightInterval)
-	defer tick.Stop()
-	for orders := link.Messages(); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			link.Send(handover.Message{InFlight: new(s.proxy.Table().Uses())})
-		case m, ok := <-orders:
-			switch {
-			case !ok:
-				orders = nil
-				stop()
-			case m.Stop:
-				stop()
-			case m.ReopenLogs:
-				_ = s.reloader.reopenLogs() // it logs a failure
-			case m.DrainAddress != nil:
-				s.drainAddress(*m.DrainAddress)
-			}
+// obeySuccessor carries out the successor's orders. It calls stop if the successor stops.
+func (s *Server) obeySuccessor(ctx context.Context, link *handover.Link, stop func()) {
+	defer stop()
+	for {
+		switch m, err := link.Receive(ctx); {
+		case err != nil:
+			return
+		case m.Stop:
+			stop()
+		case m.ReopenLogs:
+			_ = s.reloader.reopenLogs() // it logs a failure
+		case m.DrainAddress != nil:
+			s.drainAddress(*m.DrainAddress)
 		}
 	}
 }

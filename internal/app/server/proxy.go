@@ -17,7 +17,7 @@ import (
 // listeners.
 func (s *Server) openAccessLog() error {
 	c := s.cfg.AccessLog
-	if !c.Enabled || len(s.cfg.Traffic.Listeners) == 0 {
+	if !c.Enabled || len(s.cfg.Traffic.Listeners) == 0 || s.access != nil {
 		return nil
 	}
 	var err error

@@ -11,6 +11,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/handover"
+	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/wiring"
 )
 
 // A restart replaces the process without closing a listener. This file has its first step, in which the
@@ -119,10 +121,10 @@ func (r *restarter) prepare(ctx context.Context) error {
 	s := r.s
 	s.log.Info("restarting", "program", s.options.Command[0])
 	s.supervisor.Tell("STATUS=" + restartingStatus)
-	if failures := s.certificates.ReloadFailures(); len(failures) > 0 {
-		return fmt.Errorf("the new process would lose a working certificate: %w", failures[0].Failure)
+	if err := s.checkNothingIsLost(); err != nil {
+		return err
 	}
-	next, err := handover.Spawn(s.options.Command, s.sockets, s.supervisor.Environment(), s.supervisor != nil)
+	next, err := handover.Spawn(s.options.Command, s.sockets.StillOpen(), s.supervisor.Environment(), s.supervisor != nil)
 	if err != nil {
 		return err
 	}
@@ -137,6 +139,25 @@ func (r *restarter) prepare(ctx context.Context) error {
 	case <-ctx.Done():
 		return next.Abandon(ctx.Err())
 	}
+}
+
+// checkNothingIsLost returns an error if this process has something in memory that no successor could read
+// from the files, not even the one that resumes after a failure.
+func (s *Server) checkNothingIsLost() error {
+	const otherwise = "or stop and start the replica"
+	if failures := s.certificates.ReloadFailures(); len(failures) > 0 {
+		return fmt.Errorf("a new process would lose a working certificate: %w; correct or restore the file, %s", failures[0].Failure, otherwise)
+	}
+	if workers := wiring.ProvisionalWorkers(s.proxy.Table()); len(workers) > 0 {
+		return fmt.Errorf("a new process would not know %s, which registered without a quorum; restore the quorum, %s", workers[0], otherwise)
+	}
+	// If the file cannot be read, the new configuration can name another one.
+	if secrets, _ := localconfig.ClusterSecrets(s.latestCfg.Load()); len(secrets) > 0 && !s.cfg.Standalone() {
+		if err := s.replica.CheckSecrets(secrets); err != nil {
+			return fmt.Errorf("cluster.secret_file: %w; restore the file, %s", err, otherwise)
+		}
+	}
+	return nil
 }
 
 // failedRestartMemory is how long the status reports a failed restart.

@@ -174,6 +174,7 @@ func (s *Server) run(ctx context.Context) (err error) {
 	}
 	s.log.Info("starting", "version", s.options.Version, "config", s.options.ConfigFile)
 	if err := s.awaitStart(ctx); err != nil {
+		s.close()
 		return err
 	}
 	if err := s.openOrAbort(ctx); err != nil {
@@ -207,7 +208,7 @@ func (s *Server) run(ctx context.Context) (err error) {
 		case o := <-s.diverged:
 			s.stopRegistrations(t.control, o)
 		case next := <-s.restarts.prepared:
-			sockets, err := s.sockets.Duplicate()
+			sockets, err := s.sockets.StillOpen().Duplicate()
 			if err == nil {
 				return s.handOver(ctx, t, next, sockets)
 			}

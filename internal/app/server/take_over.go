@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -39,6 +38,9 @@ func (s *Server) awaitStart(ctx context.Context) error {
 	t := &s.takeover
 	if t.Predecessor == nil {
 		return nil
+	}
+	if err := s.openAccessLog(); err != nil { // the predecessor could not open it again either
+		return err
 	}
 	t.Send(handover.Message{Prepared: true})
 	m, err := t.Receive(ctx)
@@ -91,36 +93,42 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 	if s.takeover.Predecessor == nil {
 		return nil
 	}
+	orders := make(chan *handover.TakeOver, 2)
+	t.traffic.run("predecessor", func(ctx context.Context) error { return s.followPredecessor(ctx, orders) })
 	if err := s.awaitHealth(ctx, t); err != nil {
 		return err
 	}
 	s.takeover.Send(handover.Message{Ready: &handover.Ready{Version: s.options.Version}})
-	m, err := s.takeover.Receive(ctx)
-	switch {
-	case m.TakeOver != nil:
-		s.floating.Inherit(m.TakeOver.FloatingIPs)
-		s.restarts.record(m.TakeOver.Restart)
-	case errors.Is(err, handover.ErrEnded): // it has been killed
+	var order *handover.TakeOver
+	select {
+	case order = <-orders:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if order != nil {
+		s.floating.Inherit(order.FloatingIPs)
+		s.restarts.record(order.Restart)
+	} else { // it has been killed
 		s.restarts.record(admin.Restart{State: admin.RestartDone, Started: s.takeover.start.Restart.Started, PID: os.Getpid(), Version: s.options.Version})
-	default:
-		return fmt.Errorf("the previous process has not handed over: %w", err)
 	}
 	s.proxy.Resume()
 	s.predecessorReadiness.Store(nil)
 	s.supervisor.SetMuted(false)
-	t.traffic.run("predecessor", s.followPredecessor)
 	return nil
 }
 
 // awaitHealth waits until this replica is ready and has a leader.
 func (s *Server) awaitHealth(ctx context.Context, t tasks) error {
 	for began := time.Now(); ; {
+		start := &s.takeover.start
 		reasons := s.notReady()
+		isDemanded := len(reasons) > 0 && start.MustBeReady
 		if !s.replica.HasLeader() {
 			reasons = append(reasons, "no leader")
+			isDemanded = isDemanded || start.MustHaveLeader
 		}
 		switch waited := time.Since(began); {
-		case len(reasons) == 0 || (!s.takeover.start.MustBeHealthy && waited > catchUpPatience):
+		case len(reasons) == 0 || (!isDemanded && waited > catchUpPatience):
 			return nil
 		case waited > healthyTimeout:
 			return fmt.Errorf("the new process is not ready after %s: %s", healthyTimeout, strings.Join(reasons, ", "))
@@ -134,16 +142,20 @@ func (s *Server) awaitHealth(ctx context.Context, t tasks) error {
 }
 
 // followPredecessor counts the predecessor's requests until it exits, and returns when ctx is canceled.
-func (s *Server) followPredecessor(ctx context.Context) error {
+// It passes on the order to take over, and then nil for the exit.
+func (s *Server) followPredecessor(ctx context.Context, orders chan<- *handover.TakeOver) error {
 	for {
 		m, err := s.takeover.Receive(ctx)
 		if err != nil {
 			s.inherit(nil)
+			orders <- nil
 			<-ctx.Done()
 			return nil
 		}
 		if m.InFlight != nil {
 			s.inherit(*m.InFlight)
+		} else if m.TakeOver != nil {
+			orders <- m.TakeOver
 		}
 	}
 }

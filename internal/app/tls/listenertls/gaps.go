@@ -73,21 +73,26 @@ func (c *Certificates) Gaps(state *fsm.State, now time.Time) (gaps []Gap) {
 func (c *Certificates) hostGaps(state *fsm.State) (gaps []Gap) {
 	var dropped, missing []string
 	var first formerCertificate
-	isMissing := func(host string) bool { return !c.coversHost(host) && !isACMEHost(state, host) }
-	noteDropped := func(host string) bool {
-		f, ok := c.formerCertificateOf(host)
-		if ok && isMissing(host) && !slices.Contains(dropped, host) {
+	isHandled := map[string]bool{} // the problems of ACME have their own codes
+	for _, host := range state.Settings().ACME.Hosts {
+		isHandled[host] = true
+	}
+	isMissing := func(host string) bool { return !c.coversHost(host) && !isHandled[host] && !isHandled[wildcardOf(host)] }
+	noteDropped := func(host string) {
+		if f, ok := c.formerCertificateOf(host); ok && isMissing(host) {
 			if len(dropped) == 0 {
 				first = f
 			}
 			dropped = append(dropped, host)
+			isHandled[host] = true
 		}
-		return ok
 	}
 	for _, site := range state.Settings().Sites {
 		usesHTTPS := slices.ContainsFunc(site.Hosts, c.coversHost)
 		for _, host := range site.Hosts {
-			if !noteDropped(host) && usesHTTPS && isDomainName(host) && isMissing(host) && !slices.Contains(missing, host) {
+			noteDropped(host)
+			if usesHTTPS && isMissing(host) && isDomainName(host) {
+				isHandled[host] = true
 				missing = append(missing, host)
 			}
 		}
@@ -135,12 +140,6 @@ func (c *Certificates) formerCertificates() (list []formerCertificate) {
 		}
 	}
 	return list
-}
-
-// isACMEHost reports whether ACME is responsible for a host. Its problems have their own codes.
-func isACMEHost(state *fsm.State, host string) bool {
-	hosts := state.Settings().ACME.Hosts
-	return slices.Contains(hosts, host) || slices.Contains(hosts, wildcardOf(host))
 }
 
 // isDomainName reports whether a host is one that a CA could certify, unlike an address or localhost.
