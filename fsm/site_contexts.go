@@ -28,12 +28,10 @@ func (x *siteIndex) planVHosts(rules []Rule) {
 		}
 		appendAt(&selecting, Lower(r.Balancer), r)
 	}
+	var all []*siteVHost
 	for sites := range x.byBalancer.all() {
 		vhosts := groupByHosts(sites)
 		for _, v := range vhosts {
-			for _, host := range v.hosts {
-				appendAt(&x.vhostsByHost, host, v)
-			}
 			for _, r := range rewriting {
 				v.addRewrite(r, x)
 			}
@@ -43,20 +41,24 @@ func (x *siteIndex) planVHosts(rules []Rule) {
 			vhosts[0].addSelection(r, rewriting)
 		}
 		x.vhosts.put(sites[0].Balancer, vhosts)
+		all = append(all, vhosts...)
 	}
+	x.vhostsByHost = newListIndex(all, func(v *siteVHost) []string { return v.hosts })
 }
 
 func groupByHosts(sites []*Site) (vhosts []*siteVHost) {
-	byHosts := newTree[*siteVHost]()
+	keyOf := func(site *Site) string { return strings.Join(site.Hosts, ",") }
+	byHosts := newListIndex(sites, func(site *Site) []string { return []string{keyOf(site)} })
 	for _, site := range sites {
-		key := strings.Join(site.Hosts, ",")
-		v, exists := byHosts.get(key)
-		if !exists {
-			v = &siteVHost{hosts: site.Hosts, balancer: site.Balancer}
-			byHosts.put(key, v)
-			vhosts = append(vhosts, v)
+		group := byHosts.get(keyOf(site))
+		if group[0] != site {
+			continue
 		}
-		v.paths = append(v.paths, site.Path)
+		v := &siteVHost{hosts: site.Hosts, balancer: site.Balancer}
+		for _, member := range group {
+			v.paths = append(v.paths, member.Path)
+		}
+		vhosts = append(vhosts, v)
 	}
 	return vhosts
 }

@@ -41,8 +41,7 @@ func (x *siteIndex) vhostOfName(name string, context Path) *siteVHost {
 	if x.siteAt(name, string(context)) != nil {
 		return nil // the name belongs to a site with a wildcard
 	}
-	sites, _ := x.byHost.get(name)
-	for _, site := range sites {
+	for _, site := range x.byHost.get(name) {
 		if v := x.vhostOfSite(site); v.routesTo(context, x) {
 			return v
 		}
@@ -69,7 +68,7 @@ func (x *siteIndex) vhostWithHosts(balancer string, hosts []string) *siteVHost {
 
 // vhostsNamed returns the virtual hosts of a balancer that have a host.
 func (x *siteIndex) vhostsNamed(balancer, host string) []*siteVHost {
-	list, _ := x.vhostsByHost.get(host)
+	list := x.vhostsByHost.get(host)
 	return filtered(list, func(v *siteVHost) bool { return v.balancer == balancer })
 }
 

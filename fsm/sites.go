@@ -75,25 +75,33 @@ func (s *Settings) checkSiteBalancers() string {
 
 // A siteIndex holds shared.sites for lookups. It is immutable.
 type siteIndex struct {
-	byURL        tree[*Site] // by host, followed by the path
-	byHost       tree[[]*Site]
+	byURL        listIndex[*Site] // by host, followed by the path
+	byHost       listIndex[*Site]
 	byBalancer   tree[[]*Site]
 	vhosts       tree[[]*siteVHost] // by balancer
-	vhostsByHost tree[[]*siteVHost]
+	vhostsByHost listIndex[*siteVHost]
 }
 
 func indexSites(s *Settings) *siteIndex {
-	x := &siteIndex{newTree[*Site](), newTree[[]*Site](), newTree[[]*Site](), newTree[[]*siteVHost](), newTree[[]*siteVHost]()}
+	x := &siteIndex{byBalancer: newTree[[]*Site](), vhosts: newTree[[]*siteVHost]()}
+	sites := make([]*Site, len(s.Sites))
 	for i := range s.Sites {
-		site := &s.Sites[i]
-		appendAt(&x.byBalancer, site.Balancer, site)
-		for _, host := range site.Hosts {
-			x.byURL.put(host+site.Path, site)
-			appendAt(&x.byHost, host, site)
-		}
+		sites[i] = &s.Sites[i]
+		appendAt(&x.byBalancer, sites[i].Balancer, sites[i])
 	}
+	x.byURL = newListIndex(sites, (*Site).urls)
+	x.byHost = newListIndex(sites, func(site *Site) []string { return site.Hosts })
 	x.planVHosts(s.Rules)
 	return x
+}
+
+// urls returns the keys of a site in siteIndex.byURL.
+func (s *Site) urls() []string {
+	urls := make([]string, len(s.Hosts))
+	for i, host := range s.Hosts {
+		urls[i] = host + s.Path
+	}
+	return urls
 }
 
 func appendAt[T any](t *tree[[]T], key string, element T) {
@@ -108,7 +116,7 @@ func (s *State) SiteAt(host string, path Path) *Site {
 }
 
 func (x *siteIndex) siteAt(host, path string) *Site {
-	if x.byURL.size == 0 {
+	if len(x.byURL.keys) == 0 {
 		return nil
 	}
 	site := x.longestPathOf(host, path)
@@ -122,9 +130,11 @@ func (x *siteIndex) siteAt(host, path string) *Site {
 
 func (x *siteIndex) longestPathOf(host, path string) *Site {
 	for {
-		site, found := x.byURL.get(host + path)
-		if found || len(path) <= 1 {
-			return site
+		if sites := x.byURL.get(host + path); sites != nil {
+			return sites[len(sites)-1]
+		}
+		if len(path) <= 1 {
+			return nil
 		}
 		path = path[:max(1, strings.LastIndexByte(path, '/'))]
 	}
@@ -143,7 +153,7 @@ func (s *State) AreSiteHosts(aliases []string) bool {
 	if len(aliases) == 0 {
 		return false
 	}
-	list, _ := s.sites.byHost.get(aliases[0])
+	list := s.sites.byHost.get(aliases[0])
 	return slices.ContainsFunc(list, func(site *Site) bool { return slices.Equal(site.Hosts, aliases) })
 }
 
