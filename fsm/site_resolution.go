@@ -220,6 +220,20 @@ func (t applier) resolveAllSites(before *siteIndex) {
 	t.resolveOutages(before)
 }
 
+// WithoutSiteVHosts returns a copy of s whose workers lack some virtual hosts of declared sites. It is only
+// for previewing where the requests for other hosts go.
+func (s *State) WithoutSiteVHosts(isOmitted func(VHost) bool) *State {
+	next := *s
+	for _, n := range s.Nodes() {
+		if n.registered != nil {
+			reduced := *n
+			reduced.VHosts = filtered(n.VHosts, func(v VHost) bool { return !isOmitted(v) })
+			next.putNode(&reduced)
+		}
+	}
+	return next.freeze()
+}
+
 // sourceOf returns the registered virtual host from which v, one of n, is resolved. Without sites, that is v.
 func (n *Node) sourceOf(v *VHost) *VHost {
 	if n.registered == nil {

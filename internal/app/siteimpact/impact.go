@@ -56,17 +56,24 @@ func Of(before, after *fsm.State) Impact {
 }
 
 func compareSites(before, after *fsm.State) Impact {
-	samples, isComplete := samplesOf(before, after, settledHosts(before, after))
-	c := compareSamples(before, after, samples)
-	if len(c.diversions) > 0 { // whether they are losses depends on what all hosts still reach
-		samples, isComplete = samplesOf(before, after, nil)
-		c = compareSamples(before, after, samples)
+	if settled := settledHosts(before, after); len(settled) > 0 {
+		samples, isComplete := samplesOf(before, after, settled)
+		c := compareSamples(tableWithout(before, settled), tableWithout(after, settled), samples)
+		if len(c.diversions) == 0 { // otherwise, whether they are losses depends on what all hosts still reach
+			return Impact{Warnings: c.warnings(isComplete)}
+		}
 	}
+	return compareAllHosts(before, after)
+}
+
+func compareAllHosts(before, after *fsm.State) Impact {
+	samples, isComplete := samplesOf(before, after, nil)
+	c := compareSamples(proxy.PreviewTableOf(before), proxy.PreviewTableOf(after), samples)
 	return Impact{Lost: c.losses(), Warnings: c.warnings(isComplete)}
 }
 
-func compareSamples(before, after *fsm.State, samples map[address]bool) *comparison {
-	c := &comparison{before: proxy.PreviewTableOf(before), after: proxy.PreviewTableOf(after), stillReached: map[workerContext]bool{}}
+func compareSamples(before, after *route.Table, samples map[address]bool) *comparison {
+	c := &comparison{before: before, after: after, stillReached: map[workerContext]bool{}}
 	byHostAndPath := func(a, b address) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.path, b.path)) }
 	for _, a := range slices.SortedFunc(maps.Keys(samples), byHostAndPath) {
 		c.compare(a)

@@ -2,6 +2,9 @@ package siteimpact
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -104,10 +107,43 @@ func TestChangeOfOneSiteSamplesOnlyItsHosts(t *testing.T) {
 	if samples, _ := samplesOf(before, after, settledHosts(before, after)); len(samples) != 4 {
 		t.Errorf("the samples are %v", samples)
 	}
+	if n := tableWithout(after, settledHosts(before, after)).State().Node("shop-1").ContextCount(); n != 2 {
+		t.Errorf("the preview compiles %d contexts", n)
+	}
 	if impact := Of(before, after); len(impact.Lost)+len(impact.Warnings) > 0 {
 		t.Errorf("%+v", impact)
 	}
 	if n := testing.AllocsPerRun(1, func() { Of(before, after) }); n > 0 {
 		t.Errorf("the same question again needs %.0f allocations", n)
+	}
+}
+
+func TestSettledHostsDoNotChangeTheImpact(t *testing.T) {
+	var sites []string
+	for _, balancer := range []string{"shop", "blog"} {
+		for _, hosts := range []string{"a.example", "b.example", "c.example,d.example", "*.example", "x.a.example", "*.a.example"} {
+			sites = append(sites, balancer+" "+hosts+" /", balancer+" "+hosts+" /news")
+		}
+	}
+	isTaken := func(list []string, site string) bool {
+		_, address, _ := strings.Cut(site, " ")
+		return slices.ContainsFunc(list, func(other string) bool { return strings.HasSuffix(other, " "+address) })
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	add := func(list []string) []string {
+		if site := sites[random.IntN(len(sites))]; !isTaken(list, site) {
+			return append(slices.Clone(list), site)
+		}
+		return list
+	}
+	workers := []string{"shop localhost / /news; blog localhost /news", "shop a.example /; blog localhost / /a; stray b.example,x.a.example / /news"}
+	for i := range 400 {
+		was := add(add(add(add(nil))))
+		is := add(was[random.IntN(2):])
+		before := withSites(t, withWorkers(t, workers[i%2]), strings.Join(was, ";"), nil)
+		after := withSites(t, before, strings.Join(is, ";"), nil)
+		if got, want := compareSites(before, after), compareAllHosts(before, after); !reflect.DeepEqual(got, want) {
+			t.Fatalf("from %q to %q: got %+v, want %+v", was, is, got, want)
+		}
 	}
 }

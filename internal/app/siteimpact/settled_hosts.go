@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // settledHosts returns hosts whose requests a change of sites cannot divert: those of the sites at / that
@@ -31,6 +33,13 @@ func settledHosts(before, after *fsm.State) map[string]bool {
 		delete(settled, host)
 	}
 	return settled
+}
+
+// tableWithout returns a table that routes only the hosts correctly that are not settled. It lacks the sites
+// that none of those can reach, because compiling thousands is most of the cost of a change.
+func tableWithout(s *fsm.State, settled map[string]bool) *route.Table {
+	mayServeOthers := func(host string) bool { return !settled[host] || strings.Contains(host, "*") }
+	return proxy.TableOf(s.WithoutSiteVHosts(func(v fsm.VHost) bool { return !slices.ContainsFunc(v.Aliases, mayServeOthers) }))
 }
 
 // aliasesOnlyIn returns the aliases of the virtual hosts in s that the other state lacks, or has in another form.
