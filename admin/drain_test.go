@@ -42,12 +42,11 @@ func (f *fakeCluster) wireOperations(c *Config) {
 	o.Drained = func(_ context.Context, r fsm.JVMRoute, id appid.ID) Drain {
 		return Drain{Route: string(r), Context: string(id.Path), Idle: time.Since(began).Seconds()}
 	}
-	o.Fixed.Together = func(ctx context.Context, _ *fsm.State, commands []fsm.Command, by, source string, dry bool) (index uint64, err error) {
+	o.Fixed.Together = func(ctx context.Context, commands []fsm.Command, dry bool) (index uint64, err error) {
 		for _, command := range commands {
 			if dry || err != nil {
 				break
 			}
-			command.Origin, command.Replica, command.By, command.Source = fsm.FromOperator, o.Replica, by, source
 			_, index, err = o.Propose(ctx, command)
 		}
 		return index, err

@@ -1,9 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // impactOf returns the applications that an operator's commands would make unavailable.
@@ -18,4 +21,27 @@ func previewAsOperator(st *fsm.State, commands []fsm.Command) *fsm.State {
 		commands[i].Origin = fsm.FromOperator
 	}
 	return st.PreviewAll(commands)
+}
+
+// PreviewCommands returns the state after the commands, and an error for the first that it rejects.
+func PreviewCommands(st *fsm.State, commands []fsm.Command) (after *fsm.State, refusal error) {
+	for _, c := range commands {
+		next, result := fsm.Preview(st, c)
+		if why := cmp.Or(st.NotYet(&c), result.Mess); why != "" && refusal == nil {
+			refusal = &Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
+		}
+		st = next
+	}
+	return st, refusal
+}
+
+// SetAuthor marks the commands as those of an operator who has sent them to a replica.
+func SetAuthor(commands []fsm.Command, replica, by, source string) {
+	for i := range commands {
+		c := &commands[i]
+		c.Origin = fsm.FromOperator
+		c.Replica = replica
+		c.Source = source
+		c.By = by
+	}
 }

@@ -202,7 +202,12 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if err != nil {
 		return out, err
 	}
-	after := previewAsOperator(st, commands) // once, so that all checks share its routing table
+	if len(commands) > 0 {
+		SetAuthor(commands, s.cfg.Operate.Replica, c.user.name, c.source())
+		commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
+		st.Guard(&commands[0])
+	}
+	after, rejection := PreviewCommands(st, commands) // once, so that all checks share its routing table
 	if len(commands) > 0 || q.DryRun {
 		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, after, commands)...)
 	}
@@ -221,12 +226,13 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 		out.NeedsForce = true
 		out.Doubts = append(out.Doubts, "shared.sites: this change takes applications from their clients, so it requires --force")
 	}
-	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
-	st.Guard(&commands[0])
-	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, st, commands, c.user.name, c.source(), q.DryRun)
-	if refusal, ok := errors.AsType[*Refused](err); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
-		return out, errorResponse(err).In("shared.sites") // so that the CLI can add the line
+	if refusal, ok := errors.AsType[*Refused](rejection); ok && strings.HasPrefix(refusal.Detail, "shared.sites") {
+		return out, errorResponse(rejection).In("shared.sites") // so that the CLI can add the line
 	}
+	if rejection != nil {
+		return out, rejection
+	}
+	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, commands, q.DryRun)
 	if err != nil {
 		return out, err
 	}

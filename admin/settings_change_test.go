@@ -47,7 +47,7 @@ func settleStatus(text []byte, now *fsm.Settings) (*fsm.Settings, []SettingChang
 }
 
 // commit implements Fixed.Together. Like a leader, it checks the guard of the first command.
-func (a *settingsAPI) commit(_ context.Context, _ *fsm.State, commands []fsm.Command, by, source string, dry bool) (uint64, error) {
+func (a *settingsAPI) commit(_ context.Context, commands []fsm.Command, dry bool) (uint64, error) {
 	a.attempts++
 	if dry {
 		return 0, nil
@@ -56,7 +56,6 @@ func (a *settingsAPI) commit(_ context.Context, _ *fsm.State, commands []fsm.Com
 		a.beforeCommit()
 	}
 	for _, c := range commands {
-		c.Origin, c.By, c.Source = fsm.FromOperator, by, source
 		if c.IsGuarded() && !a.cluster.state().Satisfies(&c) {
 			return 0, &Refused{Detail: fsm.GuardFailed}
 		}
@@ -96,13 +95,19 @@ func TestSettingsChangeGivesUpAfterTenConflicts(t *testing.T) {
 func TestSettingsChangeIsNotRetriedAfterOtherErrors(t *testing.T) {
 	for status, cause := range map[int]error{409: &Refused{Detail: "too large"}, 503: errors.New("no leader")} {
 		a := newSettingsAPI(t)
-		a.cfg.Operate.Fixed.Together = func(context.Context, *fsm.State, []fsm.Command, string, string, bool) (uint64, error) {
+		a.cfg.Operate.Fixed.Together = func(context.Context, []fsm.Command, bool) (uint64, error) {
 			a.attempts++
 			return 0, cause
 		}
 		a.call("POST /api/v1/settings", "410").wantRejected(status, "")
 		wantEqual(t, "attempts", a.attempts, 1)
 	}
+}
+
+func TestSettingsThatTheStateRejectsAreNotProposed(t *testing.T) {
+	a := newSettingsAPI(t)
+	a.call("POST /api/v1/settings", "7").wantRejected(409, "")
+	wantEqual(t, "attempts", a.attempts, 0)
 }
 
 func TestSettingsResponseDescribesTheChange(t *testing.T) {

@@ -20,9 +20,9 @@ type Fixed struct {
 	// Hazards returns a refusal for each worker in the configuration text that has no
 	// hosts, and newly shares the requests of a named site.
 	Hazards func(text []byte, before, after *fsm.State) []*endpoint.Error
-	// Together appends the commands to the Raft log atomically, as one entry. If dry is set, it
-	// only validates them.
-	Together func(ctx context.Context, now *fsm.State, commands []fsm.Command, by, source string, dry bool) (uint64, error)
+	// Together appends commands that have passed PreviewCommands to the Raft log atomically, as one
+	// entry. If dry is set, it only checks their size.
+	Together func(ctx context.Context, commands []fsm.Command, dry bool) (uint64, error)
 }
 
 // Added is the response to POST /api/v1/workers.

@@ -172,8 +172,9 @@ func (l leaf) eachScalar(visit func(path string, v reflect.Value)) {
 	}
 	switch v.Kind() {
 	case reflect.Slice:
+		path := l.path()
 		for i := range v.Len() {
-			visit(indexPath(l.path(), i), v.Index(i))
+			visit(indexPath(path, i), v.Index(i))
 		}
 	case reflect.Map:
 		for _, k := range sortedKeys(v) {

@@ -27,6 +27,9 @@ const maxSeparators = 1 << 19
 // maxErrors is the maximum number of errors reported: two per rule of the longest valid list.
 const maxErrors = 20_000
 
+// maxSuggestions is the number of errors after which no similar key is suggested, because the search is slow.
+const maxSuggestions = 1000
+
 // expansion is the size of a configuration with its aliases expanded.
 type expansion struct {
 	items, keys, bytes, sections int

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -151,5 +152,14 @@ func TestFilesOfADirectoryShareTheLimits(t *testing.T) {
 		if all, _ := errors.AsType[Errors](err); len(all.List) != 1 || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.400v, want %q", err, want)
 		}
+	}
+}
+
+func TestOnlyTheFirstErrorsHaveSuggestions(t *testing.T) {
+	_, err := LoadSent("q.yaml", repeatedRule("&a {action: reject, hots: a}", "*a", 2*maxSuggestions))
+	all, _ := errors.AsType[Errors](err)
+	suggesting := slices.DeleteFunc(all.List, func(e Error) bool { return !strings.Contains(e.Rule, "did you mean") })
+	if len(suggesting) != maxSuggestions {
+		t.Errorf("%d suggestions, want %d", len(suggesting), maxSuggestions)
 	}
 }

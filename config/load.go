@@ -59,19 +59,9 @@ func LoadSent(name string, text []byte) (*Config, error) {
 	return l.loadShared(text)
 }
 
-// WrongBeside lists the invalid values outside the `shared` section. It checks each value in
-// isolation, and does not read referenced files.
-func WrongBeside(name string, text []byte) []Error {
-	l := newLoader(name)
-	l.sent, l.omitsShared = true, true
-	root := reflect.ValueOf(l.cfg).Elem()
-	setDefaults(root)
-	l.decodeText(root, text)
-	l.applyDerivedDefaults()
-	l.checkValues(root)
-	l.errs.sort()
-	return slices.DeleteFunc(l.errs.List, func(e Error) bool { return e.Key == "" || isAtOrBelow(e.Key, "shared") })
-}
+// WrongBeside lists the invalid values outside the `shared` section, which LoadShared and LoadSent
+// tolerate. They check each value in isolation, and do not read referenced files.
+func (c *Config) WrongBeside() []Error { return c.wrongBeside }
 
 // LoadAdmin reads only the admin section, which a client needs to find the replica. It neither validates the
 // section nor reads the files that it names, and it ignores mistakes in other sections.
@@ -140,7 +130,7 @@ type loader struct {
 	skipped    []skippedKey
 
 	onlyShared  bool // see LoadShared
-	omitsShared bool // see WrongBeside
+	omitsShared bool // see LoadAdmin
 	sent        bool // the text came from another host, so files must not be read
 	noFiles     bool // see Source.NoFiles
 }

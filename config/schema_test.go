@@ -240,7 +240,7 @@ func isValidAt(t *testing.T, p keyPlace, value string) bool {
 	v := reflect.New(valueType).Elem()
 	l.decodeNode(v, p.path, tag, node)
 	if !isSection(valueType) && !isOptional(valueType) {
-		leaf{&field{name: p.path, tag: tag}, "", v}.eachScalar(func(path string, scalar reflect.Value) { l.checkTags(path, scalar, tag) })
+		leaf{&field{name: p.path, tag: tag}, "", v}.eachScalar(func(path string, scalar reflect.Value) { l.checkTags(path, scalar, valueTagsOf(tag)) })
 	}
 	return len(l.errs.List) == 0
 }

@@ -45,7 +45,10 @@ func splitShared(top *yaml.Node) (shared, others *yaml.Node) {
 // reports the errors that can hide shared settings.
 func (l *loader) checkOtherSections(sections *yaml.Node) {
 	scratch := newLoader(l.file)
-	scratch.decodeNode(reflect.ValueOf(scratch.cfg).Elem(), "", "", sections)
+	scratch.sent = true
+	root := reflect.ValueOf(scratch.cfg).Elem()
+	setDefaults(root)
+	scratch.decodeNode(root, "", "", sections)
 	if len(scratch.errs.List) > maxErrors { // the unlisted errors cannot be judged
 		l.errs.List = scratch.errs.List
 		return
@@ -57,6 +60,10 @@ func (l *loader) checkOtherSections(sections *yaml.Node) {
 			l.cfg.unknownKeys = append(l.cfg.unknownKeys, key.err)
 		}
 	}
+	scratch.applyDerivedDefaults()
+	scratch.checkValues(root)
+	scratch.errs.sort()
+	l.cfg.wrongBeside = slices.DeleteFunc(scratch.errs.List, func(e Error) bool { return e.Key == "" || isAtOrBelow(e.Key, "shared") })
 }
 
 // A skippedKey is a duplicate or unknown key, whose value the decoder has not read.

@@ -68,7 +68,15 @@ func (l *loader) checkLeaf(x leaf) {
 	if names := x.tag.Get("names"); names != "" {
 		l.checkNames(x, names)
 	}
-	x.eachScalar(func(path string, v reflect.Value) { l.checkTags(path, v, x.tag) })
+	tags := valueTagsOf(x.tag)
+	x.eachScalar(func(path string, v reflect.Value) { l.checkTags(path, v, tags) })
+}
+
+// valueTags holds the tags that restrict the values of a key, so that a long list parses them once.
+type valueTags struct{ oneOf, byDefault, min, max, rule, file string }
+
+func valueTagsOf(tag reflect.StructTag) *valueTags {
+	return &valueTags{tag.Get("oneof"), tag.Get("default"), tag.Get("min"), tag.Get("max"), tag.Get("rule"), tag.Get("file")}
 }
 
 // addError adds an error for the key at path, at the position where the key was set. It does
@@ -99,15 +107,15 @@ func (l *loader) checkNames(x leaf, rule string) {
 var verbatimRules = []string{"page", "header_value", "verbatim", "log_format"}
 
 // checkTags validates one value against the tags of its key.
-func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) {
-	if allowed, found := tag.Lookup("oneof"); found {
-		words, text := strings.Split(allowed, "|"), formatText(v)
-		notSet := text == "" && tag.Get("default") == "" && !strings.HasSuffix(path, "]")
+func (l *loader) checkTags(path string, v reflect.Value, tags *valueTags) {
+	if tags.oneOf != "" {
+		words, text := strings.Split(tags.oneOf, "|"), formatText(v)
+		notSet := text == "" && tags.byDefault == "" && !strings.HasSuffix(path, "]")
 		if !notSet && !slices.Contains(words, text) {
 			l.addError(path, "must be "+orList(words), "")
 		}
 	}
-	low, high := tag.Get("min"), tag.Get("max")
+	low, high := tags.min, tags.max
 	below := low != "" && v.Int() < parseBound(v.Type(), low)
 	above := high != "" && v.Int() > parseBound(v.Type(), high)
 	switch {
@@ -119,17 +127,17 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 	default:
 		l.addError(path, "must be between "+low+" and "+high, "")
 	}
-	if rule := tag.Get("rule"); rule != "" {
+	if rule := tags.rule; rule != "" {
 		if broken := checkText(rule, v.String()); broken != "" {
 			l.addError(path, broken, bracketAdvice(rule, v.String()))
 		}
 	}
-	if v.Kind() == reflect.String && !slices.Contains(verbatimRules, tag.Get("rule")) {
+	if v.Kind() == reflect.String && !slices.Contains(verbatimRules, tags.rule) {
 		if broken := checkStrayChars(v.String()); broken != "" {
 			l.addError(path, broken, "")
 		}
 	}
-	if kind := tag.Get("file"); kind == "" || v.String() == "" || l.sent {
+	if kind := tags.file; kind == "" || v.String() == "" || l.sent {
 		return
 	} else if !l.noFiles {
 		l.checkFile(path, v.String(), kind)

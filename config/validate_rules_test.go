@@ -252,17 +252,21 @@ func TestKeysAfterLocalResponseCauseWarning(t *testing.T) {
 // Invalid values outside `shared` are found without reading files or checking keys against each
 // other.
 func TestErrorsOutsideSharedAreFound(t *testing.T) {
-	text := `shard: {voters: 3}
+	text := `colour: red
 cluster: {join: ["lb2:7301"], secret_file: nowhere}
 log: {level: debu}
-shared: {voters: 4}
+shared: {voters: 3}
 traffic: {listeners: [{address: ":8443", tls: {cert_file: nowhere}}], timeouts: {idle: soon}}
 `
+	c, err := LoadShared("q.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
 	var got []string
-	for _, e := range WrongBeside("q.yaml", []byte(text)) {
+	for _, e := range c.WrongBeside() {
 		got = append(got, e.Place+" "+e.Key)
 	}
-	if want := []string{"q.yaml:1 shard", "q.yaml:3 log.level", "q.yaml:5 traffic.timeouts.idle"}; !slices.Equal(got, want) {
+	if want := []string{"q.yaml:1 colour", "q.yaml:3 log.level", "q.yaml:5 traffic.timeouts.idle"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -335,15 +335,16 @@ func (l *loader) appendItems(v reflect.Value, path string, tag reflect.StructTag
 	if isObjects(v.Type()) && !l.admitSections(path, n) {
 		return
 	}
+	v.Grow(len(n.Content))
 	for _, item := range n.Content {
 		i := v.Len()
-		e := reflect.New(v.Type().Elem()).Elem()
+		v.SetLen(i + 1)
+		e := v.Index(i)
 		if isSection(e.Type()) {
 			setDefaults(e)
 			l.cfg.positions.set(indexPath(path, i), l.lineOf(item))
 		}
 		l.decodeNode(e, indexPath(path, i), tag, item)
-		v.Set(reflect.Append(v, e))
 	}
 }
 
@@ -352,10 +353,13 @@ const noMergeKeys = "YAML merge keys are not supported: write the keys out, or u
 // addUnknownKey adds an error for an unknown key and suggests a similar one.
 func (l *loader) addUnknownKey(at position, path string, section reflect.Type, name string) {
 	if len(l.errs.List) > maxErrors {
-		return // the error would not be listed, so skip the expensive search for a similar key
+		return // the error would not be listed
 	}
 	rule := "unknown setting"
-	near := suggestKeys(path, section, name)
+	var near []string
+	if len(l.errs.List) < maxSuggestions {
+		near = suggestKeys(path, section, name)
+	}
 	closed := missingSpaceError(section, name)
 	switch {
 	case describeLookalike(name) != "": // no suggestion: loader.report adds advice about the look-alike character

@@ -34,9 +34,9 @@ func (s *State) lengthLimits() lengthLimits {
 const (
 	maxName   = 255  // maximum length of an ID, or of the name of a replica, source or operator
 	maxReason = 1024 // maximum length of the reason that an operator gives
-	// maxRules allows one redirect per page for a site that has been restructured. That many rules
+	// MaxRules allows one redirect per page for a site that has been restructured. That many rules
 	// take 1 MiB in an entry, 5 MiB of memory, and 0.1 s of CPU time to decode and apply.
-	maxRules = 10_000
+	MaxRules = 10_000
 )
 
 // validateCommand returns the reason why c is invalid, or "". Commands are also validated before

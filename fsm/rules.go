@@ -238,8 +238,8 @@ func checkRules(rules []Rule, version uint16) string {
 	if version < 3 && len(rules) > schema1MaxRules {
 		return "too many rules"
 	}
-	if len(rules) > maxRules {
-		return "too many rules: there may be " + strconv.Itoa(maxRules)
+	if len(rules) > MaxRules {
+		return "too many rules: there may be " + strconv.Itoa(MaxRules)
 	}
 	silent := new(Rule)
 	for i := range rules {

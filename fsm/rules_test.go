@@ -187,7 +187,7 @@ func TestInvalidRulesAreRejected(t *testing.T) {
 
 // The maximum number of typical redirect rules fits into one command.
 func TestManyRulesFit(t *testing.T) {
-	rules := manyRules(maxRules)
+	rules := manyRules(MaxRules)
 	for i := range rules {
 		page := strconv.Itoa(100_000 + i)
 		rules[i] = Rule{Hosts: []string{"www.shop.example"}, PathPrefix: "/", Path: "/products/old/" + page + ".html", Action: "redirect", Status: 301, To: "https://www.shop.example/products/" + page}
@@ -199,8 +199,8 @@ func TestManyRulesFit(t *testing.T) {
 	}
 	start := time.Now()
 	s, res := mustApply(t, stateWithSchema(t, 3), e)
-	t.Logf("figure: %d rules: %d bytes in an entry, counted as %d; applied in %s", maxRules, len(raw), e.Commands[0].Settings.Size(), time.Since(start))
-	if res[0].Code != OK || len(s.Settings().Rules) != maxRules {
+	t.Logf("figure: %d rules: %d bytes in an entry, counted as %d; applied in %s", MaxRules, len(raw), e.Commands[0].Settings.Size(), time.Since(start))
+	if res[0].Code != OK || len(s.Settings().Rules) != MaxRules {
 		t.Errorf("%+v", res[0])
 	}
 }

@@ -49,7 +49,7 @@ static workers that it does not list are removed.`,
 				return localconfig.Error{Err: unprefixedError{err}}
 			}
 			g.printConfigWarnings(conf.Config)
-			for _, e := range conf.wrongBeside {
+			for _, e := range conf.WrongBeside() {
 				g.printWarning(e.String())
 			}
 			if !conf.Given("shared") && change.Prune {

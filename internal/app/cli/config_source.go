@@ -16,7 +16,6 @@ import (
 type settingsSource struct {
 	*config.Config
 	isDirectory bool
-	wrongBeside []config.Error // the invalid values in a file's other sections
 }
 
 func isDirectory(name string) bool {
@@ -41,7 +40,7 @@ func loadSharedSettings(name string) (*settingsSource, error) {
 	if err != nil {
 		return nil, localconfig.Error{Err: unprefixedError{err}}
 	}
-	return &settingsSource{Config: conf, wrongBeside: config.WrongBeside(name, text)}, nil
+	return &settingsSource{Config: conf}, nil
 }
 
 // loadDirectory is like loadConfig, for a directory of shared settings.

@@ -19,7 +19,12 @@ func TestBodyIsCachedBrieflyAndOnlyForTheSameText(t *testing.T) {
 		if first := load("a"); load("a") != first {
 			t.Error("the same text was parsed twice")
 		}
-		load("b")
+		for first, step := load("b"), 0; step < 3; step++ {
+			time.Sleep(bodyLifetime - time.Millisecond)
+			if load("b") != first {
+				t.Error("a slow request has parsed its text again")
+			}
+		}
 		time.Sleep(bodyLifetime)
 		synctest.Wait()
 		if bodies.last.Load() != nil {

@@ -61,7 +61,7 @@ func loadBody(text []byte) (*config.Config, error) {
 	// Only the shared section is applied, so errors elsewhere are normally warnings. The body is
 	// refused if the shared section is missing, which suggests a misplaced or misspelled key, and
 	// in a JSON body, where silently ignoring a field such as dry_run would be dangerous.
-	if wrong := config.WrongBeside("body", text); len(wrong) > 0 {
+	if wrong := conf.WrongBeside(); len(wrong) > 0 {
 		err := InvalidKeyError(config.Errors{List: wrong})
 		if !conf.Given("shared") {
 			return nil, admin.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}

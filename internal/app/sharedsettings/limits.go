@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sort"
-	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -24,12 +22,12 @@ func CheckShared(c *config.Config) error {
 	if err := cmp.Or(checkSiteBalancers(c, c.Shared), checkRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
 		return err
 	}
-	form := formCommand(c, len(c.Shared.Rules))
+	form := formCommand(c)
 	cmds := append([]fsm.Command{form}, BootstrapWorkerCommands(c)...)
 	if err := CheckEntrySize(cmds); err != nil {
 		return c.Refused(map[string]string{"shared.workers": err.Error()})
 	}
-	if err := FirstRefusal(emptyNewestState(), cmds); err != nil {
+	if _, err := admin.PreviewCommands(emptyNewestState(), cmds); err != nil {
 		return c.Refused(map[string]string{"shared": "the cluster would reject this configuration: " + err.Error()})
 	}
 	return nil
@@ -39,21 +37,32 @@ func CheckShared(c *config.Config) error {
 // regardless of its state.
 func checkRules(c *config.Config) error {
 	state := emptyNewestState()
-	refusal := func(rules int) string {
-		form := formCommand(c, rules)
+	form := formCommand(c)
+	all := form.Settings
+	withRules := func(count int) *fsm.Settings {
+		settings := *all
+		settings.Rules = all.Rules[:count]
+		return &settings
+	}
+	refusal := func(count int) string {
+		form.Settings = withRules(count)
 		_, res := fsm.Preview(state, form)
 		return res.Mess
 	}
-	all := len(c.Shared.Rules)
-	if refusal(all) == "" || refusal(0) != "" { // accepted with all rules, or rejected even without any: the rules are not at fault
+	if refusal(len(all.Rules)) == "" || refusal(0) != "" { // accepted with all rules, or rejected even without any: the rules are not at fault
 		return nil
 	}
-	first := sort.Search(all, func(i int) bool { return refusal(i+1) != "" })
+	// A preview costs far more than a size, so first try the rule that exceeds a limit.
+	isTooLarge := func(count int) bool { return withRules(count).Size() > fsm.MaxCommandBytes-len(previewClusterID) }
+	first := sort.Search(min(len(all.Rules)-1, fsm.MaxRules), func(i int) bool { return isTooLarge(i + 1) })
+	if refusal(first) != "" || refusal(first+1) == "" {
+		first = sort.Search(len(all.Rules), func(i int) bool { return refusal(i+1) != "" })
+	}
 	why := "the cluster would reject this configuration: " + refusal(first+1)
-	if formCommand(c, first+1).Settings.Size() > fsm.MaxCommandBytes-len(previewClusterID) {
+	if isTooLarge(first + 1) {
 		why = fmt.Sprintf("the rules exceed their total size limit of %d MiB from this rule on (%d KiB in total); "+
 			"put repeated headers and error pages into one rule that matches all of their hosts",
-			fsm.MaxCommandBytes>>20, formCommand(c, all).Settings.Size()>>10)
+			fsm.MaxCommandBytes>>20, all.Size()>>10)
 	}
 	return c.Refused(map[string]string{fmt.Sprintf("shared.rules[%d]", first): why})
 }
@@ -62,12 +71,9 @@ func checkRules(c *config.Config) error {
 // configuration.
 const previewClusterID = "00000000-0000-0000-0000-000000000000"
 
-// formCommand returns the command that forms a cluster from configuration c, with shared.rules
-// truncated to the given length.
-func formCommand(c *config.Config, rules int) fsm.Command {
-	shared := c.Shared
-	shared.Rules = shared.Rules[:rules]
-	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: FromConfig(shared, c.Voters())}
+// formCommand returns the command that forms a cluster from configuration c.
+func formCommand(c *config.Config) fsm.Command {
+	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: FromConfig(c.Shared, c.Voters())}
 }
 
 // emptyNewestState returns an empty state with the newest schema version. The checks use that
@@ -105,19 +111,6 @@ func CheckEntrySize(cmds []fsm.Command) error {
 	return nil
 }
 
-// FirstRefusal returns an error for the first command that the state would reject, or nil if it
-// would accept all.
-func FirstRefusal(s *fsm.State, cmds []fsm.Command) error {
-	for _, c := range cmds {
-		next, res := fsm.Preview(s, c)
-		if why := cmp.Or(s.NotYet(&c), res.Mess); why != "" {
-			return &admin.Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
-		}
-		s = next
-	}
-	return nil
-}
-
 func withNewestSchema(s *fsm.State) *fsm.State {
 	upgraded, _ := fsm.Preview(s, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	return upgraded
@@ -128,6 +121,6 @@ func withNewestSchema(s *fsm.State) *fsm.State {
 func PreviewTable(c *config.Config) *route.Table { return proxy.TableOf(previewState(c)) }
 
 func previewState(c *config.Config) *fsm.State {
-	state, _ := fsm.Preview(emptyNewestState(), formCommand(c, len(c.Shared.Rules)))
+	state, _ := fsm.Preview(emptyNewestState(), formCommand(c))
 	return state
 }

@@ -46,7 +46,7 @@ func TestWorkerDriftIsCachedButNeverStale(t *testing.T) {
 		}
 	}
 
-	apply(formCommand(conf, 0))
+	apply(formCommand(conf))
 	want("before the workers are registered", true)
 	apply(BootstrapWorkerCommands(conf)...)
 	want("after they are registered", false)

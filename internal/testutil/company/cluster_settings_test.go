@@ -56,7 +56,7 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []admin.SettingChange, error) {
 		return nil, nil, nil
 	}
-	o.Fixed.Together = func(_ context.Context, _ *fsm.State, commands []fsm.Command, _, _ string, _ bool) (uint64, error) {
+	o.Fixed.Together = func(_ context.Context, commands []fsm.Command, _ bool) (uint64, error) {
 		return 1, c.applySettings(commands[0].Settings)
 	}
 	return o
