@@ -172,14 +172,13 @@ func (r *eventReader) readEvents(lines *bufio.Reader, cancel func()) error {
 
 // readLine returns the next complete line, or io.EOF at the regular end of the response.
 func (r *eventReader) readLine(lines *bufio.Reader, cancel func()) ([]byte, error) {
-	silence := time.AfterFunc(maxStreamSilence, cancel)
-	if !r.follows() { // only a followed stream has heartbeats
-		silence.Stop()
+	var silence *time.Timer
+	if r.follows() { // only a followed stream has heartbeats
+		silence = time.AfterFunc(maxStreamSilence, cancel)
 	}
 	line, err := lines.ReadBytes('\n')
-	inTime := silence.Stop()
 	switch {
-	case r.follows() && !inTime:
+	case silence != nil && !silence.Stop():
 		return nil, r.client.timeoutError(maxStreamSilence)
 	case err != nil && err != io.EOF:
 		return nil, r.client.connectionError(err)

@@ -28,7 +28,29 @@ type Table struct {
 const maxNameWidth = 64
 
 // Short sanitizes name like Plain and truncates it if it is very long.
-func Short(name string) string { return ansi.Truncate(Plain(name), maxNameWidth, "…") }
+func Short(name string) string {
+	if len(name) <= maxNameWidth && isPrintableASCII(name) {
+		return name
+	}
+	return ansi.Truncate(Plain(name), maxNameWidth, "…")
+}
+
+// widthOf returns the number of columns that s takes. It avoids the slow search for grapheme clusters if it can.
+func widthOf(s string) int {
+	if isPrintableASCII(s) {
+		return len(s)
+	}
+	return ansi.StringWidth(s)
+}
+
+func isPrintableASCII(s string) bool {
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
+}
 
 // Add adds a row with one cell per column. Long cells are truncated, because they would widen every
 // row. The last cell affects no other row and is kept whole.
@@ -67,7 +89,7 @@ func (t *Table) Print(w io.Writer) {
 	for _, r := range t.rows {
 		if len(r) == len(t.Head) {
 			for i, c := range r {
-				t.width[i] = max(t.width[i], ansi.StringWidth(c))
+				t.width[i] = max(t.width[i], widthOf(c))
 			}
 		}
 	}
@@ -85,12 +107,12 @@ func (t *Table) Print(w io.Writer) {
 			continue
 		}
 		last, below := len(r)-1, ""
-		if t.Width > 0 && before+ansi.StringWidth(r[last]) > t.Width {
+		if t.Width > 0 && before+widthOf(r[last]) > t.Width {
 			below, r[last] = r[last], ""
 		}
 		var b strings.Builder
 		for i, c := range r {
-			pad := strings.Repeat(" ", t.width[i]-ansi.StringWidth(c))
+			pad := strings.Repeat(" ", t.width[i]-widthOf(c))
 			if t.Right[t.Head[i]] {
 				c = pad + c
 			} else {
