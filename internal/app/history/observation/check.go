@@ -20,7 +20,10 @@ func CheckFile(path string) error {
 }
 
 func (f file) check() error {
-	content, err := f.read()
+	buffer := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	content, err := f.readInto(*buffer)
+	*buffer = content
 	if err != nil {
 		return err
 	}
