@@ -2,6 +2,7 @@ package route
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -339,4 +340,33 @@ func TestSitesWithoutPathsNeedNoIndexOfOuterContexts(t *testing.T) {
 			t.Errorf("%s: the index is built: %t", path, isIndexed)
 		}
 	}
+}
+
+// The counts change their form when the first site below / is added, and when the last is removed.
+func TestSiteUsageFollowsChangesOfTheSites(t *testing.T) {
+	w := newFixture()
+	w.apply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	countsOf := func(table *Table) map[string]int {
+		counts := map[string]int{}
+		table.siteUsage.each(func(key string, n int) { counts[key] = n })
+		return counts
+	}
+	check := func(step string, wantKeys int) {
+		t.Helper()
+		got := countsOf(w.table)
+		if want := countsOf(Compile(w.table.State(), Options{})); !maps.Equal(got, want) || len(got) != wantKeys {
+			t.Errorf("%s: got %v, want %v with %d keys", step, got, want, wantKeys)
+		}
+	}
+	w.declareSite(t, "shop.example", "/", "shop")
+	w.joinBalancer(t, "shop1", "shop", "localhost", "/", "/cart", "/cart/v2")
+	check("one site at /", 1)
+	w.declareSite(t, "portal.example", "/billing", "billing")
+	check("the first site below /", 3)
+	w.joinBalancer(t, "billing1", "billing", "localhost", "/billing")
+	w.apply(t, appCommand(fsm.OpRemove, "shop1", "localhost", "/cart/v2"))
+	w.change(t, func(s *fsm.Settings) { s.Sites = s.Sites[:1] })
+	check("only the site at / again", 1)
+	w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "shop1"})
+	check("no worker", 0)
 }
