@@ -50,7 +50,7 @@ func (c *cluster) withSettingsChanges(o admin.Operations) admin.Operations {
 		return next, changes, nil
 	}
 	o.Unmet = func(*fsm.Settings) []string { return nil }
-	o.Doubts = func(*fsm.State, []fsm.Command) []string { return nil }
+	o.Doubts = func(_, _ *fsm.State, _ []fsm.Command) []string { return nil }
 	o.Hazards = sharedsettings.Hazards
 	o.Fixed.Hazards = func(_ []byte, _, _ *fsm.State) []*endpoint.Error { return nil }
 	o.Fixed.Arrange = func([]byte, *fsm.State, *fsm.Settings) ([]fsm.Command, []admin.SettingChange, error) {
