@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -38,10 +39,12 @@ func workerOf(team, number int) string { return fmt.Sprintf("team%d-%d", team, n
 type cluster struct {
 	*e2ekit.Cluster
 	size
-	start time.Time // of the history
+	start    time.Time // of the history
+	savedFor operation // see returnToStateBefore
 }
 
-func startCluster(t *testing.T, s size) *cluster {
+// newCluster returns a cluster whose replica is stopped. It runs only for a measurement, so that it disturbs no other.
+func newCluster(t *testing.T, s size) *cluster {
 	settings := []string{"mcmp.rate.per_source=0", "archive.max_age=2400h", "archive.max_bytes=16GiB"}
 	c := &cluster{Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: settings}), size: s}
 	c.start = time.Now().Add(-time.Duration(s.days) * 24 * time.Hour).Truncate(time.Hour)
@@ -50,13 +53,28 @@ func startCluster(t *testing.T, s size) *cluster {
 	c.writeSettings("changed", "new.example")
 	c.registerWorkers()
 	e2ekit.Run(t, "config", "apply", filepath.Join(c.Dir, "settings"), "--force", "--addr", c.Replicas[0].Admin)
+	id := c.Status(0).Replicas[0].ID
+	c.StopReplica(0)
 	if s.days > 0 {
-		id := c.Status(0).Replicas[0].ID
-		c.StopReplica(0)
 		c.writeObservations(c.writeEntries(id))
-		c.StartAll()
+		c.StartAll() // so that the history has a start and a shutdown
+		c.StopReplica(0)
 	}
 	return c
+}
+
+// returnToStateBefore makes a change repeatable. The first call saves the state, and later ones restore it.
+func (c *cluster) returnToStateBefore(change operation) {
+	for _, name := range []string{"raft", "archive"} {
+		from := filepath.Join(c.Replicas[0].Dir, name)
+		to := filepath.Join(c.Dir, "saved-"+name)
+		if c.savedFor == change {
+			from, to = to, from
+		}
+		c.Must(os.RemoveAll(to))
+		c.Must(exec.Command("cp", "-a", from, to).Run())
+	}
+	c.savedFor = change
 }
 
 // writeSettings writes a directory of shared settings. The first site gets the further host, if there is one.
@@ -96,9 +114,8 @@ func (c *cluster) registerWorkers() {
 	}
 }
 
-// restart empties the caches of the replica, sends it one request, and returns the ID of that.
-func (c *cluster) restart() (requestID string) {
-	c.StopReplica(0)
+// startWithRequest starts the replica, sends it one request, and returns the ID of that.
+func (c *cluster) startWithRequest() (requestID string) {
 	c.StartReplica(0)
 	r := c.Replicas[0]
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the replica to lead", func() error {

@@ -25,20 +25,34 @@ type cost struct {
 	peakMiB int64         // the resident memory of whichever needed more
 }
 
-// measure runs an operation just after a restart, and checks its result.
+// measure runs an operation, and checks its result.
 func (c *cluster) measure(op operation) cost {
 	text := strings.NewReplacer(
-		"REQUEST", c.restart(),
 		"WORKER", workerOf(0, 0),
 		"HOST", hostOf(0, 0),
 		"START", c.start.Add(time.Hour).UTC().Format(time.RFC3339),
 	).Replace(op.text)
+	var output []byte
+	var used cost
+	var err error
+	if strings.HasPrefix(text, "replay ") { // it only reads files, so a replica would add nothing but its periodic work
+		output, used, err = c.run(append(strings.Fields(text), "--dir", c.Replicas[0].Dir))
+	} else {
+		output, used, err = c.runWithReplica(text)
+	}
+	if err != nil || !bytes.Contains(output, []byte(op.want)) {
+		c.T.Errorf("%s in %s: %v, want %q in:\n%.1000s", text, c.name, err, op.want, e2ekit.Tail(output, 10))
+	}
+	return used
+}
+
+// runWithReplica sends a request or runs a command just after the replica has started, while its caches are empty.
+func (c *cluster) runWithReplica(text string) (output []byte, used cost, err error) {
+	text = strings.ReplaceAll(text, "REQUEST", c.startWithRequest())
+	defer c.StopReplica(0)
 	pid := c.Replicas[0].PID()
 	c.resetPeak(pid)
 	before := c.cpuTimeOf(pid)
-	var used cost
-	var output []byte
-	var err error
 	if target, isRequest := strings.CutPrefix(text, "GET "); isRequest {
 		output, err = c.get(target)
 	} else {
@@ -46,10 +60,7 @@ func (c *cluster) measure(op operation) cost {
 	}
 	used.cpu += c.cpuTimeOf(pid) - before
 	used.peakMiB = max(used.peakMiB, c.peakOf(pid))
-	if err != nil || !bytes.Contains(output, []byte(op.want)) {
-		c.T.Errorf("%s: %v, want %q in:\n%.1000s", text, err, op.want, e2ekit.Tail(output, 10))
-	}
-	return used
+	return output, used, err
 }
 
 func (c *cluster) get(target string) ([]byte, error) {
@@ -68,9 +79,6 @@ func (c *cluster) get(target string) ([]byte, error) {
 
 // run runs a command in the cluster's directory.
 func (c *cluster) run(args []string) ([]byte, cost, error) {
-	if args[0] == "replay" {
-		args = append(args, "--dir", c.Replicas[0].Dir)
-	}
 	cmd := exec.Command(e2ekit.Binary, args...)
 	cmd.Dir = c.Dir
 	cmd.Env = append(cmd.Environ(), "QUORATE_ADDR="+c.Replicas[0].Admin)
