@@ -132,7 +132,7 @@ func checkReadyPath(x *exchange) *local.Response {
 	if c.NotReady != nil {
 		reasons = c.NotReady()
 	}
-	if x.p.shutdown.draining.Load() && len(reasons) == 0 {
+	if x.p.shutdown.stopping.Load() && len(reasons) == 0 {
 		reasons = []string{"stopping"}
 	}
 	if len(reasons) > 0 {

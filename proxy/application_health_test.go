@@ -61,7 +61,7 @@ func TestApplicationProbe(t *testing.T) {
 			want  string
 		}{
 			{fsm.HealthCheck{Path: "/ready?deep"}, "<nil>"},
-			{fsm.HealthCheck{Path: "/ready?deep", Expect: []int{200}}, "GET /ready?deep: status 204"},
+			{fsm.HealthCheck{Path: "/ready?deep", Expect: []int{200}}, "GET /ready?*: status 204"},
 			{fsm.HealthCheck{Path: "/ready?deep", Host: "other.example", Expect: []int{200, 401}}, "<nil>"},
 			{fsm.HealthCheck{Path: "/down"}, "GET /down: status 503"},
 			{fsm.HealthCheck{Path: "/silent?token=hush", Timeout: 50}, "GET /silent?token=*: no response within 50ms"},

@@ -28,6 +28,11 @@ func (p *Proxy) ReleaseListeners() {
 	}
 }
 
+// ExpectsWorker reports whether requests wait, or would wait, for a worker that another process would not expect back.
+func (p *Proxy) ExpectsWorker() bool {
+	return len(p.WaitingRequests()) > 0 || p.undeployed.isAnyMissed(p.cfg.DefaultWait)
+}
+
 // lingerInterval is how often Linger looks for connections that have become idle.
 const lingerInterval = 100 * time.Millisecond
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/http"
 	"testing"
 )
 
@@ -24,6 +25,26 @@ func shareListener(t *testing.T, first *rig) func(*Config) {
 		c.Listeners[0].Listener.Close()
 		c.Listeners[0].Listener = shared
 		c.Paused = true
+	}
+}
+
+// A front end's health check can use a connection that the old process has accepted.
+func TestReplacedProxyIsStillReady(t *testing.T) {
+	old := startProxy(t, func(c *Config) {
+		c.ReadyPath = "/ready"
+		c.NotReady = func() []string { return nil }
+	})
+	c := dial(t, old.addr)
+	c.send("GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	first, err := http.ReadResponse(c.r, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	io.Copy(io.Discard, first.Body)
+	old.ReleaseListeners()
+	c.send("GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	if second, err := http.ReadResponse(c.r, nil); err != nil || second.StatusCode != http.StatusOK || !second.Close {
+		t.Errorf("got %+v and %v", second, err)
 	}
 }
 

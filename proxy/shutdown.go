@@ -13,8 +13,9 @@ import (
 
 // shutdownState is the progress of Run and Drain, which connections and requests poll.
 type shutdownState struct {
-	running   atomic.Bool // Run is in progress
-	draining  atomic.Bool
+	running   atomic.Bool               // Run is in progress
+	draining  atomic.Bool               // keep-alive is disabled
+	stopping  atomic.Bool               // Drain has been called
 	closing   atomic.Bool               // Drain has told the listeners to empty their queues and close
 	released  atomic.Bool               // the listeners belong to another process; see ReleaseListeners
 	graceOver atomic.Bool               // Drain's grace period for idle connections is over
@@ -54,6 +55,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		p.shutdown.deadline.Store(&deadline)
 	}
+	p.shutdown.stopping.Store(true)
 	p.shutdown.draining.Store(true)
 	idleGrace := p.shutdown.idleGrace
 	if p.serveUntilHandover(ctx) {

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
@@ -127,7 +128,7 @@ func TestRestartInPlaceDropsNothing(t *testing.T) {
 	for _, pid := range replaced {
 		awaitExit(t, pid)
 	}
-	c.WantOutput("events --since 1h", 0, "restarted in place")
+	c.WantOutput("events --since 1h", 0, "restart in place")
 }
 
 func TestStopAfterARestartEndsAllProcesses(t *testing.T) {
@@ -221,6 +222,10 @@ func TestFailedRestartKeepsTheReplica(t *testing.T) {
 		awaitRequests(loads)
 	}
 
+	c.WriteFile(r.File, strings.Replace(string(valid), r.Dir, r.Dir+"-new", 1))
+	c.WantOutput("restart", 1, "does not have this replica's data")
+	c.WriteFile(r.File, string(valid))
+
 	// With this secret, neither process could return to the cluster.
 	secret, err := os.ReadFile(c.Secret)
 	c.Must(err)
@@ -263,4 +268,54 @@ func TestStopDuringARestartIsGraceful(t *testing.T) {
 	if len(c.LogLines(0, "stopped")) != 1 {
 		t.Errorf("the log ends with %s", r.Said(1))
 	}
+}
+
+func TestReplacedProcessObeysALaterHold(t *testing.T) {
+	t.Parallel()
+	c, _, _ := e2ekit.StartStandalone(t)
+	r := c.Replicas[0]
+	startEchoWorker(c, "w1")
+
+	// The old process keeps a connection on which a request has begun.
+	conn, err := net.Dial("tcp", r.Traffic)
+	c.Must(err)
+	defer conn.Close()
+	fmt.Fprint(conn, "GET /chat/ HTTP/1.1\r\nHost: localhost\r\n")
+	c.Must(echo(openEchoSocket(c, r))) // it was accepted later
+	c.Must(r.RestartInPlace())
+	c.WantOutput("hold w1", 0)
+	c.WantOutput("drain w1 --idle 0s --timeout 1s", 1, "1 request in flight")
+	fmt.Fprint(conn, "\r\n")
+	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("got %+v and %v", response, err)
+	}
+}
+
+func TestRestartWaitsForAWorkerThatIsExpectedBack(t *testing.T) {
+	t.Parallel()
+	c, _, _ := e2ekit.StartStandalone(t)
+	r := c.Replicas[0]
+	startEchoWorker(c, "w1")
+	_, _, err := e2ekit.Get(r.Traffic, "/chat/", "") // only an application with users is expected back
+	c.Must(err)
+	e2ekit.MustSendMCMP(t, r.MCMP, "REMOVE-APP", "/*", "JVMRoute=w1")
+	restarted := make(chan error, 1)
+	go func() { restarted <- r.RestartInPlace() }()
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the new process", func() error {
+		if len(c.LogLines(0, "starting")) < 2 {
+			return fmt.Errorf("the log ends with %s", r.Said(1))
+		}
+		return nil
+	})
+	status := make(chan int, 1)
+	go func() {
+		got, _, _ := e2ekit.Get(r.Traffic, "/chat/", "")
+		status <- got
+	}()
+	e2ekit.AwaitCLI(t, c, "requests --in-flight", 0, "/chat/")
+	startEchoWorker(c, "w1")
+	if got := <-status; got != http.StatusOK {
+		t.Errorf("the waiting request got %d", got)
+	}
+	c.Must(<-restarted)
 }

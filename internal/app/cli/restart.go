@@ -16,8 +16,8 @@ import (
 
 const (
 	restartPollInterval = 100 * time.Millisecond
-	// restartTimeout exceeds the replica's own limits for both steps of a restart.
-	restartTimeout = 7 * time.Minute
+	// restartTimeout exceeds the replica's own limits for the steps of a restart.
+	restartTimeout = 8 * time.Minute
 	// maxRestartSilence is how long the admin port can refuse connections before the replica counts as gone.
 	maxRestartSilence = 10 * time.Second
 )

@@ -10,7 +10,7 @@
 //	             ◄──────────────────────  Ready      it has caught up, but accepts no clients yet
 //	TakeOver     ──────────────────────►             the predecessor accepts no more
 //	InFlight     ──────────────────────►             repeated from Start until the predecessor exits
-//	             ◄──────────────────────  ReopenLogs, DrainAddress or Stop
+//	             ◄──────────────────────  State, ReopenLogs, DrainAddress or Stop
 //
 // The two can be different releases, so fields keep their names and meanings.
 package handover
@@ -38,6 +38,7 @@ type Message struct {
 	Prepared     bool          `json:"prepared,omitempty"`
 	Ready        *Ready        `json:"ready,omitempty"`
 	Failure      string        `json:"failure,omitempty"` // instead of Prepared or Ready
+	State        *State        `json:"state,omitempty"`
 	ReopenLogs   bool          `json:"reopen_logs,omitempty"`
 	DrainAddress *DrainAddress `json:"drain_address,omitempty"`
 	Stop         bool          `json:"stop,omitempty"`
@@ -45,9 +46,11 @@ type Message struct {
 
 // Start describes the predecessor at the time when it has given up the data directory.
 type Start struct {
-	Restart  admin.Restart `json:"restart"`
-	InFlight []route.Use   `json:"in_flight"`
-	NotReady []string      `json:"not_ready"`
+	Restart   admin.Restart `json:"restart"`
+	ReplicaID string        `json:"replica_id"`
+	Index     uint64        `json:"index"` // of the state with which it routes
+	InFlight  []route.Use   `json:"in_flight"`
+	NotReady  []string      `json:"not_ready"`
 	// A successor has failed unless it becomes ready and finds a leader, as far as these fields demand.
 	MustBeReady    bool `json:"must_be_ready"`
 	MustHaveLeader bool `json:"must_have_leader"`
@@ -62,6 +65,12 @@ type Ready struct {
 type TakeOver struct {
 	Restart     admin.Restart `json:"restart"`
 	FloatingIPs []netip.Addr  `json:"floating_ips"` // those that are configured on this host
+}
+
+// State is a later state for the requests that the predecessor still routes.
+type State struct {
+	Index    uint64 `json:"index"`
+	Snapshot []byte `json:"snapshot"`
 }
 
 // DrainAddress repeats a step of a floating IP address's move for the predecessor's connections.

@@ -105,7 +105,7 @@ func (s *Successor) Abandon(cause error) error {
 		}
 	}
 	if errors.Is(cause, ErrEnded) {
-		return fmt.Errorf("the new process has ended%s; its output is in the replica's standard error", status)
+		return fmt.Errorf("the new process has ended%s; see the replica's standard error, and check that the program is quorate 0.9.0 or later", status)
 	}
 	return cause
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,13 +10,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // In the second step of a restart, the old process stops everything that only one process can have, such
-// as Raft. It keeps serving clients with its last routing table, and keeps its floating IP addresses, until
+// as Raft. It keeps serving clients with the state that the successor sends, and keeps its floating IP addresses, until
 // the successor is ready.
 //
 // Components cannot be opened twice. If the successor fails, a second Server of the old process therefore
@@ -30,7 +32,7 @@ const (
 	reopenInterval = time.Second
 )
 
-var errRestart = errors.New("restarted in place")
+var errRestart = errors.New("restart in place")
 
 // handOver passes the replica to next, or back to this process, and serves the remaining requests. It
 // closes sockets, which are duplicates of the listeners.
@@ -84,7 +86,14 @@ func (s *Server) freeze() handover.Start {
 	notReady := s.notReady()
 	s.floating.frozen.Store(new(s.floatingCluster()))
 	s.frozenReadiness.Store(&notReady)
-	return handover.Start{Restart: s.restarts.Last(), NotReady: notReady, MustBeReady: len(notReady) == 0, MustHaveLeader: s.replica.HasLeader()}
+	return handover.Start{
+		Restart:        s.restarts.Last(),
+		ReplicaID:      s.replica.ID(),
+		Index:          s.routedIndex(),
+		NotReady:       notReady,
+		MustBeReady:    len(notReady) == 0,
+		MustHaveLeader: s.replica.HasLeader(),
+	}
 }
 
 // stopControlPlane frees the data directory and the gossip port.
@@ -109,9 +118,11 @@ func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start 
 	defer cancel()
 	reporting.Go(func() { s.reportInFlight(ctx, link) })
 	for {
-		if m, err := link.Receive(ctx); err != nil || m.Ready != nil {
+		m, err := link.Receive(ctx)
+		if err != nil || m.Ready != nil {
 			return m.Ready, err
 		}
+		s.obey(m)
 	}
 }
 
@@ -203,15 +214,27 @@ func (s *Server) stopTraffic(t tasks) {
 func (s *Server) obeySuccessor(ctx context.Context, link *handover.Link, stop func()) {
 	defer stop()
 	for {
-		switch m, err := link.Receive(ctx); {
-		case err != nil:
+		m, err := link.Receive(ctx)
+		if err != nil {
 			return
-		case m.Stop:
-			stop()
-		case m.ReopenLogs:
-			_ = s.reloader.reopenLogs() // it logs a failure
-		case m.DrainAddress != nil:
-			s.drainAddress(*m.DrainAddress)
 		}
+		if m.Stop {
+			stop()
+		}
+		s.obey(m)
+	}
+}
+
+func (s *Server) obey(m handover.Message) {
+	switch {
+	case m.State != nil:
+		// A later release's state can be unreadable, and the current one is then the best there is.
+		if state, err := fsm.ReadSnapshot(bytes.NewReader(m.State.Snapshot)); err == nil {
+			s.proxy.Reset(m.State.Index, state)
+		}
+	case m.ReopenLogs:
+		_ = s.reloader.reopenLogs() // it logs a failure
+	case m.DrainAddress != nil:
+		s.drainAddress(*m.DrainAddress)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // A restart replaces the process without closing a listener. This file has its first step, in which the
@@ -21,6 +23,10 @@ import (
 
 // prepareTimeout is how long a new process has to load its configuration.
 const prepareTimeout = 30 * time.Second
+
+// maxOutageWait is how long a restart is put off while requests wait for a worker, whose return only the
+// running process expects.
+const maxOutageWait = time.Minute
 
 // restartingStatus is what `systemctl status` shows during a restart.
 const restartingStatus = "Restarting in place"
@@ -95,7 +101,7 @@ func (r *restarter) Begin() (admin.Restart, error) {
 // fail records and returns the failure of the current restart.
 func (r *restarter) fail(cause error) admin.Restart {
 	r.s.log.Error("restart failed", "error", cause, "advice", "this process keeps running; correct the cause, and restart again")
-	return admin.Restart{State: admin.RestartFailed, Started: r.Last().Started, Error: cause.Error()}
+	return admin.Restart{State: admin.RestartFailed, Started: r.Last().Started, Error: strings.ReplaceAll(cause.Error(), "\n", "; ")}
 }
 
 // Run prepares a successor for each request, until ctx is canceled.
@@ -132,6 +138,11 @@ func (r *restarter) prepare(ctx context.Context) error {
 	defer cancel()
 	if _, err := next.Receive(limited); err != nil {
 		return next.Abandon(err)
+	}
+	for began := time.Now(); s.proxy.ExpectsWorker() && time.Since(began) < maxOutageWait; {
+		if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
+			break
+		}
 	}
 	select {
 	case r.prepared <- next:

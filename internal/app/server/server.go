@@ -289,7 +289,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openDeadWorkers, s.openSessionApplications, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.checkSameReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openDeadWorkers, s.openSessionApplications, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

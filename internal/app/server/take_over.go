@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -23,6 +24,10 @@ const (
 	healthyTimeout = 30 * time.Second
 	// catchUpPatience is how long it waits if the predecessor was not healthy either.
 	catchUpPatience = 5 * time.Second
+
+	// sharingTime outlasts the predecessor's keep-alive connections.
+	sharingTime     = 10 * time.Second
+	sharingInterval = 10 * time.Millisecond
 )
 
 // A takeover is a replica's connection to the process that it has replaced. Its methods do nothing without one.
@@ -95,6 +100,7 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 	}
 	orders := make(chan *handover.TakeOver, 2)
 	t.traffic.run("predecessor", func(ctx context.Context) error { return s.followPredecessor(ctx, orders) })
+	t.control.run("state for the predecessor", s.shareState)
 	if err := s.awaitHealth(ctx, t); err != nil {
 		return err
 	}
@@ -115,6 +121,39 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 	s.predecessorReadiness.Store(nil)
 	s.supervisor.SetMuted(false)
 	return nil
+}
+
+// shareState sends each new state to the predecessor, until that routes no more requests. It returns when ctx is canceled.
+func (s *Server) shareState(ctx context.Context) error {
+	sent := s.takeover.start.Index
+	for serving := time.Now(); time.Since(serving) < sharingTime; {
+		began := time.Now()
+		if s.predecessorReadiness.Load() != nil {
+			serving = began
+		}
+		if current := s.replica.State(); s.catchUp.isDone() && current.Index > sent {
+			var snapshot bytes.Buffer
+			if err := current.State.WriteSnapshot(&snapshot); err != nil {
+				return err
+			}
+			s.takeover.Send(handover.Message{State: &handover.State{Index: current.Index, Snapshot: snapshot.Bytes()}})
+			sent = current.Index
+		}
+		// A large state is sent less often.
+		if err := syncutil.Sleep(ctx, max(sharingInterval, 20*time.Since(began))); err != nil {
+			return err
+		}
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// checkSameReplica returns an error unless the data directory is that of the predecessor.
+func (s *Server) checkSameReplica() error {
+	if s.takeover.Predecessor == nil || s.replica.ID() == s.takeover.start.ReplicaID {
+		return nil
+	}
+	return fmt.Errorf("replica.data_dir: %s does not have this replica's data; to move it, stop the replica first", s.cfg.Replica.DataDir)
 }
 
 // awaitHealth waits until this replica is ready and has a leader.
