@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 	"go.yaml.in/yaml/v3"
 )
@@ -136,6 +137,11 @@ func (l *loader) admitSections(path string, list *yaml.Node) bool {
 		l.fail(at, path, fmt.Sprintf("%d items", len(list.Content)),
 			fmt.Sprintf("the configuration exceeds the limit of %d rules, workers, listeners and certificates in total", maxSections),
 			"shared.rules alone is limited to 10000 rules")
+		return false
+	}
+	if l.sent && path == "shared.rules" && len(list.Content) > fsm.MaxRules { // otherwise the cluster finds that, much later
+		l.fail(l.lineOf(list), path, fmt.Sprintf("%d items", len(list.Content)), fmt.Sprintf("exceeds the limit of %d rules", fsm.MaxRules),
+			"merge rules that differ only in their hosts")
 		return false
 	}
 	l.size.sections += len(list.Content)

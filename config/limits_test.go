@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // numbered formats each number from 0 to n-1 with the format string, and joins the results with
@@ -57,6 +59,10 @@ func TestAnchorLimits(t *testing.T) {
 func TestSectionLimit(t *testing.T) {
 	_, err := LoadSent("q.yaml", repeatedRule("&a {action: reject}", "*a", maxSections))
 	if want := "q.yaml:3: shared.rules: 50001 items: the configuration exceeds the limit of 50000 rules"; !strings.HasPrefix(fmt.Sprint(err), want) {
+		t.Errorf("%.400v, want %q", err, want)
+	}
+	_, err = LoadSent("q.yaml", repeatedRule("&a {action: reject}", "*a", fsm.MaxRules))
+	if want := "q.yaml:3: shared.rules: 10001 items: exceeds the limit of 10000 rules"; !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("%.400v, want %q", err, want)
 	}
 }
