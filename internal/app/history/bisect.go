@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -61,8 +62,8 @@ type Search struct {
 
 // Bisect finds the log entry or the observation that made a condition true.
 //
-// In a long history it first samples nine evenly spaced states. If the condition has become true in one of
-// them, it runs a binary search between that sample and the previous one. Otherwise it replays
+// In a long history it replays the start, and then samples nine evenly spaced states. If the condition has
+// become true in one of them, it runs a binary search between that sample and the previous one. Otherwise it replays
 // every entry and observation, because the condition may have been true only briefly.
 //
 // If entries are missing, the search starts after the last gap.
@@ -97,6 +98,9 @@ const linearScanLimit = 1 << 14
 func (b *bisection) run(ctx context.Context) (*Found, error) {
 	if b.Last-b.First <= linearScanLimit {
 		return b.scan(ctx)
+	}
+	if found, err := b.scanUntil(ctx, b.First+linearScanLimit); found != nil || err != nil {
+		return found, err
 	}
 	const parts = 8
 	var no, yes, until uint64
@@ -164,6 +168,11 @@ func (b *bisection) holdsAt(ctx context.Context, index uint64) (bool, error) {
 
 // scan replays the entries and observations in order until the condition becomes true.
 func (b *bisection) scan(ctx context.Context) (*Found, error) {
+	return b.scanUntil(ctx, math.MaxUint64)
+}
+
+// scanUntil is like scan, but returns neither a result nor an error if it reaches the entry at limit.
+func (b *bisection) scanUntil(ctx context.Context, limit uint64) (*Found, error) {
 	seen, start, err := b.countsAt(b.First)
 	if err != nil {
 		return nil, err
@@ -186,6 +195,9 @@ func (b *bisection) scan(ctx context.Context) (*Found, error) {
 	for item, err := range Merge(b.a.Records(b.First+1, b.Last), b.observations.Changes(start.Add(time.Millisecond), b.Until)) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
+		}
+		if item.Record.Index >= limit {
+			return nil, nil
 		}
 		if e := item.Observation; e != nil {
 			seen.observe(b.observations.After(e))

@@ -128,12 +128,12 @@ func describeSearch(t *testing.T, dir, when string, s Search) string {
 
 // The samples are 4,096 entries apart, so a search takes 9 samples, 12 halvings and a scan of 2 states.
 func TestBisectSamplesALongHistory(t *testing.T) {
-	const last = 1 + 8*4096
+	const last = 1 + 8*linearScanLimit
 	p := historytest.New(t)
 	p.Add(1, "20:00:00", historytest.Config("w1", "", "http://10.0.0.1:80"), historytest.Load("w1", 10))
-	p.Add(6000, "20:01:00", historytest.Load("w1", 20))
-	p.Add(14000, "20:02:00", historytest.Load("w1", 10))
-	p.Add(22000, "20:03:00", historytest.Load("w1", 30))
+	p.Add(24000, "20:01:00", historytest.Load("w1", 20))
+	p.Add(56000, "20:02:00", historytest.Load("w1", 10))
+	p.Add(88000, "20:03:00", historytest.Load("w1", 30))
 	p.Add(last, "20:04:00", historytest.Load("w1", 40))
 	dir := p.Close()
 	falseAgain := func(index int) string {
@@ -144,17 +144,19 @@ func TestBisectSamplesALongHistory(t *testing.T) {
 		needsChange bool
 		want        string
 	}{
-		{">= 30", false, "first true at 22000, 20:03:00 UTC: STATUS w1 load 10 -> 30 (23 steps)"},
-		{"!= 10", false, "first true at 6000, 20:01:00 UTC: STATUS w1 load 10 -> 20 (23 steps)" + falseAgain(16385)},
-		{"== 10", false, "already true at the start of the range, at 1 (2 steps)"},
-		{"== 10", true, "first true at 14000, 20:02:00 UTC: STATUS w1 load 20 -> 10 (23 steps)" + falseAgain(24577)},
-		{"> 0", true, "already true at the start of the range, at 1 (14 steps)"},
-		{"< 30", true, "true only at the start of the history; never true from 22000 to 32769; " +
+		{">= 30", false, "first true at 88000, 20:03:00 UTC: STATUS w1 load 10 -> 30 (26 steps)"},
+		{"!= 10", false, "first true at 24000, 20:01:00 UTC: STATUS w1 load 10 -> 20 (26 steps)" + falseAgain(65537)},
+		{"== 10", false, "already true at the start of the range, at 1 (1 step)"},
+		{"== 10", true, "first true at 56000, 20:02:00 UTC: STATUS w1 load 20 -> 10 (26 steps)" + falseAgain(98305)},
+		{"> 0", true, "already true at the start of the range, at 1 (15 steps)"},
+		{"< 30", true, "true only at the start of the history; never true from 88000 to 131073; " +
 			"no replica was observing for some of that time, so crashes may be missing"},
 	} {
 		got := describeSearch(t, dir, `worker("w1").load `+c.load, Search{First: 1, Last: last, NeedsChange: c.needsChange})
 		wantEqual(t, c.load, got, c.want)
 	}
+	early := describeSearch(t, dir, `worker("w1").load == 10`, Search{First: 55000, Last: last})
+	wantEqual(t, "an early match", early, "first true at 56000, 20:02:00 UTC: STATUS w1 load 20 -> 10 (2 steps)")
 }
 
 func TestBisectFindsTheCausingObservation(t *testing.T) {
