@@ -51,12 +51,22 @@ kill*) : >$dir/signaled ;;
 esac`
 }
 
+// slowService is a fakeService whose restart takes more polls than the script waits for a first reaction.
+const slowService = `polls=0
+[ ! -e $dir/polls ] || read -r polls <$dir/polls
+echo $((polls + 1)) >$dir/polls
+case $* in
+*MainPID*) [ $polls -lt 100 ] && echo 10 || echo 11 ;;
+*StatusText*) echo Restarting in place ;;
+esac`
+
 func TestUpgradeRestartsInPlace(t *testing.T) {
 	for name, c := range map[string]struct {
 		systemctl, policy        string
 		signals, restarts, fails bool
 	}{
 		"success":         {systemctl: fakeService("11", "Healthy"), signals: true},
+		"slow success":    {systemctl: slowService, signals: true},
 		"failure":         {systemctl: fakeService("10", "Restart failed at 02:00: cause"), signals: true, fails: true},
 		"earlier release": {systemctl: fakeService("10", "Restart failed at 01:00"), signals: true, restarts: true},
 		"not running":     {systemctl: `[ "$1" != is-active ]`},

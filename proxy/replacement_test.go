@@ -60,12 +60,18 @@ func TestReplacedProxyKeepsOnlyItsStreams(t *testing.T) {
 	idle.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	expectBytes(t, idle.r, []byte("HTTP/1.1 200"))
 
-	// A client that connects between the two waits in the listener's queue.
+	// Clients that connect between the two wait in the listener's queue, which keeps its length.
 	old.ReleaseListeners()
-	early := dial(t, old.addr)
-	early.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	var early []*rawClient
+	for range 20 {
+		c := dial(t, old.addr)
+		c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		early = append(early, c)
+	}
 	next.Resume()
-	expectBytes(t, early.r, []byte("HTTP/1.1 200"))
+	for _, c := range early {
+		expectBytes(t, c.r, []byte("HTTP/1.1 200"))
+	}
 	old.get("/").want(t, 200, "new")
 
 	lingered, end := context.WithCancel(t.Context())

@@ -319,3 +319,19 @@ func TestRestartWaitsForAWorkerThatIsExpectedBack(t *testing.T) {
 	}
 	c.Must(<-restarted)
 }
+
+func TestSuccessorThatFindsNoLeaderIsAbandoned(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	c.ExpectedError = "is not ready after"
+	r := c.Replicas[0]
+	startEchoWorker(c, "w1")
+	text, err := os.ReadFile(r.File)
+	c.Must(err)
+	c.WriteFile(c.Secret+"-other", e2ekit.Run(t, "secret"))
+	c.WriteFile(r.File, strings.Replace(string(text), c.Secret, c.Secret+"-other", 1))
+	load := loadgen.Start(t, loadgen.Config{Targets: []string{r.Traffic}, Clients: 2, Rate: 20, Visit: loadgen.Get("/chat/")})
+	c.WantOutput("restart", 1, "no leader", "keeps running")
+	c.AwaitHealthy(0, 1, 2)
+	load.Stop()
+}

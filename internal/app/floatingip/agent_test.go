@@ -47,8 +47,8 @@ func TestRestartInPlaceMovesNoAddress(t *testing.T) {
 			s.expect(2*lifetime, lb1)
 		}
 		s.expectRecord(lb1, 1)
-		if lb1.aborted > 0 {
-			t.Error("connections were reset")
+		if lb1.aborted > 0 || lb1.removals > 0 {
+			t.Errorf("%d resets of connections, and %d removals of the address", lb1.aborted, lb1.removals)
 		}
 	})
 }

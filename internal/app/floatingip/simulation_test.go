@@ -58,7 +58,8 @@ type host struct {
 	inbox                               []packet
 	blocked                             []netip.Addr
 	busyUntil                           time.Time // when its one client connection closes
-	aborted                             int       // how often that connection was reset
+	removals                            int
+	aborted                             int // how often that connection was reset
 }
 
 func startSimulation(t *testing.T, ips ...netip.Addr) *simulation {
@@ -248,8 +249,11 @@ func (h *host) setExpiry(ip netip.Addr, expiry time.Time) error {
 	return nil
 }
 
-func (h *host) add(_ link, ip netip.Addr) error    { return h.setExpiry(ip, time.Now().Add(lifetime)) }
-func (h *host) remove(_ link, ip netip.Addr) error { return h.setExpiry(ip, time.Time{}) }
+func (h *host) add(_ link, ip netip.Addr) error { return h.setExpiry(ip, time.Now().Add(lifetime)) }
+func (h *host) remove(_ link, ip netip.Addr) error {
+	h.s.do(func() { h.removals++ })
+	return h.setExpiry(ip, time.Time{})
+}
 
 func (h *host) send(_ link, p packet) error {
 	p.sender = h.mac
