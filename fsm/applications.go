@@ -19,7 +19,7 @@ type Application struct {
 	HealthCheck      HealthCheck
 	OutlierDetection bool
 	SlowStart        int64
-	LeastRequests    bool // true if balancing is "least_requests" instead of "round_robin"
+	LeastRequests    bool // true if balancing is "least_requests"
 	SessionTimeout   int64
 	Rollout          RolloutPlan // the defaults for its rollouts; requires schema version 5
 	SessionCookie    string      // name of the affinity cookie, or ""; requires schema version 5
@@ -31,6 +31,7 @@ type Application struct {
 	IgnoresZones     bool        // true if locality is "off"; requires schema version 6
 	CookieDomain     string      // Domain attribute of the affinity cookie, in lower case, or ""; requires schema version 9
 	WaitWorker       *int        // seconds; nil if the shared setting or the balancer decides; requires schema version 10
+	IgnoresLag       bool        // true if balancing is "round_robin"; requires schema version 10
 }
 
 // The values of Application.Protocol.
@@ -131,6 +132,7 @@ var applicationFields = fieldTable[Application]{
 				sinceSchema(10, fieldTable[Application]{
 					newField("wait_worker", func(a *Application) **int { return &a.WaitWorker }, autoIntCodec, nil,
 						validator(badApplication, func(v *int) bool { return v == nil || *v >= 0 })),
+					newField("ignores_lag", func(a *Application) *bool { return &a.IgnoresLag }, boolCodec, false, nil),
 				}),
 			}),
 		}),

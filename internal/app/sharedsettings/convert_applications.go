@@ -18,6 +18,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		OutlierDetection: a.OutlierDetection,
 		SlowStart:        a.SlowStart.Milliseconds(),
 		LeastRequests:    a.Balancing == "least_requests",
+		IgnoresLag:       a.Balancing == "round_robin",
 		IgnoresZones:     a.Locality == "off",
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
 		SessionCookie:    a.AffinityCookie,
@@ -58,7 +59,7 @@ func applicationInFile(a fsm.Application) config.Application {
 		MinWorkers:       a.MinWorkers,
 		OutlierDetection: a.OutlierDetection,
 		SlowStart:        time.Duration(a.SlowStart) * time.Millisecond,
-		Balancing:        "round_robin",
+		Balancing:        "auto",
 		Locality:         "auto",
 		Protocol:         cmp.Or(a.Protocol, "auto"),
 		SessionTimeout:   time.Duration(a.SessionTimeout) * time.Millisecond,
@@ -71,6 +72,9 @@ func applicationInFile(a fsm.Application) config.Application {
 	}
 	if a.IgnoresZones {
 		file.Locality = "off"
+	}
+	if a.IgnoresLag {
+		file.Balancing = "round_robin"
 	}
 	if a.LeastRequests {
 		file.Balancing = "least_requests"

@@ -15,6 +15,7 @@ import (
 type settingsDrift struct {
 	cfg      *config.Config
 	settings *fsm.Settings
+	schema   uint16
 	keys     map[string]string
 }
 
@@ -28,7 +29,7 @@ type Drift struct {
 // Keys returns the shared keys whose value in conf differs from that in the state, each with a
 // description of both values. The caller must not modify the result.
 func (c *Drift) Keys(conf *config.Config, now *fsm.State) map[string]string {
-	keys := c.differentSettings(conf, now.Settings())
+	keys := c.differentSettings(conf, now)
 	if others := c.workers.differences(conf, now); len(others) > 0 {
 		keys = maps.Clone(keys)
 		keys[others[0].Key] = describeDrift(others[0])
@@ -36,11 +37,15 @@ func (c *Drift) Keys(conf *config.Config, now *fsm.State) map[string]string {
 	return keys
 }
 
-func (c *Drift) differentSettings(conf *config.Config, log *fsm.Settings) map[string]string {
-	if last := c.settings.Load(); last != nil && last.cfg == conf && last.settings == log {
+func (c *Drift) differentSettings(conf *config.Config, now *fsm.State) map[string]string {
+	log := now.Settings()
+	if last := c.settings.Load(); last != nil && last.cfg == conf && last.settings == log && last.schema == now.Schema() {
 		return last.keys
 	}
 	own := FromConfig(conf.Shared, conf.Voters())
+	if !now.RoutesExplicitly() {
+		own = InTransition(own)
+	}
 	compared := *log
 	if !conf.Given("shared.rules") {
 		compared.Rules = nil // their difference would be slow to describe, and is not reported
@@ -54,7 +59,7 @@ func (c *Drift) differentSettings(conf *config.Config, log *fsm.Settings) map[st
 			keys[d.Key] = describeDrift(d)
 		}
 	}
-	c.settings.Store(&settingsDrift{conf, log, keys})
+	c.settings.Store(&settingsDrift{conf, log, now.Schema(), keys})
 	return keys
 }
 

@@ -43,9 +43,13 @@ func (b *Bodies) Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm
 	if err := checkMasks(now, next); err != nil {
 		return nil, nil, err
 	}
-	var changes []admin.SettingChange
+	return next, Changes(now, next), nil
+}
+
+// Changes lists the keys whose values differ.
+func Changes(now, next *fsm.Settings) (changes []admin.SettingChange) {
 	for _, d := range settingsDifferences(now, next, fsm.OrdinaryValues) {
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
 	}
-	return next, changes, nil
+	return changes
 }

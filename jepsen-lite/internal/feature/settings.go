@@ -180,5 +180,5 @@ func addTuning(s *Settings) {
 	// Only API uses least_requests. The workers of Shop are never idle, so it could rightly withhold
 	// new sessions from the busiest one for longer than a survey lasts.
 	s.application(API, "hosts: [%s], balancer: %s, min_workers: %s, balancing: %s",
-		Host, DefaultBalancer, s.oneOf("0", "1"), s.oneOf("round_robin", "least_requests"))
+		Host, DefaultBalancer, s.oneOf("0", "1"), s.oneOf("auto", "round_robin", "least_requests"))
 }

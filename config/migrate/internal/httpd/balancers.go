@@ -317,7 +317,7 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 		case "failonstatus", "failontimeout":
 			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
-			method := "round_robin"
+			method := "auto"
 			if strings.EqualFold(v, "bybusyness") {
 				method = "least_requests"
 			}

@@ -80,7 +80,7 @@ var scopedSettings = []scopedSetting{
 	{key: "upstream.health.interval", applies: isProbed},
 	{key: "upstream.health.fails", fallback: "1", applies: isProbed},
 
-	{key: keyBalancing, fallback: "round_robin", applies: isStatic, noGlobal: true, applicationKey: "balancing", encode: result.Scalar},
+	{key: keyBalancing, fallback: "auto", applies: isStatic, noGlobal: true, applicationKey: "balancing", encode: result.Scalar},
 	{key: "shared.max_attempts", applies: canRetry},
 	{key: keyForce, fallback: "false", applies: reachesWorker, derive: forcedAffinity, applicationKey: "failover", encode: failoverNode},
 	{key: "shared.affinity.cookie", fallback: jsessionid, applies: readsRouteCookie, derive: routeCookieName, applicationKey: "route_cookie", encode: result.Scalar},
