@@ -485,3 +485,13 @@ type WaitingRequests struct {
 	Context  string `json:"context"`        // its context path
 	Requests int    `json:"requests"`       // the number of waiting requests
 }
+
+// LaggingContexts returns the paths of the applications that lag on the worker.
+func (w *Worker) LaggingContexts() (paths []string) {
+	for i := range w.Contexts {
+		if c := &w.Contexts[i]; c.Obstacles.Has(eligibility.Lagging) {
+			paths = append(paths, c.Path)
+		}
+	}
+	return paths
+}

@@ -190,7 +190,7 @@ func (k *ajpTransport) sendRequest() *attemptError {
 	x, c := k.x, k.c
 	b := &x.body
 	x.upstreamBufLen = 0
-	k.began = time.Now()
+	k.begin()
 	first := 0
 	if k.stream.Due() {
 		first = min(b.end-b.start, x.tuning.upstream.AJP.packetSize()-ajp.BodyHead)

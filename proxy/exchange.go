@@ -299,6 +299,7 @@ func (x *exchange) serve() {
 		return
 	}
 	x.facts.PartialBody = x.body.present && !x.body.complete
+	x.facts.Now = x.timing.start.UnixNano()
 	x.dispatch.tryWorkers()
 }
 

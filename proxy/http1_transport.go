@@ -163,7 +163,7 @@ func (t *http1Transport) sendRequest() *attemptError {
 	b := &x.body
 	x.upstreamBufLen = 0
 	expecting := x.body.expectsContinue()
-	t.began = x.timing.now()
+	t.begin()
 	var n int
 	if b.isBuffered() {
 		x.out = x.body.appendBuffered(x.out)

@@ -99,7 +99,7 @@ func (t *http2Transport) isResent() bool { return t.x.attempt.closed > 0 || t.x.
 
 func (t *http2Transport) sendRequest() *attemptError {
 	x, b := t.x, &t.x.body
-	t.began = x.timing.now()
+	t.begin()
 	if t.stream, t.since = t.conn.Open(t.block, !b.present), t.began; t.stream == nil {
 		return t.classifyError(http2.ErrRefused)
 	}

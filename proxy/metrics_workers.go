@@ -44,7 +44,7 @@ func (p *Proxy) collectWorkerMetrics(ch chan<- prometheus.Metric) {
 }
 
 var (
-	workerGauges   = [...]*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descSaturated, descPoolQueue}
+	workerGauges   = [...]*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descLagging, descSaturated, descPoolQueue}
 	workerCounters = [...]*prometheus.Desc{descNoConnect, descPoolTimeouts, descSelected}
 )
 
@@ -60,17 +60,20 @@ type workerSample struct {
 
 func (p *Proxy) sampleWorker(n *route.Node) workerSample {
 	t := p.workers.target(n)
-	var up, saturated float64
+	var up, lagging, saturated float64
 	table, record := p.table.Load(), n.Record()
 	if table.ObstaclesOn(table.State(), record).AnyAvailable(record) {
 		up = 1
+	}
+	if table.Lags(n) {
+		lagging = 1
 	}
 	if !p.workers.checkSaturation(t, time.Now()).IsZero() {
 		saturated = 1
 	}
 	s := workerSample{
 		label:     tally.Label(n.Route),
-		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), saturated, float64(t.slots.Len())},
+		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), lagging, saturated, float64(t.slots.Len())},
 		counters:  [...]uint64{t.health.ConnectFailures(), t.saturation.timeouts.Load(), n.Elected()},
 		responses: t.responses.Load(),
 		seconds:   t.durationSum.Seconds(t.duration.Load),

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -36,6 +37,9 @@ type workerApp struct {
 func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
 	return workerApp{c, c.Obstacles.IsAvailable(), w.SlowStart[c.Path]}
 }
+
+// Lags reports whether new sessions avoid the application on this worker.
+func (a workerApp) Lags() bool { return a.Obstacles.Has(eligibility.Lagging) }
 
 // enabled is the status of a context that accepts all requests.
 const enabled = "ENABLED"
@@ -115,7 +119,7 @@ func (r *workerRow) setGrade() {
 	switch {
 	case slices.Contains([]string{"down", "unreachable", statusRefused}, r.Status):
 		r.grade = 0
-	case isServing && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil:
+	case isServing && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil && r.LaggingContexts() == nil:
 		r.grade = 2
 	default:
 		r.grade = 1

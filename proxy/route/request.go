@@ -21,6 +21,8 @@ type Request struct {
 
 	PartialBody bool // the request body has not arrived completely
 
+	Now int64 // the time of the request in Unix ns; if it is 0, selection ignores response times
+
 	Disclosure fsm.Disclosure // how much of the rules' values Explain shows
 
 	// Inputs for matching shared.rules.

@@ -14,6 +14,7 @@ import (
 //   - A name that nobody lists reaches all workers, and every claimed alias is listed.
 //   - A balancer that a rule names also gets other requests, unless the rule reserves it for some clients.
 //   - The settings of all matching rules apply, and only the balancer that has the URL determines the access rules.
+//   - New sessions do not avoid a worker that lags.
 //
 // The code for that is in the files named transition*.go, and behind rules.Set.InTransition. It can be deleted when
 // a rolling upgrade from 0.8.0 is no longer supported.

@@ -261,6 +261,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		if len(w.SlowStart) > 0 {
 			t.Note(slowStartNote(w.SlowStart))
 		}
+		if paths := w.LaggingContexts(); len(paths) > 0 {
+			t.Note("lags, and gets fewer new sessions for " + textfmt.Some(paths, 3))
+		}
 		if names := heldContexts(w); len(names) > 0 {
 			t.Note(textfmt.Some(names, 3))
 		}

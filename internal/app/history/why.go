@@ -64,6 +64,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	}
 	facts = in.Headers.(interface{ Facts() route.Request }).Facts() // a trusted proxy can report another client
 	facts.Disclosure = q.Disclosure
+	facts.Now = now.UnixNano()
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {
 		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})

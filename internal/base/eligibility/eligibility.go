@@ -34,6 +34,7 @@ const (
 	Ejected
 	Slow
 	Standby
+	Lagging
 )
 
 // Replicated holds the obstacles that follow from the replicated state. Each replica observes the others.
@@ -90,6 +91,7 @@ var definitions = []struct {
 	{Ejected, "ejected", "the application is ejected as an outlier"},
 	{Slow, "slow", "the worker responds slowly to health checks"},
 	{Standby, "standby", "the worker has a load factor or weight of 0"},
+	{Lagging, "lagging", "the application responds much more slowly than on other workers, and receives fewer new sessions"},
 }
 
 // WhyNot describes the most important obstacle that makes the answer to a question false, or returns "".

@@ -8,8 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/loadgen"
 )
 
 // expectCLI runs a command against the first replica, and checks its exit code and output.
@@ -109,4 +112,33 @@ func TestSlowStartSurvivesReplicaRestart(t *testing.T) {
 	expectCLI(c, 0, "slow start: /shop at ", "workers")
 	expectCLI(c, 0, "; slow start at ", "why", "http://localhost/shop/")
 	expectCLI(c, 0, "least requests: ", "why", "http://localhost/shop/")
+}
+
+func TestLaggingWorkerIsAvoidedAndShown(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("w1", "/shop")
+	slow := e2ekit.NewWorker(t, localcluster.WorkerConfig{
+		Name: "w2", Contexts: []string{"/shop"}, Balancers: []string{c.Replicas[0].MCMP},
+		Arrived: func(*http.Request) func() { time.Sleep(300 * time.Millisecond); return func() {} },
+	})
+	slow.Register()
+	c.AwaitWorkersUp("w1", "w2")
+	load := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Rate: 100, Visit: loadgen.Get("/shop/plain")})
+	load.WaitUntil("w2 to lose its share", func(list loadgen.Records) bool {
+		return len(list) > 200 && list[len(list)-200:].ShareOf("w2") < 0.03
+	})
+	expectCLI(c, 0, "lags, and gets fewer new sessions for /shop", "workers")
+	expectCLI(c, 0, "the application responds much more slowly", "why", "http://localhost/shop/")
+	for route, want := range map[string]float64{"w1": 0, "w2": 1} {
+		if got := c.Metric(0, "quorate_worker_lagging", `worker="`+route+`"`); got != want {
+			t.Errorf("quorate_worker_lagging of %s = %v", route, got)
+		}
+	}
+
+	configureShop(c, "balancing: round_robin")
+	load.WaitUntil("w2 to regain its share", func(list loadgen.Records) bool {
+		return list[len(list)-200:].ShareOf("w2") > 0.4
+	})
+	load.Stop()
 }

@@ -1,0 +1,327 @@
+package route
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/eligibility"
+)
+
+var (
+	fourEqual    = []int{100, 100, 100, 100}
+	unequalLoads = []int{100, 50, 10}
+)
+
+// laggingWorkers returns the workers that have the obstacle Lagging.
+func (s *simulation) laggingWorkers() (routes []string) {
+	for d := range s.table.Deployments() {
+		if d.Context.obstacles().Has(eligibility.Lagging) {
+			routes = append(routes, d.Node.Route)
+		}
+	}
+	slices.Sort(routes)
+	return routes
+}
+
+func TestNewSessionsAvoidASlowWorkerUntilItRecovers(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, 4*time.Second)
+		s.run(80, time.Minute)
+		s.wantShare(t, 1, 0.1, 0.9)
+		s.wantShare(t, 2, 30, 37) // the next worker does not get all of the turns
+		if got := s.laggingWorkers(); s.p99() > 80*time.Millisecond || !slices.Equal(got, []string{"w1"}) {
+			t.Errorf("p99 is %s, and %v lag", s.p99(), got)
+		}
+		s.slowDown(1)
+		s.run(80, 30*time.Second)
+		s.run(80, 10*time.Second)
+		s.wantSharesByLoad(t, fourEqual)
+		if got := s.laggingWorkers(); got != nil {
+			t.Errorf("%v lag after the recovery", got)
+		}
+	})
+}
+
+// Round-robin delays 5%. The first request of each pause, or 0.63%, cannot be saved.
+func TestNewSessionsAvoidAPausedWorker(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			phase := (s.clock + time.Duration(n)*2*time.Second) % (8 * time.Second)
+			return http.StatusOK, work + max(0, 600*time.Millisecond-phase)
+		}
+		s.run(80, 10*time.Second)
+		s.run(80, 3*time.Minute)
+		delayed := s.percentOver(200 * time.Millisecond)
+		t.Logf("%.2f%% are delayed", delayed)
+		if delayed > 1.2 {
+			t.Error("want at most 1.2%")
+		}
+		s.wantSharesByLoad(t, fourEqual)
+	})
+}
+
+func TestLoadFactorsDecideAmongWorkersThatKeepUp(t *testing.T) {
+	const second = time.Second
+	for name, prepare := range map[string]func(*simulation){
+		"pages":        func(*simulation) {},
+		"varied pages": func(s *simulation) { s.work = func() time.Duration { return s.logNormal(1.2) } },
+		"rare reports": func(s *simulation) { s.work = s.mixIn(s.work, 0.02, 3*second) },
+		"reports":      func(s *simulation) { s.work = s.mixIn(s.work, 0.1, 3*second) },
+		"rare polls":   func(s *simulation) { s.work = s.mixIn(s.work, 0.05, 30*second) },
+		"polls":        func(s *simulation) { s.work = s.mixIn(s.work, 0.5, 6*second) },
+		"downloads":    func(s *simulation) { s.body = s.mixIn(s.body, 0.3, 20*second) },
+	} {
+		for _, rate := range []float64{1, 10, 80, 400, 0} {
+			t.Run(fmt.Sprint(name, "/", rate), func(t *testing.T) {
+				simulate(t, unequalLoads, func(t *testing.T, s *simulation) {
+					prepare(s)
+					s.run(10, time.Minute)
+					if rate == 0 {
+						s.saturate(64, time.Duration(5000/64)*s.averageWait())
+					} else {
+						s.run(rate, time.Duration(5000/rate)*second)
+					}
+					s.wantSharesByLoad(t, unequalLoads)
+				})
+			})
+		}
+	}
+}
+
+func TestLoadFactorsDecideAmongSaturatedWorkers(t *testing.T) {
+	simulate(t, unequalLoads, func(t *testing.T, s *simulation) {
+		s.limitThreads(20, 10, 2)
+		s.saturate(200, 20*time.Second)
+		s.wantSharesByLoad(t, unequalLoads)
+	})
+}
+
+func TestWorkersThatSlowDownTogetherKeepTheirShares(t *testing.T) {
+	for _, loads := range [][]int{fourEqual, unequalLoads, {100, 100}} {
+		simulate(t, loads, func(t *testing.T, s *simulation) {
+			s.run(80, 20*time.Second)
+			for _, factor := range []time.Duration{10, 1} {
+				s.slowDown(factor, 1, 2, 3, 4)
+				s.run(80, 20*time.Second)
+				s.wantSharesByLoad(t, loads)
+			}
+		})
+	}
+}
+
+func TestMostWorkersCannotLag(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1, 2, 3)
+		s.run(80, time.Minute)
+		s.wantShare(t, 4, 24, 35)
+	})
+}
+
+// The second worker can handle 150 of the 200 requests per second, and the first one 75.
+func TestOverloadedWorkerKeepsWhatItsPeerCannotHandle(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.limitThreads(2, 4)
+		s.run(200, time.Minute)
+		s.wantShare(t, 1, 25, 38)
+		t.Log("p99:", s.p99())
+		if s.p99() > time.Second {
+			t.Error("a queue keeps growing")
+		}
+	})
+}
+
+func TestSmallWorkerIsNotFlooded(t *testing.T) {
+	simulate(t, []int{100, 10}, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, time.Minute)
+		s.wantShare(t, 2, 9, 9.2)
+	})
+}
+
+func TestFailingFastGainsNothing(t *testing.T) {
+	for _, status := range []int{http.StatusNotFound, http.StatusServiceUnavailable} {
+		simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+			s.respond = func(n int, work time.Duration) (int, time.Duration) {
+				if n == 1 {
+					return status, time.Millisecond
+				}
+				return http.StatusOK, 10 * work
+			}
+			s.run(80, time.Minute)
+			s.wantShare(t, 1, 49.9, 50.1)
+		})
+	}
+}
+
+func TestTurnsOfASlowWorkerSkipCanariesAndFailingWorkers(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.apply(t, fsm.SetWeight("w2", 10))
+		for d := range s.table.Deployments() {
+			d.Context.SetFailsOften(d.Node.Route == "w3")
+		}
+		s.slowDown(10, 1)
+		s.run(80, time.Minute)
+		s.wantShare(t, 1, 0.1, 3)
+		s.wantShare(t, 2, 3.1, 3.3)
+		s.wantShare(t, 3, 32.1, 32.4)
+	})
+}
+
+// The worker starts 20 times slower than the others, and only requests make it faster.
+func TestColdWorkerRegainsItsShare(t *testing.T) {
+	simulate(t, fourEqual[:3], func(t *testing.T, s *simulation) {
+		s.run(400, 5*time.Second)
+		s.start(t, 4, "localhost", 100, "/shop")
+		factor := 20.0
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n == 4 {
+				factor = max(1, factor*0.99)
+				work = time.Duration(factor * float64(work))
+			}
+			return http.StatusOK, work
+		}
+		s.run(400, 10*time.Second)
+		s.wantShare(t, 4, 0.3, 5)
+		s.run(400, 3*time.Minute)
+		s.run(400, 5*time.Second)
+		s.wantSharesByLoad(t, fourEqual)
+	})
+}
+
+func TestQuietApplicationProbesItsSlowWorker(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(2, 3*time.Minute)
+		s.run(2, 3*time.Minute)
+		s.wantShare(t, 1, 3, 6)
+		s.slowDown(1)
+		s.run(2, 3*time.Minute)
+		s.run(2, time.Minute)
+		s.wantSharesByLoad(t, fourEqual)
+	})
+}
+
+func TestSlowWorkerAmongManyIsAvoided(t *testing.T) {
+	simulate(t, slices.Repeat([]int{100}, 100), func(t *testing.T, s *simulation) {
+		s.slowDown(10, 50)
+		s.run(1000, 5*time.Second)
+		s.run(1000, 5*time.Second)
+		s.wantShare(t, 50, 0, 0.1)
+	})
+}
+
+func TestLagMovesOnlyNewSessions(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, 10*time.Second)
+		unaware := s.fromSnapshot(t).table
+		for i := range 50 {
+			for _, route := range []string{"w1", "gone"} {
+				f := s.request(fmt.Sprintf("JSESSIONID=%d.%s", i, route))
+				if got, want := Decide(s.table, f), Decide(unaware, f); got.Node.Route != want.Node.Route || got.isTimed {
+					t.Fatalf("a session of %s goes to %s, want %s; timed: %t", route, got.Node.Route, want.Node.Route, got.isTimed)
+				}
+			}
+		}
+	})
+}
+
+func TestRolloutSeesItsSlowWorkers(t *testing.T) {
+	s := newSimulation(startRollout(t, 2), 0)
+	s.slowDown(10, 2)
+	s.run(80, time.Minute)
+	s.wantShare(t, 2, 52, 54)
+}
+
+func TestRollSeesItsSlowWorkers(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, 10*time.Second)
+		roll := fsm.Roll{Path: "/shop", Run: 7, Workers: []fsm.RollWorker{
+			{Route: "w1", Port: 1, Stage: fsm.RollUpdated}, {Route: "w2", Port: 1, Stage: fsm.RollPending}}}
+		s.apply(t, roll.StartCommand(0))
+		s.run(80, 10*time.Second)
+		s.wantShare(t, 1, 49, 51)
+	})
+}
+
+// The replica is in dc1. Its new sessions stay there, although dc2 is faster than either of its workers.
+func TestLagComparesOnlyWithinTheZone(t *testing.T) {
+	runZoned(t, []int{2, 2}, func(c *zonedCluster) {
+		c.run(5, 50, 50)
+		s := newSimulation(c.replicas[0], 0)
+		s.slowDown(10, 1, 2)
+		s.run(80, time.Minute)
+		s.wantShare(c.t, 1, 45, 55)
+		s.wantShare(c.t, 2, 45, 55)
+		s.slowDown(10, 1)
+		s.run(80, time.Minute)
+		s.wantShare(c.t, 2, 95, 100)
+	})
+}
+
+func TestRoundRobinIgnoresLag(t *testing.T) {
+	configured := newFixture()
+	configured.configureShop(t, fsm.Application{IgnoresLag: true})
+	for _, w := range []*fixture{configured, newTransitionFixture()} {
+		s := newSimulation(w, 0)
+		s.start(t, 1, "localhost", 100, "/shop")
+		s.start(t, 2, "localhost", 100, "/shop")
+		s.slowDown(10, 1)
+		s.run(80, time.Minute)
+		s.wantShare(t, 1, 49.9, 50.1)
+	}
+}
+
+func TestUploadsAreNotTimed(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		for _, isUpload := range []bool{false, true} {
+			f := s.request()
+			f.PartialBody = isUpload
+			if d := Decide(s.table, f); d.isTimed == isUpload {
+				t.Errorf("upload: %t, timed: %t", isUpload, d.isTimed)
+			}
+		}
+	})
+}
+
+func TestExplainNamesTheLaggingWorker(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, 10*time.Second)
+		var steps string
+		for range 8 {
+			x := Explain(s.table, s.request())
+			steps += fmt.Sprintln(x.Steps, x.Candidates(s.now)[0])
+			x.Decision.Begin()
+		}
+		if !strings.Contains(steps, "skipping w1, which responds more slowly") || !strings.Contains(steps, "w1 up the application responds much more slowly") {
+			t.Error(steps)
+		}
+	})
+}
+
+func TestAvoidingLagDoesNotAllocate(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, 10*time.Second)
+		f := s.request()
+		round := func() {
+			f.Now += 2 * limitsInterval
+			for range 4 {
+				d := Decide(s.table, f)
+				d.Begin()
+				d.End()
+			}
+		}
+		if n := testing.AllocsPerRun(10, round); n != 0 {
+			t.Errorf("%v allocations per round", n)
+		}
+	})
+}

@@ -1,0 +1,129 @@
+package route
+
+import (
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// responseTimes measures how long an application on one worker takes to send its response headers.
+// lag.go acts on the result.
+//
+// Only new sessions are timed, because all workers receive the same mix of them. A worker without
+// sessions would otherwise be compared by its login pages with the images of the others.
+//
+// Times are in Unix ns, and come from the clock readings that the proxy takes anyway. Concurrent
+// updates can overwrite each other, which only loses a sample.
+type responseTimes struct {
+	samples atomic.Int32 // stops at minSamples
+	strikes atomic.Int32 // rises with late responses, and falls with prompt ones
+	mean    atomic.Int64 // without the responses that count as strikes
+	p90     atomic.Int64
+
+	lastSent       atomic.Int64
+	lastPromptSent atomic.Int64 // when the request with the latest prompt response was sent
+	waitingSince   atomic.Int64 // since when nothing has been answered; 0 if the last request has its response
+
+	// The limits follow from the times of the worker's peers, and are 0 if it has none; see updateLimits.
+	limitsUpdated atomic.Int64
+	lateAfter     atomic.Int64
+	stalledAfter  atomic.Int64
+}
+
+const (
+	minSamples = 16 // before a worker's times set limits for others
+	meanWindow = 64 // the approximate number of responses in the mean
+
+	// The strikes rise if more than a third of the responses are late. On an equal worker, fewer than a
+	// tenth are.
+	strikesPerLateResponse = 2
+)
+
+// Sent starts the wait for the worker. Call it whenever the request is written to a connection.
+func (d *Decision) Sent(at time.Time) {
+	if d.isTimed && d.sent == 0 {
+		d.sent = at.UnixNano()
+		d.Context.times.noteRequest(d.sent)
+	}
+}
+
+// HeadersArrived ends the wait for the worker, which took the given time to respond with a status.
+func (d *Decision) HeadersArrived(status int, took time.Duration) {
+	if d.sent != 0 {
+		d.Context.times.noteResponse(d.sent, int64(took), status < http.StatusBadRequest)
+		d.sent = 0
+	}
+}
+
+func (r *responseTimes) noteRequest(sent int64) {
+	r.lastSent.Store(sent)
+	if r.waitingSince.Load() == 0 {
+		r.waitingSince.Store(sent)
+	}
+}
+
+func (r *responseTimes) noteResponse(sent, took int64, isSuccess bool) {
+	if sent == r.lastSent.Load() {
+		r.waitingSince.Store(0)
+	} else if since := r.waitingSince.Load(); since != 0 {
+		r.waitingSince.CompareAndSwap(since, sent+took)
+	}
+	r.add(sent, took, isSuccess)
+}
+
+// noteNoResponse records a request that has failed, or whose client has left.
+func (r *responseTimes) noteNoResponse(sent int64) {
+	if sent == r.lastSent.Load() {
+		r.waitingSince.Store(0)
+	}
+	r.add(sent, time.Now().UnixNano()-sent, false)
+}
+
+// add records one wait. A failure counts only if it is late, so that failing fast never looks good.
+func (r *responseTimes) add(sent, took int64, isSuccess bool) {
+	limit := r.lateAfter.Load()
+	isLate := limit > 0 && took > limit
+	if !isLate && !isSuccess {
+		return
+	}
+	took = max(took, int64(time.Millisecond))
+	if r.samples.Load() < minSamples {
+		r.samples.Add(1)
+	}
+	r.updateP90(took)
+	switch {
+	case !isLate:
+		r.updateMean(took)
+		r.lastPromptSent.Store(sent)
+		if strikes := r.strikes.Load(); strikes > 0 {
+			r.strikes.Store(strikes - 1)
+		}
+	case sent < r.lastPromptSent.Load():
+		// A later request has been answered promptly, so this one is long by nature, like a report or a poll.
+		r.updateMean(took)
+	default:
+		r.strikes.Store(min(r.strikes.Load()+strikesPerLateResponse, maxStrikes))
+	}
+}
+
+func (r *responseTimes) updateMean(took int64) {
+	window := int64(meanWindow)
+	if samples := r.samples.Load(); samples < minSamples {
+		window = int64(samples)
+	}
+	mean := r.mean.Load()
+	r.mean.Store(mean + (took-mean)/window)
+}
+
+// updateP90 moves the 90th percentile towards a sample. It rises nine times as fast as it falls, so it
+// settles where a tenth of the samples are above it.
+func (r *responseTimes) updateP90(took int64) {
+	switch p90 := r.p90.Load(); {
+	case r.samples.Load() < minSamples:
+		r.p90.Store(max(p90, took))
+	case took > p90:
+		r.p90.Store(min(took, p90+9*p90/40))
+	default:
+		r.p90.Store(max(took, p90-p90/40))
+	}
+}
