@@ -69,6 +69,8 @@ type Result struct {
 	Opened      int           `json:",omitempty"` // worker connections that got their first request during the measurement
 	Compressed  int           `json:",omitempty"` // size of a gzip response body in bytes
 	LongestWait time.Duration `json:",omitempty"` // of a connected client during a burst
+	MeanWait    time.Duration `json:",omitempty"` // with uneven workers
+	Delayed     int           `json:",omitempty"` // requests to uneven workers that took longer than delayedAfter
 }
 
 // Latency holds percentiles in microseconds.

@@ -177,7 +177,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.SetOutput(errs)
 	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except traced, limited, zoned, sites, h2-streams, idle-poll and idle-tls): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
 	peers := f.String("peers", "", "comma-separated proxies to measure (default all installed): "+namesOf(allPeers(), func(p *peer) string { return p.name }))
-	pinning := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both (unpinned only for the main scenarios); everyday, many-clients and idle-trio are never pinned")
+	pinning := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both (unpinned only for the main scenarios); everyday, many-clients, idle-trio and the scenarios with uneven workers are never pinned")
 	f.IntVar(&b.rounds, "rounds", 0, "rounds per scenario (default: depends on the scenario)")
 	f.DurationVar(&b.duration, "duration", 250*time.Millisecond, "measurement time per proxy and round; some scenarios have a longer minimum")
 	f.IntVar(&b.connections, "connections", idleCount, "connections in the idle scenarios, as far as the open file limit allows")

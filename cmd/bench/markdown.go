@@ -55,6 +55,11 @@ func (r *Report) markdown() []byte {
 		rows:    func(o *Outcome, s *scenario) bool { return o.Kind == kindLatency && s.delay.Max == 0 },
 		metrics: []*metric{p50, p99}, overFloor: true, over: []string{"haproxy", bestPeer},
 	}, {
+		heading: "Uneven workers",
+		caption: "Percent of the requests over 200 ms / mean / p99 in ms, with three replicas. The ratio compares p99.",
+		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindUneven },
+		metrics: []*metric{delayed, meanWait, p99Wait}, over: []string{bestPeer},
+	}, {
 		heading: "Distant clients",
 		caption: "Duration of an upload in ms.",
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindUpload },

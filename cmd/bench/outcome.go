@@ -176,6 +176,8 @@ func (o *Outcome) print(w io.Writer) {
 		metrics = []*metric{duration, rss}
 	case kindBurst:
 		metrics = []*metric{longestWait, duration, cpu, rss}
+	case kindUneven:
+		metrics = []*metric{p99Wait, meanWait, delayed}
 	case kindTrio:
 		metrics = []*metric{idleCPU}
 	}

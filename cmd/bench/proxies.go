@@ -48,6 +48,7 @@ type setup struct {
 	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Zoned       bool     // every second worker is in another zone than the replica
 	ManySites   bool     // 1,000 sites are declared; the workers serve 20, enough for the routing table to index them
+	Algorithm   string   // if set, the directive that replaces round-robin for uneven workers, which serve no other paths
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
 }

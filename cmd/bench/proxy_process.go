@@ -112,6 +112,9 @@ func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (
 		}
 		r.ended.Go(func() { r.failed = reg.run(background, s.Groups) })
 	}
+	if s.Algorithm != "" {
+		return r, nil
+	}
 	return r, r.checkBehavior(ctx)
 }
 

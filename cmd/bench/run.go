@@ -102,6 +102,12 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 		}
 		return out
 	}
+	if sc.uneven != nil {
+		if err := b.measureUneven(ctx, s, sc, out); err != nil {
+			out.Err = err.Error()
+		}
+		return out
+	}
 	origin, workers, err := b.startOrigin(s, sc)
 	if err != nil {
 		out.Err = err.Error()

@@ -25,6 +25,7 @@ type scenario struct {
 	delay         delayRange    // how long the workers take
 	rsa           bool          // the proxy has an RSA-2048 key instead of ECDSA
 	trio          bool          // measure an idle cluster instead of a load
+	uneven        unevenness    // if set, measure the waits behind three replicas instead of the job
 }
 
 const (
@@ -51,12 +52,15 @@ const (
 	kindUpload     = "upload"
 	kindBurst      = "burst"
 	kindTrio       = "trio"
+	kindUneven     = "uneven"
 )
 
 func (s *scenario) kind() string {
 	switch {
 	case s.trio:
 		return kindTrio
+	case s.uneven != nil:
+		return kindUneven
 	case s.job.Burst:
 		return kindBurst
 	case s.job.Path == pathUpload:
@@ -93,6 +97,8 @@ func (s *scenario) includesPeer(p *peer) bool {
 	switch {
 	case s.trio:
 		return p.name == "quorate" || p.name == against
+	case s.uneven != nil:
+		return p.name == "quorate" || p.name == against || bestAlgorithms[p.name] != ""
 	case p.name == floor:
 		return !s.job.usesTLS() && !content && len(s.job.Hosts) == 0 && s.kind() != kindIdle && s.kind() != kindReuse
 	case !isCompetitor(p.name):
@@ -121,6 +127,10 @@ func allScenarios() []*scenario {
 	h2 := func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 16, 4 }
 	browser := with(get(pathBrowser), func(j *Job) { h2(j); j.Hosts = hostNames()[:1] })
 	const ms = time.Millisecond
+	uneven := func(name, title string, workers unevenness) *scenario {
+		// A round covers one pause of each worker.
+		return &scenario{name: name, title: title, uneven: workers, allCPUs: true, rounds: longRounds, warm: 4000 * ms, measure: 8000 * ms}
+	}
 	return []*scenario{
 		{name: "everyday", title: "Everyday: browser, 2,000 requests/s, workers that take 50 to 300 ms", allCPUs: true,
 			delay: delayRange{50 * ms, 300 * ms}, warm: 1000 * ms, measure: 1000 * ms,
@@ -138,6 +148,9 @@ func allScenarios() []*scenario {
 		{name: "slow-workers", title: "GET 1 KB, 2,000 requests/s, workers that take 600 ms", rounds: briefRounds,
 			delay: delayRange{600 * ms, 600 * ms}, warm: 1200 * ms, measure: 1000 * ms,
 			job: with(get(pathSlow), func(j *Job) { j.Clients, j.Rate = 1500, 2000 })},
+		uneven("equal-workers", "Equal workers", equalWorkers),
+		uneven("one-slow-worker", "One of four workers takes ten times as long", oneSlowWorker),
+		uneven("pausing-workers", "Each worker pauses for 600 ms every 8 s", pausingWorkers),
 		{name: "table", title: "GET 1 KB, 1,000 workers × 50 applications", job: small, table: true},
 		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", rounds: preciseRounds, job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
 		{name: "static", title: "Static 10 KB file", job: get(pathStatic)},
@@ -196,6 +209,9 @@ var (
 	opened      = &metric{"% that connect", 1, func(r Result) float64 { return float64(r.Opened) / float64(r.Requests) * 100 }}
 	duration    = &metric{"duration ms", 0, func(r Result) float64 { return r.Seconds * 1000 }}
 	longestWait = &metric{"longest wait ms", 0, func(r Result) float64 { return r.LongestWait.Seconds() * 1000 }}
+	meanWait    = &metric{"mean ms", 0, func(r Result) float64 { return r.MeanWait.Seconds() * 1000 }}
+	p99Wait     = &metric{"p99 ms", 0, func(r Result) float64 { return r.Latency.P99 / 1000 }}
+	delayed     = &metric{"% over 200 ms", 1, func(r Result) float64 { return float64(r.Delayed) / float64(r.Requests) * 100 }}
 )
 
 // bestPeer stands for the other proxy against which quorate does worst in a scenario.
@@ -212,36 +228,39 @@ var streamGoals = []goal{{idleMemory, "haproxy", 2}, {idleCPU, "", 1}, {disconne
 
 // goals holds the goals by scenario name.
 var goals = map[string][]goal{
-	"everyday":       {{cpu, bestPeer, 1}},
-	"browser":        {{cpu, bestPeer, 0.9}},
-	"many-clients":   {{cpu, "nginx", 1.6}},
-	"slow-workers":   {{cpu, "nginx", 1.3}},
-	"static-many":    {{cpu, "nginx", 1.9}},
-	"h2-static-many": {{cpu, "nginx", 1.2}},
-	"tls-burst":      {{longestWait, "haproxy", 2.5}},
-	"https-workers":  {{opened, "", 5}},
-	"h2-upload":      {{duration, "nginx", 1.2}},
-	"get1k":          {{cpu, bestPeer, 1.2}},
-	"get100k":        {{cpu, bestPeer, 1}},
-	"post10k":        {{cpu, bestPeer, 1.05}},
-	"connect":        {{cpu, bestPeer, 1.1}},
-	"websocket":      {{cpu, bestPeer, 1}},
-	"open4000":       {{cpu, "haproxy", 1.15}, {p99, "haproxy", 1}},
-	"rules":          {{cpu, bestPeer, 1.25}},
-	"static":         {{cpu, bestPeer, 1.3}},
-	"gzip":           {{cpu, bestPeer, 1}},
-	"tls":            {{cpu, bestPeer, 1.15}},
-	"tls-connect":    {{cpu, bestPeer, 2}},
-	"h2":             {{cpu, bestPeer, 1.1}},
-	"h2-get100k":     {{cpu, bestPeer, 1}},
-	"h2-post10k":     {{cpu, bestPeer, 1}},
-	"h2-streams":     {{cpu, "haproxy", 1}},
-	"grpc":           {{cpu, "caddy", 0.5}, {cpu, "haproxy", 2}},
-	"ajp-get1k":      {{cpu, "httpd", 0.35}},
-	"ajp-get100k":    {{cpu, "httpd", 0.45}},
-	"ajp-post10k":    {{cpu, "httpd", 0.35}},
-	"idle-websocket": streamGoals,
-	"idle-events":    streamGoals,
-	"idle-h2":        {{idleMemory, "nginx", 1.5}},
-	"idle-poll":      streamGoals,
+	"everyday":        {{cpu, bestPeer, 1}},
+	"browser":         {{cpu, bestPeer, 0.9}},
+	"many-clients":    {{cpu, "nginx", 1.6}},
+	"slow-workers":    {{cpu, "nginx", 1.3}},
+	"equal-workers":   {{p99Wait, bestPeer, 1.2}},
+	"one-slow-worker": {{p99Wait, "haproxy", 0.25}},
+	"pausing-workers": {{delayed, "haproxy", 0.9}},
+	"static-many":     {{cpu, "nginx", 1.9}},
+	"h2-static-many":  {{cpu, "nginx", 1.2}},
+	"tls-burst":       {{longestWait, "haproxy", 2.5}},
+	"https-workers":   {{opened, "", 5}},
+	"h2-upload":       {{duration, "nginx", 1.2}},
+	"get1k":           {{cpu, bestPeer, 1.2}},
+	"get100k":         {{cpu, bestPeer, 1}},
+	"post10k":         {{cpu, bestPeer, 1.05}},
+	"connect":         {{cpu, bestPeer, 1.1}},
+	"websocket":       {{cpu, bestPeer, 1}},
+	"open4000":        {{cpu, "haproxy", 1.15}, {p99, "haproxy", 1}},
+	"rules":           {{cpu, bestPeer, 1.25}},
+	"static":          {{cpu, bestPeer, 1.3}},
+	"gzip":            {{cpu, bestPeer, 1}},
+	"tls":             {{cpu, bestPeer, 1.15}},
+	"tls-connect":     {{cpu, bestPeer, 2}},
+	"h2":              {{cpu, bestPeer, 1.1}},
+	"h2-get100k":      {{cpu, bestPeer, 1}},
+	"h2-post10k":      {{cpu, bestPeer, 1}},
+	"h2-streams":      {{cpu, "haproxy", 1}},
+	"grpc":            {{cpu, "caddy", 0.5}, {cpu, "haproxy", 2}},
+	"ajp-get1k":       {{cpu, "httpd", 0.35}},
+	"ajp-get100k":     {{cpu, "httpd", 0.45}},
+	"ajp-post10k":     {{cpu, "httpd", 0.35}},
+	"idle-websocket":  streamGoals,
+	"idle-events":     streamGoals,
+	"idle-h2":         {{idleMemory, "nginx", 1.5}},
+	"idle-poll":       streamGoals,
 }
