@@ -11,19 +11,20 @@ import (
 type Response struct {
 	Head bool // set before Parse if the request was HEAD, so that no body is expected
 
-	Status    int  // 100 to 999
-	Reason    Span // may be empty
-	Minor     uint8
-	Fields    []Field // all fields in order
-	Length    int64   // declared body length; -1 if chunked, -2 if not declared
-	HasLength bool    // a Content-Length header is in effect, and Length holds its value
+	Minor  uint8
+	Status int     // 100 to 999
+	Reason Span    // may be empty
+	Fields []Field // all fields in order
 
-	Close            bool // do not reuse the connection: "Connection: close" or a non-conforming response
-	KeepAlive        bool // the Connection header lists "keep-alive"
-	KeepAliveTimeout int  // N in Keep-Alive: timeout=N, in seconds; -1 if absent
-	Upgrade          Span // the Upgrade value; empty if absent or if several lines disagree
-	ConnUpgrade      bool // the Connection header lists "upgrade"
-	Login            bool // the worker starts or continues NTLM or Negotiate authentication
+	KeepAliveTimeout int   // N in Keep-Alive: timeout=N, in seconds; -1 if absent
+	Upgrade          Span  // the Upgrade value; empty if absent or if several lines disagree
+	Length           int64 // declared body length; -1 if chunked, -2 if not declared
+	HasLength        bool  // a Content-Length header is in effect, and Length holds its value
+
+	Close       bool // do not reuse the connection: "Connection: close" or a non-conforming response
+	KeepAlive   bool // the Connection header lists "keep-alive"
+	ConnUpgrade bool // the Connection header lists "upgrade"
+	Login       bool // the worker starts or continues NTLM or Negotiate authentication
 
 	step     parseStep
 	skipped  bool // one empty line before the status line was skipped

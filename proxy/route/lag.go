@@ -135,14 +135,16 @@ func (e *selection) substitutesFor(list []*candidate, c *candidate, draw uint64)
 func (e *selection) updateLimits(c *candidate, draw uint64) {
 	means := make([]int64, 0, maxCompared)
 	p90s := make([]int64, 0, maxCompared)
+	var weight uint64
 	for _, peer := range e.substitutesFor(make([]*candidate, 0, maxCompared), c, draw) {
 		if r := &peer.context.times; r.samples.Load() >= minSamples {
 			means = append(means, r.mean.Load())
 			p90s = append(p90s, r.p90.Load())
+			weight += peer.node.rank.step()
 		}
 	}
 	times := &c.context.times
-	if len(means) == 0 {
+	if len(means) == 0 || !canTakeOver(weight, c) {
 		times.lateAfter.Store(0)
 		times.stalledAfter.Store(0)
 		times.strikes.Store(0)
@@ -161,8 +163,8 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 	}
 }
 
-// drawSubstitute selects by weight among the substitutes for c that keep up. It returns nil if they are
-// too small to take over: together, they must have at least half the weight of c.
+// drawSubstitute selects by weight among the substitutes for c that keep up. It returns nil if they cannot
+// take over.
 func (e *selection) drawSubstitute(c *candidate, now int64, draw uint64) (drawn *candidate) {
 	var total uint64
 	for _, peer := range e.substitutesFor(make([]*candidate, 0, maxCompared), c, draw) {
@@ -175,8 +177,11 @@ func (e *selection) drawSubstitute(c *candidate, now int64, draw uint64) (drawn 
 			drawn = peer
 		}
 	}
-	if 2*total < c.node.rank.step() {
+	if !canTakeOver(total, c) {
 		return nil
 	}
 	return drawn
 }
+
+// canTakeOver reports whether workers with a total weight can take the turns of c without being flooded.
+func canTakeOver(weight uint64, c *candidate) bool { return 2*weight >= c.node.rank.step() }

@@ -141,6 +141,9 @@ func TestSmallWorkerIsNotFlooded(t *testing.T) {
 		s.slowDown(10, 1)
 		s.run(80, time.Minute)
 		s.wantShare(t, 2, 9, 9.2)
+		if got := s.laggingWorkers(); got != nil {
+			t.Errorf("%v are reported, although they keep their share", got)
+		}
 	})
 }
 

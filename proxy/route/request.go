@@ -19,9 +19,9 @@ type Request struct {
 	// MaxConnections.
 	IsFull func(*Node, *Context) bool
 
-	PartialBody bool // the request body has not arrived completely
-
 	Now int64 // the time of the request in Unix ns; if it is 0, selection ignores response times
+
+	PartialBody bool // the request body has not arrived completely
 
 	Disclosure fsm.Disclosure // how much of the rules' values Explain shows
 
