@@ -10,7 +10,7 @@ import (
 //   - It is stalled: it has answered nothing for longer than its peers usually take, as during a garbage
 //     collection. Its next response ends that.
 //   - It lags: many of its responses are late. Its share is halved again and again while that continues,
-//     and doubles with prompt responses. An overloaded worker thus keeps about what it can handle.
+//     and returns with prompt responses. An overloaded worker thus keeps about what it can handle.
 //
 // Nothing rewards speed, so the load factors decide among the workers that keep up.
 
@@ -28,9 +28,10 @@ const (
 	// A worker keeps a turn after these times without a request. Only a response can show that it has
 	// recovered, or that it was merely working on a long request.
 	stallProbeInterval = int64(500 * time.Millisecond)
-	lagProbeInterval   = int64(10 * time.Second)
+	lagProbeInterval   = int64(4 * time.Second)
 
 	limitsInterval = int64(250 * time.Millisecond) // between two updates of a worker's limits
+	maxLagAge      = int64(30 * time.Second)       // without a request, after which lag is no longer reported
 )
 
 // halvings returns how often the worker's share is halved.
@@ -57,7 +58,7 @@ func (r *responseTimes) passesTurn(now int64, draw uint64) bool {
 // is too brief to report.
 func (c *Context) lags() bool {
 	r := &c.times
-	return r.halvings() > 1 && time.Now().UnixNano()-r.lastSent.Load() < 3*lagProbeInterval
+	return r.halvings() > 1 && time.Now().UnixNano()-r.lastSent.Load() < maxLagAge
 }
 
 // Lags reports whether any application of the worker has the obstacle eligibility.Lagging.

@@ -39,8 +39,8 @@ func TestNewSessionsAvoidASlowWorkerUntilItRecovers(t *testing.T) {
 			t.Errorf("p99 is %s, and %v lag", s.p99(), got)
 		}
 		s.slowDown(1)
-		s.run(80, 30*time.Second)
-		s.run(80, 10*time.Second)
+		s.run(80, 5*time.Second)
+		s.run(80, 5*time.Second)
 		s.wantSharesByLoad(t, fourEqual)
 		if got := s.laggingWorkers(); got != nil {
 			t.Errorf("%v lag after the recovery", got)
@@ -202,9 +202,9 @@ func TestQuietApplicationProbesItsSlowWorker(t *testing.T) {
 		s.slowDown(10, 1)
 		s.run(2, 3*time.Minute)
 		s.run(2, 3*time.Minute)
-		s.wantShare(t, 1, 3, 6)
+		s.wantShare(t, 1, 7, 12)
 		s.slowDown(1)
-		s.run(2, 3*time.Minute)
+		s.run(2, time.Minute)
 		s.run(2, time.Minute)
 		s.wantSharesByLoad(t, fourEqual)
 	})

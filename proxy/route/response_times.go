@@ -35,7 +35,8 @@ const (
 	meanWindow = 64 // the approximate number of responses in the mean
 
 	// The strikes rise if more than a third of the responses are late. On an equal worker, fewer than a
-	// tenth are.
+	// tenth are. A prompt response removes one strike, or one for each halving of the worker's share,
+	// because a worker with few requests would otherwise take a minute to show that it has recovered.
 	strikesPerLateResponse = 2
 )
 
@@ -96,7 +97,7 @@ func (r *responseTimes) add(sent, took int64, isSuccess bool) {
 		r.updateMean(took)
 		r.lastPromptSent.Store(sent)
 		if strikes := r.strikes.Load(); strikes > 0 {
-			r.strikes.Store(strikes - 1)
+			r.strikes.Store(max(strikes-int32(max(r.halvings(), 1)), 0))
 		}
 	case sent < r.lastPromptSent.Load():
 		// A later request has been answered promptly, so this one is long by nature, like a report or a poll.
