@@ -31,7 +31,8 @@ const (
 	lagProbeInterval   = int64(4 * time.Second)
 
 	limitsInterval = int64(250 * time.Millisecond) // between two updates of a worker's limits
-	maxLagAge      = int64(30 * time.Second)       // without a request, after which lag is no longer reported
+	maxStaleTurns  = 8
+	maxLagAge      = int64(30 * time.Second) // without a request, after which lag is no longer reported
 )
 
 // halvings returns how often the worker's share is halved.
@@ -43,6 +44,22 @@ func (r *responseTimes) isStalled(now int64) bool {
 	since := r.waitingSince.Load()
 	limit := r.stalledAfter.Load()
 	return since != 0 && limit > 0 && now-since > limit
+}
+
+// takeLimitsUpdate reports whether the caller must update the limits. Those of a worker that keeps up last for
+// several turns, because among very many workers each turn would find them due.
+func (r *responseTimes) takeLimitsUpdate(now int64) bool {
+	// A request that has waited has an earlier time, and the clock can be set back.
+	if age := now - r.limitsUpdated.Load(); age <= limitsInterval && age > -maxLagAge {
+		return false
+	}
+	keepsUp := r.lateAfter.Load() > 0 && r.strikes.Load() == 0
+	if keepsUp && r.staleTurns.Add(1) < maxStaleTurns {
+		return false
+	}
+	r.staleTurns.Store(0)
+	r.limitsUpdated.Store(now)
+	return true
 }
 
 // passesTurn reports whether the worker gives up a turn, for which draw is an evenly distributed number.
@@ -92,8 +109,7 @@ func (d *Decision) skipLagging(e *selection, selected *candidate, f *Request, tr
 	d.isTimed = d.newSession && !d.Exempt
 	times := &selected.context.times
 	draw := mix(uint64(e.cursorUpdate.next), selected.node.routeHash)
-	if age := f.Now - times.limitsUpdated.Load(); age > limitsInterval || age < -limitsInterval { // the clock can be set back
-		times.limitsUpdated.Store(f.Now)
+	if times.takeLimitsUpdate(f.Now) {
 		e.updateLimits(selected, draw)
 	}
 	if !times.passesTurn(f.Now, draw) || selected.isSuspectedOutlier() {
@@ -120,7 +136,8 @@ func (e *selection) substitutesFor(list []*candidate, c *candidate, draw uint64)
 	limit := c.shareLimit(now)
 	compared := 0
 	for peer := range e.peers(pass, mix(draw, 1)) {
-		if peer.node != c.node && peer.shareLimit(now) >= limit && !peer.mayFailFast() {
+		mayFail := peer.mayFailFast() || peer.context.times.failsMoreThan(&c.context.times)
+		if peer.node != c.node && peer.shareLimit(now) >= limit && !mayFail {
 			list = append(list, peer)
 		}
 		compared++

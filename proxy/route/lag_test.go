@@ -162,6 +162,109 @@ func TestFailingFastGainsNothing(t *testing.T) {
 	}
 }
 
+func TestWorkerThatStartsToFailFastGainsNothing(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.run(80, 10*time.Second)
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n == 1 {
+				return http.StatusNotFound, time.Millisecond
+			}
+			return http.StatusOK, 10 * work
+		}
+		s.run(80, time.Minute)
+		s.wantShare(t, 1, 49.9, 51)
+	})
+}
+
+func TestSlowWorkerIsAvoidedAlthoughSomeURLsAreFast(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.work = s.mixIn(s.work, 0.3, time.Millisecond)
+		s.slowDown(10, 1)
+		s.run(400, 5*time.Second)
+		s.run(400, 20*time.Second)
+		s.wantShare(t, 1, 0.1, 3)
+	})
+}
+
+func TestWorkerRecoversAlthoughMostResponsesAre401(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		factor := time.Duration(10)
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n == 1 {
+				work *= factor
+			}
+			if s.rng.Float64() < 0.95 {
+				return http.StatusUnauthorized, work
+			}
+			return http.StatusOK, work
+		}
+		s.run(80, time.Minute)
+		s.run(80, 20*time.Second)
+		s.wantShare(t, 1, 0, 5)
+		factor = 1
+		s.run(80, 8*time.Second)
+		s.run(80, 5*time.Second)
+		s.wantSharesByLoad(t, fourEqual)
+	})
+}
+
+func TestRareLongRequestIsNoStrike(t *testing.T) {
+	var r responseTimes
+	r.lateAfter.Store(int64(time.Second))
+	for sent := range int64(2 * minSamples) {
+		r.add(sent+2, int64(time.Millisecond), http.StatusOK)
+	}
+	r.add(1, int64(time.Minute), http.StatusOK)
+	if strikes := r.strikes.Load(); strikes > 0 {
+		t.Errorf("%d strikes", strikes)
+	}
+}
+
+func TestAbandonedRequestEndsTheStall(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.run(80, 5*time.Second)
+		d := Decide(s.table, s.request())
+		d.Begin()
+		d.Sent(s.time())
+		later := s.time().Add(time.Second).UnixNano()
+		wasStalled := d.Context.times.isStalled(later)
+		d.End()
+		if !wasStalled || d.Context.times.isStalled(later) {
+			t.Errorf("stalled before the end: %t", wasStalled)
+		}
+	})
+}
+
+func TestRequestsThatAreNotJudgedAreNotTimed(t *testing.T) {
+	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		settings := fsm.DefaultSettings()
+		settings.Rules = []fsm.Rule{{Judge: new(false)}}
+		s.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+		f := s.request()
+		s.table.Match(f, new(Matched))
+		if d := Decide(s.table, f); !d.Exempt || d.isTimed {
+			t.Errorf("exempt: %t, timed: %t", d.Exempt, d.isTimed)
+		}
+	})
+}
+
+func TestLimitsOfAPromptWorkerLastForSeveralTurns(t *testing.T) {
+	var r responseTimes
+	r.lateAfter.Store(1)
+	for strikes, want := range []int{10, 10 * maxStaleTurns} {
+		r.strikes.Store(int32(strikes))
+		updates := 0
+		for range 10 * maxStaleTurns {
+			if r.takeLimitsUpdate(r.limitsUpdated.Load() + 2*limitsInterval) {
+				updates++
+			}
+		}
+		if updates != want {
+			t.Errorf("%d updates with %d strikes, want %d", updates, strikes, want)
+		}
+	}
+}
+
 func TestTurnsOfASlowWorkerSkipCanariesAndFailingWorkers(t *testing.T) {
 	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
 		s.apply(t, fsm.SetWeight("w2", 10))

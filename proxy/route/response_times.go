@@ -19,6 +19,7 @@ type responseTimes struct {
 	strikes atomic.Int32 // rises with late responses, and falls with prompt ones
 	mean    atomic.Int64 // without the responses that count as strikes
 	p90     atomic.Int64
+	errors  atomic.Int32 // the recent share of requests with a status from 400 or no response, out of allErrors
 
 	lastSent       atomic.Int64
 	lastPromptSent atomic.Int64 // when the request with the latest prompt response was sent
@@ -26,6 +27,7 @@ type responseTimes struct {
 
 	// The limits follow from the times of the worker's peers, and are 0 if it has none; see updateLimits.
 	limitsUpdated atomic.Int64
+	staleTurns    atomic.Int32 // how often the limits were due since then
 	lateAfter     atomic.Int64
 	stalledAfter  atomic.Int64
 }
@@ -33,6 +35,9 @@ type responseTimes struct {
 const (
 	minSamples = 16 // before a worker's times set limits for others
 	meanWindow = 64 // the approximate number of responses in the mean
+
+	allErrors   = 1 << 16
+	errorWindow = 32 // the approximate number of responses in the share of errors
 
 	// The strikes rise if more than a third of the responses are late. On an equal worker, fewer than a
 	// tenth are. A prompt response removes one strike, or one for each halving of the worker's share,
@@ -51,7 +56,7 @@ func (d *Decision) Sent(at time.Time) {
 // HeadersArrived ends the wait for the worker, which took the given time to respond with a status.
 func (d *Decision) HeadersArrived(status int, took time.Duration) {
 	if d.sent != 0 {
-		d.Context.times.noteResponse(d.sent, int64(took), status < http.StatusBadRequest)
+		d.Context.times.noteResponse(d.sent, int64(took), status)
 		d.sent = 0
 	}
 }
@@ -63,13 +68,13 @@ func (r *responseTimes) noteRequest(sent int64) {
 	}
 }
 
-func (r *responseTimes) noteResponse(sent, took int64, isSuccess bool) {
+func (r *responseTimes) noteResponse(sent, took int64, status int) {
 	if sent == r.lastSent.Load() {
 		r.waitingSince.Store(0)
 	} else if since := r.waitingSince.Load(); since != 0 {
 		r.waitingSince.CompareAndSwap(since, sent+took)
 	}
-	r.add(sent, took, isSuccess)
+	r.add(sent, took, status)
 }
 
 // noteNoResponse records a request that has failed, or whose client has left.
@@ -77,14 +82,19 @@ func (r *responseTimes) noteNoResponse(sent int64) {
 	if sent == r.lastSent.Load() {
 		r.waitingSince.Store(0)
 	}
-	r.add(sent, time.Now().UnixNano()-sent, false)
+	r.add(sent, time.Now().UnixNano()-sent, http.StatusBadGateway)
 }
 
-// add records one wait. A failure counts only if it is late, so that failing fast never looks good.
-func (r *responseTimes) add(sent, took int64, isSuccess bool) {
+// add records one wait. An error is timed only if it is late, so that failing fast never looks good.
+func (r *responseTimes) add(sent, took int64, status int) {
+	isError := status >= http.StatusBadRequest
+	r.updateErrors(isError)
 	limit := r.lateAfter.Load()
 	isLate := limit > 0 && took > limit
-	if !isLate && !isSuccess {
+	if !isLate && status < http.StatusInternalServerError {
+		r.removeStrike() // most responses without a session can be 401, and this returns only the worker's own share
+	}
+	if !isLate && isError {
 		return
 	}
 	took = max(took, int64(time.Millisecond))
@@ -96,15 +106,32 @@ func (r *responseTimes) add(sent, took int64, isSuccess bool) {
 	case !isLate:
 		r.updateMean(took)
 		r.lastPromptSent.Store(sent)
-		if strikes := r.strikes.Load(); strikes > 0 {
-			r.strikes.Store(max(strikes-int32(max(r.halvings(), 1)), 0))
-		}
-	case sent < r.lastPromptSent.Load():
-		// A later request has been answered promptly, so this one is long by nature, like a report or a poll.
+	case sent < r.lastPromptSent.Load() && r.p90.Load() <= limit:
+		// A later request has been answered promptly, and few are late, so this one is long by nature, like a report.
 		r.updateMean(took)
 	default:
 		r.strikes.Store(min(r.strikes.Load()+strikesPerLateResponse, maxStrikes))
 	}
+}
+
+func (r *responseTimes) removeStrike() {
+	if strikes := r.strikes.Load(); strikes > 0 {
+		r.strikes.Store(max(strikes-int32(max(r.halvings(), 1)), 0))
+	}
+}
+
+func (r *responseTimes) updateErrors(isError bool) {
+	share := r.errors.Load()
+	if isError {
+		r.errors.Store(share + (allErrors-share)/errorWindow)
+	} else if share >= errorWindow {
+		r.errors.Store(share - share/errorWindow)
+	}
+}
+
+// failsMoreThan reports whether the share of errors exceeds that of another worker by a third of the requests.
+func (r *responseTimes) failsMoreThan(other *responseTimes) bool {
+	return r.errors.Load() > other.errors.Load()+allErrors/3
 }
 
 func (r *responseTimes) updateMean(took int64) {
