@@ -3,6 +3,8 @@ package route
 import (
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // With `balancing: auto`, a worker passes its round-robin turn on to a peer in two cases:
@@ -75,20 +77,24 @@ func (r *responseTimes) passesTurn(now int64, draw uint64) bool {
 // is too brief to report.
 func (c *Context) lags() bool {
 	r := &c.times
-	return r.halvings() > 1 && time.Now().UnixNano()-r.lastSent.Load() < maxLagAge
+	if r.halvings() <= 1 || contextStatus(c.status.Load()) != enabled || !isBalancedByLag(c.Application()) {
+		return false
+	}
+	return time.Now().UnixNano()-r.lastSent.Load() < maxLagAge
 }
+
+func isBalancedByLag(app *fsm.Application) bool { return !app.IgnoresLag && !app.LeastRequests }
 
 // Lags reports whether any application of the worker has the obstacle eligibility.Lagging.
 func (t *Table) Lags(n *Node) bool {
 	w, ok := t.nodes.get(n.Route)
-	return ok && slices.ContainsFunc(w.entries, func(x entry) bool { return x.status <= disabled && x.context.lags() })
+	return ok && slices.ContainsFunc(w.entries, func(x entry) bool { return x.context.lags() })
 }
 
 // avoidsLag reports whether response times can take a new session away from the selected worker. While a
 // deployment is judged they cannot, because that would hide a slow version from its judge.
 func (d *Decision) avoidsLag(e *selection, selected *candidate) bool {
-	app := selected.context.Application()
-	if app.IgnoresLag || app.LeastRequests || e.table.InTransition() {
+	if !isBalancedByLag(selected.context.Application()) || e.table.InTransition() {
 		return false
 	}
 	if e.table.trials.byPath == nil {

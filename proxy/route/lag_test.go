@@ -385,6 +385,23 @@ func TestRoundRobinIgnoresLag(t *testing.T) {
 	}
 }
 
+func TestLagIsReportedOnlyWhileItTakesSessionsAway(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, *simulation){
+		"round-robin": func(t *testing.T, s *simulation) { s.configureShop(t, fsm.Application{IgnoresLag: true}) },
+		"drain":       func(t *testing.T, s *simulation) { s.drainWorker(t, "w1") },
+	} {
+		simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+			s.slowDown(10, 1)
+			s.run(80, 10*time.Second)
+			before := s.laggingWorkers()
+			change(t, s)
+			if after := s.laggingWorkers(); len(before) != 1 || after != nil {
+				t.Errorf("%s: %v lag before, and %v afterwards", name, before, after)
+			}
+		})
+	}
+}
+
 func TestUploadsAreNotTimed(t *testing.T) {
 	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
 		for _, isUpload := range []bool{false, true} {
