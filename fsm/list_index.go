@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strings"
 )
 
@@ -41,6 +40,6 @@ func (x *listIndex[T]) get(key string) []T {
 	if !found {
 		return nil
 	}
-	end := first + sort.Search(len(x.keys)-first, func(i int) bool { return x.keys[first+i] != key })
+	end, _ := slices.BinarySearch(x.keys, key+"\x00") // the least string after key
 	return x.values[first:end:end]
 }

@@ -71,6 +71,9 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 	r := &modelReplica{table: proxy.TableOf(state), report: raftnode.Report{Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}}
 	has := func(name string) bool { return slices.Contains(obstacles, name) }
 	b := r.table.Node("b")
+	if has("lagging") {
+		r.delayResponsesOf(b)
+	}
 	b.SetSlow(has("slow") || has("silent"))
 	if has("silent") {
 		r.probe.SilentSince = time.Now().Add(-time.Minute)
@@ -94,6 +97,26 @@ func newModelReplica(state *fsm.State, obstacles []string) *modelReplica {
 	}
 	r.report.Obstacles = clusterstatus.ObstaclesToReport(r.table)
 	return r
+}
+
+// delayResponsesOf sends new sessions, to which one worker responds a hundred times more slowly.
+func (r *modelReplica) delayResponsesOf(slow *route.Node) {
+	for d := range r.table.Deployments() {
+		d.Context.SetChecked(true)
+	}
+	for i := range 200 {
+		f, sent := newShopRequest(), time.Now().Add(time.Duration(i)*time.Second)
+		f.Now = sent.UnixNano()
+		d := route.Decide(r.table, f)
+		d.Begin()
+		d.Sent(sent)
+		took := 10 * time.Millisecond
+		if d.Node == slow {
+			took = time.Second
+		}
+		d.HeadersArrived(http.StatusOK, took)
+		d.End()
+	}
 }
 
 func (r *modelReplica) markUnhealthy(d route.Deployment, state string, allFailing bool) {
