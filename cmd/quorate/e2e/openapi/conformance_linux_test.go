@@ -4,6 +4,7 @@ package openapi
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -46,7 +47,18 @@ func TestCheckResponsesMatchTheDescription(t *testing.T) {
 	python.run("python", "-m", "valid_requests", "populate", "read")
 	generate("--include-method", "GET")
 	python.run("python", "-m", "valid_requests", "change")
-	generate("--exclude-method", "GET")
+	generate("--exclude-method", "GET", "--exclude-operation-id", "restartReplica") // the cluster must follow the new process
+	c.Must(c.Replicas[0].Process().Replace(func() (pid int, err error) {
+		python.run("python", "-m", "valid_requests", "restart")
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the restart", func() error {
+			restart, _, err := admin.GetRestart.Call(t.Context(), c, endpoint.None{})
+			if pid = restart.PID; err == nil && restart.State != admin.RestartDone {
+				err = fmt.Errorf("%+v", restart)
+			}
+			return err
+		})
+		return pid, nil
+	}))
 	c.StopReplica(2)
 	c.awaitStatus("a leader among the other replicas", func(s admin.Status) bool {
 		return s.Cluster.Leader != "" && s.Cluster.Leader != c.Replicas[2].Name && s.Cluster.FailureTolerance == 0

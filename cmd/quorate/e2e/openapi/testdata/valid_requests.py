@@ -107,6 +107,11 @@ def change():
     call("transferLeadership", query={"to": "lb1"})
 
 
+def restart():
+    call("restartReplica")
+    call("getRestart")
+
+
 def shrink():
     """Removes the replica that the test has stopped."""
     call("removeReplica", path_parameters={"replica": "lb3"})
@@ -120,6 +125,6 @@ def fail():
     call("getStatus")
 
 
-STAGES = {"populate": populate, "read": read, "change": change, "shrink": shrink, "fail": fail}
+STAGES = {"populate": populate, "read": read, "change": change, "restart": restart, "shrink": shrink, "fail": fail}
 for stage in sys.argv[1:]:
     STAGES[stage]()
