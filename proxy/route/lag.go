@@ -180,8 +180,14 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 	p90 := p90s[len(p90s)/2]
 	lateAfter := p90 + max(p90, minLateness)
 	times.lateAfter.Store(lateAfter)
-	// A few long requests raise the mean but not the percentile, and each would look like a stall.
-	times.stalledAfter.Store(max(p90, mean+mean/2, minStall))
+	// A few long requests raise the mean but not the percentile, and each would look like a stall. That costs a
+	// worker with few turns the most.
+	stalledAfter := max(p90, mean+mean/2, minStall)
+	hasFewTurns := 2*uint64(len(means))*c.node.rank.step() < weight
+	if mean <= p90 && !hasFewTurns {
+		stalledAfter = max(3*p90/4, mean+mean/8, minStall)
+	}
+	times.stalledAfter.Store(stalledAfter)
 	if times.p90.Load() <= lateAfter {
 		times.strikes.Store(0) // the peers have become slow too
 	}

@@ -59,8 +59,8 @@ func TestNewSessionsAvoidAPausedWorker(t *testing.T) {
 		s.run(80, 3*time.Minute)
 		delayed := s.percentOver(200 * time.Millisecond)
 		t.Logf("%.2f%% are delayed", delayed)
-		if delayed > 1.2 {
-			t.Error("want at most 1.2%")
+		if delayed > 1 {
+			t.Error("want at most 1%")
 		}
 		s.wantSharesByLoad(t, fourEqual)
 	})
