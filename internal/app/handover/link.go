@@ -28,12 +28,13 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A Message has one field set.
+// A Message has one purpose, and its other fields are empty.
 type Message struct {
 	Sockets  *[]Socket    `json:"sockets,omitempty"`
 	Start    *Start       `json:"start,omitempty"`
 	TakeOver *TakeOver    `json:"take_over,omitempty"`
 	InFlight *[]route.Use `json:"in_flight,omitempty"`
+	Routes   uint64       `json:"routes,omitempty"` // with InFlight: the index of a State that it now routes with
 
 	Prepared     bool          `json:"prepared,omitempty"`
 	Ready        *Ready        `json:"ready,omitempty"`

@@ -122,7 +122,7 @@ func (s *Server) startSuccessor(ctx context.Context, link *handover.Link, start 
 		if err != nil || m.Ready != nil {
 			return m.Ready, err
 		}
-		s.obey(m)
+		s.obey(link, m)
 	}
 }
 
@@ -221,17 +221,18 @@ func (s *Server) obeySuccessor(ctx context.Context, link *handover.Link, stop fu
 		if m.Stop {
 			stop()
 		}
-		s.obey(m)
+		s.obey(link, m)
 	}
 }
 
-func (s *Server) obey(m handover.Message) {
+func (s *Server) obey(link *handover.Link, m handover.Message) {
 	switch {
 	case m.State != nil:
 		// A later release's state can be unreadable, and the current one is then the best there is.
 		if state, err := fsm.ReadSnapshot(bytes.NewReader(m.State.Snapshot)); err == nil {
 			s.proxy.Reset(m.State.Index, state)
 		}
+		link.Send(handover.Message{Routes: m.State.Index, InFlight: new(s.proxy.Table().Uses())})
 	case m.ReopenLogs:
 		_ = s.reloader.reopenLogs() // it logs a failure
 	case m.DrainAddress != nil:

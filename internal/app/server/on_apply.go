@@ -23,6 +23,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 	}
 	before := s.proxy.Table().State()
 	s.updateTable(a, results)
+	s.awaitPredecessor(a, e)
 	s.recentSettings.Note(a, false)
 	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Op == fsm.OpToken }) {
 		s.admin.TokensChanged()

@@ -6,14 +6,18 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/handover"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // A process that replaces another one opens its components as usual, but on the predecessor's listeners. It
@@ -28,6 +32,8 @@ const (
 	// sharingTime outlasts the predecessor's keep-alive connections.
 	sharingTime     = 10 * time.Second
 	sharingInterval = 10 * time.Millisecond
+	// confirmationTimeout keeps a paused predecessor from stalling the log.
+	confirmationTimeout = 250 * time.Millisecond
 )
 
 // A takeover is a replica's connection to the process that it has replaced. Its methods do nothing without one.
@@ -36,6 +42,11 @@ type takeover struct {
 	start     handover.Start
 	inherited route.Inherited
 	remaining atomic.Int64 // the predecessor's requests
+
+	isSharing atomic.Bool   // the predecessor can still route requests
+	routes    atomic.Uint64 // the index that it has confirmed
+	mu        sync.Mutex    // keeps the states in order
+	sent      uint64        // the index of the last one
 }
 
 // awaitStart tells the predecessor that the configuration is valid, and waits until the data directory is free.
@@ -53,6 +64,7 @@ func (s *Server) awaitStart(ctx context.Context) error {
 		return fmt.Errorf("the previous process has not handed over: %w", err)
 	}
 	t.start = *m.Start
+	t.isSharing.Store(true)
 	s.restarts.record(t.start.Restart)
 	s.predecessorReadiness.Store(&t.start.NotReady)
 	return nil
@@ -125,27 +137,47 @@ func (s *Server) takeOver(ctx context.Context, t tasks) error {
 
 // shareState sends each new state to the predecessor, until that routes no more requests. It returns when ctx is canceled.
 func (s *Server) shareState(ctx context.Context) error {
-	sent := s.takeover.start.Index
 	for serving := time.Now(); time.Since(serving) < sharingTime; {
 		began := time.Now()
 		if s.predecessorReadiness.Load() != nil {
 			serving = began
 		}
-		if current := s.replica.State(); s.catchUp.isDone() && current.Index > sent {
-			var snapshot bytes.Buffer
-			if err := current.State.WriteSnapshot(&snapshot); err != nil {
-				return err
-			}
-			s.takeover.Send(handover.Message{State: &handover.State{Index: current.Index, Snapshot: snapshot.Bytes()}})
-			sent = current.Index
+		if s.catchUp.isDone() {
+			s.takeover.sendState(s.replica.State())
 		}
 		// A large state is sent less often.
 		if err := syncutil.Sleep(ctx, max(sharingInterval, 20*time.Since(began))); err != nil {
 			return err
 		}
 	}
+	s.takeover.isSharing.Store(false)
 	<-ctx.Done()
 	return nil
+}
+
+// sendState sends a state to the predecessor, unless it has that or a later one.
+func (t *takeover) sendState(a raftnode.Applied) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var snapshot bytes.Buffer
+	if a.Index > max(t.sent, t.start.Index) && a.State.WriteSnapshot(&snapshot) == nil {
+		t.Send(handover.Message{State: &handover.State{Index: a.Index, Snapshot: snapshot.Bytes()}})
+		t.sent = a.Index
+	}
+}
+
+// awaitPredecessor delays an entry that stops or holds an application until the predecessor obeys it too,
+// because the worker or the operator is then told that no more requests arrive.
+func (s *Server) awaitPredecessor(a raftnode.Applied, e fsm.Entry) {
+	t := &s.takeover
+	endsRequests := func(c fsm.Command) bool { return c.Op == fsm.OpStop || c.Op == fsm.OpRemove || c.Op == fsm.OpHold }
+	if !t.isSharing.Load() || !s.catchUp.isDone() || a.Index <= t.start.Index || !slices.ContainsFunc(e.Commands, endsRequests) {
+		return
+	}
+	t.sendState(a)
+	for began := time.Now(); t.routes.Load() < a.Index && t.isSharing.Load() && time.Since(began) < confirmationTimeout; {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // checkSameReplica returns an error unless the data directory is that of the predecessor.
@@ -187,12 +219,14 @@ func (s *Server) followPredecessor(ctx context.Context, orders chan<- *handover.
 		m, err := s.takeover.Receive(ctx)
 		if err != nil {
 			s.inherit(nil)
+			s.takeover.isSharing.Store(false)
 			orders <- nil
 			<-ctx.Done()
 			return nil
 		}
 		if m.InFlight != nil {
 			s.inherit(*m.InFlight)
+			s.takeover.routes.Store(max(m.Routes, s.takeover.routes.Load()))
 		} else if m.TakeOver != nil {
 			orders <- m.TakeOver
 		}
