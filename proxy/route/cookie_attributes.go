@@ -52,7 +52,9 @@ var (
 // parseCookieDate finds the time, day, month and year in any order (RFC 6265, section 5.1.1).
 func parseCookieDate(text string) (_ time.Time, ok bool) {
 	var clock time.Time
-	day, month, year := -1, -1, -1
+	day := -1
+	month := -1
+	year := -1
 	for _, token := range cookieDateToken.FindAllString(strings.ToLower(text), -1) {
 		number, err := strconv.Atoi(token)
 		switch {

@@ -54,7 +54,8 @@ func (in *Inherited) Set(t *Table, list []Use, running time.Duration) {
 		key := Use{Route: use.Route, VHost: use.VHost, Path: use.Path}
 		share, isCounted := in.shares[key]
 		if !isCounted {
-			if share.node = t.Node(string(use.Route)); share.node == nil {
+			share.node = t.Node(string(use.Route))
+			if share.node == nil {
 				continue
 			}
 			share.context = share.node.counters.contextFor(contextID{use.VHost, use.Path})

@@ -23,7 +23,8 @@ type servedNames struct {
 // missingNames returns the DNS names of cert that x does not cover, in lower case.
 func (x certificateIndex) missingNames(cert *tls.Certificate) (names []string) {
 	for _, name := range cert.Leaf.DNSNames {
-		if name = strings.ToLower(name); !x.covers(name) {
+		name = strings.ToLower(name)
+		if !x.covers(name) {
 			names = append(names, name)
 		}
 	}
