@@ -56,9 +56,11 @@ func (c *NodeConfig) requestedBalancer() Balancer {
 }
 
 // settingsRank orders the kinds of workers. Only the lowest rank that a balancer has is counted,
-// because agents and static workers have defaults that nobody chose.
+// because agents and static workers have defaults that nobody chose, and TCP workers have no sessions.
 func (c *NodeConfig) settingsRank() int {
 	switch {
+	case c.IsTCP():
+		return 3
 	case c.Fixed:
 		return 2
 	case c.KeepsBalancer:

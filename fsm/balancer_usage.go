@@ -20,7 +20,7 @@ func (s *State) Usages(balancer string) []Usage {
 	pages := Usage{What: "bytes of maintenance pages", Limit: maxPages}
 	for _, h := range s.AppHolds() {
 		site := s.SiteAt(h.Alias, h.Path)
-		isOwn := site != nil && site.Balancer == balancer
+		isOwn := h.Path == TCPPath(balancer) || (site != nil && site.Balancer == balancer)
 		holds.add(isOwn, 1)
 		pages.add(isOwn, len(h.Page)+len(h.otherNames))
 	}

@@ -67,7 +67,7 @@ type Command struct {
 type NodeConfig struct {
 	Balancer string // balancer name in lower case; "" means Settings.DefaultBalancer
 	Domain   string // failover group; called LBGroup in INFO replies
-	Type     string // protocol: ajp, http or https
+	Type     string // protocol: ajp, http, https, or from schema version 10 on TypeTCP
 	Host     string // host name or IP address; an IPv6 address is in brackets and has no zone
 	Port     int    // 1–65535
 

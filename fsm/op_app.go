@@ -69,7 +69,13 @@ func (s *State) validateApp(c *Command) string {
 	if c.Whole {
 		return ""
 	}
-	return s.validateApps(c, true)
+	if why := s.validateApps(c, true); why != "" {
+		return why
+	}
+	if n := s.registeredNode(c.Route); n != nil && c.Op != OpRemove {
+		return s.checkTCPApps(&n.Config, c)
+	}
+	return ""
 }
 
 // changesContextStatus reports whether c lists a context that has another status on n, or is new. A
@@ -223,7 +229,7 @@ func (t applier) addAppEvent(p Path) {
 // eventAlias returns the first host of the site of a context that the command lists, or else its first alias.
 func (t applier) eventAlias(p Path) string {
 	n := t.Node(t.c.Route)
-	planned, _ := t.sites.vhosts.get(n.Config.Balancer)
+	planned, _ := t.plannedVHostsOf(n)
 	servesAll := len(planned) > 0 && (!n.registered.hasSeveral || (n.registered.usesDefault && VHost{Aliases: t.c.Aliases}.isDefault()))
 	for _, site := range planned {
 		if site.routesTo(p, t.sites) && (servesAll || shareAlias(site.hosts, t.c.Aliases)) {

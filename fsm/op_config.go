@@ -33,7 +33,7 @@ func (s *State) validateConfig(c *Command) string {
 	if why := c.unsupportedField(s.Schema()); why != "" {
 		return why
 	}
-	return s.validateApps(c, false)
+	return cmp.Or(s.validateApps(c, false), s.checkTCPApps(c.Config, c))
 }
 
 // applyConfig applies OpConfig.
@@ -103,6 +103,11 @@ func (t applier) configureNode() {
 		what += ": " + strings.Join(old.Config.Differences(&cfg), ", ")
 	default:
 		n = old.clone()
+	}
+	if old != nil && old.Config.tcpPath() != cfg.tcpPath() { // it can no longer serve what it had
+		n.VHosts = nil
+		n.Linger = nil
+		n.Missing = nil
 	}
 	keepsAddress := known && !moved
 	keepsHostName := keepsAddress && cfg.Named()
@@ -313,8 +318,10 @@ func (c *NodeConfig) check(limit lengthLimits) string {
 		return "A field has bad value"
 	case c.Port < 1 || c.Port > 65535:
 		return "Port field has bad value"
-	case c.Type != "ajp" && c.Type != "http" && c.Type != "https":
+	case c.Type != "ajp" && c.Type != "http" && c.Type != "https" && !c.IsTCP():
 		return "Type field has bad value"
+	case c.IsTCP() && c.Balancer == "":
+		return "A TCP worker needs the Balancer field: send the balancer that its listener names"
 	case c.Ping < 0 || c.Timeout < 0 || c.TTL < 0 || c.FlushWait < 0:
 		return "A time has bad value"
 	}

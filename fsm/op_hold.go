@@ -258,7 +258,7 @@ func (i *Intent) isByOperator() bool {
 // imposeHolds applies the worker's Intent, the cluster-wide application holds and the live versions to
 // n, which must be a copy.
 func (s *State) imposeHolds(n *Node) {
-	if n.registered == nil && s.hasSites(n.Config.Balancer) {
+	if n.registered == nil && s.ServesSites(n) {
 		return // holds name the sites, so they wait for resolveSites
 	}
 	i := s.Intent(n.Route)

@@ -51,8 +51,12 @@ func (n Names) renameSource(s string) string {
 	return n.renameHost(s)
 }
 
-// renamePath renames each segment separately, which preserves prefix relationships between paths.
+// renamePath renames each segment separately, which preserves prefix relationships between paths. The path
+// of TCP workers follows the pseudonym of their balancer.
 func (n Names) renamePath(p Path) Path {
+	if balancer, isTCP := p.TCPBalancer(); isTCP {
+		return TCPPath(n("b", balancer))
+	}
 	parts := strings.Split(string(p), "/")
 	for i := range parts {
 		parts[i] = n("p", parts[i])

@@ -77,6 +77,10 @@ func (g *deploymentGenerator) addSequence() {
 		g.replaceVHost()
 		return
 	}
+	if g.maxSchema >= 10 && g.oneIn(15) {
+		g.startTCPWorker(g.route())
+		return
+	}
 	if g.maxSchema >= 9 && g.oneIn(10) {
 		choose(g, g.setCookieDomain, g.addDeployToken, g.useDNSChallenge)()
 		return
@@ -246,6 +250,21 @@ func (g *deploymentGenerator) startWorker(route fsm.JVMRoute) {
 		g.add(origin, fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: choose(g, g.vhosts...), Contexts: listOf(g, g.context)})
 	}
 	g.add(origin, fsm.Command{Op: fsm.OpStatus, Route: route, Load: 50})
+}
+
+// startTCPWorker registers a TCP worker, which often has the route of another worker, and sometimes restricts its application.
+func (g *deploymentGenerator) startTCPWorker(route fsm.JVMRoute) {
+	config := g.nodeConfig(route)
+	config.Type = "tcp"
+	config.Balancer = choose(g, "mycluster", "two")
+	path := fsm.Path("/tcp:" + config.Balancer)
+	g.add(fsm.FromOperator,
+		fsm.Command{Op: fsm.OpConfig, Route: route, Config: config, Gone: []fsm.JVMRoute{route}},
+		fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"*"}, Contexts: []fsm.Path{path}},
+		fsm.Command{Op: fsm.OpStatus, Route: route, Load: 50})
+	if g.oneIn(3) {
+		g.add(fsm.FromOperator, fsm.Command{Op: choose(g, fsm.OpDrain, fsm.OpHold, fsm.OpRelease), Route: choose(g, route, ""), Context: path})
+	}
 }
 
 func (g *deploymentGenerator) stopWorker(route fsm.JVMRoute) {

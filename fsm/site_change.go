@@ -30,7 +30,7 @@ func (s *State) carryRecordsOver(settings *Settings) (refusal string) {
 			planned, _ := c.after.sites.vhosts.get(n.Config.Balancer)
 			r.usesDefault = s.usesDefaultVHost(r, nil, planned)
 		}
-		if len(r.vhosts) > 0 {
+		if len(r.vhosts) > 0 && !n.Config.IsTCP() {
 			appendAt(&c.workers, n.Config.Balancer, r)
 		}
 	}
@@ -43,6 +43,9 @@ func (s *State) carryRecordsOver(settings *Settings) (refusal string) {
 }
 
 func (c *siteChange) succession(balancer string, p Path) succession {
+	if c.before.isTCPPath(p) { // no site has it, before or after
+		return succession{balancer: balancer, path: p, after: c.after.sites}
+	}
 	workers, _ := c.workers.get(balancer)
 	return succession{
 		balancer: balancer,

@@ -10,6 +10,9 @@ func (t applier) resolveOutages(before *siteIndex) {
 		if _, hadSites := before.vhosts.get(o.Balancer); !t.hasSites(o.Balancer) && !hadSites {
 			continue
 		}
+		if t.isTCPPath(o.Path) {
+			continue
+		}
 		added, _ := addedByBalancer.get(o.Balancer)
 		site := t.sites.vhostOfOutage(o, added)
 		switch {

@@ -78,10 +78,18 @@ func (r *registration) vhostFor(hosts []string) *VHost {
 	return byWildcard
 }
 
+// plannedVHostsOf returns the virtual hosts of the sites that n serves, and whether there are any.
+func (s *State) plannedVHostsOf(n *Node) ([]*siteVHost, bool) {
+	if n.Config.IsTCP() {
+		return nil, false
+	}
+	return s.sites.vhosts.get(n.Config.Balancer)
+}
+
 // resolveSites converts n, a copy in the form of AsRegistered, to the form in which it is stored. The
 // previous record of the worker, which can be nil, supplies the IDs and slow starts.
 func (s *State) resolveSites(n, previous *Node) {
-	planned, hasSites := s.sites.vhosts.get(n.Config.Balancer)
+	planned, hasSites := s.plannedVHostsOf(n)
 	hadSites := previous != nil && previous.registered != nil
 	if !hasSites && !hadSites {
 		return
@@ -200,7 +208,7 @@ func (v *VHost) continueFrom(old *VHost) {
 // resolveAllSites follows a change of the settings. The argument is the index of the old ones.
 func (t applier) resolveAllSites(before *siteIndex) {
 	for _, old := range t.Nodes() {
-		if old.registered == nil && !t.hasSites(old.Config.Balancer) {
+		if old.registered == nil && !t.ServesSites(old) {
 			continue
 		}
 		n := *old.AsRegistered()
