@@ -68,11 +68,16 @@ func (s deployScope) checkWorker(route fsm.JVMRoute) string {
 	}
 }
 
-// checkApplication checks a drain, hold or release on all workers. Only a declared site ties that to a balancer.
+// checkApplication checks a drain, hold or release on all workers. Only a declared site or the path of TCP
+// workers ties that to a balancer.
 func (s deployScope) checkApplication(host string, path fsm.Path) string {
 	name := host + string(path)
 	site := s.state.SiteAt(host, path)
+	owner, isTCP := path.TCPBalancer()
 	switch {
+	case isTCP && owner != s.balancer:
+		return name + " belongs to the balancer " + owner + "; use --context " + string(fsm.TCPPath(s.balancer)) + ", or ask an operator"
+	case isTCP:
 	case host == "":
 		return name + " without a host name covers all balancers; " + s.siteAdvice()
 	case site == nil:
@@ -120,7 +125,7 @@ func (s deployScope) checkRollout(r *fsm.Rollout) string {
 	// them by name. If such a drain has the host of one
 	// of the balancer's sites, it cannot affect a worker that takes the name in another balancer.
 	site := s.state.SiteAt(r.Alias, r.Path)
-	isOwnSite := site != nil && site.Balancer == s.balancer
+	isOwnSite := r.Path == fsm.TCPPath(s.balancer) || (site != nil && site.Balancer == s.balancer)
 	for _, route := range r.NewWorkers {
 		if isOwnSite && s.state.BalancerOfWorker(route) == "" {
 			continue

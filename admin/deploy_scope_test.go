@@ -102,3 +102,13 @@ func TestRevokedDeployTokenEndsItsEventStream(t *testing.T) {
 		t.Errorf("the stream ends with %q, %v", rest, err)
 	}
 }
+
+func TestDeployRoleCoversTheTCPApplicationOfItsBalancer(t *testing.T) {
+	scope := deployScope{state: fsm.New(), balancer: "db"}
+	if why := scope.checkCommand(&fsm.Command{Op: fsm.OpHold, Context: "/tcp:db"}); why != "" {
+		t.Error(why)
+	}
+	if why := scope.checkCommand(&fsm.Command{Op: fsm.OpHold, Context: "/tcp:mqtt"}); !strings.Contains(why, "belongs to the balancer mqtt") {
+		t.Errorf("got %q", why)
+	}
+}

@@ -33,6 +33,8 @@ func checkAppChange(st *fsm.State, op fsm.Op, q *IntentRequest) error {
 	switch {
 	case id.Path == "":
 		return errNoContextPath(q.Context)
+	case id.Path.IsTCP() && q.Page != "":
+		return invalidField("page", "%s receives connections, which cannot be shown a page: omit it", id.Path)
 	case len(q.Page) > fsm.MaxPage:
 		return invalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
 	case op == fsm.OpRelease:

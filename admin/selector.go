@@ -18,6 +18,12 @@ func resolveApplication(st *fsm.State, context, alias string) (appid.ID, error) 
 	if context != "" && !strings.HasPrefix(string(id.Path), "/") {
 		return id, errNoContextPath(context)
 	}
+	if id.Path.IsTCP() && id.Host != "" && id.Host != fsm.TCPAlias {
+		return id, invalidField("context", "%s has no host names: omit %s", id.Path, id.Host)
+	}
+	if id.Path.IsTCP() {
+		id.Host = ""
+	}
 	return appid.Canonical(st, id), nil
 }
 

@@ -13,7 +13,7 @@ import (
 // An Application is an item of shared.applications: the settings of one context. If several items
 // match a context, only the most specific one applies.
 type Application struct {
-	Context          string              `key:"context" also:"path|contexts|path_prefix" rule:"context" doc:"Context path of the application, as its workers register it"`
+	Context          string              `key:"context" also:"path|contexts|path_prefix" rule:"context" doc:"Context path of the application, as its workers register it. /tcp:BALANCER names the TCP workers of a balancer"`
 	Hosts            []string            `key:"hosts" also:"host|aliases" rule:"rule_host" doc:"Apply only to virtual hosts with one of these aliases. *.example.org matches subdomains. Omit to match all"`
 	Balancer         string              `key:"balancer" rule:"balancer_or_none" doc:"Apply only to the workers of this balancer. Omit to match all"`
 	MinWorkers       int                 `key:"min_workers" default:"0" doc:"Fewer available workers are reported as a problem. If set, the application returns 503 instead of 404 when it has no worker"`
@@ -99,6 +99,7 @@ func (l *loader) checkApplications() {
 			l.checkMaskedURL(path+".health_check.path", h.Path)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
+		l.checkTCPApplication(path, a)
 		l.checkApplicationCookies(path, a)
 		l.checkCookieDomain(path, a)
 		if c := a.Concurrency; c != nil && c.PerWorker+c.Total == 0 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
@@ -102,6 +103,12 @@ func (l *loader) checkTeamApplication(sites *siteIndex, balancer string, index i
 	}
 	if a.Balancer != "" && a.Balancer != balancer {
 		l.addError(item+".balancer", "is not this team's balancer", "write "+balancer+", or move the item to the other team's file")
+		return
+	}
+	if owner, isTCP := fsm.Path(a.Context).TCPBalancer(); isTCP {
+		if owner != balancer {
+			l.addError(item+".context", "belongs to the balancer "+owner, "write "+string(fsm.TCPPath(balancer))+", or move the item to the other team's file")
+		}
 		return
 	}
 	l.checkTeamScope(sites, item, teamScope{

@@ -11,13 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/hostport"
 )
 
 // A Worker is an item of shared.workers: a static worker, which does not register through MCMP.
 type Worker struct {
 	Name            string        `key:"name" rule:"name" doc:"Worker name, which is also its route (the suffix of its session IDs)"`
-	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
+	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp). tcp://HOST:PORT receives the connections of a TCP listener, and needs a balancer"`
 	Contexts        []string      `key:"contexts" default:"/" rule:"context" doc:"Context paths that the worker serves"`
 	Hosts           []string      `key:"hosts" rule:"worker_host" doc:"The only hosts that the worker serves. *: all hosts. Omitting it also serves all, but is refused if the worker would share the requests of a named site. Ignored if its balancer has sites in shared.sites: it then serves exactly those"`
 	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Balancer that the worker belongs to. Defaults to shared.default_balancer"`
@@ -49,7 +50,7 @@ func (w *Worker) Address() (scheme, host string, port int) {
 }
 
 // Canonical returns w normalized for comparison: the URL has a port, lists are sorted, the hosts are
-// omitted if they include "*", and the balancer is omitted if it is the default.
+// omitted if they include "*", and the balancer is omitted if it is the default and w is no TCP worker.
 func (w Worker) Canonical(defaultBalancer string) Worker {
 	scheme, host, port := w.Address()
 	w.URL = scheme + "://" + net.JoinHostPort(strings.ToLower(strings.Trim(host, "[]")), strconv.Itoa(port))
@@ -67,7 +68,7 @@ func (w Worker) Canonical(defaultBalancer string) Worker {
 		hosts = nil
 	}
 	w.Contexts, w.Hosts = sortedUnique(contexts), sortedUnique(hosts)
-	if w.Balancer == defaultBalancer {
+	if w.Balancer == defaultBalancer && !w.IsTCP() {
 		w.Balancer = ""
 	}
 	return w
@@ -116,12 +117,12 @@ func LoadWorker(item []byte) (Worker, error) {
 
 // checkWorkerURL returns why s is not a valid worker URL, or "".
 func checkWorkerURL(s string) string {
-	const must = "must be http://HOST:PORT, https://HOST:PORT or ajp://HOST:PORT"
+	const must = "must be http://HOST:PORT, https://HOST:PORT, ajp://HOST:PORT or tcp://HOST:PORT"
 	u, err := url.Parse(s)
 	if err != nil || !isVisibleASCII(s) {
 		return must
 	}
-	isKnownScheme := defaultPorts[u.Scheme] != 0
+	isKnownScheme := defaultPorts[u.Scheme] != 0 || u.Scheme == fsm.TypeTCP
 	isSpecificHost := isHost(u.Hostname()) && !hostport.IsWildcard(u.Hostname())
 	if !isKnownScheme || !isSpecificHost {
 		return must
@@ -131,10 +132,13 @@ func checkWorkerURL(s string) string {
 			return must
 		}
 	}
+	hasSuffix := strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != ""
 	switch {
+	case u.Scheme == fsm.TypeTCP && (u.Port() == "" || hasSuffix):
+		return "must end with the worker's port, as in tcp://10.0.0.5:1883"
 	case u.User != nil:
 		return "must not contain credentials: workers receive those that the client sends"
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
+	case hasSuffix:
 		return "must end after the port: list paths in contexts, and rewrite them with replace_prefix in a rule"
 	}
 	return ""
@@ -197,6 +201,7 @@ func (l *loader) checkWorkers() {
 			l.addError(path+".name", "is already the name of "+first, "")
 		}
 		names[w.Name] = path
+		l.checkTCPWorker(path, w)
 		if !l.hasError(path) {
 			canonical := w.Canonical("")
 			if other := earlier.findShared(&canonical); other != nil {
@@ -208,7 +213,7 @@ func (l *loader) checkWorkers() {
 		if len(w.Contexts) == 0 && !l.hasError(path+".contexts") {
 			l.addError(path+".contexts", "must list at least one path; / matches all paths", "")
 		}
-		if w.AffinityCookie == "" {
+		if w.AffinityCookie == "" || w.IsTCP() {
 			continue
 		}
 		cookieKey := path + ".affinity_cookie"

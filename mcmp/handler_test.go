@@ -189,7 +189,13 @@ func TestPingChecksReplicaNodeOrAddress(t *testing.T) {
 	r := newTestServer(t, nil)
 	r.register(t, "w1", 8080)
 	r.register(t, "w2", 1)
+	if a := r.roundTrip(t, "CONFIG", "/", "JVMRoute=t1&Host=127.0.0.1&Port=1883&Type=tcp&Balancer=mqtt&Alias=*&Context=/tcp:mqtt"); a.status != 200 {
+		t.Fatal(a)
+	}
 	for body, want := range map[string]string{
+		"JVMRoute=t1":                           "&JVMRoute=t1&State=OK",
+		"Scheme=ajp&Host=127.0.0.1&Port=1883":   "&State=NOTOK", // a TCP worker, so not probed
+		"Scheme=http&Host=127.0.0.1&Port=1883":  "&State=NOTOK",
 		"":                                      "&State=OK",
 		"JVMRoute=w1":                           "&JVMRoute=w1&State=OK",
 		"JVMRoute=w1&Host=x":                    "&JVMRoute=w1&State=OK",

@@ -150,7 +150,7 @@ func parseType(s string) (string, error) {
 		return "", err
 	}
 	switch s {
-	case "ajp", "http", "https":
+	case "ajp", "http", "https", fsm.TypeTCP:
 		return s, nil
 	}
 	return "", badValue("Type")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -180,6 +181,9 @@ func (s *Server) handlePing(ctx context.Context, p Ping, g grant) (reply, error)
 		return s.stateReply("PING-RSP", p.Route, s.checkWorker(ctx, n)), nil
 	}
 	scheme := p.Scheme
+	if scheme == "ajp" && hasTCPNode(st, p.Host, p.Port) { // it must not receive a CPing
+		return s.stateReply("PING-RSP", "", false), nil
+	}
 	if scheme != "ajp" { // HTTP probes only registered addresses; AJP connects to any address
 		n := httpNode(st, p.Host, p.Port)
 		if n == nil {
@@ -195,9 +199,13 @@ func (s *Server) handlePing(ctx context.Context, p Ping, g grant) (reply, error)
 // httpNode returns the http or https node with the given address, or nil.
 func httpNode(st *fsm.State, host string, port int) *fsm.Node {
 	for _, n := range st.NodesAt(host, port) {
-		if n.Config.Type != "ajp" {
+		if n.Config.Type != "ajp" && !n.Config.IsTCP() {
 			return n
 		}
 	}
 	return nil
+}
+
+func hasTCPNode(st *fsm.State, host string, port int) bool {
+	return slices.ContainsFunc(st.NodesAt(host, port), func(n *fsm.Node) bool { return n.Config.IsTCP() })
 }

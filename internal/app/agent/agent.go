@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -46,6 +47,9 @@ type Config struct {
 	Log        *slog.Logger
 	Supervisor *hostenv.Supervisor
 }
+
+// SpeaksHTTP reports whether the application's port accepts HTTP requests.
+func (c *Config) SpeaksHTTP() bool { return c.Scheme == "http" || c.Scheme == "https" }
 
 type agent struct {
 	Config
@@ -241,11 +245,19 @@ func (a *agent) drain(ctx context.Context, deadline time.Time) {
 		}
 		if syncutil.Sleep(ctx, pollInterval) != nil {
 			if requests > 0 && !time.Now().Before(deadline) {
-				a.Log.Warn("stopping with requests in flight; to wait longer, raise --stop-timeout", "requests", requests)
+				a.warnOfUnfinished(requests)
 			}
 			return
 		}
 	}
+}
+
+func (a *agent) warnOfUnfinished(count int) {
+	if a.Scheme == fsm.TypeTCP {
+		a.Log.Warn("stopping with open connections; to wait longer, raise --stop-timeout", "connections", count)
+		return
+	}
+	a.Log.Warn("stopping with requests in flight; to wait longer, raise --stop-timeout", "requests", count)
 }
 
 // awaitIdle withholds new sessions until the application has had no request for --idle. While no

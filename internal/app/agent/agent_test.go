@@ -190,6 +190,20 @@ func TestStopTimeoutEndsTheDrain(t *testing.T) {
 	}
 }
 
+func TestTCPWorkerWaitsForItsOpenConnections(t *testing.T) {
+	withFixture(t, 1, func(f *fixture) {
+		f.cfg.Scheme = "tcp"
+		f.cfg.Ready = ""
+		f.cfg.StopTimeout = 150 * time.Millisecond
+		r := f.start(f.newCommand())
+		f.replicas[0].always(stopApp, inFlight(1))
+		f.signal()
+		r.wantExit(143)
+		f.wantLog("stopping with open connections", "150ms")
+		f.app.wantReceived("")
+	})
+}
+
 func TestSecondSignalSkipsTheDrain(t *testing.T) {
 	for _, c := range []struct {
 		name     string

@@ -69,7 +69,7 @@ const probePath = "/quorate-agent-probe"
 
 // isHung reports whether the server responds to nothing, and not just slowly to its readiness page.
 func (a *agent) isHung(ctx context.Context) bool {
-	if strings.HasPrefix(a.Ready, ReadyByGRPC) {
+	if !a.SpeaksHTTP() || strings.HasPrefix(a.Ready, ReadyByGRPC) {
 		return false
 	}
 	_, err := a.get(ctx, probePath)
@@ -120,7 +120,7 @@ func (a *agent) awaitStart(ctx context.Context) bool {
 func (a *agent) checkContexts(ctx context.Context) {
 	ready, _ := url.Parse(a.urlOf(a.Ready))
 	for _, path := range a.Contexts {
-		canRequestPages := a.Scheme != "ajp" && !strings.HasPrefix(a.Ready, ReadyByGRPC)
+		canRequestPages := a.SpeaksHTTP() && !strings.HasPrefix(a.Ready, ReadyByGRPC)
 		hasReadinessPage := ready != nil && ruletext.Within(ready.Path, path)
 		if path == "/" || !canRequestPages || hasReadinessPage {
 			continue

@@ -186,6 +186,7 @@ func TestContextWithoutAPageGetsAWarning(t *testing.T) {
 		{"no readiness page", "http", "", "/shop/ /private/ /missing/", "0s"},
 		{"readiness page in a context", "http", "/shop/ready", "/private/ /missing/", "0s"},
 		{"AJP", "ajp", "", "", ""},
+		{"TCP", "tcp", "", "", ""},
 		{"gRPC", "http", ReadyByGRPC, "", ""},
 	} {
 		runCase(t, c.name, 0, func(f *fixture) {

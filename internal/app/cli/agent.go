@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/agent"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/base/hostport"
@@ -28,6 +29,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
+
+const defaultAgentAlias = "localhost"
 
 func agentCommand(g *globals) *cobra.Command {
 	a := agent.Config{Credentials: g.agentCredentials}
@@ -46,7 +49,7 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 		Example: `  quorate agent --mcmp lb1,lb2,lb3 --port 8080 -- java -jar shop.jar
   quorate agent --mcmp lb1,lb2,lb3 --port 3000 --ready /health -- node app.js
   quorate agent --mcmp lb1,lb2,lb3 --port 9090 --ready grpc -- ./orders
-  quorate agent --mcmp 127.0.0.1:6666 --port 9000 --context /api`,
+  quorate agent --mcmp lb1,lb2,lb3 --port 1883 --scheme tcp --balancer mqtt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
 				return usageError{fmt.Errorf("agent: unexpected argument %q: put -- before the command, and separate list items with commas", args[0])}
@@ -70,10 +73,10 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 	f.IntVar(&a.Port, "port", 0, "`PORT` of the application")
 	f.StringVar(&a.Name, "name", "", "worker `NAME` and route (default: the host name and the port)")
 	f.StringVar(&a.Host, "host", "", "`ADDRESS` to register (default: the local address towards the replicas)")
-	f.StringVar(&a.Scheme, "scheme", "http", "`PROTOCOL` of the application: http, https or ajp")
+	f.StringVar(&a.Scheme, "scheme", "http", "`PROTOCOL` of the application: http, https, ajp or tcp")
 	f.StringSliceVar(&a.Contexts, "context", []string{"/"}, "context `PATH` to serve; repeatable")
-	f.StringSliceVar(&a.Aliases, "alias", []string{"localhost"}, "`HOST` name to serve; repeatable")
-	f.StringVar(&a.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
+	f.StringSliceVar(&a.Aliases, "alias", []string{defaultAgentAlias}, "`HOST` name to serve; repeatable")
+	f.StringVar(&a.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer; required for tcp)")
 	f.StringVar(&a.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.StringVar(&a.Zone, "zone", "", "`NAME` of the zone, if the address does not show it")
 	f.StringVar(&a.Load, "load", "100", "load `FACTOR`: 1 to 100, 0 for a standby, cpu, or the path or URL of a page that returns it")
@@ -109,7 +112,7 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		a.Ready = agent.ReadyByGRPC
 	}
 	service, isGRPC := strings.CutPrefix(a.Ready, agent.ReadyByGRPC)
-	isValidGRPC := isGRPC && a.Scheme != "ajp" && !strings.ContainsAny(service, "/: ")
+	isValidGRPC := isGRPC && a.SpeaksHTTP() && !strings.ContainsAny(service, "/: ")
 	isMeasured := a.Load == agent.LoadFromCPU || isPage(a.Load, a.Scheme)
 	isValidLoad := isMeasured
 	if isFixed {
@@ -122,22 +125,24 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		return errors.New("--port is required: specify the port on which the application listens")
 	case a.Port < 1 || a.Port > 65535:
 		return fmt.Errorf("--port: %d: must be 1 to 65535", a.Port)
-	case !slices.Contains([]string{"http", "https", "ajp"}, a.Scheme):
-		return fmt.Errorf("--scheme: %q: must be http, https or ajp", a.Scheme)
+	case !slices.Contains([]string{"http", "https", "ajp", fsm.TypeTCP}, a.Scheme):
+		return fmt.Errorf("--scheme: %q: must be http, https, ajp or tcp", a.Scheme)
 	case hasCredentials(a.Ready) || hasCredentials(a.Load):
 		return errors.New("--ready and --load: a URL must not contain credentials")
 	case a.Ready != "" && !isPage(a.Ready, a.Scheme) && !isValidGRPC:
-		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp, a path that starts with /, grpc or grpc:SERVICE", a.Ready)
+		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp or tcp, a path that starts with /, grpc or grpc:SERVICE", a.Ready)
 	case a.Load == agent.LoadFromCPU && (len(a.Command) == 0 || !agent.CanMeasureCPU):
 		return errors.New("--load cpu requires a command to run, and Linux or Windows")
 	case !isValidLoad:
-		return fmt.Errorf("--load: %q: must be 0 to 100, cpu, an http or https URL or, unless --scheme is ajp, a path that starts with /", a.Load)
+		return fmt.Errorf("--load: %q: must be 0 to 100, cpu, an http or https URL or, unless --scheme is ajp or tcp, a path that starts with /", a.Load)
 	case a.CheckInterval < 100*time.Millisecond:
 		return fmt.Errorf("--check-interval: %s: must be at least 100ms", a.CheckInterval)
 	case a.StatusInterval < time.Second || a.StatusInterval > time.Minute:
 		return fmt.Errorf("--status-interval: %s: must be 1s to 1m", a.StatusInterval)
 	case a.Idle < 0:
 		return fmt.Errorf("--idle: %s: must not be negative", a.Idle)
+	case a.Idle > 0 && a.Scheme == fsm.TypeTCP:
+		return errors.New("--idle: a TCP worker has no sessions; use --stop-timeout to limit the wait for its open connections")
 	case a.StopTimeout <= a.Idle:
 		return fmt.Errorf("--stop-timeout: %s: must be longer than --idle (%s), because it limits the whole drain", a.StopTimeout, a.Idle)
 	case len(a.Aliases) == 0:
@@ -180,7 +185,12 @@ func normalizeAgentWorker(a *agent.Config) error {
 		a.Host = ""
 	}
 	hosts := slices.DeleteFunc(slices.Clone(a.Aliases), func(alias string) bool { return alias == "*" })
-	item, _ := json.Marshal(staticWorker{Name: a.Name, URL: "http://" + net.JoinHostPort(cmp.Or(a.Host, "localhost"), "80"), // cannot fail
+	scheme := "http"
+	if a.Scheme == fsm.TypeTCP {
+		scheme = fsm.TypeTCP
+		hosts = slices.DeleteFunc(hosts, func(alias string) bool { return alias == defaultAgentAlias })
+	}
+	item, _ := json.Marshal(staticWorker{Name: a.Name, URL: scheme + "://" + net.JoinHostPort(cmp.Or(a.Host, "localhost"), "80"), // cannot fail
 		Contexts: a.Contexts, Hosts: hosts, Balancer: a.Balancer, Domain: a.Domain, Zone: a.Zone})
 	w, err := config.LoadWorker(item)
 	if all, ok := errors.AsType[config.Errors](err); ok && all.List[0].Key == "url" {
@@ -194,7 +204,11 @@ func normalizeAgentWorker(a *agent.Config) error {
 	if len(hosts) < len(a.Aliases) {
 		w.Hosts = slices.Insert(w.Hosts, 0, "*") // unlike a static worker, an agent also registers the other aliases
 	}
-	a.Contexts, a.Aliases = w.Contexts, w.Hosts
+	if w.IsTCP() {
+		w.Hosts = []string{fsm.TCPAlias}
+	}
+	a.Contexts = w.ContextPaths()
+	a.Aliases = w.Hosts
 	return nil
 }
 

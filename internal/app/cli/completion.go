@@ -47,7 +47,7 @@ var flagNames = map[string]nameSource{
 	"worker":       workerNames,
 
 	"agent --host":           words(), // the worker's own address
-	"agent --scheme":         words("http", "https", "ajp"),
+	"agent --scheme":         words("http", "https", "ajp", "tcp"),
 	"demo --replicas":        words("1", "3", "5", "7"),
 	"replay report --output": words("text", "json", "html"),
 	"rollout set-live --to":  domainNames,

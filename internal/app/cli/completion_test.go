@@ -122,7 +122,7 @@ func TestCompletionOffersTheRightNames(t *testing.T) {
 		"serve --log-level d":               "debug",
 		"serve --set cluster.jo":            "cluster.join=",
 		"serve --set shared.failover=":      "shared.failover=deterministic shared.failover=load_balanced",
-		"agent --scheme ":                   "ajp http https",
+		"agent --scheme ":                   "ajp http https tcp",
 		"drain --addr not-a-scheme://host ": "",
 	} {
 		if got := complete(line); got != want {

@@ -47,7 +47,8 @@ the session ID's suffix after the dot. If the backend adds no route, use
 --affinity-cookie for sticky sessions.`,
 		Example: `  quorate workers add api-1 --url http://10.0.0.5:9000 --context /api
   quorate workers add api-2 --url https://api-2:9443 --affinity-cookie ROUTEID
-  quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0`,
+  quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0
+  quorate workers add mqtt-1 --url tcp://10.0.0.8:1883 --balancer mqtt`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w.Name = args[0]
@@ -55,10 +56,10 @@ the session ID's suffix after the dot. If the backend adds no route, use
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&w.URL, "url", "", "`URL` of the backend (http, https or ajp)")
+	f.StringVar(&w.URL, "url", "", "`URL` of the backend (http, https, ajp or tcp)")
 	f.StringSliceVar(&w.Contexts, "context", nil, "context `PATH` to serve; repeatable (default /)")
 	f.StringSliceVar(&w.Hosts, "alias", nil, "`HOST` name to serve; repeatable. '*' shares the requests of all sites (default all, unless that affects a named site)")
-	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
+	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer; required for tcp)")
 	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.StringVar(&w.Zone, "zone", "", "`NAME` of the zone, if the address does not show it")
 	f.IntVar(&w.Load, "load", 100, "load factor, 1 to 100, or 0 for a standby")

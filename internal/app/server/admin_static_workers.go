@@ -31,7 +31,7 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 	balancer := now.Settings().DefaultBalancer
 	omitsHosts := len(w.Hosts) == 0
 	w = w.Canonical(balancer)
-	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
+	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.ContextPaths(), FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
 	all := sharedsettings.StaticWorkersOf(sharedsettings.RelatedNodes(now, w), balancer)
 	is, known := all[w.Name]
 	var cookie *config.Worker // a worker in the same balancer that uses a different cookie

@@ -23,7 +23,7 @@ func CatchAllWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
 			continue
 		}
 		for _, path := range c.Contexts {
-			if isChecked[path] || len(list) == maxWarnings {
+			if path.IsTCP() || isChecked[path] || len(list) == maxWarnings {
 				continue
 			}
 			isChecked[path] = true

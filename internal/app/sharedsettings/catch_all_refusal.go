@@ -108,7 +108,7 @@ func namedBalancers(s *fsm.Settings) map[string]bool {
 // describeSharing says which requests of named sites w would newly receive, or returns "".
 func (c *catchAllCheck) describeSharing(w config.Worker) string {
 	balancer := fsm.Lower(cmp.Or(w.Balancer, c.after.Settings().DefaultBalancer))
-	if len(c.listers) == 0 || c.named[balancer] {
+	if len(c.listers) == 0 || c.named[balancer] || w.IsTCP() {
 		return ""
 	}
 	for _, context := range w.Canonical("").Contexts {

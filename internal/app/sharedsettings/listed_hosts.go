@@ -70,7 +70,7 @@ func changedListings(before, after *fsm.State) (indexes []int) {
 func unnamedPaths(t *route.Table) []string {
 	paths := map[string]bool{}
 	for d := range t.Deployments() {
-		if id := d.Context.ID(); id.Host == "" {
+		if id := d.Context.ID(); id.Host == "" && !id.Path.IsTCP() {
 			paths[string(id.Path)] = true
 		}
 	}

@@ -31,7 +31,7 @@ func RegistrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
 		hosts = []string{EveryHost}
 	}
 	var paths []fsm.Path
-	for _, c := range w.Contexts {
+	for _, c := range w.ContextPaths() {
 		paths = append(paths, fsm.Path(c))
 	}
 	cmds := []fsm.Command{{Op: fsm.OpConfig, Route: route, Gone: []fsm.JVMRoute{route}, Config: &fsm.NodeConfig{
@@ -79,6 +79,9 @@ func StaticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]confi
 			if !slices.Contains(v.Aliases, EveryHost) {
 				w.Hosts = append(w.Hosts, v.Aliases...)
 			}
+		}
+		if c.IsTCP() {
+			w.Contexts = []string{"/"} // the default, because its path is never written
 		}
 		all[w.Name] = w.Canonical(defaultBalancer)
 	}

@@ -50,6 +50,9 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		{[]string{base + ", response_timeout: 90s"}, "response_timeout: 90s}"},
 		{[]string{"name: api-1, url: 'ajp://[::1]'"}, "{name: api-1, url: \"ajp://[::1]:8009\"}"},
 		{[]string{"name: api-1, url: 'ajp://[::1]:8009', contexts: [/]", "name: api-2, url: http://backend:9000"}, "none -> "},
+		{[]string{"name: api-1, url: 'tcp://db:5432', balancer: mycluster"}, "-> {name: api-1, url: tcp://db:5432, balancer: mycluster}"},
+		{[]string{"name: api-1, url: 'tcp://db:5432', balancer: db"}, "balancer: db}"},
+		{[]string{base}, "-> {name: api-1, url: http://backend:9000, contexts: [/a, /b], hosts: [shop.example]}"},
 		{nil, " -> none"},
 	} {
 		text := load(x.items...)
