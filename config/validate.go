@@ -322,14 +322,15 @@ func (l *loader) addressPath(item string) string {
 
 func (l *loader) checkTraffic() {
 	t := &l.cfg.Traffic
-	secured := slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil })
+	secured := slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil && !x.IsTCP() })
 	for i, x := range t.Listeners {
 		path := indexPath("traffic.listeners", i)
 		if x.ProxyProtocol && len(t.TrustedProxies) == 0 {
 			l.addError(path+".proxy_protocol", "requires traffic.trusted_proxies", "list the networks whose PROXY protocol headers are trusted")
 		}
+		l.checkListenerProtocol(path, x)
 		switch {
-		case !x.RedirectToHTTPS:
+		case !x.RedirectToHTTPS || x.IsTCP():
 		case x.TLS != nil:
 			l.addError(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
 		case !secured && len(t.TrustedProxies) == 0: // no warning with trusted proxies, because they may terminate TLS

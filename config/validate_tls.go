@@ -134,7 +134,7 @@ func (l *loader) checkTrafficTLS(path string, x TrafficListener) {
 		leaves = append(leaves, acmeLeaf)
 	}
 	l.checkListenerTLS(path, &t.TLS, slices.Contains(x.ALPN(), "h2"), leaves...)
-	if t.ClientCertHeaders != "none" && t.ClientAuth == "none" {
+	if t.ClientCertHeaders != "none" && t.ClientAuth == "none" && !x.IsTCP() {
 		l.addError(path+".client_cert_headers", "requires client_auth to be require or request", "")
 	}
 }

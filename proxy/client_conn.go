@@ -372,6 +372,9 @@ func (c *clientConn) setUp() bool {
 	if !c.admitClient() {
 		return false
 	}
+	if l.tcp != nil && c.refusalOfTCP() != nil {
+		return true
+	}
 	if l.tls == nil {
 		if len(rest) > 0 {
 			x := l.p.getExchange()

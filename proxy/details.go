@@ -39,6 +39,9 @@ func (p *Proxy) Details(q counters.Query) counters.Replica {
 				features = append(features, name)
 			}
 		}
+		if l.tcp != nil {
+			features = append(features, "TCP to "+l.tcp.Balancer)
+		}
 		slices.Sort(features)
 		c.Listeners = append(c.Listeners, counters.Listener{Address: l.label, Features: features, Connections: l.open.Load(), Requests: l.requests.Load()})
 	}

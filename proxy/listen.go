@@ -56,6 +56,7 @@ type clientSet struct {
 
 	open              atomic.Int64
 	h2                atomic.Int64 // open HTTP/2 connections
+	tcp               atomic.Int64 // open connections to TCP listeners
 	acceptedInDrain   atomic.Int64 // open connections that were accepted while draining
 	lingering         atomic.Int64 // connections in a lingering close
 	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
@@ -73,7 +74,8 @@ type listener struct {
 	p                *Proxy
 	label            string
 	port             int
-	tls              *tls.Config // nil for plain text
+	tls              *tls.Config  // nil for plain text
+	tcp              *tcpListener // nil for HTTP
 	clientCA         func() *x509.CertPool
 	checkClient      func(tls.ConnectionState) error
 	certHeaders      string // see Listener.ClientCertHeaders
@@ -124,6 +126,18 @@ func (p *Proxy) addListener(c Listener) {
 		done:        make(chan struct{}),
 		clients:     map[*clientConn]struct{}{},
 	}
+	if c.TCP != nil {
+		l.tcp = newTCPListener(*c.TCP)
+		l.tls = c.TLS
+	} else {
+		l.setUpHTTP(c)
+	}
+	p.clients.listeners = append(p.clients.listeners, l)
+}
+
+// setUpHTTP selects the versions of HTTP that l accepts.
+func (l *listener) setUpHTTP(c Listener) {
+	p := l.p
 	names := c.Protocols
 	if len(names) == 0 {
 		names = []string{"http/1.1"}
@@ -144,14 +158,17 @@ func (p *Proxy) addListener(c Listener) {
 	} else {
 		l.h2c = slices.Contains(names, "h2")
 	}
-	p.clients.listeners = append(p.clients.listeners, l)
 }
 
 // prepareAccept creates the acceptor, unless the listener is already closed.
 func (l *listener) prepareAccept() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.stopped {
+	switch {
+	case l.stopped:
+	case l.tcp != nil: // the worker may speak first
+		l.queue, err = wire.NewEagerAcceptor(l.Listener)
+	default:
 		l.queue, err = wire.NewAcceptor(l.Listener)
 	}
 	return err
@@ -178,13 +195,10 @@ func (l *listener) serve() error {
 	}
 }
 
-// admitConn starts serving a new connection. If no idle one can make room for it, up to 10% more
-// connections than the limit are served an error response. Beyond that, or if file descriptors are scarce, the connection is closed
-// immediately.
+// admitConn starts serving a new connection, if there is room for it.
 func (l *listener) admitConn(tcp wire.Socket) {
 	p := l.p
-	open := p.clients.open.Add(1)
-	l.open.Add(1)
+	l.countConn(+1)
 	conn, err := wire.Over(tcp)
 	if err != nil {
 		tcp.Close()
@@ -194,30 +208,15 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	t := p.tuning.Load()
 	conn.SetWriteTimeout(t.Timeouts.Write)
 	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.shutdown.draining.Load()}
-	limit := int64(t.Limits.Connections)
-	isScarce := l.files.Scarce(conn)
-	isFull := limit > 0 && open-p.exhaustion.closing.Load() > limit
-	switch {
-	case !isScarce && (!isFull || p.reclaimIdle()):
-	case isScarce && p.freeDescriptors() && p.exhaustion.replaceBorrower(nil, c):
-		c.closeAfterRequest()
-	case isScarce:
-		p.recordRefusal(errFilesScarce)
-		p.stats.acceptFailures.Add(1)
-		p.logAcceptError(errFilesScarce)
-		conn.Close()
+	var hasRoom bool
+	if l.tcp != nil {
+		hasRoom = l.hasRoomForTCP(conn, t.Limits.TCPConnections)
+	} else {
+		hasRoom = l.makeRoomForHTTP(c)
+	}
+	if !hasRoom {
 		l.removeConn(nil)
 		return
-	case open > limit+limit/10+1:
-		p.recordRefusal(errTooManyConns)
-		p.stats.countLocalResponse(local.Limit)
-		conn.Close()
-		l.removeConn(nil)
-		return
-	default:
-		p.recordRefusal(errTooManyConns)
-		p.stats.countLocalResponse(local.Limit)
-		c.overLimit = true
 	}
 	if c.acceptedInDrain {
 		p.clients.acceptedInDrain.Add(1)
@@ -228,13 +227,57 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	p.goroutines.Serve(c)
 }
 
+// makeRoomForHTTP reports whether c is to be served, and closes it otherwise. If no idle connection can make
+// room for it, up to 10% more connections than the limit are served an error response. Beyond that, or if file
+// descriptors are scarce, it is closed.
+func (l *listener) makeRoomForHTTP(c *clientConn) bool {
+	p := l.p
+	open := p.clients.open.Load() - p.clients.tcp.Load()
+	limit := int64(c.tuning.Limits.Connections)
+	isScarce := l.files.Scarce(c.conn)
+	isFull := limit > 0 && open-p.exhaustion.closing.Load() > limit
+	switch {
+	case !isScarce && (!isFull || p.reclaimIdle()):
+	case isScarce && p.freeDescriptors() && p.exhaustion.replaceBorrower(nil, c):
+		c.closeAfterRequest()
+	case isScarce:
+		p.recordRefusal(errFilesScarce)
+		p.stats.acceptFailures.Add(1)
+		p.logAcceptError(errFilesScarce)
+		c.conn.Close()
+		return false
+	case open > limit+limit/10+1:
+		p.recordRefusal(errTooManyConns)
+		p.stats.countLocalResponse(local.Limit)
+		c.conn.Close()
+		return false
+	default:
+		p.recordRefusal(errTooManyConns)
+		p.stats.countLocalResponse(local.Limit)
+		c.overLimit = true
+	}
+	return true
+}
+
+// countConn changes the numbers of open connections.
+func (l *listener) countConn(delta int64) {
+	l.open.Add(delta)
+	l.p.clients.open.Add(delta)
+	if l.tcp != nil {
+		l.p.clients.tcp.Add(delta)
+	}
+}
+
 // Run implements goroutines.Job. It serves the connection until it closes or is parked (see
 // parkAfter).
 func (c *clientConn) Run() {
-	if c.setUp() {
-		c.serve(false)
-	} else {
+	switch {
+	case !c.setUp():
 		c.close()
+	case c.l.tcp != nil:
+		c.serveTCP()
+	default:
+		c.serve(false)
 	}
 }
 
@@ -248,8 +291,7 @@ func (c *clientConn) close() {
 
 // removeConn unregisters a closed connection. c is nil if the connection was never served.
 func (l *listener) removeConn(c *clientConn) {
-	l.open.Add(-1)
-	l.p.clients.open.Add(-1)
+	l.countConn(-1)
 	if c != nil {
 		c.releaseClient()
 		if c.acceptedInDrain {

@@ -13,6 +13,10 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 	x := w.x
 	x.running.await(awaitsClient)
 	x.result.outcome = x.outcomeOfLocal(r)
+	if x.facts.IsTCP() {
+		x.refuseConnection(r)
+		return
+	}
 	if r.File != nil {
 		w.writeFile(r.File)
 		return

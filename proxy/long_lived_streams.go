@@ -60,12 +60,20 @@ func (w *roundTrip) beginStream() {
 	}
 	x.slots.release()
 	if w.tunnel != nil {
-		x.p.stats.upgraded.Add(1)
+		w.tunnelCount().Add(1)
 	}
 	s := &x.p.streams
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open[x] = struct{}{}
+}
+
+// tunnelCount returns the counter of the open tunnels of the same kind as w.tunnel.
+func (w *roundTrip) tunnelCount() *atomic.Int64 {
+	if w.tunnel.TCP {
+		return &w.x.p.stats.tcpTunnels
+	}
+	return &w.x.p.stats.upgraded
 }
 
 func (w *roundTrip) addStreams(n int32) {
@@ -100,7 +108,7 @@ func (w *roundTrip) endStream() {
 	delete(s.open, x)
 	s.mu.Unlock()
 	if w.tunnel != nil {
-		x.p.stats.upgraded.Add(-1)
+		w.tunnelCount().Add(-1)
 		w.tunnel.Release()
 	}
 }

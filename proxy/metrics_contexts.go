@@ -128,7 +128,7 @@ func (s *stats) countForApplication(r *record) {
 		c = r.lastCounted.find(s, r.application)
 	}
 	switch {
-	case r.Status == 101, r.Outcome == outcome.Maintenance, r.Outcome == outcome.Refused && class == 5:
+	case r.isTunnel, r.Outcome == outcome.Maintenance, r.Outcome == outcome.Refused && class == 5:
 		c.unlisted[class].Add(1)
 		took = -1
 	case r.Context == "" || r.Outcome == outcome.Vanished:

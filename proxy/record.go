@@ -29,6 +29,8 @@ type record struct {
 	shard        int      // the index of the metrics shard to update
 	application  appid.ID // the one that the host and path select; its path is "" if there is none
 	class        outcome.Class
+	isTunnel     bool         // its duration is not a response time
+	tcp          *tcpListener // set for a connection to a TCP listener
 	fromFiles    bool         // see result.fromFiles
 	failedWorker *hour.Worker // the counters of the worker, if the request has failed on one
 	refusingRule string       // the rule behind result.refusedBy, valid only if that names a rule
@@ -131,7 +133,7 @@ func (r *record) describeRequest(x *exchange) {
 			r.ForwardedFor = req.text(f.Value)
 		}
 	}
-	if req.headerLen == 0 && !x.downstream.multiplexed() {
+	if req.headerLen == 0 && !x.downstream.multiplexed() && !x.facts.IsTCP() {
 		r.Unread = bytesconv.UnsafeString(req.buf[:req.buffered])
 	}
 }
@@ -146,6 +148,8 @@ func (r *record) describeResult(x *exchange) {
 	r.Balancer, r.Context = res.balancer, res.context
 	r.Worker = res.worker
 	r.fromFiles = res.fromFiles
+	r.isTunnel = x.client.tunnelled
+	r.tcp = x.l.tcp
 	table, d := x.p.table.Load(), &x.attempt.decision
 	r.Outcome, r.application = res.outcome, table.ApplicationOf(&x.facts, d)
 	if d.Why == route.NoContext || (res.status == http.StatusNotFound && d.Node != nil) {

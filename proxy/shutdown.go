@@ -45,7 +45,7 @@ const idleGrace = 5 * time.Second
 //     have closed (see serveUntilHandover).
 //   - It empties the accept queues and closes the listeners.
 //   - It sends GOAWAY to HTTP/2 clients, and closes tunnels and event streams, which would never
-//     complete, so that their clients reconnect.
+//     complete, so that their clients reconnect. It closes TCP connections once they are idle.
 //   - It closes idle connections after a grace period of 5 s.
 //   - It waits for the requests in flight.
 //
@@ -84,8 +84,11 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	}
 	err := pollUntil(ctx, func() bool { return p.stats.inFlight() == 0 })
 	if err != nil {
-		left := p.stats.inFlight()
+		left := p.stats.inFlight() - p.stats.tcpTunnels.Load()
 		p.abortAll()
+		if left <= 0 { // a TCP connection need never end
+			return nil
+		}
 		return fmt.Errorf("drain with %d requests in flight: %w", left, err)
 	}
 	// An HTTP/2 client keeps sending frames while it reads its last response. Closing the

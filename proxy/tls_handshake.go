@@ -32,7 +32,7 @@ func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	if err := t.Handshake(); err != nil {
 		paced.endHandshake()
 		l.reportHandshakeFailure(err, c.peer.Address, t.ConnectionState().ServerName)
-		if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
+		if first := (tls.RecordHeaderError{}); l.tcp == nil && errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
 			c.conn.Secure(nil) // the client sent plain HTTP, so respond without TLS
 			c.conn.Write([]byte("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
 				answer.Text(400, "This port requires HTTPS. The URL must start with https://", "")))
@@ -59,7 +59,7 @@ func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	if state.NegotiatedProtocol == "h2" { // only possible if the listener offers h2
 		return c.startH2(nil)
 	}
-	return l.h1
+	return l.h1 || l.tcp != nil
 }
 
 // handshakeReasons classifies failed handshakes. The first match applies. crypto/tls has no types

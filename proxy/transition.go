@@ -47,7 +47,7 @@ func (c *transition) finalized(t *route.Table) *route.Table {
 func (x *exchange) countIfAffected(t *route.Table) {
 	res := &x.result
 	isServed := res.worker != "" || res.fromFiles || res.status/100 == 3
-	isRouted := x.badPath == route.None && x.facts.Path.Match != "" && len(x.facts.Host()) <= maxHostLength
+	isRouted := !x.facts.IsTCP() && x.badPath == route.None && x.facts.Path.Match != "" && len(x.facts.Host()) <= maxHostLength
 	if !isServed || !isRouted || res.status == http.StatusNotFound {
 		return
 	}

@@ -55,7 +55,7 @@ type protocol struct {
 // protocols has the protocol of each connector type that the proxy supports.
 var protocols = map[string]*protocol{"http": &http1Protocol, "https": &http1Protocol, "ajp": &ajpProtocol}
 
-func isSupportedType(typ string) bool { return protocols[typ] != nil }
+func isSupportedType(typ string) bool { return protocols[typ] != nil || typ == fsm.TypeTCP }
 
 // protocolOf returns the protocol of a worker. Routing never selects one with an unsupported type,
 // but the worker can register again while a request is on its way.

@@ -61,6 +61,12 @@ func (w *roundTrip) runTunnel() {
 			x.result.closedBy, x.result.cause = "worker", err
 		}
 	}
+	w.startTunnel()
+}
+
+// startTunnel starts w.tunnel, unless forwarding the first bytes has failed.
+func (w *roundTrip) startTunnel() {
+	x := w.x
 	if x.result.closedBy != "" || x.p.isAborting() {
 		w.release(false, 0)
 		return
@@ -86,5 +92,8 @@ func (w *roundTrip) awaitTunnelEnd() {
 	x.result.sent += sent
 	x.body.total += received
 	x.result.closedBy, x.result.cause = closedBy, cause
+	if w.tunnel.TCP {
+		w.resetCutStreams()
+	}
 	w.release(false, 0)
 }

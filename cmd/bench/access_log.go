@@ -17,9 +17,15 @@ type logSummary struct {
 	lines, bytes int
 }
 
-// summarizeLog reads an access log. It returns an error unless the log has the client, the method,
-// the path and the status of the requests that checkBehavior sent for pathKB.
-func summarizeLog(name string) (s logSummary, err error) {
+// What a log must show of the request that checkBehavior sent for pathKB, or of its connection: the client, and
+// the method, the path and the status, or else the worker.
+var (
+	requestFields    = []string{"127.0.0.1", "GET", pathKB, "200"}
+	connectionFields = []string{"127.0.0.1", "w1"}
+)
+
+// summarizeLog reads an access log. It returns an error unless one line has all the fields.
+func summarizeLog(name string, fields []string) (s logSummary, err error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return s, err
@@ -31,13 +37,13 @@ func summarizeLog(name string) (s logSummary, err error) {
 	for lines.Scan() {
 		s.lines++
 		s.bytes += len(lines.Bytes()) + 1
-		complete = complete || containsAll(lines.Bytes(), "127.0.0.1", "GET", pathKB, "200")
+		complete = complete || containsAll(lines.Bytes(), fields...)
 	}
 	if err := lines.Err(); err != nil {
 		return s, err
 	}
 	if !complete {
-		return s, errors.New("no line has the client, the method, the path and the status")
+		return s, fmt.Errorf("no line has all of %q", fields)
 	}
 	return s, nil
 }

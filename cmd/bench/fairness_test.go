@@ -64,13 +64,13 @@ func TestLogSinkOutputIsSummarized(t *testing.T) {
 	if err := sink.stop(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := summarizeLog(name); err != nil || got != (logSummary{2, 2 * len(line)}) {
+	if got, err := summarizeLog(name, requestFields); err != nil || got != (logSummary{2, 2 * len(line)}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if err := os.WriteFile(name, []byte(strings.TrimPrefix(line, "127.0.0.1")), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := summarizeLog(name); err == nil {
+	if _, err := summarizeLog(name, requestFields); err == nil {
 		t.Error("a log without the client's address was accepted")
 	}
 }

@@ -35,6 +35,7 @@ type setup struct {
 	Files       int // open file limit
 	Groups      []group
 	Table       bool     // the Groups field holds the large table of 1,000 workers
+	TCP         bool     // the first listener forwards connections to the workers
 	Packet      int      // AJP packet size in bytes, or 0 for HTTP workers
 	Hosts       []string // virtual hosts, each with its own rules
 	Static      bool     // serve pathStatic from a file

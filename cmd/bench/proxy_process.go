@@ -92,7 +92,7 @@ func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (
 	if err := r.awaitListener(ctx, s.Port); err != nil {
 		return nil, err
 	}
-	if p.register {
+	if p.register && !s.TCP {
 		if err := r.awaitListener(ctx, s.PortMCMP); err != nil {
 			return nil, err
 		}
@@ -150,7 +150,11 @@ func (r *proxyProcess) stop() error {
 	if r.peer.name == "haproxy" && r.setup.LogServer == "" {
 		name = filepath.Join(r.setup.Dir, outputLog)
 	}
-	log, err := summarizeLog(name)
+	fields := requestFields
+	if r.setup.TCP {
+		fields = connectionFields
+	}
+	log, err := summarizeLog(name, fields)
 	if err != nil {
 		return fmt.Errorf("%s: access log: %w", r.peer.name, err)
 	}
@@ -179,7 +183,7 @@ func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.peer.name == floor {
+	if r.peer.name == floor || r.setup.TCP {
 		return nil
 	}
 	_, head, err := getOK(ctx, r.address(), pathHead, "")

@@ -180,7 +180,7 @@ func (b *bench) setupFor(s series, sc *scenario, workers []worker) setup {
 		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
 		Static: sc.job.isStatic(), Gzip: sc.job.Gzip, Limited: sc.name == limitedScenario, Zoned: sc.name == zonedScenario,
-		ManySites: sc.name == sitesScenario,
+		ManySites: sc.name == sitesScenario, TCP: sc.tcp,
 		FixedRate: sc.job.Rate > 0, GRPC: sc.job.Path == pathCall,
 		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage || sc.job.Path == pathBrowser,
 	}
@@ -224,7 +224,8 @@ func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *pro
 	if res.Err == "" && ctx.Err() != nil {
 		res.Err = ctx.Err().Error()
 	}
-	if j.Path != pathEcho {
+	isLoggedPerRequest := !sc.tcp || j.NewConn
+	if j.Path != pathEcho && isLoggedPerRequest {
 		r.wantLogLines += res.Total
 	}
 	if res.Err != "" {

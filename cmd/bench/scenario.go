@@ -15,6 +15,7 @@ type scenario struct {
 	title    string
 	job      Job
 	table    bool // register 1,000 workers with 50 contexts each
+	tcp      bool // the proxies forward connections, and do not parse the job's HTTP
 	packet   int  // AJP packet size in bytes, or 0 for HTTP workers
 	rounds   int  // 0 for defaultRounds
 	main     bool // also measure the slow peers and the unpinned series
@@ -97,6 +98,8 @@ func (s *scenario) includesPeer(p *peer) bool {
 	switch {
 	case s.trio:
 		return p.name == "quorate" || p.name == against
+	case s.tcp:
+		return p.name == "quorate" || p.name == "haproxy"
 	case s.uneven != nil:
 		return p.name == "quorate" || p.name == against || bestAlgorithms[p.name] != ""
 	case p.name == floor:
@@ -178,6 +181,10 @@ func allScenarios() []*scenario {
 		{name: "ajp-get1k", title: "AJP, GET 1 KB", job: small, packet: 8 << 10},
 		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10},
 		{name: "ajp-post10k", title: "AJP, POST 10 KB", job: post, packet: 8 << 10},
+		{name: "tcp-bulk", title: "TCP, transfers of 100 KB", job: large, tcp: true},
+		{name: "tcp-messages", title: "TCP, small messages", job: get(pathEcho), tcp: true},
+		{name: "tcp-connect", title: "TCP, a connection per message", job: connect, tcp: true},
+		{name: "idle-tcp", title: "Idle TCP connection", job: idle("http", pathEcho), tcp: true},
 		{name: "idle-websocket", title: "Idle WebSocket", job: idle("http", pathEcho)},
 		{name: "idle-events", title: "Idle event stream", job: idle("http", pathEvents)},
 		{name: "idle-poll", title: "Long poll", job: idle("http", pathPoll), optional: true},
@@ -259,6 +266,10 @@ var goals = map[string][]goal{
 	"ajp-get1k":       {{cpu, "httpd", 0.35}},
 	"ajp-get100k":     {{cpu, "httpd", 0.45}},
 	"ajp-post10k":     {{cpu, "httpd", 0.35}},
+	"tcp-bulk":        {{cpu, "haproxy", 1.1}},
+	"tcp-messages":    {{cpu, "haproxy", 1.1}},
+	"tcp-connect":     {{cpu, "haproxy", 1.1}},
+	"idle-tcp":        {{idleMemory, "", 10}, {idleCPU, "", 1}, {disconnect, "", 1000}},
 	"idle-websocket":  streamGoals,
 	"idle-events":     streamGoals,
 	"idle-h2":         {{idleMemory, "nginx", 1.5}},

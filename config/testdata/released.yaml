@@ -39,7 +39,7 @@ traffic:                          # your users
   timeouts: {header: 20s, body: 60s, write: 60s, idle: 75s, half_closed: 0s}    # write per 1 MB of progress; idle above the 60s of balancers in front
   body_min_rate: 500B/s
   max_slow_uploads: 32
-  limits: {connections: 20000, connections_per_client: 0, header_bytes: 32KiB, headers: 100, request_line_bytes: 8KiB, body_bytes: 0, requests_per_connection: 0}
+  limits: {connections: 20000, tcp_connections: 10000, connections_per_client: 0, header_bytes: 32KiB, headers: 100, request_line_bytes: 8KiB, body_bytes: 0, requests_per_connection: 0}
   http2: {max_concurrent_streams: 100, window_budget: 256MiB}
   path: {encoded_slash: reject, dot_segments: reject, merge_slashes: false}    # encoded_slash reject|keep|decode; dot_segments reject|decode
   disallowed_methods: [TRACE]

@@ -9,6 +9,9 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 )
 
+// ProtocolTCP is the Protocol of a connection to a TCP listener, which has no method, host or path.
+const ProtocolTCP = "TCP"
+
 // A Record describes a completed request. Its strings can alias buffers that are reused, because
 // Log.Write does not retain them.
 type Record struct {

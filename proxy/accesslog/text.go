@@ -9,12 +9,16 @@ import (
 func (n *formatter) formatText(r *Record, more []optionalField) {
 	b := n.appendTime(n.b[:0], r.Time, 3)
 	b = appendWord(append(b, ' '), r.Client)
-	b = appendWord(append(b, ' '), r.Method)
+	method, host := r.Method, r.Host
+	if r.Protocol == ProtocolTCP {
+		method, host = ProtocolTCP, r.Listener
+	}
+	b = appendWord(append(b, ' '), method)
 	b = append(b, ' ')
-	if r.Host == "" && r.Path == "" {
+	if host == "" && r.Path == "" {
 		b = append(b, '-')
 	}
-	b = appendJSONEscaped(appendJSONEscaped(b, r.Host), r.Path)
+	b = appendJSONEscaped(appendJSONEscaped(b, host), r.Path)
 	if r.Query != "" {
 		b = appendJSONEscaped(append(b, '?'), r.Query)
 	}

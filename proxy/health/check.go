@@ -153,7 +153,7 @@ func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err erro
 	switch {
 	case isResponseKind(err, malformed):
 		secure = true
-	case err != nil || probeSendsRequest || c.Type == "ajp":
+	case err != nil || probeSendsRequest || c.Type == "ajp" || c.IsTCP():
 		return err
 	}
 	if w.loopCheckedAddress == address {

@@ -117,7 +117,7 @@ func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool)
 	defer conn.Close()
 	accepted.Store(true)
 	switch {
-	case how == "tcp":
+	case how == "tcp", to.scheme == fsm.TypeTCP:
 		return nil
 	case to.scheme == "ajp":
 		err = probeAJP(conn)

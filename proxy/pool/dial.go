@@ -86,6 +86,11 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	if err != nil {
 		return nil, p.dialError(err)
 	}
+	return p.connectTo(ctx, to, serverName)
+}
+
+// connectTo is connect for addresses that are known.
+func (p *Pool) connectTo(ctx context.Context, to destination, serverName string) (*Conn, error) {
 	for name := serverName; ; {
 		w, n, err := p.connectTCP(ctx, to)
 		if p.resolver.name != "" && p.ctx.Err() == nil {

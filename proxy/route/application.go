@@ -28,6 +28,9 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 		return d.Context.ID()
 	}
 	id := appid.ID{Path: fsm.Path(d.Path)}
+	if f.isTCP {
+		return appid.ID{Path: fsm.Path(f.Path.Match)}
+	}
 	if f.Path.Match == "" || d.Why == NoContext {
 		return id
 	}
@@ -60,6 +63,9 @@ func (t *Table) ApplicationOf(f *Request, d *Decision) appid.ID {
 // WouldSelect reports whether the request f would go to an application that is not in the table, given a
 // context path that matches f, and the application's aliases.
 func (t *Table) WouldSelect(f *Request, path string, aliases []string) bool {
+	if f.isTCP || !f.canBelongTo(path) {
+		return f.isTCP && path == f.Path.Match
+	}
 	g, filter := t.matchGroup(f, "")
 	if filter.site != nil || t.state.AreSiteHosts(aliases) {
 		isOfSite := filter.site != nil && slices.Contains(aliases, filter.site.Hosts[0])

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
@@ -174,6 +175,9 @@ func reaches(r *rules.Rule, path string) bool {
 // client if r is nil. Of the rules, it retains only the rewritten path and the action, because the
 // access keys admit some clients. ok is false if the request is not forwarded.
 func (t *Table) sampleRequest(r *rules.Rule, host, path string) (f Request, action *rules.Rule, ok bool) {
+	if fsm.Path(path).IsTCP() {
+		return newTCPRequest(path), nil, r == nil
+	}
 	// PartialBody keeps the request out of the experiments of outlier detection.
 	f = Request{
 		Method:      http.MethodGet,

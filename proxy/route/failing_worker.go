@@ -78,8 +78,11 @@ func (t *Table) selectionAmongPeers(d *Deployment) *selection {
 		host = hosts[0]
 	}
 	e := &selection{table: t, session: session{id: "any"}}
-	if g := t.findGroup(&e.filter, host, string(d.Context.Path), d.Balancer()); g != nil {
-		e.hostGroups = g.flattened().hostGroups
+	f := requestFor(host, string(d.Context.Path))
+	g, filter := t.matchGroup(&f, d.Balancer())
+	e.filter = filter
+	if g != nil {
+		e.hostGroups = g.hostGroups
 	}
 	return e
 }

@@ -45,5 +45,12 @@ func (c *candidate) mayFailFast() bool {
 	return isOutlier || c.context.failsOften.Load()
 }
 
-// activeRequests returns the number of the node's in-flight requests, excluding streams.
-func (n *Node) activeRequests() uint64 { return uint64(max(n.inFlight.Load()-n.streams.Load(), 0)) }
+// activeRequests returns the number of the node's in-flight requests, excluding streams. For a TCP worker,
+// it returns the number of connections.
+func (n *Node) activeRequests() uint64 {
+	active := n.inFlight.Load()
+	if !n.isTCP {
+		active -= n.streams.Load()
+	}
+	return uint64(max(active, 0))
+}

@@ -117,7 +117,8 @@ func (d *Decision) countIn(z *zone, f *Request) {
 // selectionFor returns the selection for a new session of an application, or false if that
 // application or version no longer exists.
 func (t *Table) selectionFor(a zones.Application) (e selection, ok bool) {
-	g, filter := t.matchGroup(&Request{host: a.Host, Path: Path{Match: a.Path}}, a.Balancer)
+	f := requestFor(a.Host, a.Path)
+	g, filter := t.matchGroup(&f, a.Balancer)
 	if g == nil || g.path != a.Path {
 		return e, false
 	}

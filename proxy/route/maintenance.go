@@ -80,7 +80,7 @@ func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.A
 		if g != nil && len(c.Path) < len(g.path) {
 			break // the request is for an application nested below the held one
 		}
-		if c.isOfAnotherSite(own, s.site) || (h != nil && c.coversURL(f, own, g)) {
+		if !f.canBelongTo(string(c.Path)) || c.isOfAnotherSite(own, s.site) || (h != nil && c.coversURL(f, own, g)) {
 			continue
 		}
 		here := g != nil && len(c.Path) == len(g.path)

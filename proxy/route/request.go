@@ -28,6 +28,7 @@ type Request struct {
 	// Inputs for matching shared.rules.
 	HTTPS        bool // the client used HTTPS
 	Certificate  bool // the client presented a valid certificate
+	isTCP        bool // see NewTCPRequest
 	hidesContext bool // see backslashChangesContext
 	Method       string
 	Client       netip.Addr

@@ -124,7 +124,7 @@ func (t *Table) ownerOf(n *fsm.Node) string {
 
 // siteOf returns the declared site of a request, or nil.
 func (t *Table) siteOf(f *Request) *declaredSite {
-	if t.sites == nil {
+	if t.sites == nil || f.isTCP {
 		return nil
 	}
 	return t.sites.find(f.host, f.originalPath())

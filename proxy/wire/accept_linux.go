@@ -26,6 +26,7 @@ type Acceptor struct {
 	raw          syscall.RawConn
 	acceptFunc   func(uintptr) bool
 	local        netip.AddrPort // the listener's address; invalid if it is bound to a wildcard address
+	deferSeconds int            // TCP_DEFER_ACCEPT; see Hurry
 	isInheriting bool           // a connection has inherited the listener's options, so all later ones have too
 
 	acceptedConn *lazyConn // result of acceptFunc
@@ -36,7 +37,12 @@ type Acceptor struct {
 
 // NewAcceptor returns an Acceptor for l, for use by one goroutine. Closing the Acceptor also closes
 // l.
-func NewAcceptor(l net.Listener) (*Acceptor, error) {
+func NewAcceptor(l net.Listener) (*Acceptor, error) { return newAcceptor(l, 1) }
+
+// NewEagerAcceptor is like NewAcceptor, but accepts a connection without waiting for its first data.
+func NewEagerAcceptor(l net.Listener) (*Acceptor, error) { return newAcceptor(l, 0) }
+
+func newAcceptor(l net.Listener, deferSeconds int) (*Acceptor, error) {
 	tcp, ok := l.(*net.TCPListener)
 	if !ok {
 		return &Acceptor{Listener: l}, nil
@@ -45,12 +51,12 @@ func NewAcceptor(l net.Listener) (*Acceptor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accept on %s: %w", l.Addr(), err)
 	}
-	a := &Acceptor{Listener: l, file: file}
+	a := &Acceptor{Listener: l, file: file, deferSeconds: deferSeconds}
 	if err = file.SetDeadline(time.Time{}); err == nil { // fails if the poller could not register the listener
 		a.raw, err = file.SyscallConn()
 	}
 	if err == nil {
-		err = rawControl(a.raw, setInheritedOptions)
+		err = rawControl(a.raw, a.setInheritedOptions)
 	}
 	if err != nil {
 		file.Close()
@@ -65,13 +71,13 @@ func NewAcceptor(l net.Listener) (*Acceptor, error) {
 
 // setInheritedOptions sets socket options on the listener, from which accepted connections inherit
 // them. Package net sets the same options, except TCP_DEFER_ACCEPT, on each connection separately.
-func setInheritedOptions(listener int) error {
+func (a *Acceptor) setInheritedOptions(listener int) error {
 	set := func(option, value int) error { return unix.SetsockoptInt(listener, unix.IPPROTO_TCP, option, value) }
 	// Ignore errors: some kernels reject these options for multipath TCP, and connections also work
 	// without them.
 	_ = set(unix.TCP_KEEPIDLE, 15) // seconds; no effect until SetKeepAlive is called
 	_ = set(unix.TCP_KEEPINTVL, 15)
-	_ = set(unix.TCP_DEFER_ACCEPT, 1)
+	_ = set(unix.TCP_DEFER_ACCEPT, a.deferSeconds)
 	return set(unix.TCP_NODELAY, 1)
 }
 
@@ -194,7 +200,7 @@ func (a *Acceptor) ensureOptions(conn int) {
 	noDelay, err := unix.GetsockoptInt(conn, unix.IPPROTO_TCP, unix.TCP_NODELAY)
 	a.isInheriting = err == nil && noDelay != 0
 	if !a.isInheriting {
-		_ = setInheritedOptions(conn) // the connection also works without them
+		_ = a.setInheritedOptions(conn) // the connection also works without them
 	}
 }
 

@@ -14,6 +14,9 @@ type Acceptor struct{ net.Listener }
 // l.
 func NewAcceptor(l net.Listener) (*Acceptor, error) { return &Acceptor{l}, nil }
 
+// NewEagerAcceptor equals NewAcceptor on this platform, which does not defer accepts.
+func NewEagerAcceptor(l net.Listener) (*Acceptor, error) { return NewAcceptor(l) }
+
 // AcceptTCP waits for the next connection and returns it.
 func (a *Acceptor) AcceptTCP() (Socket, error) { return acceptFrom(a.Listener) }
 

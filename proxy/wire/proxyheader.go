@@ -38,6 +38,13 @@ func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err 
 	return h, rest, err
 }
 
+// FormatProxyHeader returns a PROXY protocol header of version 1 or 2 for a client's connection to a server.
+func FormatProxyHeader(version int, client, server netip.AddrPort) []byte {
+	header := proxyproto.HeaderProxyFromAddrs(byte(version), net.TCPAddrFromAddrPort(client), net.TCPAddrFromAddrPort(server))
+	text, _ := header.Format() // fails only for addresses of another type
+	return text
+}
+
 func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	begin, err := readProxyPrefix(r)
 	if err != nil {

@@ -5,12 +5,21 @@ mcmp:
 traffic:
   listeners:
     - address: 127.0.0.1:{{.Port}}
+{{- if .TCP}}
+      balancer: tcp
+{{- end}}
     - address: 127.0.0.1:{{.PortTLS}}
       tls: {cert_file: {{.Cert}}, key_file: {{.Key}}}
   timeouts: {idle: 400s}
 {{- if .Static}}
   allowed_directories: [{{.Dir}}/www]
 shared: {rules: [{path_prefix: /static, action: files, root: {{.Dir}}/www}]}
+{{- else if .TCP}}
+shared:
+  workers:
+{{- range (index .Groups 0).Workers}}
+    - {name: {{.Name}}, url: "tcp://{{.Address}}", balancer: tcp}
+{{- end}}
 {{- else if .Gzip}}
   compression: {gzip_level: 5}
 shared: {rules: [{compress: true}]}

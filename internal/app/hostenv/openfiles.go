@@ -53,3 +53,22 @@ func Connections(configured int, log *slog.Logger) int {
 		"advice", "raise LimitNOFILE, or lower traffic.limits.connections")
 	return possible
 }
+
+// TCPConnections returns the effective connection limit of each of several TCP listeners: traffic.limits.tcp_connections,
+// or less if the open file limit is too low. Together they leave half of the file descriptors to HTTP.
+func TCPConnections(configured, listeners int, log *slog.Logger) int {
+	files, err := OpenFiles()
+	if err != nil || listeners == 0 {
+		return configured
+	}
+	possible := max(1, ConnectionsFor(files)/2/listeners)
+	switch {
+	case configured == 0:
+		return possible
+	case configured <= possible:
+		return configured
+	}
+	log.Warn("open files", "limit", files, "tcp_connections", configured, "need", FilesFor(2*configured*listeners), "lowered_to", possible,
+		"advice", "raise LimitNOFILE, or lower traffic.limits.tcp_connections")
+	return possible
+}

@@ -1,6 +1,8 @@
 package hostenv
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 )
 
@@ -17,6 +19,21 @@ func TestConnectionsForFiles(t *testing.T) {
 		}
 		if n := ConnectionsFor(files); n > 1 && n < 1<<31-1 && uint64(2*n) > files {
 			t.Errorf("%d files cannot carry %d connections and their workers'", files, n)
+		}
+	}
+}
+
+func TestTCPListenersLeaveHalfOfTheFilesToHTTP(t *testing.T) {
+	files, err := OpenFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	share := ConnectionsFor(files) / 2 / 3
+	for configured, want := range map[int]int{0: share, 1: 1, share: share, share + 1: share} {
+		var logs strings.Builder
+		got := TCPConnections(configured, 3, slog.New(slog.NewTextHandler(&logs, nil)))
+		if isWarned := logs.Len() > 0; got != want || isWarned != (configured > share) {
+			t.Errorf("a limit of %d becomes %d, want %d; logged %q", configured, got, want, &logs)
 		}
 	}
 }

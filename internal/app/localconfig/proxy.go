@@ -21,7 +21,7 @@ func RequestSettings(c *config.Config) *proxy.Config {
 	for _, l := range c.Traffic.Listeners {
 		_, service, _ := net.SplitHostPort(l.Address)
 		port, _ := strconv.Atoi(service)
-		listeners = append(listeners, proxy.Listener{RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(port)})
+		listeners = append(listeners, proxy.Listener{RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(port), TCP: ProxyTCP(l)})
 	}
 	return &proxy.Config{
 		Listeners:         listeners,
@@ -34,6 +34,30 @@ func RequestSettings(c *config.Config) *proxy.Config {
 	}
 }
 
+// ProxyTCP returns the settings of a TCP listener, or nil for an HTTP listener.
+func ProxyTCP(l config.TrafficListener) *proxy.TCP {
+	if !l.IsTCP() {
+		return nil
+	}
+	return &proxy.TCP{
+		Balancer:          l.Balancer,
+		AllowedCIDRs:      l.AllowedCIDRs.Or(nil),
+		SendProxyProtocol: map[string]int{"v1": 1, "v2": 2}[l.SendProxyProtocol],
+		IdleTimeout:       l.IdleTimeout,
+	}
+}
+
+// tcpConnections returns the effective limit of each TCP listener.
+func tcpConnections(t config.Traffic, log *slog.Logger) int {
+	listeners := 0
+	for _, l := range t.Listeners {
+		if l.IsTCP() {
+			listeners++
+		}
+	}
+	return hostenv.TCPConnections(t.Limits.TCPConnections, listeners, log)
+}
+
 // ProxyTuning returns the proxy settings that a reload can change.
 func ProxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 	return proxy.Tuning{
@@ -44,6 +68,7 @@ func ProxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		MaxSlowUploads:         t.MaxSlowUploads,
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
+			TCPConnections:        tcpConnections(t, log),
 			ConnectionsPerClient:  t.Limits.ConnectionsPerClient,
 			HeaderBytes:           sharedsettings.ClampInt32(t.Limits.HeaderBytes),
 			Headers:               t.Limits.Headers,

@@ -60,7 +60,7 @@ func (s *Server) openACME() error {
 // acmeReport returns this replica's part of the reports that acmePeers reads.
 func (s *Server) acmeReport() raftnode.ACMEReport {
 	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs(), HasDNSProvider: s.latestCfg.Load().ACME.DNS != nil}
-	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil }) {
+	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil && !l.IsTCP() }) {
 		report.Challenges = append(report.Challenges, autotls.HTTP01)
 	}
 	if s.cfg.ServesACME() {

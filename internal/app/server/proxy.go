@@ -72,6 +72,7 @@ func (s *Server) openTraffic() error {
 	for i, l := range t.Listeners {
 		key := localconfig.ListenerKey("traffic", i)
 		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
+		pl.TCP = localconfig.ProxyTCP(l)
 		if l.TLS != nil {
 			if err := s.certificates.ConfigureTraffic(&pl, s.cfg, i, s.acme.store); err != nil {
 				return err

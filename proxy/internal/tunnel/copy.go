@@ -31,6 +31,7 @@ type direction struct {
 	frames           *frameScanner // nil except for the direction from a WebSocket worker to its client
 	moved            int64
 	spot             parking.Spot
+	isComplete       bool      // all data has been forwarded, and then EOF
 	quiet            bool      // messages are rare, so the direction is parked after each one
 	lastRead         time.Time // when the last such message arrived
 }
@@ -45,16 +46,36 @@ func (d *direction) Run() {
 		return
 	}
 	d.spot.Leave()
+	// Many clients of other protocols close TLS connections without close_notify.
+	isEOF := err == io.EOF || (t.TCP && err == io.ErrUnexpectedEOF)
 	if why, ok := err.(*tunnelError); ok {
 		t.abort(why)
-	} else if err != io.EOF {
+	} else if isEOF {
+		d.forwardEOF()
+	} else {
 		t.abort(&tunnelError{d.sender, err})
-	} else if first, err := t.halfClose(), d.to.CloseWrite(); first && err != nil { // after both EOFs, nothing is left to abort
-		t.abort(&tunnelError{d.receiver, err})
 	}
 	if t.copying.Add(-1) == 0 {
 		t.Request.Wake()
 	}
+}
+
+func (d *direction) forwardEOF() {
+	d.isComplete = true
+	isFirst := d.t.halfClose()
+	err := d.to.CloseWrite()
+	if isFirst && err != nil { // after both EOFs, nothing is left to abort
+		d.t.abort(&tunnelError{d.receiver, err})
+	}
+}
+
+// recordActivity is called before data is forwarded.
+func (d *direction) recordActivity() {
+	t := d.t
+	if isFromClient := d == &t.toWorker; t.TCP && t.clientSpokeLast.Load() != isFromClient {
+		t.clientSpokeLast.Store(isFromClient)
+	}
+	t.recordActivity()
 }
 
 // copy moves data until it pauses, in which case the result is errParking, or until EOF or an error.
@@ -85,6 +106,8 @@ func (d *direction) copy() (err error) {
 			}
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
+		case t.idleTimedOut() && t.TCP:
+			return errIdleTCP
 		case t.idleTimedOut():
 			return errIdle
 		case d.quiet:
@@ -128,7 +151,7 @@ func (d *direction) Consume(b []byte) int {
 	if len(b) == bufferSize || t.GoingAway() || t.isAborted() {
 		return 0
 	}
-	t.recordActivity()
+	d.recordActivity()
 	n := d.to.TryWrite(b)
 	if d.frames != nil {
 		d.frames.scan(b[:n], false)
@@ -139,7 +162,7 @@ func (d *direction) Consume(b []byte) int {
 
 // forward writes the first n bytes of the buffer, and releases the buffer.
 func (d *direction) forward(n int) (err error) {
-	d.t.recordActivity()
+	d.recordActivity()
 	full := n == bufferSize
 	if d.frames != nil {
 		n = d.frames.scan(d.buf[:n], d.t.GoingAway())
@@ -182,7 +205,7 @@ func (d *direction) splice() error {
 			d.frames.payload -= uint64(n)
 		}
 		if n > 0 {
-			d.t.recordActivity()
+			d.recordActivity()
 		}
 		switch {
 		case lost: // the bytes in the pipe could not be written, so the stream cannot continue

@@ -1,4 +1,4 @@
-// Package tunnel copies bytes between a client and a worker after a protocol upgrade. Each direction
+// Package tunnel copies bytes between a client and a worker after a protocol upgrade, or for a TCP listener. Each direction
 // has a goroutine and a buffer only while data is flowing.
 package tunnel
 
@@ -21,6 +21,8 @@ const (
 	grace = 4 * time.Second
 	// closeHandshakeTimeout is how long a WebSocket stays open after its client was sent a Close frame.
 	closeHandshakeTimeout = time.Second
+	// tcpGrace is how long a TCP connection can be silent after GoAway.
+	tcpGrace = 5 * time.Second
 )
 
 // A Group holds what the tunnels of a proxy share. It must not be copied after first use.
@@ -42,6 +44,7 @@ type Config struct {
 	Client    End
 	Worker    *wire.Conn
 	WebSocket bool
+	TCP       bool          // the client has connected to a TCP listener
 	Request   *parking.Spot // woken when both directions have ended
 
 	IdleTimeout       time.Duration // 0 disables it
@@ -84,6 +87,12 @@ func (t *Tunnel) Result() (toClient, toWorker int64, closedBy string, cause erro
 	return t.toClient.moved, t.toWorker.moved, closedBy, cause
 }
 
+// Completed reports for each direction whether it has forwarded all data, and then EOF. The tunnel must have
+// stopped running.
+func (t *Tunnel) Completed() (toClient, toWorker bool) {
+	return t.toClient.isComplete, t.toWorker.isComplete
+}
+
 // Shutdown aborts the tunnel because the replica is stopping.
 func (t *Tunnel) Shutdown() { t.abort(errShutdown) }
 
@@ -119,11 +128,13 @@ type Tunnel struct {
 	toWorker, toClient direction
 	copying            atomic.Int32 // the number of directions that have not ended
 
-	deadline     atomic.Int64                // when Check aborts a tunnel that is closing; 0 until GoAway is called
-	lastActivity atomic.Int64                // when data last arrived
-	checks       atomic.Int32                // how many more times Check has to check this tunnel
-	aborted      atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
-	halfClosed   atomic.Bool                 // a direction has ended with EOF
+	deadline        atomic.Int64                // when Check aborts a tunnel that is closing; 0 until GoAway is called
+	lastActivity    atomic.Int64                // when data last arrived
+	checks          atomic.Int32                // how many more times Check has to check this tunnel
+	aborted         atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
+	closesIfIdle    atomic.Bool                 // GoAway has been called for a TCP connection
+	clientSpokeLast atomic.Bool
+	halfClosed      atomic.Bool // a direction has ended with EOF
 
 	mu    sync.Mutex
 	ended bool // check must no longer use the connections
@@ -141,6 +152,7 @@ var (
 	errShutdown   = &tunnelError{"quorate", errors.New("this replica is shutting down")}
 	errPanicked   = &tunnelError{"quorate", errors.New("internal error")}
 	errIdle       = &tunnelError{"quorate", errors.New("no traffic for upstream.upgrade.idle_timeout")}
+	errIdleTCP    = &tunnelError{"quorate", errors.New("no traffic for the listener's idle_timeout")}
 	errHalfClosed = &tunnelError{"quorate", errors.New("no traffic for upstream.upgrade.half_closed_timeout")}
 	errClientLost = &tunnelError{"client", errors.New("the client's host is unreachable")}
 	errWorkerLost = &tunnelError{"worker", errors.New("the worker's host stopped responding")}
@@ -169,7 +181,7 @@ func (t *Tunnel) halfClosedTimeoutRuns() bool { return t.HalfClosedTimeout > 0 &
 // recordActivity is called before data is forwarded. It restarts the idle timeout, and makes sure that
 // the data will be acknowledged.
 func (t *Tunnel) recordActivity() {
-	if t.IdleTimeout > 0 || t.halfClosed.Load() {
+	if t.IdleTimeout > 0 || t.halfClosed.Load() || t.closesIfIdle.Load() {
 		t.lastActivity.Store(int64(time.Since(epoch)))
 	}
 	t.scheduleChecks()
@@ -181,6 +193,10 @@ func (t *Tunnel) idleDeadline() time.Time {
 		return time.Time{}
 	}
 	return epoch.Add(time.Duration(t.lastActivity.Load()) + t.IdleTimeout)
+}
+
+func (t *Tunnel) idleTime() time.Duration {
+	return time.Since(epoch) - time.Duration(t.lastActivity.Load())
 }
 
 func (t *Tunnel) idleTimedOut() bool {
@@ -220,15 +236,15 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 	defer t.mu.Unlock()
 	switch {
 	case t.ended:
-	case t.isOverdue():
+	case t.isOverdue(), t.closesIfIdle.Load() && t.idleTime() >= tcpGrace && !t.clientSpokeLast.Load():
 		t.abort(errShutdown)
 	case t.Worker.Lost(t.HostTimeout):
 		t.abort(errWorkerLost)
 	case clientTimeout > 0 && t.Client.Lost(clientTimeout):
 		t.abort(errClientLost)
-	case t.halfClosedTimeoutRuns() && time.Since(epoch)-time.Duration(t.lastActivity.Load()) >= t.HalfClosedTimeout:
+	case t.halfClosedTimeoutRuns() && t.idleTime() >= t.HalfClosedTimeout:
 		t.abort(errHalfClosed)
-	case t.GoingAway() || t.halfClosedTimeoutRuns():
+	case t.GoingAway() || t.closesIfIdle.Load() || t.halfClosedTimeoutRuns():
 		return true
 	case t.Worker.Unacknowledged() || (clientTimeout > 0 && t.Client.Unacknowledged()):
 		return true
@@ -239,7 +255,18 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 }
 
 // GoAway starts closing the tunnel. Any goroutine can call it.
+//
+// A TCP connection may carry a transfer that cannot be resumed. It therefore stays open while data flows, and
+// while the client may be waiting for a response.
 func (t *Tunnel) GoAway() {
+	if t.TCP {
+		if !t.closesIfIdle.Load() {
+			t.lastActivity.Store(int64(time.Since(epoch)))
+			t.closesIfIdle.Store(true)
+			t.scheduleChecks()
+		}
+		return
+	}
 	if !t.deadline.CompareAndSwap(0, int64(time.Since(epoch)+grace)) {
 		return
 	}

@@ -5,12 +5,14 @@ import (
 	"encoding/binary"
 	"io"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -142,4 +144,53 @@ func TestTunnelIsCheckedWhileATimeoutCanExpire(t *testing.T) {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
+}
+
+func TestTCPConnectionThatGoesAwayIsClosedOnlyWhenIdle(t *testing.T) {
+	for name, c := range map[string]struct {
+		goesAway, clientSpokeLast bool
+		silence                   time.Duration
+		want                      bool
+	}{
+		"idle":                   {goesAway: true, silence: tcpGrace, want: true},
+		"recently used":          {goesAway: true},
+		"waiting for a response": {goesAway: true, clientSpokeLast: true, silence: time.Hour},
+		"not going away":         {silence: time.Hour},
+	} {
+		worker := newWorkerConn(t)
+		tunnel := new(Group).New(Config{Client: new(fakeEnd), Worker: worker, TCP: true}, nil)
+		tunnel.toWorker.t = tunnel
+		tunnel.toClient.t = tunnel
+		tunnel.toWorker.recordActivity()
+		if !c.clientSpokeLast {
+			tunnel.toClient.recordActivity()
+		}
+		if c.goesAway {
+			tunnel.GoAway()
+		}
+		tunnel.lastActivity.Add(-int64(c.silence))
+		if c.goesAway {
+			tunnel.GoAway() // a repetition does not extend the time
+		}
+		isCheckedAgain := tunnel.check(0)
+		if tunnel.isAborted() != c.want || (c.goesAway && isCheckedAgain == c.want) {
+			t.Errorf("%s: aborted: %t, checked again: %t", name, tunnel.isAborted(), isCheckedAgain)
+		}
+	}
+}
+
+func (*fakeEnd) Interrupt() {}
+
+// newWorkerConn returns a connection that nothing reads.
+func newWorkerConn(t *testing.T) *wire.Conn {
+	tcp, err := net.Dial("tcp", testenv.Listen(t).Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { tcp.Close() })
+	c, err := wire.New(tcp.(*net.TCPConn))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

@@ -1,0 +1,36 @@
+package pool
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// ErrLoop is the cause of a DialError if the worker's address is that of the listener which wants to reach it.
+var ErrLoop = errors.New("the worker's address is that of quorate's own listener")
+
+// Dial returns a new connection that is never shared, and does not count towards MaxConnections. The caller must
+// Drop it. listener is the address on which the client's connection has arrived. If a third of the timeout passes,
+// Dial calls whenSlow on another goroutine. The error is a [*DialError].
+func (p *Pool) Dial(listener netip.AddrPort, whenSlow func()) (*Conn, error) {
+	slow := time.AfterFunc(p.cfg.ConnectTimeout/3, whenSlow)
+	defer slow.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ConnectTimeout)
+	defer cancel()
+	to, err := p.resolveDestination(ctx)
+	if err != nil {
+		return nil, p.dialError(err)
+	}
+	if to.port == listener.Port() && slices.Contains(to.list, listener.Addr()) {
+		return nil, p.dialError(ErrLoop)
+	}
+	c, err := p.connectTo(ctx, to, "")
+	if err != nil {
+		return nil, err
+	}
+	c.detached = true
+	c.handOut()
+	return c, nil
+}

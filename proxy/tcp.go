@@ -1,0 +1,188 @@
+package proxy
+
+import (
+	"errors"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/proxy/accesslog"
+	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/internal/ratelimit"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
+	"github.com/quorate/quorate/proxy/pool"
+	"github.com/quorate/quorate/proxy/wire"
+)
+
+// A connection to a TCP listener is an exchange without a request: it is dispatched like one, and becomes a tunnel
+// as soon as a worker accepts it. Its status is only recorded. It is 200 if the connection was forwarded, and
+// otherwise that of the response which a request would have received.
+
+var errClientNotAllowed = errors.New("the client's address is not in the listener's allowed_cidrs")
+
+// A tcpClient is the downstream of a connection to a TCP listener.
+type tcpClient struct{ *h1 }
+
+func (tcpClient) protocol() string { return accesslog.ProtocolTCP }
+
+// disconnected ignores a FIN, because the client may have closed only its sending side.
+func (c tcpClient) disconnected() bool {
+	if !c.conn.Gone() {
+		return false
+	}
+	c.x.client.halfClosedSince = time.Now()
+	return c.conn.Broken()
+}
+
+// refusalOfTCP returns why a connection to a TCP listener is not forwarded, or nil. It needs only c.peer, so a
+// refused client costs no TLS handshake.
+func (c *clientConn) refusalOfTCP() *local.Response {
+	switch {
+	case !c.l.tcp.Allows(c.peer.Addr):
+		return &local.Response{Status: http.StatusForbidden, Cause: errClientNotAllowed}
+	case c.admission == ratelimit.Refused:
+		return &local.Response{Status: http.StatusTooManyRequests, Cause: errTooManyClientConns}
+	}
+	return nil
+}
+
+// serveTCP forwards the connection, and closes it when it has ended.
+func (c *clientConn) serveTCP() {
+	if c.x == nil {
+		c.x = c.l.p.getExchange()
+	}
+	x := c.x
+	x.tuning = c.tuning
+	x.peer = &c.peer
+	x.l = c.l
+	x.h1.client = c
+	x.h1.conn = c.conn
+	x.downstream = tcpClient{&x.h1}
+	x.client.closing = true
+	x.serveTCP(c.refusalOfTCP())
+	c.afterRequest(x)
+}
+
+// serveTCP is the counterpart of serve for a connection. The refusal can be nil.
+func (x *exchange) serveTCP(refusal *local.Response) {
+	x.p.stats.counts.Add(x.shard, countInFlight, 1)
+	defer x.finishUnlessParking()
+	defer x.recoverPanic()
+	x.identifyRequest()
+	x.body.init()
+	x.facts = x.l.tcp.request
+	x.facts.Client = x.origin.Addr
+	x.result.balancer = x.l.tcp.Balancer
+	x.p.requests.add(x)
+	if refusal != nil {
+		x.response.writeLocal(refusal)
+		return
+	}
+	x.dispatch.tryWorkers()
+}
+
+// refuseConnection implements writeLocal for a connection, whose protocol quorate does not speak.
+func (x *exchange) refuseConnection(r *local.Response) {
+	x.result.status = r.Status
+	x.result.cause = r.Cause
+	x.result.closedBy = "quorate"
+	if r.Status == 0 {
+		x.result.closedBy = "client"
+	}
+	x.downstream.abort()
+}
+
+// forwardConnection implements forward for a connection.
+func (a *attempt) forwardConnection() *attemptError {
+	x := a.x
+	u := x.p.workers.upstream(a.target)
+	a.logStart(u)
+	x.running.await(awaitsConnection)
+	began := x.timing.now()
+	own, _ := x.h1.conn.Addrs()
+	health := a.target.health
+	c, err := u.pool.Dial(netip.AddrPortFrom(own.Addr().Unmap(), own.Port()), func() { health.SlowDial(began) })
+	took := time.Since(began)
+	a.logged().Connect = requestlog.Seconds(took)
+	if errors.Is(err, pool.ErrLoop) {
+		a.target.health.Suspect(err)
+	}
+	if err != nil {
+		return a.dialFailed(a.target, u, err)
+	}
+	x.timing.connecting = max(0, x.timing.connecting) + took
+	w := &x.trip
+	*w = roundTrip{x: x, u: u, c: c, transport: noTransport{}}
+	w.runTCPTunnel()
+	return nil
+}
+
+// noTransport is the transport of a connection, of which only close is used.
+type noTransport struct{ transport }
+
+func (noTransport) close() {}
+
+// runTCPTunnel is the counterpart of runTunnel for a connection.
+func (w *roundTrip) runTCPTunnel() {
+	x := w.x
+	settings, client := x.l.tcp, x.h1.conn
+	x.result.status = http.StatusOK
+	x.attempt.logged().Status = http.StatusOK
+	x.attempt.target.hour.Answered(statusClass(http.StatusOK), "")
+	x.client.tunnelled = true
+	x.spot.Leave()
+	client.Socket().SetKeepAlive(true) // detects a client that has vanished
+
+	// A receiver can pause for as long as a sender, for example while its user reads a page of output.
+	client.SetWriteTimeout(settings.IdleTimeout)
+	w.c.SetWriteTimeout(settings.IdleTimeout)
+	w.tunnel = x.p.streams.tunnels.New(tunnel.Config{
+		Client:            client,
+		Worker:            w.c.Conn,
+		TCP:               true,
+		Request:           &x.spot,
+		IdleTimeout:       settings.IdleTimeout,
+		HalfClosedTimeout: x.tuning.upstream.Upgrade.HalfClosedTimeout,
+		HostTimeout:       w.u.hostTimeout,
+	}, nil)
+	w.beginStream()
+	w.establishStream()
+
+	first := x.req.buf[:x.req.buffered] // read together with the client's PROXY header
+	x.body.total = int64(len(first))
+	if settings.SendProxyProtocol != 0 {
+		client := netip.AddrPortFrom(x.peer.Addr, x.peer.Port)
+		first = append(wire.FormatProxyHeader(settings.SendProxyProtocol, client, x.peer.Local), first...)
+	}
+	if len(first) > 0 {
+		if _, err := w.c.Write(first); err != nil {
+			x.result.closedBy = "worker"
+			x.result.cause = err
+			x.downstream.abort()
+		}
+	}
+	w.startTunnel()
+}
+
+// resetCutStreams resets the ends of a connection's tunnel that have not received all data and then EOF.
+// A normal close would make their data look complete.
+func (w *roundTrip) resetCutStreams() {
+	toClient, toWorker := w.tunnel.Completed()
+	w.x.body.truncated = !toWorker
+	if !toClient {
+		w.x.downstream.abort()
+	}
+}
+
+// resultOfConnection returns the index in tcpResults for a connection that has ended with the outcome.
+func resultOfConnection(kind outcome.Kind) int {
+	switch {
+	case kind == outcome.Served:
+		return tcpForwarded
+	case kind.FailsUser():
+		return tcpFailed
+	}
+	return tcpRefused
+}
