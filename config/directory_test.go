@@ -202,7 +202,7 @@ func TestOnlyTheOperatorHasKeysThatReachBeyondASite(t *testing.T) {
 		}
 	}
 	slices.Sort(refused)
-	const want = "balancer encoded_backslash encoded_slash error_page_files fallback index replace_prefix request_header_files " +
+	const want = "balancer encoded_backslash encoded_slash error_page_files fallback index log precompressed replace_prefix request_header_files " +
 		"rewrite_path rewrite_query rewrite_response root upgrade_protocols worker_tls"
 	if got := strings.Join(refused, " "); got != want {
 		t.Errorf("teams cannot use %s; decide about the new key, and list it in docs/teams.md", got)

@@ -71,6 +71,9 @@ func (l *loader) checkFilesAction(path string, r *Rule) {
 				l.addError(path+"."+key[0], "requires action: files", "")
 			}
 		}
+		if r.Precompressed {
+			l.addError(path+".precompressed", "requires action: files", "to compress the responses of workers, use compress: true")
+		}
 		return
 	}
 	if r.Root == "" {

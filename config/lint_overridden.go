@@ -67,7 +67,7 @@ func (c *hostCheck) add(s *scope) {
 	c.addAction(s)
 	c.earlier.add(s)
 	setsAccess := len(s.AllowClients) > 0 || s.ClientCertificate != "" || s.Auth != nil
-	forwards := s.Action != "" && !s.respondsLocally()
+	forwards := s.Action == "route" || s.Action == "files"
 	if s.selectsOnlyByHost() && (setsAccess || forwards) {
 		c.byPath.add(s.withHosts())
 	}
@@ -160,7 +160,7 @@ func (r *Rule) hasWiderPaths(s *scope) bool {
 func (r *Rule) admitsMore(other *Rule, key string) bool {
 	switch key {
 	case "action":
-		return other.Action == "reject" && !r.respondsLocally()
+		return other.Action == "reject" && !r.respondsLocally() && r.Action != "respond"
 	case "allow_clients":
 		return r.admitsMoreClients(other)
 	case "client_certificate":

@@ -37,6 +37,14 @@ func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 	}
 }
 
+// warnOfLoggedRefusals warns about log: false in a rule whose action never succeeds.
+func (l *loader) warnOfLoggedRefusals(path string, r *Rule) {
+	alwaysRefuses := r.Action == "reject" || (r.Action == "respond" && r.Status >= 400)
+	if alwaysRefuses && r.Log.Given && !r.Log.Value {
+		l.warn(path+".log", "has no effect: responses with a status of 400 or above are always logged; to leave these out, use action: respond with status: 204")
+	}
+}
+
 // restrictsAccess reports whether the rule denies access to some or all clients.
 func (r *Rule) restrictsAccess() bool {
 	limitsNetworks := len(r.AllowClients) > 0 && r.AllowClients[0] != "all"

@@ -179,8 +179,8 @@ func (l *loader) applyDerivedDefaults() {
 	}
 	for i := range c.Shared.Rules {
 		r := &c.Shared.Rules[i]
-		if r.Action == "redirect" && !c.positions.contains(indexPath("shared.rules", i)+".status") {
-			r.Status = 302
+		if r.Status != r.defaultStatus() && !c.positions.contains(indexPath("shared.rules", i)+".status") {
+			r.Status = r.defaultStatus()
 		}
 		for k, network := range r.AllowClients {
 			if p, ok := parsePrefix(network); ok {

@@ -233,7 +233,7 @@ func formatFlow(v reflect.Value) string {
 	case isSection(v.Type()):
 		keys := []string{}
 		for _, f := range fieldsOf(v.Type()) {
-			if fv := v.FieldByIndex(f.index); (f.preset || !fv.IsZero()) && !isDefault(fv, f.tag) {
+			if fv := v.FieldByIndex(f.index); (f.preset || !fv.IsZero()) && !isImplied(v, f) {
 				keys = append(keys, f.name+": "+formatFlow(fv))
 			}
 		}
@@ -245,6 +245,14 @@ func formatFlow(v reflect.Value) string {
 		return quote(v.String())
 	}
 	return formatText(v)
+}
+
+// isImplied reports whether a key of a section has the value that it gets if it is omitted.
+func isImplied(section reflect.Value, f field) bool {
+	if f.name == "status" && section.Type() == reflect.TypeFor[Rule]() && section.FieldByName("Action").String() == "respond" {
+		return section.FieldByIndex(f.index).Int() == defaultRespondStatus
+	}
+	return isDefault(section.FieldByIndex(f.index), f.tag)
 }
 
 // plainScalar matches strings that need no quotes in YAML unless they resolve to another type.

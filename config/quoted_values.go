@@ -9,7 +9,7 @@ import (
 
 // The keys whose values can be secrets, or can have secrets in their parameters.
 var (
-	secretKeys     = regexp.MustCompile(`\.(request_headers|ajp_attributes|health_check\.headers|health_headers)(\.|$)|\.when\[\d+\]\.(equals|regex)$`)
+	secretKeys     = regexp.MustCompile(`\.(request_headers|ajp_attributes|health_check\.headers|health_headers)(\.|$)|\.when\[\d+\]\.(equals|regex)$|\]\.body$`)
 	headerNameKeys = regexp.MustCompile(`\.request_headers\.(remove(\[\d+\])?|edit\[\d+\]\.name)$`)
 	urlKeys        = regexp.MustCompile(`\.(to|url|sign_in_url|rewrite_path|replace_prefix|health_check\.path|health\.path)$`)
 )

@@ -249,7 +249,7 @@ func describeScalar(t reflect.Type, tag reflect.StructTag) string {
 
 // ruleText describes the string format that a rule tag requires.
 func ruleText(rule string) string {
-	if rule == "" || rule == "given" || rule == "header_value" || rule == "verbatim" {
+	if rule == "" || rule == "given" || rule == "header_value" || rule == "body" || rule == "verbatim" {
 		return "string"
 	}
 	must := checkText(rule, "\x00")

@@ -35,6 +35,7 @@ var ruleKeySpecs = []struct {
 	{"encoded_backslash", func(r *Rule) bool { return r.EncodedBackslash != "" }, func(*Rule) bool { return false }},
 	{"upgrade_protocols", func(r *Rule) bool { return len(r.UpgradeProtocols) > 0 }, anyRule},
 	{"judge", func(r *Rule) bool { return r.Judge.Given }, anyRule},
+	{"log", func(r *Rule) bool { return r.Log.Given }, func(*Rule) bool { return false }},
 }
 
 func anyRule(*Rule) bool { return true }
@@ -64,6 +65,16 @@ func (k ruleKey) isProtection() bool {
 		return true
 	}
 	return strings.HasPrefix(k.path, "request_headers.remove")
+}
+
+// isUnusedByRespond reports whether the key concerns only requests that reach a worker or a file.
+func (k ruleKey) isUnusedByRespond() bool {
+	switch k.key {
+	case "replace_prefix", "rewrite_query", "rewrite_response", "compress", "response_timeout", "replace_worker_errors", "upgrade_protocols", "judge":
+		return true
+	}
+	changesRequest := strings.HasPrefix(k.key, "request_headers ") || strings.HasPrefix(k.key, "ajp_attributes ")
+	return changesRequest && !k.isProtection()
 }
 
 // precedenceKey returns the key under which a setting competes with those of other rules. A path is

@@ -126,6 +126,8 @@ func (l *loader) checkTemplates(path string, r *Rule, patterns ruletext.Patterns
 	if must := checkRedirectTarget(r, patterns); must != "" {
 		l.addError(path+".to", must, "")
 	}
+	l.checkRuleValues(path, r, patterns)
+	l.checkBody(path, r, patterns)
 	if must := checkRewritePath(r, patterns); must != "" {
 		l.addError(path+".rewrite_path", must, "")
 	}

@@ -68,7 +68,11 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 	l.checkMaskedURL(path+".to", r.To)
 	l.checkMaskedURL(path+".rewrite_path", r.RewritePath)
 	l.checkMaskedQuery(path+".rewrite_query", r.RewriteQuery.Value)
+	if r.Body == "*" {
+		l.warnAboutPossibleMask(path + ".body")
+	}
 	if r.Auth != nil {
+		l.checkMaskedValues(path+".auth.request_headers", r.Auth.RequestHeaders)
 		l.checkMaskedURL(path+".auth.url", r.Auth.URL)
 		l.checkMaskedURL(path+".auth.sign_in_url", r.Auth.SignInURL)
 	}

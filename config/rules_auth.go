@@ -24,6 +24,8 @@ type RuleAuth struct {
 	SignInURL       string              `key:"sign_in_url" also:"signin|login_url" rule:"target" doc:"For forward: where to redirect browsers if the service responds with 401. $uri is the requested path and query, and $url the whole URL"`
 	CAFile          string              `key:"ca_file" doc:"For forward: CA certificates for an https URL, on each replica, under traffic.allowed_directories. Default: the system's CAs"`
 	Timeout         Auto[time.Duration] `key:"timeout" min:"1ms" doc:"For forward: time limit for the service's response. auto: 5s"`
+
+	RequestHeaders map[string]string `key:"request_headers" rule:"header_value" doc:"For forward: headers to set in the request to the service. Values can contain variables and captures. An empty value is not sent"`
 }
 
 // RuleRateLimit limits the request rate of each client, on each replica.
@@ -55,6 +57,7 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 		{"users", "basic", len(a.Users) > 0, false},
 		{"url", "forward", a.URL != "", true},
 		{"identity_headers", "forward", len(a.IdentityHeaders) > 0, false},
+		{"request_headers", "forward", len(a.RequestHeaders) > 0, false},
 		{"sign_in_url", "forward", a.SignInURL != "", false},
 		{"ca_file", "forward", a.CAFile != "", false},
 		{"timeout", "forward", a.Timeout.Given, false},
@@ -94,10 +97,24 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 			l.addError(indexPath(at+".identity_headers", i), err.Error(), "")
 		}
 	}
+	l.checkServiceHeaders(at+".request_headers", a.RequestHeaders)
 	if err := ruletext.CheckIdentityHeader(a.UserHeader); a.UserHeader != "" && err != nil {
 		l.addError(at+".user_header", err.Error(), "")
 	} else if strings.EqualFold(a.UserHeader, "Authorization") {
 		l.addError(at+".user_header", "must not be Authorization, which carries credentials", "")
+	}
+}
+
+// checkServiceHeaders validates the names in auth.request_headers.
+func (l *loader) checkServiceHeaders(path string, headers map[string]string) {
+	isSet := map[string]bool{}
+	for _, name := range sortedNames(headers) {
+		if err := checkHeaderName(ruletext.Set, name, ruletext.CheckServiceHeader); err != nil {
+			l.addError(joinPath(path, name), err.Error(), "")
+		} else if isSet[strings.ToLower(name)] {
+			l.addError(joinPath(path, name), "is set twice (header names are case-insensitive)", "")
+		}
+		isSet[strings.ToLower(name)] = true
 	}
 }
 

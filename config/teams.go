@@ -14,7 +14,7 @@ import (
 var (
 	teamRuleKeys = []string{
 		"hosts", "path_prefix", "path", "path_regex", "when", "ports", "methods", "clients", "scheme",
-		"action", "status", "to", "keep_path", "redirect_to_https",
+		"action", "status", "to", "keep_path", "body", "redirect_to_https",
 		"allow_clients", "client_certificate", "auth", "rate_limit", "body_bytes", "response_timeout",
 		"request_headers", "response_headers", "ajp_attributes", "error_pages", "replace_worker_errors",
 		"compress", "trace", "judge",
@@ -37,6 +37,11 @@ func (l *loader) checkTeamKeys(t *team) {
 		l.refuseOtherKeys(indexPath(rulesKey, i), reflect.TypeFor[Rule](), teamRuleKeys)
 		l.refuseOtherKeys(indexPath(rulesKey, i)+".auth", reflect.TypeFor[RuleAuth](), teamAuthKeys)
 		l.cfg.Shared.Rules[i].ErrorPageFiles = nil
+		for v := range l.cfg.Shared.Rules[i].values() {
+			if v.carriesSubject() { // it is an identity header
+				l.addError(v.path(indexPath(rulesKey, i)), "cannot contain $client_subject in a team's file", askOperator)
+			}
+		}
 	}
 	for _, i := range t.applications {
 		l.refuseOtherKeys(indexPath(applicationsKey, i), reflect.TypeFor[Application](), teamApplicationKeys)

@@ -104,7 +104,7 @@ func (l *loader) checkNames(x leaf, rule string) {
 }
 
 // verbatimRules are the string formats in which quotes and surrounding whitespace can be intentional.
-var verbatimRules = []string{"page", "header_value", "verbatim", "log_format"}
+var verbatimRules = []string{"page", "body", "header_value", "verbatim", "log_format"}
 
 // checkTags validates one value against the tags of its key.
 func (l *loader) checkTags(path string, v reflect.Value, tags *valueTags) {

@@ -6,7 +6,7 @@ import (
 )
 
 func TestHeaderPatternsAreValidated(t *testing.T) {
-	for rules, want := range map[string]string{
+	wantRuleFindings(t, map[string]string{
 		`{request_headers: {remove: [X-B3-*], set: {X-B3-Sampled: "0"}}}`:         "",
 		`{request_headers: {remove: [X-*]}, response_headers: {remove: [Ho*]}}`:   "",
 		`{request_headers: {remove: [Ho*]}}`:                                      "also matches Host, which rules cannot remove; use a longer prefix",
@@ -25,17 +25,7 @@ func TestHeaderPatternsAreValidated(t *testing.T) {
 		`{request_headers: {remove: [X-*]}}, {request_headers: {set: {X-A: b}}}`:  "has no effect: shared.rules[0] matches",
 		`{request_headers: {remove: [X-*]}}, {response_headers: {set: {X-A: b}}}`: "",
 		`{request_headers: {set: {X-A: b}}}, {request_headers: {remove: [X-*]}}`:  "",
-	} {
-		var got string
-		if cfg, err := LoadShared("q.yaml", []byte("shared: {rules: ["+rules+"]}")); err != nil {
-			got = err.Error()
-		} else {
-			got = strings.Join(cfg.Warnings, "\n")
-		}
-		if !strings.Contains(got, want) || (want == "" && got != "") {
-			t.Errorf("%s: %q, want %q", rules, got, want)
-		}
-	}
+	})
 }
 
 func TestForwardingKeysAreValidated(t *testing.T) {

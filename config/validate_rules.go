@@ -33,6 +33,7 @@ func (l *loader) checkRules() {
 func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAction(path, r)
 	l.checkFilesAction(path, r)
+	l.checkRespondAction(path, r)
 	l.checkPatterns(path, r)
 	if must := cmp.Or(checkWildcard("path_prefix", r.PathPrefix), checkPathCanMatch(r.PathPrefix)); must != "" && !l.hasError(path+".path_prefix") {
 		if r.setsOnlyAction() { // only a warning, because the first release accepted such a rule
@@ -69,6 +70,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAuth(path+".auth", r.Auth)
 	l.checkRateLimit(path+".rate_limit", r.RateLimit)
 	l.warnOfLiteralPatterns(path, r)
+	l.warnOfLoggedRefusals(path, r)
 	if len(r.keysSet()) == 0 && !l.hasError(path) {
 		l.addError(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
 	}
@@ -77,7 +79,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 // setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
 // release.
 func (r *Rule) setsOnlyAction() bool {
-	isOriginalAction := r.Action != "" && r.Action != "files"
+	isOriginalAction := r.Action == "route" || r.respondsLocally()
 	return isOriginalAction && len(r.keysSet()) == 1 && !r.hasPatterns()
 }
 
@@ -95,14 +97,14 @@ func (l *loader) checkAction(path string, r *Rule) {
 	switch r.Action {
 	case "", "route", "files":
 		if l.cfg.positions.contains(status) && r.Status != 404 {
-			l.addError(status, "requires action: reject or redirect", "")
+			l.addError(status, "requires action: reject, redirect or respond", "")
 		}
 	case "reject":
 		if r.Status < 400 || r.Status > 599 {
 			l.addError(status, "must be between 400 and 599", "")
 		}
 	case "redirect":
-		if !slices.Contains([]int{301, 302, 303, 307, 308}, r.Status) {
+		if !slices.Contains(redirectStatuses, r.Status) {
 			l.addError(status, "must be 301, 302, 303, 307 or 308", "")
 		}
 		if r.To == "" {

@@ -134,10 +134,9 @@ func checkText(rule, s string) string {
 		if len(s) > maxHeader {
 			return "must be at most 8 KiB: workers and browsers reject longer headers"
 		}
-		if _, err := ruletext.ParseValue(s); err != nil {
-			return err.Error()
-		}
-		return ""
+		return "" // see checkRuleValues, which knows the rule's patterns
+	case "body":
+		return "" // see checkRespondAction
 	case "error_status":
 		ok = errorStatus.MatchString(s)
 		must = "must be a status from 400 to 599"

@@ -277,6 +277,8 @@ func (l *loader) decodeNode(v reflect.Value, path string, tag reflect.StructTag,
 		}
 	case n.Kind != yaml.ScalarNode:
 		fail("must be a single value")
+	case tag.Get("rule") == "body": // it can be long and have several lines; see checkRespondAction
+		v.SetString(n.Value)
 	default:
 		if err := parseText(v, n.Value); err == errInt {
 			fail(or(mustBe("an integer from " + cmp.Or(tag.Get("min"), "0") + " to " + cmp.Or(tag.Get("max"), "2147483647"))))

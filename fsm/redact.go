@@ -91,6 +91,9 @@ func (m masking) maskRule(r *Rule) {
 	if m == maskingAll {
 		r.RequestHeaders.Edit = mapSlice(r.RequestHeaders.Edit, maskWholeEdit)
 	}
+	if m == maskingAll && r.Body != "" { // access rules can keep it from the reader
+		r.Body = "*"
+	}
 }
 
 func (m masking) maskHealthCheck(c *HealthCheck) {
@@ -98,11 +101,12 @@ func (m masking) maskHealthCheck(c *HealthCheck) {
 	maskHeaders(c.Headers, m.hasSecretLiteral)
 }
 
-// maskRequestValues masks the headers and attributes that a rule sends to workers.
+// maskRequestValues masks the headers and attributes that a rule sends to workers and to its authentication service.
 func maskRequestValues(r *Rule, isSecret func(Header) bool) {
 	maskHeaders(r.RequestHeaders.Set, isSecret)
 	maskHeaders(r.RequestHeaders.Add, isSecret)
 	maskHeaders(r.AJPAttributes, isSecret)
+	maskHeaders(r.Auth.RequestHeaders, isSecret)
 	for i, edit := range r.RequestHeaders.Edit {
 		if isSecret(Header{edit.Name, edit.Replacement}) {
 			r.RequestHeaders.Edit[i].Replacement = "*"

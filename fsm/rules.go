@@ -14,7 +14,7 @@ import (
 type Rule struct {
 	Hosts      []string
 	PathPrefix string
-	Action     string // route, reject, redirect or files; "" if the rule only sets other keys
+	Action     string // route, reject, redirect, files or respond; "" if the rule only sets other keys
 	Balancer   string
 	Status     int
 	To         string
@@ -63,6 +63,11 @@ type Rule struct {
 	EncodedBackslash string // "reject" or "keep"; requires schema version 6
 
 	Judge *bool // whether outcomes count for alerts, outliers and deployments; nil if not set; requires schema version 8
+
+	// The following fields, and Auth.RequestHeaders, require schema version 10.
+	Body          string // for the action respond; can contain variables and captures
+	Precompressed bool   // for the action files: serve a file's compressed siblings
+	Log           *bool  // whether successful requests appear in the access log; nil if not set
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -93,7 +98,7 @@ type ErrorPage struct {
 var ruleFields = fieldTable[Rule]{
 	newField("hosts", func(r *Rule) *[]string { return &r.Hosts }, hostsCodec, nil, nil),
 	newField("path_prefix", func(r *Rule) *string { return &r.PathPrefix }, pathCodec, "", nil),
-	newField("action", func(r *Rule) *string { return &r.Action }, stringCodec, "", validator(badAction, oneOf("", "route", "reject", "redirect", "files"))),
+	newField("action", func(r *Rule) *string { return &r.Action }, stringCodec, "", validator(badAction, oneOf("", "route", "reject", "redirect", "files", "respond"))),
 	newField("balancer", func(r *Rule) *string { return &r.Balancer }, balancerCodec, "", nil),
 	newField("status", func(r *Rule) *int { return &r.Status }, intCodec, 0, nil),
 	newField("to", func(r *Rule) *string { return &r.To }, targetCodec, "", nil),
@@ -153,6 +158,12 @@ var policyFields = fieldTable[Rule]{
 					validator("a rule's encoded_backslash must be reject or keep", oneOf("", "reject", "keep"))),
 				sinceSchema(8, fieldTable[Rule]{
 					newField("judge", func(r *Rule) **bool { return &r.Judge }, autoBoolCodec, nil, nil),
+					sinceSchema(10, fieldTable[Rule]{
+						newField("body", func(r *Rule) *string { return &r.Body }, textCodec, "", nil),
+						newField("auth.request_headers", func(r *Rule) *[]Header { return &r.Auth.RequestHeaders }, headersCodec, nil, headerFields.checkAll),
+						newField("precompressed", func(r *Rule) *bool { return &r.Precompressed }, boolCodec, false, nil),
+						newField("log", func(r *Rule) **bool { return &r.Log }, autoBoolCodec, nil, nil),
+					}),
 				}),
 			}),
 		}),
@@ -252,6 +263,9 @@ func checkRules(rules []Rule, version uint16) string {
 		}
 		// Without a root, files is an unknown action, as it is in the schema versions before 4.
 		if r.Action == "files" && r.Root == "" {
+			return badAction
+		}
+		if r.Action == "respond" && version < respondSchema {
 			return badAction
 		}
 		if mess := ruleFields.check(r); mess != "" {

@@ -14,6 +14,8 @@ type Auth struct {
 	SignInURL       string   // forward: where browsers are redirected if the service responds with 401
 	CAFile          string
 	Timeout         int64 // in milliseconds; 0 selects the default
+
+	RequestHeaders []Header // forward: headers that are set in the request to the service; requires schema version 10
 }
 
 // A RateLimit allows each client a number of requests per period.

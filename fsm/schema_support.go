@@ -49,7 +49,7 @@ const notRaisedYet = "the cluster has not yet upgraded its log schema, which it 
 // NotYet returns the reason why c must wait for a later schema version, or "" if c can be encoded in
 // that of s, and has its intended effect there.
 func (s *State) NotYet(c *Command) string {
-	if why := cmp.Or(s.headerPatternNotYet(c.Settings), c.unsupportedField(max(s.Schema(), AutomaticSchema))); why != "" {
+	if why := cmp.Or(s.headerPatternNotYet(c.Settings), s.responsesNotYet(c.Settings), c.unsupportedField(max(s.Schema(), AutomaticSchema))); why != "" {
 		return strings.TrimSuffix(why, upgradeAdvice) + finalizeAdvice
 	}
 	if c.unsupportedField(s.Schema()) != "" || c.isMisreadIn(s.Schema()) {

@@ -41,6 +41,7 @@ var admission = [...]stage{
 	{name: "authentication", byRules: true, check: authenticate, explain: explainAuth},
 	{name: "upgrade", check: checkUpgrade, outcome: "the protocol is not supported"},
 	{name: "body size", check: checkBodySize},
+	{name: "fixed response", byRules: true, check: checkFixedResponse, explain: explainFixedResponse},
 	{name: "files", byRules: true, check: checkFiles, explain: explainFiles},
 	{name: "header files", byRules: true, check: checkHeaderFiles, explain: explainHeaderFiles},
 }

@@ -56,6 +56,8 @@ var admissionCases = []admissionCase{
 	{stage: "authentication", rule: func(r *fileRig) fsm.Rule { return fsm.Rule{Auth: r.basicAuth()} }, request: "GET|/|" + basicLogin("alice:secret"), want: "w1", mentions: "only after authentication"},
 	{stage: "upgrade", request: "GET|/|Connection: upgrade|Upgrade: other", want: "w1", mentions: "upstream.upgrade.protocols"},
 	{stage: "body size", rule: withRule(fsm.Rule{BodyBytes: new(int64(10))}), request: "POST|/|Content-Length: 11", want: "413", mentions: "shared.rules[].body_bytes"},
+	{stage: "fixed response", rule: withRule(fsm.Rule{Action: "respond", Status: 202}), request: "GET|/", want: "202", mentions: "fixed response of shared.rules[0]"},
+	{stage: "fixed response", rule: withRule(fsm.Rule{Action: "respond", Status: 202, AllowClients: []string{"none"}}), request: "GET|/", want: "403"},
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "") }, request: "GET|/static/a.txt", want: "200", mentions: "a.txt"},
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "") }, request: "GET|/static/b.txt", want: "404"},
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "workers") }, request: "GET|/static/b.txt", want: "w1"},

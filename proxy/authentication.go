@@ -43,9 +43,10 @@ func checkHeaderFiles(x *exchange) *local.Response {
 	return nil
 }
 
-// explainHeaderFiles assumes that the files are usable if it cannot read them, as in a replay.
+// explainHeaderFiles assumes that the files are usable if it cannot read them, as in a replay. A
+// fixed response does not need them.
 func explainHeaderFiles(x *exchange, _ *Inspection) *local.Response {
-	if x.p.cfg.Files == nil {
+	if x.p.cfg.Files == nil || x.matched.FixedResponse() != nil {
 		return nil
 	}
 	return checkHeaderFiles(x)

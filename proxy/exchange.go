@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
@@ -92,6 +91,7 @@ type requestState struct {
 	resumeAt resumePoint
 	badPath  route.Reason // why the request target is refused, or route.None
 	grpc     bool         // the request is a gRPC call
+	unlogged bool         // a rule has log: false; set only when a stream drops its rules
 }
 
 // timing holds the times of a request.
@@ -378,12 +378,6 @@ func (x *exchange) fillRouteFacts() {
 	f.Headers, f.PublicHost = &x.req, x.origin.Host
 	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
 	x.scratch = x.facts.Reuse(x.req.host(), x.cookies, x.scratch[:0])
-}
-
-// templateValues returns the values of the variables that rules can use.
-func (x *exchange) templateValues() ruletext.Values {
-	o := &x.origin
-	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.req.id, Files: x.p.auth}
 }
 
 // clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the

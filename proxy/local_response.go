@@ -43,13 +43,21 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 		x.client.closing, x.client.lingering = true, true
 	}
 	x.result.status, x.result.closedBy = r.Status, "quorate"
-	x.matched.DropContentChanges(r.Status)
+	if r.Fixed {
+		x.matched.DropForeignChanges()
+	} else {
+		x.matched.DropContentChanges(r.Status)
+	}
 	var err error
 	if code := grpcCodeFor(r.Status, r.Cause); x.grpc && code != 0 {
 		err = w.writeGRPCError(r, code)
 	} else {
-		none := x.req.method == "HEAD"
-		err = x.downstream.WriteHeaders(&x.resp, w.build(r.Status, "Cache-Control: no-store\r\n", headers...), int64(len(text)), none)
+		length := int64(len(text))
+		if r.Status == 204 || r.Status == 304 { // RFC 9110, section 8.6
+			length = -1
+		}
+		none := x.req.method == "HEAD" || length < 0
+		err = x.downstream.WriteHeaders(&x.resp, w.build(r.Status, "Cache-Control: no-store\r\n", headers...), length, none)
 		if err == nil && !none {
 			x.result.sent = int64(len(text))
 			err = x.downstream.WriteBody([]byte(text), false)

@@ -91,6 +91,7 @@ func (w *roundTrip) dropRouting() {
 	if hasSentHeaders || w.tunnel != nil {
 		x.attempt.decision.DropTable()
 		x.matched.Count()
+		x.unlogged = x.hidesSuccess()
 		x.matched = route.Matched{}
 	}
 }

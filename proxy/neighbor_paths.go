@@ -56,7 +56,7 @@ func (x *exchange) lookUpPath(t *route.Table, path string) (found pathLookup, ok
 	}
 	t.Match(&f, &m)
 	var d route.Decision
-	if d.ByRules(&f) || m.ServesFiles() {
+	if d.ByRules(&f) || m.ServesFiles() || m.FixedResponse() != nil {
 		return pathLookup{}, false
 	}
 	d.Decide(t, &f)

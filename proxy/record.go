@@ -32,6 +32,7 @@ type record struct {
 	isTunnel     bool         // its duration is not a response time
 	tcp          *tcpListener // set for a connection to a TCP listener
 	fromFiles    bool         // see result.fromFiles
+	isUnlogged   bool         // a rule leaves the request out of the access log
 	failedWorker *hour.Worker // the counters of the worker, if the request has failed on one
 	refusingRule string       // the rule behind result.refusedBy, valid only if that names a rule
 	lastCounted  statsCache   // outlasts the request
@@ -49,6 +50,9 @@ func (p *Proxy) newObservers() []observer {
 	list := []observer{p.stats.observe, p.requests.observe, p.exportSpans}
 	if log := p.cfg.AccessLog; log != nil {
 		list = append(list, func(r *record) {
+			if r.isUnlogged {
+				return
+			}
 			if r.GRPCStatus != "" {
 				r.Status = 200 // as sent; see grpc.go
 			}
@@ -187,11 +191,20 @@ func (r *record) describeResult(x *exchange) {
 		r.HeaderBytesOut = int64(res.sentHeaderBytes)
 		r.ResponseHeaders = bytesconv.UnsafeString(x.response.loggedHeaders)
 	}
+	r.isUnlogged = x.hidesSuccess() && r.hasSucceeded()
 	if res.outcome.FailsUser() {
 		if t := x.p.workers.targetOf(fsm.JVMRoute(res.worker)); t != nil {
 			r.failedWorker = t.hour
 		}
 	}
+}
+
+// hidesSuccess reports whether a rule leaves the request out of the access log if it succeeds.
+func (x *exchange) hidesSuccess() bool { return x.unlogged || !x.matched.LogsSuccess() }
+
+// hasSucceeded reports whether the client has received a response below 400, and there is no error to explain.
+func (r *record) hasSucceeded() bool {
+	return (r.Outcome == outcome.Served || r.Outcome == outcome.Local) && r.Status < 400 && r.Error == ""
 }
 
 // summarize fills in r.summary from the other fields. Related strings are assigned in pairs, which

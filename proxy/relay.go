@@ -92,7 +92,7 @@ func (w *roundTrip) replaceWorkerError() (complete bool) {
 	changes := rewrite.Answer{Headers: rewrite.ForAnswers(&fsm.HeaderChanges{
 		Remove: representationHeaders,
 		Set:    []fsm.Header{{Name: "Content-Type", Value: contentType}, {Name: "Cache-Control", Value: "no-store"}},
-	})}
+	}, nil)}
 	head := changes.Head(r, x.upstreamBuf, nil, &v)
 	x.matched.DropContentChanges(r.Status)
 	if x.req.method != "HEAD" {

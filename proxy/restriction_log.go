@@ -82,7 +82,7 @@ var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictClientConnections:  {"traffic.limits.connections_per_client", "the connection is refused because its client has too many open"},
 	restrictRate:               {"shared.rules[].rate_limit", "the request is refused because its client has sent too many"},
 	restrictLogin:              {"shared.rules[].auth", "the request is refused because its credentials are wrong or its user is not allowed"},
-	restrictIdentity:           {"shared.rules[].auth", "a header is dropped because only authentication can set it"},
+	restrictIdentity:           {"shared.rules[].auth", "a header is dropped because only authentication or $client_subject can set it"},
 	restrictProtocol:           {"traffic.listeners[].protocols", "the request is refused because the listener accepts only HTTP/2"},
 	restrictProxyHeader:        {"traffic.listeners[].proxy_protocol", "the connection is refused because it starts with a PROXY header; to accept it, change this setting to true"},
 	restrictHeaderTime:         {"traffic.timeouts.header", "the request is refused because its headers arrived too slowly"},

@@ -48,10 +48,19 @@ func CheckResponseHeader(_, name string) error {
 // reservedPrefix is the prefix of the headers used for loop detection.
 const reservedPrefix = "Quorate-"
 
-// ParseValue is like Parse for a header value. It rejects control characters and trims whitespace.
-func ParseValue(s string) (Text, error) {
+// ParseValue is like ParseText for a header value. It rejects control characters and trims whitespace.
+func (patterns Patterns) ParseValue(s string) (Text, error) {
 	if hasControlChars(s) {
 		return nil, errControlChars
 	}
-	return Parse(strings.Trim(s, " \t"))
+	return patterns.ParseText(strings.Trim(s, " \t"))
+}
+
+// CheckServiceHeader returns an error if a rule must not set the named header in the request to an
+// authentication service.
+func CheckServiceHeader(change, name string) error {
+	if strings.EqualFold(name, "Host") {
+		return errors.New("the Host header comes from auth.url; the service finds the requested host in X-Forwarded-Host")
+	}
+	return CheckRequestHeader(change, name)
 }

@@ -22,6 +22,16 @@ func CheckIdentityHeader(name string) error {
 	return CheckRequestHeader(Set, name)
 }
 
+// CheckSubjectHeader returns an error if the named request header must not carry $client_subject. Such a
+// header is an identity header, so that no client can send it.
+func CheckSubjectHeader(name string) error {
+	if CheckIdentityHeader(name) != nil || strings.EqualFold(name, "Authorization") {
+		return fmt.Errorf("%s cannot carry $client_subject, because quorate would have to remove it from all requests; "+
+			"use a header of its own, such as X-Client-Subject", name)
+	}
+	return nil
+}
+
 // Literals returns a Text without variables for each value.
 func Literals(values []string) []Text {
 	list := make([]Text, len(values))

@@ -40,6 +40,11 @@ func CheckPage(page string) error {
 	return nil
 }
 
+// LooksLikeHTML reports whether the first visible character of a page or body is "<".
+func LooksLikeHTML(page string) bool {
+	return strings.HasPrefix(strings.TrimLeft(page, "\ufeff \t\r\n"), "<")
+}
+
 // cutName splits the page around its first variable name. The returned name is empty if there is no
 // dollar sign, or if the first one is literal; the returned text then includes that sign.
 func cutName(page string) (text, name, rest string) {
@@ -47,7 +52,7 @@ func cutName(page string) (text, name, rest string) {
 	if !found {
 		return text, "", ""
 	}
-	name = rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
+	name = leadingName(rest)
 	if name == "" || ('0' <= name[0] && name[0] <= '9') {
 		return page[:len(text)+1], "", strings.TrimPrefix(rest, "$")
 	}

@@ -19,6 +19,7 @@ const (
 	FromPath          // a capture of the decoded path
 	FromQuery         // $query, or a capture of the query string, which is still percent-encoded
 	FromValue         // a capture of a header, cookie, query parameter or method
+	FromTarget        // $request_uri, which only a Text can contain
 )
 
 // SourceOfField returns the Source of a condition with the given `field`, which can be empty.
@@ -90,7 +91,7 @@ func (patterns Patterns) ParseTemplate(s string) (t Template, err error) {
 // parseReference parses the variable or capture at the start of s.
 func (patterns Patterns) parseReference(s string) (Part, error) {
 	rest, braced := strings.CutPrefix(s[1:], "{")
-	name := rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
+	name := leadingName(rest)
 	numbered := name != "" && name[0] <= '9' && (!braced || len(name) == 1)
 	if numbered {
 		name = name[:1]

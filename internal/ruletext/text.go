@@ -14,7 +14,17 @@ type Values struct {
 	Host      string // the requested host, without the port
 	RequestID string
 
-	Files interface{ HeaderValue(file string) string } // can be nil; see FromFile
+	Source ValueSource // can be nil
+}
+
+// A ValueSource supplies the values that few requests need.
+type ValueSource interface {
+	// FileValue returns the contents of a file; see FromFile.
+	FileValue(name string) string
+	// ClientSubject returns the subject of the client's verified certificate, or "".
+	ClientSubject() string
+	// ReferenceValue returns the value of an element of Text.References.
+	ReferenceValue(*Part) string
 }
 
 // A variable identifies a field of Values.
@@ -27,6 +37,8 @@ const (
 	host
 	requestID
 	file // the contents of the file that part.file names
+	clientSubject
+	reference // the value of part.reference
 )
 
 var variables = map[string]variable{"client_ip": clientIP, "scheme": scheme, "host": host, "request_id": requestID}
@@ -41,12 +53,18 @@ func (v *Values) valueOf(p *part) string {
 		return v.Host
 	case requestID:
 		return v.RequestID
-	case file:
-		if v.Files != nil {
-			return v.Files.HeaderValue(p.file)
-		}
+	case none:
+		return ""
 	}
-	return ""
+	switch {
+	case v.Source == nil:
+		return ""
+	case p.value == file:
+		return v.Source.FileValue(p.file)
+	case p.value == clientSubject:
+		return v.Source.ClientSubject()
+	}
+	return v.Source.ReferenceValue(p.reference)
 }
 
 // A Text is a parsed template.
@@ -54,9 +72,10 @@ type Text []part
 
 // A part is literal text followed by an optional variable.
 type part struct {
-	text  string
-	value variable
-	file  string
+	text      string
+	value     variable
+	file      string
+	reference *Part
 }
 
 // FromFile returns the Text that expands to the contents of a file.
@@ -64,7 +83,20 @@ func FromFile(name string) Text { return Text{{value: file, file: name}} }
 
 // Parse parses a template. The variables are $client_ip, $scheme, $host and $request_id, and $$ is
 // a literal dollar sign. Any other use of a dollar sign is an error.
-func Parse(s string) (Text, error) {
+func Parse(s string) (Text, error) { return parseText(s, parseVariable) }
+
+// parseVariable parses the variable at the start of s, and returns its length.
+func parseVariable(s string) (p part, length int, err error) {
+	name := leadingName(s[1:])
+	v, known := variables[name]
+	if !known {
+		return p, 0, fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
+	}
+	return part{value: v}, 1 + len(name), nil
+}
+
+// parseText parses a template. It calls parseDollar with the text from each dollar sign that is not doubled.
+func parseText(s string, parseDollar func(string) (p part, length int, err error)) (Text, error) {
 	var t Text
 	var text strings.Builder
 	for {
@@ -73,16 +105,19 @@ func Parse(s string) (Text, error) {
 		if !found {
 			break
 		}
-		if s, found = strings.CutPrefix(rest, "$"); found {
+		if strings.HasPrefix(rest, "$") {
 			text.WriteByte('$')
+			s = rest[1:]
 			continue
 		}
-		name := rest[:len(rest)-len(strings.TrimLeft(rest, nameChars))]
-		v, known := variables[name]
-		if !known {
-			return nil, fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
+		s = s[len(before):]
+		p, length, err := parseDollar(s)
+		if err != nil {
+			return nil, err
 		}
-		t, s = append(t, part{text: text.String(), value: v}), rest[len(name):]
+		p.text = text.String()
+		t = append(t, p)
+		s = s[length:]
 		text.Reset()
 	}
 	if text.Len() > 0 || t == nil {
@@ -90,6 +125,9 @@ func Parse(s string) (Text, error) {
 	}
 	return t, nil
 }
+
+// leadingName returns the variable name at the start of s, which can be empty.
+func leadingName(s string) string { return s[:len(s)-len(strings.TrimLeft(s, nameChars))] }
 
 // nameChars are the characters allowed in a variable name.
 const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"

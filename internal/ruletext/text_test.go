@@ -62,11 +62,11 @@ func TestProtectedHeadersAreRejectedWithUnderscores(t *testing.T) {
 }
 
 func TestParseValueRejectsControlCharacters(t *testing.T) {
-	if x, err := ParseValue(" max-age=1\t"); err != nil || x.String(&values) != "max-age=1" {
+	if x, err := Patterns(nil).ParseValue(" max-age=1\t"); err != nil || x.String(&values) != "max-age=1" {
 		t.Error(x, err)
 	}
 	for _, bad := range []string{"a\r\nB: c", "a\nb", "a\x00", "$no"} {
-		if x, err := ParseValue(bad); err == nil {
+		if x, err := Patterns(nil).ParseValue(bad); err == nil {
 			t.Errorf("%q: %v", bad, x)
 		}
 	}

@@ -26,6 +26,7 @@ var settingExceptions = map[string]string{
 	"rules.request_header_files":     "it depends on local files, not on the workers",
 	"rules.index":                    "it requires root",
 	"rules.fallback":                 "it requires root",
+	"rules.precompressed":            "it requires root",
 	"rules.error_page_files":         "the client turns it into error_pages",
 	"applications.health_check.port": "all workers share one host, so they cannot have the same port",
 }

@@ -110,7 +110,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	var set []string
 	if c.Old != "" { // these features need the newest schema
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting}, name)
+			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting, feature.Responses}, name)
 		})
 	}
 	if slices.Contains(l.features, feature.Tracing) {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"html"
 	"strconv"
-	"strings"
 
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
@@ -36,7 +35,7 @@ func (a *Answer) Body() (body, kind string) {
 		return a.jsonBody(), jsonType
 	case a.Status < 400 || a.Page == "":
 		return Text(a.Status, a.Sentence, a.RequestID), plainTextType
-	case strings.HasPrefix(strings.TrimLeft(a.Page, "\ufeff \t\r\n"), "<"):
+	case ruletext.LooksLikeHTML(a.Page):
 		return string(ruletext.AppendPage(nil, a.Page, &a.Values, appendHTMLEscaped)), htmlType
 	}
 	return string(ruletext.AppendPage(nil, a.Page, &a.Values, nil)), plainTextType

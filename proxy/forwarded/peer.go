@@ -41,6 +41,8 @@ type TLS struct {
 
 	Headers     string // the header lines for HTTP workers; see EncodeHeaders
 	HeaderLines int
+
+	rawSubject []byte // of Certificate
 }
 
 // VerifyClient verifies the client certificate on a listener that requests one without verifying it
@@ -70,6 +72,7 @@ func DescribeTLS(s *tls.ConnectionState) *TLS {
 	if len(s.VerifiedChains) > 0 {
 		// Only the leaf certificate is sent, because a chain would not fit in an 8 KiB AJP packet.
 		d.Certificate = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.PeerCertificates[0].Raw}))
+		d.rawSubject = s.PeerCertificates[0].RawSubject
 	}
 	return d
 }

@@ -5,6 +5,7 @@ package rewrite
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -31,14 +32,17 @@ func (h *Header) Covers(name string) bool {
 	return bytesconv.EqualFold(h.Name, name)
 }
 
+// HasSubject reports whether a value of h contains $client_subject.
+func (h *Header) HasSubject() bool { return slices.ContainsFunc(h.Lines, ruletext.Text.HasSubject) }
+
 // Headers lists the changes to one header section. Each name occurs at most once.
 type Headers []*Header
 
-// ForRequests compiles a rule's request_headers. It skips changes that are not allowed.
+// ForRequests compiles a rule's request_headers, with the rule's patterns. It skips changes that are not allowed.
 // Configuration validation normally rejects them, but an older version without that check may have
 // written the rule to the Raft log.
-func ForRequests(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletext.CheckRequestHeader)
+func ForRequests(c *fsm.HeaderChanges, patterns ruletext.Patterns) Headers {
+	return compileChanges(c, patterns, ruletext.CheckRequestHeader)
 }
 
 // WithFiles adds a rule's request_header_files to its request_headers.
@@ -52,11 +56,16 @@ func (all Headers) WithFiles(files []fsm.Header) Headers {
 }
 
 // ForAnswers compiles a rule's response_headers, like ForRequests.
-func ForAnswers(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletext.CheckResponseHeader)
+func ForAnswers(c *fsm.HeaderChanges, patterns ruletext.Patterns) Headers {
+	return compileChanges(c, patterns, ruletext.CheckResponseHeader)
 }
 
-func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
+// ForService compiles a rule's auth.request_headers, like ForRequests.
+func ForService(set []fsm.Header, patterns ruletext.Patterns) Headers {
+	return compileChanges(&fsm.HeaderChanges{Set: set}, patterns, ruletext.CheckServiceHeader)
+}
+
+func compileChanges(c *fsm.HeaderChanges, patterns ruletext.Patterns, check func(change, name string) error) (all Headers) {
 	change := func(how, name string, values ...fsm.Header) {
 		if check(how, name) != nil {
 			return
@@ -71,7 +80,7 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 		// remains a literal name.
 		at.isPattern = ruletext.IsHeaderPattern(name) && ruletext.CheckHeaderWildcard(how, name, check) == nil
 		for _, v := range values {
-			if text, err := ruletext.ParseValue(v.Value); err == nil {
+			if text, err := patterns.ParseValue(v.Value); err == nil {
 				at.Lines = append(at.Lines, text)
 			}
 		}

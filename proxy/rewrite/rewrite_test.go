@@ -57,7 +57,7 @@ func TestRequestHeadersAreRewritten(t *testing.T) {
 	} {
 		var all Headers
 		for _, r := range c.rules {
-			all = all.With(ForRequests(parseChanges(r...)))
+			all = all.With(ForRequests(parseChanges(r...), nil))
 		}
 		b := []byte(first + head)
 		got, lines := all.Request(b, len(first), 6, &values)
@@ -100,7 +100,7 @@ func TestResponseHeadersAreRewritten(t *testing.T) {
 		{[]string{"set Set-Cookie: none", "set Strict-Transport-Security: max-age=1"}, "Server: a\r\nDate: b\r\nSet-Cookie: none\r\nStrict-Transport-Security: max-age=1\r\n"},
 		{[]string{"remove Connection", "set Content-Length: 7"}, head},
 	} {
-		if got := rewriteResponse(t, &Answer{Headers: ForAnswers(parseChanges(c.rule...))}, head+"Content-Length: 5\r\nConnection: X\r\nX: hop\r\n"); got != c.want {
+		if got := rewriteResponse(t, &Answer{Headers: ForAnswers(parseChanges(c.rule...), nil)}, head+"Content-Length: 5\r\nConnection: X\r\nX: hop\r\n"); got != c.want {
 			t.Errorf("%q:\n%q, want\n%q", c.rule, got, c.want)
 		}
 	}
@@ -241,7 +241,7 @@ func TestOnlyAnApplicationThatMayKnowItsPrefixCanNameANeighbor(t *testing.T) {
 }
 
 func TestRewritingDoesNotAllocate(t *testing.T) {
-	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B", "remove X-B3-*")), ForAnswers(parseChanges("set X-A: a $host", "remove Server", "remove X-B3-*"))
+	request, answers := ForRequests(parseChanges("set X-A: $client_ip", "remove B", "remove X-B3-*"), nil), ForAnswers(parseChanges("set X-A: a $host", "remove Server", "remove X-B3-*"), nil)
 	a := &Answer{Headers: answers, Back: Back{Public: "/api", Worker: "/v2", Host: "a", Sent: "b", Scheme: "https", Asked: "a"}}
 	head := []byte("HTTP/1.1 200 OK\r\nServer: x\r\nLocation: http://b/v2\r\nSet-Cookie: a=b; Path=/v2\r\n\r\n")
 	out, to := make([]byte, 0, 1024), make([]byte, 0, 1024)

@@ -37,7 +37,7 @@ func (t *Table) probeHost(like *rules.Rule, host, path string) hostProbe {
 	t.Match(&f, new(Matched))
 	p.matched = f.matched
 	action := p.matched.ActionRule()
-	p.isAnswered = action != nil && (action.Action == "redirect" || action.Action == "reject")
+	p.isAnswered = action != nil && action.HasOwnResponse()
 	for _, r := range p.matching {
 		for _, x := range r.Restrictions(f.Client) {
 			if p.matched.Enforces(x) {
@@ -81,7 +81,7 @@ func (t *Table) BypassesByHosts(old *fsm.Site, next *Table, site *fsm.Site, adde
 	for i := range t.rules.List {
 		r := &t.rules.List[i]
 		// A rule that leads elsewhere protects something that a host without the rule does not reach.
-		leadsElsewhere := (r.Action == "files" && !r.Forwards()) || cmp.Or(r.BalancerName, old.Balancer) != old.Balancer
+		leadsElsewhere := (r.Action == "files" && !r.Forwards()) || r.Action == "respond" || cmp.Or(r.BalancerName, old.Balancer) != old.Balancer
 		if leadsElsewhere || !slices.ContainsFunc(oldNames, r.MayMatchHost) {
 			continue
 		}

@@ -12,7 +12,8 @@ func authInLog(a *config.RuleAuth) fsm.Auth {
 		return fsm.Auth{}
 	}
 	return fsm.Auth{Type: a.Type, UserHeader: a.UserHeader, File: a.File, Realm: a.Realm, Users: a.Users, URL: a.URL,
-		IdentityHeaders: a.IdentityHeaders, SignInURL: a.SignInURL, CAFile: a.CAFile, Timeout: a.Timeout.Or(0).Milliseconds()}
+		IdentityHeaders: a.IdentityHeaders, SignInURL: a.SignInURL, CAFile: a.CAFile, Timeout: a.Timeout.Or(0).Milliseconds(),
+		RequestHeaders: HeadersInLog(a.RequestHeaders)}
 }
 
 func authInFile(a fsm.Auth) *config.RuleAuth {
@@ -20,7 +21,7 @@ func authInFile(a fsm.Auth) *config.RuleAuth {
 		return nil
 	}
 	return &config.RuleAuth{Type: a.Type, UserHeader: a.UserHeader, File: a.File, Realm: a.Realm, Users: a.Users, URL: a.URL,
-		IdentityHeaders: a.IdentityHeaders, SignInURL: a.SignInURL, CAFile: a.CAFile,
+		IdentityHeaders: a.IdentityHeaders, SignInURL: a.SignInURL, CAFile: a.CAFile, RequestHeaders: headersInFile(a.RequestHeaders),
 		Timeout: config.Auto[time.Duration]{Given: a.Timeout > 0, Value: time.Duration(a.Timeout) * time.Millisecond}}
 }
 

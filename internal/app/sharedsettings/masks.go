@@ -106,8 +106,9 @@ func secretHolders(s *fsm.Settings) (holders []secretHolder) {
 }
 
 func secretsOfRule(r fsm.Rule) (values []secretValue) {
-	named := slices.Concat(r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes,
+	named := slices.Concat(r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes, r.Auth.RequestHeaders,
 		parametersOf(r.To), parametersOf(r.RewritePath), parametersOf(r.Auth.URL), parametersOf(r.Auth.SignInURL))
+	named = append(named, fsm.Header{Name: "the body", Value: r.Body})
 	if r.RewriteQuery != nil {
 		named = append(named, parametersOf(*r.RewriteQuery)...)
 	}

@@ -68,7 +68,7 @@ var table = [NumKinds]struct {
 	ClientLeft:   {"client_left", 0, "the client disconnected without a long wait, or stalled its download"},
 	Maintenance:  {"maintenance", 0, "the application was in maintenance mode"},
 	Refused:      {"refused", 0, "a rule, a limit or authentication refused the request, or nothing is at its path"},
-	Local:        {"local", 0, "the replica sent a file or a redirect"},
+	Local:        {"local", 0, "the replica sent a file, a redirect or a fixed response"},
 	Hung:         {"hung", workerFault, "the client gave up waiting, and the request was not a long poll"},
 }
 

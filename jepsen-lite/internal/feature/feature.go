@@ -35,6 +35,7 @@ const (
 	DeclaredSites       = "declared-sites"
 	HeaderPatterns      = "header-patterns"
 	Waiting             = "waiting"
+	Responses           = "responses"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -130,6 +131,7 @@ var All = []Feature{
 	{Name: Waiting, Text: "an application has its own limit on the wait for a worker", configure: func(s *Settings) {
 		s.application(Shop, "wait_worker: %s", s.oneOf("0s", "2s", "20s"))
 	}},
+	{Name: Responses, Text: "rules send a fixed response, put captures into headers and leave requests out of the access log", configure: addResponses},
 }
 
 // HasChecks reports whether any application has a health check.

@@ -116,6 +116,7 @@ func (a *Authenticator) askService(ctx context.Context, r *Request, rule *route.
 	var granted *Response
 	for _, uri := range uris {
 		header := r.subrequestHeaders(uri)
+		r.setServiceHeaders(header, rule, uri)
 		end := r.Client.LogAttempt(rule.URL, header)
 		response, err := a.Forward(ctx, &rule.Auth, header)
 		if err != nil {

@@ -12,6 +12,7 @@ type Response struct {
 	Status   int      // 0 means that the client has disconnected, and nothing is sent
 	Message  string   // the sentence on the error page; "" selects the default for the status
 	Verbatim bool     // Message is the whole body, and Headers has its Content-Type
+	Fixed    bool     // a rule with action: respond has supplied the response
 	Page     string   // a page that overrides the error page
 	Headers  []string // complete header lines
 	Close    bool     // close the connection afterwards

@@ -28,8 +28,8 @@ var (
 
 var rulesBlock = regexp.MustCompile("(?s)```yaml\nshared:\n  rules:\n(.*?)```")
 
-// corsRecipe returns the items of shared.rules in the two examples of docs/rules.md.
-func corsRecipe(t *testing.T) (headers, auth string) {
+// corsRecipe returns the items of shared.rules in the example of docs/rules.md.
+func corsRecipe(t *testing.T) string {
 	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs/rules.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -37,10 +37,10 @@ func corsRecipe(t *testing.T) (headers, auth string) {
 	_, section, _ := strings.Cut(string(page), "\n## CORS for a list of origins\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := rulesBlock.FindAllStringSubmatch(section, -1)
-	if len(blocks) != 2 {
-		t.Fatalf("the section on CORS has %d examples, want 2", len(blocks))
+	if len(blocks) != 1 {
+		t.Fatalf("the section on CORS has %d examples, want 1", len(blocks))
 	}
-	return blocks[0][1], blocks[1][1]
+	return blocks[0][1]
 }
 
 // A corsAPI is a worker that records the methods of the requests for each path.
@@ -58,11 +58,6 @@ func (a *corsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/login":
 		w.Header().Set("Set-Cookie", "LOGIN=alice; Path=/; Secure")
 		fmt.Fprint(w, "welcome")
-	case r.Method == http.MethodOptions && r.URL.Path == "/api/constrained":
-		w.WriteHeader(http.StatusForbidden)
-	case r.Method == http.MethodOptions:
-		// Like HttpServlet.doOptions, which knows nothing of CORS.
-		w.Header().Set("Allow", "GET, HEAD, POST, PUT, DELETE, OPTIONS")
 	default:
 		if r.URL.Path == "/api/permissive" {
 			w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -156,20 +151,21 @@ func (s *corsSite) send(method string, header http.Header) *http.Response {
 }
 
 func TestCheckCORSRecipeAllowsOnlyListedOrigins(t *testing.T) {
-	headers, _ := corsRecipe(t)
-	s := startCORSSite(t, headers)
+	s := startCORSSite(t, corsRecipe(t))
 	for _, origin := range listedOrigins {
-		s.checkCall(origin, "PUT", "/api/cart", "200 LOGIN=alice", "OPTIONS PUT")
+		s.checkCall(origin, "PUT", "/api/cart", "200 LOGIN=alice", "PUT")
 		s.checkCall(origin, "GET", "/api/cart", "200 LOGIN=alice", "GET")
 		s.checkCall(origin, "GET", "/api/permissive", "200 LOGIN=alice", "GET")
-		s.checkCall(origin, "PUT", "/api/constrained", "blocked", "OPTIONS")
 		s.checkCall(origin, "GET", "/account", "blocked", "GET")
 	}
 	for _, origin := range otherOrigins {
-		s.checkCall(origin, "PUT", "/api/cart", "blocked", "OPTIONS")
+		s.checkCall(origin, "PUT", "/api/cart", "blocked", "")
 		s.checkCall(origin, "POST", "/api/cart", "blocked", "POST")
-		s.checkCall(origin, "GET", "/api/permissive", "blocked", "GET")
 	}
+
+	s.applyRules(corsRecipe(t) + "    - {path_prefix: /api, response_headers: {remove: [Access-Control-Allow-Origin]}}\n")
+	s.checkCall(listedOrigins[0], "GET", "/api/permissive", "200 LOGIN=alice", "GET")
+	s.checkCall(otherOrigins[0], "GET", "/api/permissive", "blocked", "GET")
 
 	// A cache must not give the response for one origin, or for none, to another.
 	for _, origin := range []string{listedOrigins[0], listedOrigins[1], otherOrigins[0], ""} {
@@ -185,23 +181,18 @@ func TestCheckCORSRecipeAllowsOnlyListedOrigins(t *testing.T) {
 }
 
 func TestCheckCORSRecipeExemptsPreflightFromAuth(t *testing.T) {
-	headers, auth := corsRecipe(t)
-	_, withoutExemption, _ := strings.Cut(auth, "\n")
-	s := startCORSSite(t, headers+withoutExemption)
-	s.checkCall(listedOrigins[0], "PUT", "/api/refused", "blocked", "")
-
-	s.applyRules(headers + auth)
+	s := startCORSSite(t, corsRecipe(t)+"    - {path_prefix: /api, auth: {type: basic, file: /etc/quorate/auth/users}}\n")
 	for _, origin := range listedOrigins {
-		s.checkCall(origin, "PUT", "/api/cart", "200 LOGIN=alice", "OPTIONS PUT")
+		s.checkCall(origin, "PUT", "/api/cart", "200 LOGIN=alice", "PUT")
 	}
-	s.checkCall(otherOrigins[0], "PUT", "/api/cart", "blocked", "OPTIONS")
+	s.checkCall(otherOrigins[0], "PUT", "/api/cart", "blocked", "")
 
 	// The exemption does not cover other requests. Chromium would prompt for a password.
 	for _, header := range []http.Header{{"Access-Control-Request-Method": {"PUT"}}, {}} {
 		for _, method := range []string{"PUT", "OPTIONS"} {
 			want := http.StatusUnauthorized
 			if method == "OPTIONS" && len(header) > 0 {
-				want = http.StatusOK
+				want = http.StatusNoContent
 			}
 			if got := s.send(method, header).StatusCode; got != want {
 				t.Errorf("%s with %v and no password: status %d, want %d", method, header, got, want)

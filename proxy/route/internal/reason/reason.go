@@ -42,6 +42,8 @@ const (
 	SlashAmbiguous // %2F, if decoding it would change the matching rules; results in status 400
 
 	BackslashAmbiguous // %5C, if a slash in its place would change the matching rules or context; results in status 400
+
+	Responded // a rule sends a fixed response
 )
 
 var reasons = [...]string{
@@ -65,6 +67,8 @@ var reasons = [...]string{
 	SlashAmbiguous: "encoded slash changes the matching rules",
 
 	BackslashAmbiguous: "encoded backslash changes the matching rules or application",
+
+	Responded: "fixed response",
 }
 
 // ruleReasons holds the text of each Reason that a rule causes. %s stands for the rule.
@@ -75,6 +79,7 @@ var ruleReasons = [len(reasons)]string{
 	NotAllowed:    "client not allowed by %s",
 	NoCertificate: "no client certificate, which %s requires",
 	FromFiles:     "if the file exists: static files of %s",
+	Responded:     "fixed response of %s",
 	BadRewrite:    "%s produces an invalid path or URL for this request",
 }
 

@@ -21,11 +21,13 @@ import (
 type Auth struct {
 	fsm.Auth
 	Rule string // such as shared.rules[2]
+
+	ServiceHeaders rewrite.Headers // the compiled RequestHeaders
 }
 
 // newAuth returns nil if the rule requires no authentication.
 func newAuth(r *Rule) *Auth {
-	a := Auth{r.Auth, r.Name()}
+	a := Auth{r.Auth, r.Name(), rewrite.ForService(r.Auth.RequestHeaders, r.capturing)}
 	switch a.Type {
 	case "", "none":
 		return nil
@@ -52,6 +54,12 @@ func newAuth(r *Rule) *Auth {
 
 func (r *Rule) describeAuth() string {
 	switch a := &r.Auth; {
+	case a.Type == "forward" && len(a.RequestHeaders) > 0:
+		var names []string
+		for _, h := range a.RequestHeaders {
+			names = append(names, h.Name)
+		}
+		return "auth forward (only if " + a.URL + ", which also gets " + textfmt.Some(names, 3) + ", grants access)"
 	case a.Type == "forward":
 		return "auth forward (only if " + a.URL + " grants access)"
 	case a.Type == "basic" && len(a.Users) > 0:
@@ -65,15 +73,23 @@ func (r *Rule) describeAuth() string {
 // identityHeadersOf computes Set.IdentityHeaders. Authorization is exempt, because its receiver
 // verifies it, and other paths need the client's.
 func identityHeadersOf(rules []Rule) (all rewrite.Headers) {
+	add := func(name string) {
+		if !all.Drops(name) && !strings.EqualFold(name, "Authorization") {
+			all = append(all, &rewrite.Header{Name: name, Drop: true})
+		}
+	}
 	for i := range rules {
 		if a := rules[i].auth; a != nil {
 			if all == nil {
 				all = rewrite.Headers{}
 			}
 			for _, name := range a.IdentityHeaders {
-				if !all.Drops(name) && !strings.EqualFold(name, "Authorization") {
-					all = append(all, &rewrite.Header{Name: name, Drop: true})
-				}
+				add(name)
+			}
+		}
+		for _, h := range rules[i].request {
+			if h.HasSubject() && ruletext.CheckSubjectHeader(h.Name) == nil {
+				add(h.Name)
 			}
 		}
 	}

@@ -34,6 +34,7 @@ type rulePatterns struct {
 	redirect     *ruletext.Redirect // nil if `to` is literal
 	rewritePath  ruletext.Template
 	rewriteQuery ruletext.Template
+	fixed        *FixedResponse // nil unless the action is respond
 }
 
 func compilePatterns(r *fsm.Rule) (p rulePatterns, err error) {

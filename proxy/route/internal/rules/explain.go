@@ -70,12 +70,12 @@ func (m *Matched) appliedKeys(r *Rule, d fsm.Disclosure) (list []string) {
 	answers := m.respondsLocally()
 	shown := r.masked(d)
 	for k, by := range m.ruleForKey {
-		takesEffect := !answers || ruleKey(k) == keyAction || ruleKey(k) == keyTrace
+		takesEffect := !answers || ruleKey(k) == keyAction || ruleKey(k) == keyTrace || ruleKey(k) == keyLog
 		if by == r && takesEffect {
 			list = append(list, ruleKeys[k].describe(shown))
 		}
 	}
-	if !answers {
+	if !answers && m.FixedResponse() == nil {
 		list = append(list, appliedHeaders("request_headers", m.Request, r.request)...)
 		list = append(list, m.appliedAttributes(r)...)
 	}

@@ -47,6 +47,9 @@ func (tr *trace) addCaptures(r *Rule) {
 	if r.redirect != nil {
 		parts = slices.Concat(parts, r.redirect.Origin, r.redirect.Path, r.redirect.Suffix)
 	}
+	for _, ref := range r.references {
+		parts = append(parts, *ref.Part)
+	}
 	e := expansion{Rule: r, request: &tr.request}
 	var list []string
 	for _, p := range parts {

@@ -14,10 +14,12 @@ type Files struct {
 	Index     string // the name of the file that is served for a directory
 	Fallback  string // the path below Root of the file that is served instead of a missing one, or ""
 	ToWorkers bool   // a request without a file is forwarded
+
+	Precompressed bool // compressed siblings are served
 }
 
 func (r *Rule) files() Files {
-	f := Files{Root: r.Root, Index: cmp.Or(r.Index, "index.html"), ToWorkers: r.Fallback == "workers"}
+	f := Files{Root: r.Root, Index: cmp.Or(r.Index, "index.html"), ToWorkers: r.Fallback == "workers", Precompressed: r.Precompressed}
 	if strings.HasPrefix(r.Fallback, "/") {
 		f.Fallback = r.Fallback
 	}
@@ -32,6 +34,9 @@ func (r *Rule) describeFiles() string {
 	}
 	if r.BalancerName != "" {
 		text += " of balancer " + r.BalancerName
+	}
+	if r.Precompressed {
+		text += ", precompressed"
 	}
 	return text
 }

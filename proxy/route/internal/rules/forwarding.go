@@ -45,9 +45,9 @@ type ajpAttribute struct {
 
 // compileAJPAttributes skips the attributes that configuration validation rejects, so that a worker
 // never receives one, however the rule entered the Raft log.
-func compileAJPAttributes(list []fsm.Header) (all []ajpAttribute) {
+func compileAJPAttributes(list []fsm.Header, patterns ruletext.Patterns) (all []ajpAttribute) {
 	for _, a := range list {
-		if value, err := ruletext.ParseValue(a.Value); err == nil && ruletext.CheckAJPAttribute(a.Name) == nil {
+		if value, err := patterns.ParseValue(a.Value); err == nil && ruletext.CheckAJPAttribute(a.Name) == nil {
 			all = append(all, ajpAttribute{a.Name, value})
 		}
 	}

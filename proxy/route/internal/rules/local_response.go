@@ -27,7 +27,7 @@ func (m *Matched) DropContentChanges(status int) {
 			return status/100 != 3
 		case isAnyHeader(h, formatHeaders):
 			r, _ := m.findErrorPage(status)
-			return r == nil || r.Action == "files" || !slices.Contains(r.response, h)
+			return r == nil || r.Action == "files" || r.Action == "respond" || !slices.Contains(r.response, h)
 		}
 		return isAnyHeader(h, bodyHeaders)
 	})

@@ -25,6 +25,12 @@ func (p *rulePatterns) compileTemplates(r *fsm.Rule) (err error) {
 			return err
 		}
 	}
+	if r.Action == "respond" {
+		p.fixed, err = newFixedResponse(r, p.capturing)
+		if err != nil {
+			return err
+		}
+	}
 	if p.rewritePath, err = p.capturing.ParsePath(r.RewritePath); err != nil {
 		return err
 	}
@@ -149,6 +155,8 @@ func (e *expansion) value(p ruletext.Part) string {
 		return f.publicHost()
 	case p.Source == ruletext.FromQuery:
 		return f.Path.RawQuery()
+	case p.Source == ruletext.FromTarget:
+		return f.Path.Target
 	case p.Source == ruletext.FromScheme && f.HTTPS:
 		return "https"
 	case p.Source == ruletext.FromScheme:

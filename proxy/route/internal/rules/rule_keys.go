@@ -32,6 +32,7 @@ const (
 	keyUpgradeProtocols
 	keyTrace
 	keyJudge
+	keyLog
 	keyCount
 )
 
@@ -101,6 +102,10 @@ var ruleKeys = [keyCount]struct {
 		isSet:    func(r *fsm.Rule) bool { return r.Judge != nil },
 		describe: func(r *Rule) string { return "judge " + strconv.FormatBool(*r.Judge) },
 	},
+	keyLog: {
+		isSet:    func(r *fsm.Rule) bool { return r.Log != nil },
+		describe: func(r *Rule) string { return "log " + strconv.FormatBool(*r.Log) },
+	},
 	keyBodyBytes: {
 		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },
 		describe: func(r *Rule) string { return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10) },
@@ -137,6 +142,8 @@ func (r *Rule) describeAction() string {
 		return r.describeFiles()
 	case r.Action == "redirect":
 		return "redirect to " + r.To
+	case r.Action == "respond":
+		return r.fixed.describe()
 	}
 	return r.Action
 }

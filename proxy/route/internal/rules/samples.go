@@ -21,6 +21,11 @@ func (r *Rule) Forwards() bool {
 	return r.Action == "" || r.Action == "route"
 }
 
+// HasOwnResponse reports whether the action of r reaches neither a worker nor a file.
+func (r *Rule) HasOwnResponse() bool {
+	return r.Action == "reject" || r.Action == "redirect" || r.Action == "respond"
+}
+
 // ReplacesPath reports whether r has replace_prefix or rewrite_path.
 func (r *Rule) ReplacesPath() bool { return r.keys&(1<<keyReplacePrefix) != 0 }
 

@@ -1,0 +1,35 @@
+package forwarded
+
+import (
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"testing"
+)
+
+func TestSubjectIsOneUnambiguousLine(t *testing.T) {
+	attribute := func(value string, id ...int) pkix.AttributeTypeAndValue {
+		return pkix.AttributeTypeAndValue{Type: id, Value: value}
+	}
+	common := func(value string) []pkix.AttributeTypeAndValue {
+		return []pkix.AttributeTypeAndValue{attribute(value, 2, 5, 4, 3)}
+	}
+	for want, subject := range map[string]pkix.RDNSequence{
+		"CN=alice,O=Shop,DC=example":  {{attribute("example", 0, 9, 2342, 19200300, 100, 1, 25)}, {attribute("Shop", 2, 5, 4, 10)}, common("alice")},
+		"O=b+CN=a":                    {append(common("a"), attribute("b", 2, 5, 4, 10))},
+		`CN=eve\,O=Shop`:              {common("eve,O=Shop")},
+		`CN=a\0D\0AX-Admin: 1`:        {common("a\r\nX-Admin: 1")},
+		`CN=\#\"\<\C3\A9\>\\\+\;a\20`: {common(`#"<é>\+;a `)},
+		"1.2.3=#130161":               {{attribute("a", 1, 2, 3)}},
+	} {
+		raw, err := asn1.Marshal(subject)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := (&TLS{rawSubject: raw}).Subject(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	if got := new(TLS).Subject(); got != "" {
+		t.Errorf("without a certificate: %s", got)
+	}
+}
