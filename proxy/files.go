@@ -42,6 +42,9 @@ func checkFiles(x *exchange) (r *local.Response) {
 	}
 	switch {
 	case l.Status == 200:
+		if x.matched.Files().Precompressed {
+			x.matched.VaryByEncoding()
+		}
 		return &local.Response{Status: 200, File: l.File}
 	case l.Status == 301:
 		return &local.Response{Status: 301, Headers: []string{"Location: " + l.Location}}

@@ -264,7 +264,12 @@ func TestPartialAndNotModifiedFilesHaveTheTagAndVaryOfTheWhole(t *testing.T) {
 		if h.StatusCode != 304 || h.Header.Get("ETag") != whole.Get("ETag") || h.Header.Get("Vary") != whole.Get("Vary") {
 			t.Errorf("%s: %s %v, but the whole file has %v", name, h.Status, h.Header, whole)
 		}
-		if h = r.get("/"+name, "Accept-Encoding: gzip", "Range: bytes=0-1,4-5"); h.StatusCode != 206 || h.Header.Get("Vary") != whole.Get("Vary") {
+		ranges := "Range: bytes=0-1,4-5"
+		if name == "a.svgz" { // a compressed file has no multipart response
+			ranges = "Range: bytes=0-1"
+		}
+		h = r.get("/"+name, "Accept-Encoding: gzip", ranges)
+		if h.StatusCode != 206 || h.Header.Get("Vary") != whole.Get("Vary") {
 			t.Errorf("%s: %s %v, but the whole file has %v", name, h.Status, h.Header, whole)
 		}
 	}

@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -18,6 +19,8 @@ import (
 const (
 	pathStatic = "/static/10k.html"    // a file below the directory www of each proxy
 	pathPage   = contextReal + "/page" // an HTML page from a worker
+	pathScript = "/static/app.js"      // a file with a precompressed sibling
+	bodyScript = 744_000
 	bodyStatic = 10 * 1024
 	bodyPage   = 50 * 1024
 )
@@ -48,6 +51,18 @@ func writeStaticFile(dir string) error {
 		return err
 	}
 	return os.WriteFile(name, wantBody(pathStatic), 0o644)
+}
+
+// writePrecompressedFile writes the file for pathScript, and then its gzip sibling.
+func writePrecompressedFile(dir string) error {
+	name := filepath.Join(dir, "www", pathScript)
+	content := wantBody(pathScript)
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	if _, err := w.Write(content); err != nil {
+		return err
+	}
+	return errors.Join(w.Close(), os.WriteFile(name, content, 0o644), os.WriteFile(name+".gz", compressed.Bytes(), 0o644))
 }
 
 // A gzipChecker verifies the compressed bodies of one connection.

@@ -94,6 +94,8 @@ func wantBody(path string) []byte {
 		return pattern(body100KB)
 	case pathStatic:
 		return htmlPage(bodyStatic)
+	case pathScript:
+		return htmlPage(bodyScript)
 	case pathPage:
 		return htmlPage(bodyPage)
 	case pathCall:
@@ -147,7 +149,9 @@ func (j *Job) nextFile() (path string, content []byte) {
 	return staticFile(j.First + int(j.filesRequested.Add(1)))
 }
 
-func (j *Job) isStatic() bool { return j.Path == pathStatic || j.Path == pathFiles }
+func (j *Job) isStatic() bool {
+	return j.Path == pathStatic || j.Path == pathFiles || j.Path == pathScript
+}
 
 func (j *Job) usesTLS() bool { return j.Kind != "http" }
 

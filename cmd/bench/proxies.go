@@ -40,6 +40,7 @@ type setup struct {
 	Hosts       []string // virtual hosts, each with its own rules
 	Static      bool     // serve pathStatic from a file
 	ManyFiles   bool     // also serve the files below pathFiles
+	Siblings    bool     // also serve pathScript, from a precompressed file
 	WorkerTLS   bool     // the workers use HTTPS, with the same certificate
 	Upload      bool     // a distant client sends a large request body
 	Gzip        bool     // compress responses
@@ -185,6 +186,11 @@ func (p *peer) writeConfig(s *setup) error {
 	}
 	if s.Static {
 		if err := writeStaticFile(s.Dir); err != nil {
+			return err
+		}
+	}
+	if s.Siblings {
+		if err := writePrecompressedFile(s.Dir); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ traffic:
   timeouts: {idle: 400s}
 {{- if .Static}}
   allowed_directories: [{{.Dir}}/www]
-shared: {rules: [{path_prefix: /static, action: files, root: {{.Dir}}/www}]}
+shared: {rules: [{path_prefix: /static, action: files, root: {{.Dir}}/www{{if .Siblings}}, precompressed: true{{end}} }]}
 {{- else if .TCP}}
 shared:
   workers:

@@ -1,6 +1,9 @@
 package compress
 
 import (
+	"cmp"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,16 +16,21 @@ const (
 	Identity Coding = iota
 	Gzip
 	Zstd
+	Brotli    // only for precompressed files
 	anyCoding // the wildcard of Accept-Encoding
 )
 
-func (c Coding) String() string { return [...]string{"identity", "gzip", "zstd"}[c] }
+func (c Coding) String() string { return [...]string{"identity", "gzip", "zstd", "br"}[c] }
 
 // Accepted holds the preferences in the Accept-Encoding headers of a request.
 type Accepted struct {
-	listed [anyCoding + 1]bool
-	weight [anyCoding + 1]float32
+	listed uint8                 // one bit for each coding
+	weight [anyCoding + 1]uint16 // in thousandths
 }
+
+const maxWeight = 1000
+
+func (a *Accepted) lists(c Coding) bool { return a.listed&(1<<c) != 0 }
 
 // Add adds the value of one header. A malformed weight counts as 0.
 func (a *Accepted) Add(value string) {
@@ -34,30 +42,33 @@ func (a *Accepted) Add(value string) {
 			c = Gzip
 		case strings.EqualFold(name, "zstd"):
 			c = Zstd
+		case strings.EqualFold(name, "br"):
+			c = Brotli
 		case name == "*":
 			c = anyCoding
 		case !strings.EqualFold(name, "identity"):
 			continue
 		}
-		a.listed[c], a.weight[c] = true, 1
+		a.listed |= 1 << c
+		a.weight[c] = maxWeight
 		if weighted {
 			a.weight[c] = parseWeight(parameter)
 		}
 	}
 }
 
-func parseWeight(parameter string) float32 {
+func parseWeight(parameter string) uint16 {
 	name, value, _ := strings.Cut(parameter, "=")
 	q, err := strconv.ParseFloat(strings.TrimSpace(value), 32)
-	isInRange := q >= 0 && q <= 1 // false for NaN
+	isInRange := q > 0 && q <= 1 // false for NaN
 	if err != nil || !isInRange || !strings.EqualFold(strings.TrimSpace(name), "q") {
 		return 0
 	}
-	return float32(q)
+	return max(1, uint16(math.Round(q*maxWeight)))
 }
 
-func (a *Accepted) weightOf(c Coding) float32 {
-	if a.listed[c] {
+func (a *Accepted) weightOf(c Coding) uint16 {
+	if a.lists(c) {
 		return a.weight[c]
 	}
 	return a.weight[anyCoding]
@@ -73,8 +84,20 @@ func (a *Accepted) Choose(oneBlock bool) Coding {
 		return Identity
 	case zstd > gzip:
 		return Zstd
-	case zstd == gzip && oneBlock && a.listed[Zstd]:
+	case zstd == gzip && oneBlock && a.lists(Zstd):
 		return Zstd
 	}
 	return Gzip
+}
+
+// Ranked appends the codings that the client likes at least as much as none, the preferred one first. Among
+// equals, the one that usually compresses better comes first.
+func (a *Accepted) Ranked(list []Coding) []Coding {
+	for _, c := range []Coding{Brotli, Zstd, Gzip} {
+		if weight := a.weightOf(c); weight > 0 && weight >= a.weightOf(Identity) {
+			list = append(list, c)
+		}
+	}
+	slices.SortStableFunc(list, func(x, y Coding) int { return cmp.Compare(a.weightOf(y), a.weightOf(x)) })
+	return list
 }

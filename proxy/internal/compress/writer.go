@@ -51,7 +51,7 @@ func (w *Writer) Begin(c *Compressor, to Sink, request route.Headers, h Headers,
 	}
 	h.CopyTo(w.headers.Buffer)
 	h.AddVary()
-	w.accepted = acceptedBy(request)
+	w.accepted = AcceptedBy(request)
 	switch coding := w.accepted.Choose(length >= 0 && length <= BlockSize); {
 	case coding == Identity, h.Status == 206:
 	case h.Status == 304:
@@ -75,7 +75,8 @@ func (w *Writer) Begin(c *Compressor, to Sink, request route.Headers, h Headers,
 	return to.WriteHeaders(h.Response, h.Buffer, length, none)
 }
 
-func acceptedBy(request route.Headers) (a Accepted) {
+// AcceptedBy returns the preferences of a request.
+func AcceptedBy(request route.Headers) (a Accepted) {
 	for value, at := request.HeaderValue("Cache-Control", 0); at > 0; value, at = request.HeaderValue("Cache-Control", at) {
 		if ListContains(value, "no-transform") {
 			return a

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -27,6 +28,7 @@ type Lookup struct {
 	Path     string // the path below the root that was tried last
 	Indirect bool   // the file is an index file or the fallback
 	Err      error  // why there is no file
+	Outdated string // the name of a precompressed sibling that is not used because it is older than the file
 }
 
 // Find finds the requested file, the index file of the requested directory, or the fallback.
@@ -69,6 +71,9 @@ func (s *Store) Find(r Request) (l Lookup) {
 	case rule.Fallback != "":
 		open(rule.Fallback, true)
 	}
+	if rule.Precompressed && l.Status == 200 {
+		s.preferSibling(&l, rule.Root, compress.AcceptedBy(r.Facts.Headers))
+	}
 	return l
 }
 
@@ -107,6 +112,12 @@ func (l *Lookup) Describe(root string) (detail, outcome string) {
 	switch outcome = "no file is served"; {
 	case l.File != nil:
 		detail = fmt.Sprintf("%s: %d bytes, %s", l.File.Name, l.File.Info.Size(), l.File.Type)
+		if l.File.Coding != "" {
+			detail += ", Content-Encoding " + l.File.Coding
+		}
+		if l.Outdated != "" {
+			detail += "; " + l.Outdated + " is not used, because it is older than its file"
+		}
 		outcome = "file " + l.File.Name
 	case l.Err == nil:
 		detail = "files are served only for GET and HEAD"

@@ -38,8 +38,11 @@ func Send(to Client, f *File, request *route.Request) (refused bool, err error) 
 			conditions.Set(name, value)
 		}
 	}
-	// Ranges are defined only for GET (RFC 9110, section 14.2).
-	if ranges := NormalizeRange(conditions.Get("Range"), f.Info.Size()); ranges != "" && request.Method == "GET" {
+	// Ranges are defined only for GET (RFC 9110, section 14.2). Several ranges of a compressed file are ignored,
+	// because a client would take its Content-Encoding for that of the multipart body.
+	ranges := NormalizeRange(conditions.Get("Range"), f.Info.Size())
+	isAmbiguous := f.Coding != "" && strings.Contains(ranges, ",")
+	if ranges != "" && request.Method == "GET" && !isAmbiguous {
 		conditions.Set("Range", ranges)
 	} else {
 		delete(conditions, "Range")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/proxy/internal/compress"
 )
 
 const (
@@ -103,6 +104,7 @@ type Store struct {
 type cacheKey struct {
 	generation uint64 // of the policy
 	root, name string
+	sibling    compress.Coding // selects a precompressed sibling of the named file, unless it is Identity
 }
 
 // NewStore returns an empty Store.
@@ -149,21 +151,27 @@ func (s *Store) remember(key cacheKey, f *File) {
 // Open opens the file for a decoded request path, which starts with a slash. The caller must close it.
 // Set isOftenMissing if most paths have no file, as with `fallback: workers`.
 func (s *Store) Open(root, path string, isOftenMissing bool) (*File, error) {
+	return s.open(root, path, compress.Identity, isOftenMissing)
+}
+
+// open is like Open, but opens the file's sibling in the given coding, unless that is Identity.
+func (s *Store) open(root, path string, sibling compress.Coding, isOftenMissing bool) (*File, error) {
 	if isDotPath(path) {
 		return nil, errDotFile
 	}
-	key := cacheKey{s.policy.Generation(), root, path}
+	key := cacheKey{s.policy.Generation(), root, path, sibling}
 	if f := s.cached(key); f != nil {
 		if now, err := os.Stat(f.Name); err == nil && isUnchanged(f.Info, now) {
 			return f, nil
 		}
 	}
-	if rootKey := (cacheKey{key.generation, root, ""}); s.cached(rootKey) == nil {
+	if rootKey := (cacheKey{generation: key.generation, root: root}); s.cached(rootKey) == nil {
 		if err := s.policy.CheckRoot(root); err != nil {
 			return nil, err
 		}
 		s.remember(rootKey, new(File))
 	}
+	path += siblingSuffixes[sibling]
 	name := strings.TrimRight(root, `/\`) + path
 	if isOftenMissing || runtime.GOOS != "linux" { // a single system call is then cheaper than OpenInRoot
 		if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
@@ -174,7 +182,7 @@ func (s *Store) Open(root, path string, isOftenMissing bool) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := newFile(name, open, info)
+	f, err := newFile(name, sibling, open, info)
 	if err == nil && f.open == nil && s.isRepeated(name) {
 		s.remember(key, f)
 	}
@@ -183,8 +191,11 @@ func (s *Store) Open(root, path string, isOftenMissing bool) (*File, error) {
 
 // newFile describes an open file. It reads and closes a small file, and derives its entity tag from
 // the content, so that replicas agree on the tag even if their copies have different dates.
-func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
-	f := &File{Name: name, Info: info, Type: mediaTypeOf(name), Coding: contentCodingOf(name)}
+func newFile(name string, sibling compress.Coding, open *os.File, info fs.FileInfo) (*File, error) {
+	f := &File{Name: name, Info: info, Type: mediaTypeOf(strings.TrimSuffix(name, siblingSuffixes[sibling])), Coding: contentCodingOf(name)}
+	if sibling != compress.Identity {
+		f.Coding = sibling.String()
+	}
 	version := uint64(info.ModTime().UnixNano())
 	if info.Size() > maxSmallFile {
 		f.open = open
@@ -198,12 +209,13 @@ func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
 		}
 		version = xxhash.Sum64(f.Content)
 	}
-	f.setHeaders(version)
+	f.setHeaders(version, siblingSuffixes[sibling])
 	return f, nil
 }
 
-// setHeaders sets ETag and Headers. The version distinguishes contents of the same size.
-func (f *File) setHeaders(version uint64) {
+// setHeaders sets ETag and Headers. The version distinguishes contents of the same size, and the suffix
+// the siblings of a file, which can have the same size and time.
+func (f *File) setHeaders(version uint64, suffix string) {
 	lines := make([]byte, 0, 256)
 	lines = append(lines, "Accept-Ranges: bytes\r\nContent-Type: "...)
 	lines = append(lines, f.Type...)
@@ -211,6 +223,7 @@ func (f *File) setHeaders(version uint64) {
 	tagStart := len(lines)
 	lines = strconv.AppendUint(append(lines, '"'), version, 16)
 	lines = strconv.AppendInt(append(lines, '-'), f.Info.Size(), 16)
+	lines = append(lines, suffix...)
 	lines = append(lines, '"')
 	tagEnd := len(lines)
 	if f.Coding != "" {

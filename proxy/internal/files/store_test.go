@@ -43,7 +43,7 @@ func (s site) open(name string) *File {
 }
 
 func (s site) isCached(name string) bool {
-	return s.cached(cacheKey{s.policy.Generation(), s.root, "/" + name}) != nil
+	return s.cached(cacheKey{generation: s.policy.Generation(), root: s.root, name: "/" + name}) != nil
 }
 
 func TestOnlyARepeatedFileIsCached(t *testing.T) {

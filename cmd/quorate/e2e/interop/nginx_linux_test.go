@@ -58,6 +58,7 @@ func readNginxPairs(t *testing.T) []nginxPair {
 //	Location                  a response header
 //	worker, target, size      the workers that received it, and the last one's method with URL, and body size
 //	worker Host               a request header at that worker
+//	service URL               the X-Original-URL that the authentication service received
 type proxyFacts map[string]string
 
 // alwaysCompared are the facts that must be equal unless a probe expects a difference. So must the
@@ -145,7 +146,7 @@ func (p nginxProbe) check(t *testing.T, number int, nginx, quorate proxyFacts) {
 		compared = append(compared, "body")
 	}
 	// The section on defaults states this difference for all pairs.
-	isOwnResponse := quorate["Server"] != "worker" && quorate["status"] != "200"
+	isOwnResponse := quorate["Server"] != "worker" && quorate["Etag"] == ""
 	if isOwnResponse && quorate["Cache-Control"] == "no-store" && nginx["Cache-Control"] == "" {
 		differing = append(differing, "Cache-Control")
 	}

@@ -68,7 +68,7 @@ func newNginxSite(t *testing.T) *nginxSite {
 		"var/www/assets/site.css":  "p {}",
 		"var/www/assets/.env":      "hidden",
 		"var/www/images/a":         "image",
-		"var/www/ping":             "pong\n",
+		"var/www/app/site.css":     "p {}",
 		"var/www/sorry.html":       "<p>Sorry",
 		"var/www/static/site.css":  "p {}",
 		"var/www/static/.env":      "hidden",
@@ -77,14 +77,15 @@ func newNginxSite(t *testing.T) *nginxSite {
 	} {
 		s.writeFile(filepath.Join(s.dir, name), content)
 	}
+	s.compress("gzip", filepath.Join(s.dir, "var/www/app/site.css"), ".gz")
 	s.must(os.Symlink("../sorry.html", filepath.Join(s.dir, "var/www/static/link.html")))
 
 	s.servers["10.0.0.11:8080"] = httptest.NewServer(s.worker("app-1"))
 	s.servers["10.0.0.12:8080"] = httptest.NewServer(s.worker("app-2"))
 	s.servers["10.0.0.13:8080"] = httptest.NewServer(s.worker("app-3"))
-	s.servers["10.0.0.20:4180"] = httptest.NewServer(http.HandlerFunc(verifyLogin))
+	s.servers["10.0.0.20:4180"] = httptest.NewServer(http.HandlerFunc(s.verifyLogin))
 	signIn := http.NewServeMux()
-	signIn.HandleFunc("/oauth2/auth", verifyLogin)
+	signIn.HandleFunc("/oauth2/auth", s.verifyLogin)
 	signIn.Handle("/", s.worker("oauth2-proxy"))
 	s.servers["127.0.0.1:4180"] = httptest.NewServer(signIn)
 	secure := httptest.NewUnstartedServer(s.worker("app-3"))
@@ -111,7 +112,10 @@ func (s *nginxSite) writeFile(name, content string) {
 }
 
 // verifyLogin is the authentication service. The request's cookie selects its response.
-func verifyLogin(w http.ResponseWriter, r *http.Request) {
+func (s *nginxSite) verifyLogin(w http.ResponseWriter, r *http.Request) {
+	s.mu.Lock()
+	s.received["service URL"] = r.Header.Get("X-Original-URL")
+	s.mu.Unlock()
 	switch r.Header.Get("Cookie") {
 	case "login=alice":
 		w.Header().Set("X-User", "alice")
@@ -199,6 +203,7 @@ func (s *nginxSite) record(worker string, r *http.Request, size int64) bool {
 		"worker protocol":   r.Proto,
 		"worker connection": r.RemoteAddr,
 		"worker Host":       r.Host,
+		"service URL":       s.received["service URL"],
 	}
 	for name, values := range r.Header {
 		s.received["worker "+name] = strings.Join(values, ", ")

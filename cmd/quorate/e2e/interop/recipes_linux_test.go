@@ -40,6 +40,10 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET /sorry.html"), proxyFacts{"body": "<p>App"}},
 			{requesting("POST /manager/html"), refused("405")},
 		},
+		"Precompressed files": {
+			{requesting("GET /site.css", "Accept-Encoding: gzip"), proxyFacts{"body": "p {}", "Content-Encoding": "gzip", "Vary": "Accept-Encoding"}},
+			{requesting("GET /site.css"), proxyFacts{"body": "p {}", "Content-Encoding": "", "Vary": "Accept-Encoding"}},
+		},
 		"Cache lifetimes": {
 			{requesting("GET /static/site.css"), proxyFacts{"body": "p {}", "Cache-Control": "max-age=86400"}},
 			{requesting("GET /orders/7"), proxyFacts{"body": "<p>App", "Cache-Control": "no-cache"}},
@@ -63,6 +67,10 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET https://shop.example/admin/health/details"), refused("401")},
 			{requesting("GET https://shop.example/admin/health/..;/users"), refused("400")},
 			{requesting("GET https://app.internal/admin/"), refused("401")},
+		},
+		"Forward authentication": {
+			{requesting("GET /%63art?a=1", "Cookie: login=alice", "X-Original-URL: /public"), proxyFacts{"worker": "app-1", "service URL": "http://shop.example/cart?a=1"}},
+			{requesting("GET /cart"), refused("401")},
 		},
 		"oauth2-proxy": {
 			{requesting("GET /cart", "Accept: text/html"), proxyFacts{"Location": "/oauth2/start?rd=%2Fcart", "worker": ""}},
