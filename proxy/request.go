@@ -54,7 +54,16 @@ func (r *request) grow(size int) {
 
 var requestBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// restoreBuf undoes shrinkRequestBuf before the exchange is used for another request.
+// releaseBuf gives up buf, to which no string may refer.
+func (r *request) releaseBuf() {
+	if len(r.buf) == bufferSize {
+		requestBuffers.Put((*[bufferSize]byte)(r.buf))
+	}
+	r.buf = nil
+	r.buffered = 0
+}
+
+// restoreBuf undoes releaseBuf or shrinkRequestBuf before the exchange is used for another request.
 func (r *request) restoreBuf() {
 	if len(r.buf) < bufferSize {
 		small := r.buf[:r.buffered]

@@ -2,8 +2,11 @@ package proxy
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"net/netip"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/outcome"
@@ -76,11 +79,34 @@ func (x *exchange) serveTCP(refusal *local.Response) {
 	x.facts.Client = x.origin.Addr
 	x.result.balancer = x.l.tcp.Balancer
 	x.p.requests.add(x)
+	if refusal == nil {
+		refusal = x.readFirstBytes()
+	}
 	if refusal != nil {
 		x.response.writeLocal(refusal)
 		return
 	}
 	x.dispatch.tryWorkers()
+}
+
+// readFirstBytes fills x.req.buf with what the worker receives first: its PROXY header, and the data that has
+// already arrived. The result is nil unless the client has failed.
+func (x *exchange) readFirstBytes() *local.Response {
+	r := &x.req
+	if r.buffered == 0 { // otherwise the data has arrived with the client's own PROXY header
+		n, err := x.h1.conn.TryRead(r.buf[:bufferSize/2])
+		hasFailed := err != nil && err != os.ErrDeadlineExceeded && err != io.EOF && err != io.ErrUnexpectedEOF
+		if hasFailed {
+			return &local.Response{Cause: err}
+		}
+		r.buffered = n
+	}
+	x.body.total = int64(r.buffered)
+	if version := x.l.tcp.SendProxyProtocol; version != 0 {
+		header := wire.FormatProxyHeader(version, netip.AddrPortFrom(x.peer.Addr, x.peer.Port), x.peer.Local)
+		r.buffered = len(slices.Insert(r.buf[:r.buffered], 0, header...))
+	}
+	return nil
 }
 
 // refuseConnection implements writeLocal for a connection, whose protocol quorate does not speak.
@@ -103,7 +129,7 @@ func (a *attempt) forwardConnection() *attemptError {
 	began := x.timing.now()
 	own, _ := x.h1.conn.Addrs()
 	health := a.target.health
-	c, err := u.pool.Dial(netip.AddrPortFrom(own.Addr().Unmap(), own.Port()), func() { health.SlowDial(began) })
+	c, err := u.pool.Dial(netip.AddrPortFrom(own.Addr().Unmap(), own.Port()), x.req.buffered > 0, func() { health.SlowDial(began) })
 	took := time.Since(began)
 	a.logged().Connect = requestlog.Seconds(took)
 	if errors.Is(err, pool.ErrLoop) {
@@ -133,7 +159,6 @@ func (w *roundTrip) runTCPTunnel() {
 	x.attempt.target.hour.Answered(statusClass(http.StatusOK), "")
 	x.client.tunnelled = true
 	x.spot.Leave()
-	client.Socket().SetKeepAlive(true) // detects a client that has vanished
 
 	// A receiver can pause for as long as a sender, for example while its user reads a page of output.
 	client.SetWriteTimeout(settings.IdleTimeout)
@@ -150,19 +175,12 @@ func (w *roundTrip) runTCPTunnel() {
 	w.beginStream()
 	w.establishStream()
 
-	first := x.req.buf[:x.req.buffered] // read together with the client's PROXY header
-	x.body.total = int64(len(first))
-	if settings.SendProxyProtocol != 0 {
-		client := netip.AddrPortFrom(x.peer.Addr, x.peer.Port)
-		first = append(wire.FormatProxyHeader(settings.SendProxyProtocol, client, x.peer.Local), first...)
+	if _, err := w.c.Write(x.req.buf[:x.req.buffered]); err != nil {
+		x.result.closedBy = "worker"
+		x.result.cause = err
+		x.downstream.abort()
 	}
-	if len(first) > 0 {
-		if _, err := w.c.Write(first); err != nil {
-			x.result.closedBy = "worker"
-			x.result.cause = err
-			x.downstream.abort()
-		}
-	}
+	x.req.releaseBuf()
 	w.startTunnel()
 }
 

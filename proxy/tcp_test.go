@@ -366,3 +366,21 @@ func TestTCPConnectionThatOutlastsAShutdownIsNoFailure(t *testing.T) {
 	wantEnd(t, c)
 	wantLogged(t, r.access, `"closed_by":"quorate"`)
 }
+
+// The worker resets the connection while its explanation is still waiting for the client, who has not stopped sending.
+func TestTCPForwardsTheLastWordsOfAWorker(t *testing.T) {
+	testenv.SkipUnlessLinux(t, "reading data that precedes a reset")
+	r := startTCP(t, nil)
+	r.addWorker("w1", func(c *net.TCPConn) {
+		io.CopyN(io.Discard, c, 100_000)
+		io.WriteString(c, "too large")
+	})
+	for range 100 {
+		c := dial(t, r.tcpAddr)
+		for err := error(nil); err == nil; {
+			_, err = c.Write(make([]byte, 8<<10))
+		}
+		expectBytes(t, c.r, []byte("too large"))
+		c.Close()
+	}
+}

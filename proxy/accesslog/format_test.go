@@ -255,3 +255,10 @@ func FuzzFastEscaping(f *testing.F) {
 		}
 	})
 }
+
+func TestTextNamesTheListenerOfATCPConnection(t *testing.T) {
+	r := Record{Time: typicalRecord().Time, Listener: "0.0.0.0:1883", Client: "10.0.0.7", Protocol: ProtocolTCP, Status: 200, Worker: "mqtt-1"}
+	if got := asText(r, nil); !strings.Contains(got, " 10.0.0.7 TCP 0.0.0.0:1883 200 ") {
+		t.Error(got)
+	}
+}

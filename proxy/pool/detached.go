@@ -6,15 +6,17 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/proxy/wire"
 )
 
 // ErrLoop is the cause of a DialError if the worker's address is that of the listener which wants to reach it.
 var ErrLoop = errors.New("the worker's address is that of quorate's own listener")
 
 // Dial returns a new connection that is never shared, and does not count towards MaxConnections. The caller must
-// Drop it. listener is the address on which the client's connection has arrived. If a third of the timeout passes,
-// Dial calls whenSlow on another goroutine. The error is a [*DialError].
-func (p *Pool) Dial(listener netip.AddrPort, whenSlow func()) (*Conn, error) {
+// Drop it. listener is the address on which the client's connection has arrived, and writesAtOnce is as for
+// wire.Dial. If a third of the timeout passes, Dial calls whenSlow on another goroutine. The error is a [*DialError].
+func (p *Pool) Dial(listener netip.AddrPort, writesAtOnce bool, whenSlow func()) (*Conn, error) {
 	slow := time.AfterFunc(p.cfg.ConnectTimeout/3, whenSlow)
 	defer slow.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ConnectTimeout)
@@ -26,7 +28,9 @@ func (p *Pool) Dial(listener netip.AddrPort, whenSlow func()) (*Conn, error) {
 	if to.port == listener.Port() && slices.Contains(to.list, listener.Addr()) {
 		return nil, p.dialError(ErrLoop)
 	}
-	c, err := p.connectTo(ctx, to, "")
+	c, err := p.connectTo(ctx, to, "", func(ctx context.Context, to netip.AddrPort) (wire.Socket, error) {
+		return wire.Dial(ctx, to, writesAtOnce)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -86,13 +86,13 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	if err != nil {
 		return nil, p.dialError(err)
 	}
-	return p.connectTo(ctx, to, serverName)
+	return p.connectTo(ctx, to, serverName, p.dialShared)
 }
 
 // connectTo is connect for addresses that are known.
-func (p *Pool) connectTo(ctx context.Context, to destination, serverName string) (*Conn, error) {
+func (p *Pool) connectTo(ctx context.Context, to destination, serverName string, dial dialFunc) (*Conn, error) {
 	for name := serverName; ; {
-		w, n, err := p.connectTCP(ctx, to)
+		w, n, err := p.connectTCP(ctx, to, dial)
 		if p.resolver.name != "" && p.ctx.Err() == nil {
 			dnscache.System.RecordDial(p.resolver.name, strconv.Itoa(int(to.port)), err)
 		}
@@ -140,11 +140,11 @@ func (p *Pool) dialError(err error) error { return &DialError{Address: p.cfg.Add
 // connectTCP tries the worker's addresses in turn, starting with the one that last accepted a
 // connection. Each address gets an equal share of the remaining time. It also returns the index of
 // the address that it has connected to.
-func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, int, error) {
+func (p *Pool) connectTCP(ctx context.Context, to destination, dial dialFunc) (*wire.Conn, int, error) {
 	var failed error
 	for i := range to.list {
 		n := (to.current + i) % len(to.list)
-		c, err := p.connectOne(ctx, netip.AddrPortFrom(to.list[n], to.port), len(to.list)-i)
+		c, err := p.connectOne(ctx, netip.AddrPortFrom(to.list[n], to.port), len(to.list)-i, dial)
 		if err == nil {
 			p.preferAddress(to, n)
 			return c, n, nil
@@ -164,25 +164,42 @@ func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, int,
 }
 
 // connectOne dials one address, using at most 1/n of the time remaining in ctx.
-func (p *Pool) connectOne(ctx context.Context, to netip.AddrPort, n int) (*wire.Conn, error) {
+func (p *Pool) connectOne(ctx context.Context, to netip.AddrPort, n int, dial dialFunc) (*wire.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok && n > 1 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/time.Duration(n))
 		defer cancel()
 	}
-	nc, err := p.dialer.DialContext(ctx, "tcp", to.String())
+	tcp, err := dial(ctx, to)
 	if err != nil {
 		return nil, err
 	}
-	tcp := nc.(*net.TCPConn)
-	c, err := wire.New(tcp)
+	c, err := wire.Over(tcp)
 	if err != nil {
 		tcp.Close()
 		return nil, err
 	}
-	if new(wire.Files).Scarce(c) {
+	if p.isScarce(c) {
 		c.Close()
 		return nil, fmt.Errorf("dial %s: %w: the remaining file descriptors are reserved for internal use", to, syscall.EMFILE)
 	}
 	return c, nil
+}
+
+func (p *Pool) isScarce(c *wire.Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.files.Scarce(c)
+}
+
+// A dialFunc opens a socket.
+type dialFunc func(context.Context, netip.AddrPort) (wire.Socket, error)
+
+// dialShared is the dialFunc for connections that the pool keeps. Unlike wire.Dial, it ends when the pool is closed.
+func (p *Pool) dialShared(ctx context.Context, to netip.AddrPort) (wire.Socket, error) {
+	c, err := p.dialer.DialContext(ctx, "tcp", to.String())
+	if err != nil {
+		return nil, err
+	}
+	return c.(*net.TCPConn), nil
 }

@@ -91,6 +91,7 @@ type Pool struct {
 	closed    bool
 	resolver  resolver
 	keepAlive keepAliveModel
+	files     wire.Files
 
 	pinned map[*Conn]struct{} // parked pinned connections; allocated on first use
 }
@@ -168,7 +169,7 @@ func New(c Config) *Pool {
 	}
 	p := &Pool{cfg: c, epoch: time.Now(), resolver: newResolver(c.Address), keepAlive: newKeepAliveModel()}
 	p.dialer.Control = userTimeout(c.UserTimeout)
-	p.dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
+	p.dialer.KeepAliveConfig = wire.WorkerKeepAlive
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.waiters.New = newWaiter
 	p.followSharedResolver()

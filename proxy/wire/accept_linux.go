@@ -2,14 +2,12 @@ package wire
 
 import (
 	"bufio"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -31,8 +29,7 @@ type Acceptor struct {
 
 	acceptedConn *lazyConn // result of acceptFunc
 	err          error     // error of acceptFunc
-	addr         unix.RawSockaddrAny
-	size         uint32
+	address      socketAddress
 }
 
 // NewAcceptor returns an Acceptor for l, for use by one goroutine. Closing the Acceptor also closes
@@ -173,9 +170,9 @@ func (a *Acceptor) Close() error {
 }
 
 func (a *Acceptor) accept4(listener uintptr) bool {
-	a.size = unix.SizeofSockaddrAny
-	fd, _, e := unix.RawSyscall6(unix.SYS_ACCEPT4, listener, uintptr(unsafe.Pointer(&a.addr)),
-		uintptr(unsafe.Pointer(&a.size)), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
+	a.address.size = unix.SizeofSockaddrAny
+	fd, _, e := unix.RawSyscall6(unix.SYS_ACCEPT4, listener, uintptr(unsafe.Pointer(&a.address.raw)),
+		uintptr(unsafe.Pointer(&a.address.size)), unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
 	switch {
 	case e == unix.EAGAIN:
 		return false
@@ -186,11 +183,9 @@ func (a *Acceptor) accept4(listener uintptr) bool {
 	if !a.isInheriting {
 		a.ensureOptions(int(fd))
 	}
-	a.acceptedConn = &lazyConn{fd: fd, remote: a.decodeAddress(), local: a.local}
+	a.acceptedConn = &lazyConn{fd: fd, remote: a.address.decode(), local: a.local}
 	if !a.local.IsValid() {
-		a.size = unix.SizeofSockaddrAny
-		unix.RawSyscall(unix.SYS_GETSOCKNAME, fd, uintptr(unsafe.Pointer(&a.addr)), uintptr(unsafe.Pointer(&a.size)))
-		a.acceptedConn.local = a.decodeAddress()
+		a.acceptedConn.local = a.address.ofSocket(fd)
 	}
 	return true
 }
@@ -202,22 +197,4 @@ func (a *Acceptor) ensureOptions(conn int) {
 	if !a.isInheriting {
 		_ = a.setInheritedOptions(conn) // the connection also works without them
 	}
-}
-
-// decodeAddress converts the socket address that the kernel has written to a.addr.
-func (a *Acceptor) decodeAddress() netip.AddrPort {
-	if a.addr.Addr.Family == unix.AF_INET {
-		in := (*unix.RawSockaddrInet4)(unsafe.Pointer(&a.addr))
-		return netip.AddrPortFrom(netip.AddrFrom4(in.Addr), networkOrder(&in.Port))
-	}
-	in := (*unix.RawSockaddrInet6)(unsafe.Pointer(&a.addr))
-	ip := netip.AddrFrom16(in.Addr)
-	if in.Scope_id != 0 {
-		ip = ip.WithZone(strconv.Itoa(int(in.Scope_id)))
-	}
-	return netip.AddrPortFrom(ip, networkOrder(&in.Port))
-}
-
-func networkOrder(port *uint16) uint16 {
-	return binary.BigEndian.Uint16((*[2]byte)(unsafe.Pointer(port))[:])
 }

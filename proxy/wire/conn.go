@@ -49,6 +49,7 @@ type Socket interface {
 	CloseWrite() error
 	SetLinger(seconds int) error
 	SetKeepAlive(on bool) error
+	SetKeepAliveConfig(net.KeepAliveConfig) error
 }
 
 // Conn is a TCP or TLS connection. One goroutine can read while another writes. Interrupt, Gone,

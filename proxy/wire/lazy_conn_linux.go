@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lazyConn is an accepted client connection that is registered with the runtime's poller only when
+// lazyConn is a connection that is registered with the runtime's poller only when
 // an operation would block. Many clients send a single request, which has already arrived when the
 // connection is accepted, and the response fits in the socket buffer. Such connections never need
 // the poller or wake the runtime's monitor thread.
@@ -186,6 +186,17 @@ func (a *lazyConn) SetKeepAlive(on bool) error {
 		value = 1
 	}
 	return a.controlFD(func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, value) })
+}
+
+// SetKeepAliveConfig behaves like net.TCPConn.SetKeepAliveConfig, for a configuration without defaults.
+func (a *lazyConn) SetKeepAliveConfig(cfg net.KeepAliveConfig) error {
+	return errors.Join(a.SetKeepAlive(cfg.Enable), a.controlFD(func(fd int) error {
+		return errors.Join(
+			setOption(uintptr(fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, int32(cfg.Idle/time.Second)),
+			setOption(uintptr(fd), unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, int32(cfg.Interval/time.Second)),
+			setOption(uintptr(fd), unix.IPPROTO_TCP, unix.TCP_KEEPCNT, int32(cfg.Count)),
+		)
+	}))
 }
 
 func (a *lazyConn) controlFD(do func(fd int) error) error { return rawControl((*lazyRawConn)(a), do) }

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"io"
 	"runtime"
 	"sync"
@@ -66,6 +67,28 @@ func OpenPipe(from, to *Conn) *Pipe {
 	return p
 }
 
+// AwaitPipe is like OpenPipe followed by Fill, but holds no pipe while it waits. Both results are nil if the
+// caller must copy the data instead.
+func AwaitPipe(from, to *Conn, n int64) (p *Pipe, err error) {
+	waitErr := from.raw.Read(func(fd uintptr) (done bool) {
+		p = OpenPipe(from, to)
+		if p == nil {
+			return true
+		}
+		p.most = int(min(n, MaxPipeFill))
+		done = p.spliceIn(fd)
+		if done {
+			err = p.fillError()
+		}
+		if !done || err != nil {
+			p.Close()
+			p = nil
+		}
+		return done
+	})
+	return p, cmp.Or(unwrapDeadline(waitErr), err)
+}
+
 func closeEnds(ends [2]int) {
 	_ = unix.Close(ends[0]) // there is no way to handle an error here
 	_ = unix.Close(ends[1])
@@ -99,9 +122,15 @@ func (p *Pipe) TryFill(n int64) int {
 // the same error for a full pipe as for an empty socket.
 func (p *Pipe) Fill(n int64) error {
 	p.most = int(min(n, MaxPipeFill))
-	switch err := p.from.raw.Read(p.onRead); {
-	case err != nil:
+	if err := p.from.raw.Read(p.onRead); err != nil {
 		return unwrapDeadline(err)
+	}
+	return p.fillError()
+}
+
+// fillError returns the result of a call of spliceIn that is done.
+func (p *Pipe) fillError() error {
+	switch {
 	case p.err != nil:
 		return p.from.wrapError("read from", p.err)
 	case p.added == 0:

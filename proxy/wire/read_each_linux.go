@@ -16,7 +16,7 @@ func (c *Conn) tryReadAll(fd uintptr, b []byte) (n int, emptied bool, err error)
 	}
 	if !c.state.inqRequested {
 		c.state.inqRequested = true
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_INQ, 1) // if this fails, no control message arrives
+		_ = setOption(fd, unix.IPPROTO_TCP, unix.TCP_INQ, 1) // if this fails, no control message arrives
 	}
 	var control struct {
 		unix.Cmsghdr

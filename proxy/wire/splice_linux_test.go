@@ -339,3 +339,27 @@ func TestConcurrentReadWriteAndPoll(t *testing.T) {
 		wg.Wait()
 	})
 }
+
+// Otherwise a few dozen connections that pause between their transfers would take all pipes.
+func TestAwaitPipeHoldsNoPipeWhileItWaits(t *testing.T) {
+	bothWays(t, func(t *testing.T, newRelay func(testing.TB) relay) {
+		r := newRelay(t)
+		r.from.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+		if p, err := AwaitPipe(r.from, r.to, 100); p != nil || err != os.ErrDeadlineExceeded || splices.Load() != 0 {
+			t.Fatalf("got %v and %v, with %d pipes in use", p, err, splices.Load())
+		}
+		r.from.SetReadDeadline(time.Now().Add(testTimeout))
+		r.worker.Write([]byte("data"))
+		r.worker.Close()
+		for _, limit := range []int64{3, 1} {
+			p, err := AwaitPipe(r.from, r.to, 3)
+			if err != nil || int64(p.Len()) != limit {
+				t.Fatal(p, err)
+			}
+			p.Close()
+		}
+		if p, err := AwaitPipe(r.from, r.to, 3); p != nil || err != io.EOF || splices.Load() != 0 {
+			t.Errorf("at the end: %v and %v, with %d pipes in use", p, err, splices.Load())
+		}
+	})
+}

@@ -55,20 +55,27 @@ func Connections(configured int, log *slog.Logger) int {
 }
 
 // TCPConnections returns the effective connection limit of each of several TCP listeners: traffic.limits.tcp_connections,
-// or less if the open file limit is too low. Together they leave half of the file descriptors to HTTP.
+// or less if the open file limit is too low. Together they leave HTTP an eighth of the connections that it
+// allows, and at least minHTTPConnections or half of them.
 func TCPConnections(configured, listeners int, log *slog.Logger) int {
 	files, err := OpenFiles()
 	if err != nil || listeners == 0 {
 		return configured
 	}
-	possible := max(1, ConnectionsFor(files)/2/listeners)
+	possible := max(1, tcpShareOf(ConnectionsFor(files))/listeners)
 	switch {
 	case configured == 0:
 		return possible
 	case configured <= possible:
 		return configured
 	}
-	log.Warn("open files", "limit", files, "tcp_connections", configured, "need", FilesFor(2*configured*listeners), "lowered_to", possible,
+	log.Warn("open files", "limit", files, "tcp_connections", configured, "lowered_to", possible,
 		"advice", "raise LimitNOFILE, or lower traffic.limits.tcp_connections")
 	return possible
+}
+
+const minHTTPConnections = 1000
+
+func tcpShareOf(connections int) int {
+	return connections - max(connections/8, min(minHTTPConnections, connections/2))
 }

@@ -23,12 +23,17 @@ func TestConnectionsForFiles(t *testing.T) {
 	}
 }
 
-func TestTCPListenersLeaveHalfOfTheFilesToHTTP(t *testing.T) {
+func TestTCPListenersLeaveFilesToHTTP(t *testing.T) {
+	for connections, want := range map[int]int{384: 192, 4000: 3000, 32000: 28000} {
+		if got := tcpShareOf(connections); got != want {
+			t.Errorf("TCP gets %d of %d connections, want %d", got, connections, want)
+		}
+	}
 	files, err := OpenFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
-	share := ConnectionsFor(files) / 2 / 3
+	share := tcpShareOf(ConnectionsFor(files)) / 3
 	for configured, want := range map[int]int{0: share, 1: 1, share: share, share + 1: share} {
 		var logs strings.Builder
 		got := TCPConnections(configured, 3, slog.New(slog.NewTextHandler(&logs, nil)))

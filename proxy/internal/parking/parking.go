@@ -173,6 +173,13 @@ func (s *Spot) Leave() {
 	s.state.Store(running)
 }
 
+// LeaveForGood is like Leave, for sources on which no job parks again before they are closed. It saves a system call.
+func (s *Spot) LeaveForGood() {
+	s.input.keepUntilClosed()
+	s.peer.keepUntilClosed()
+	s.Leave()
+}
+
 // A watch connects a Spot to one of its sources.
 type watch struct {
 	spot   *Spot

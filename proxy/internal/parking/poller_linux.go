@@ -137,6 +137,9 @@ func (p *poller) remove(w *watch, c *wire.Conn) {
 	}
 }
 
+// keepUntilClosed makes the next call of remove leave the watch in the kernel, which drops it with its socket.
+func (r *registration) keepUntilClosed() { r.added = false }
+
 // callEpoll applies w.events to the socket fd.
 func (w *watch) callEpoll(fd uintptr) {
 	p, op := w.spot.lot.poller, unix.EPOLL_CTL_MOD

@@ -17,3 +17,4 @@ func startPoller() (*poller, error)                 { return nil, nil }
 func (*poller) stop()                               {}
 func (*poller) arm(*watch, *wire.Conn, uint32) bool { return false }
 func (*poller) remove(*watch, *wire.Conn)           {}
+func (*registration) keepUntilClosed()              {}

@@ -5,8 +5,10 @@ import (
 	"io"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/wire"
@@ -15,6 +17,7 @@ import (
 const (
 	bufferSize           = 16 << 10
 	minSplice, maxSplice = 32 << 10, 1 << 20 // the bounds of one call of splice(2)
+	minSplicedMessage    = 4 << 10           // copying is cheaper for shorter ones
 )
 
 // A direction checks within these bounds whether data is still flowing.
@@ -33,31 +36,61 @@ type direction struct {
 	spot             parking.Spot
 	isComplete       bool      // all data has been forwarded, and then EOF
 	quiet            bool      // messages are rare, so the direction is parked after each one
+	nextErr          error     // the result of the next read, if that has been made in advance
 	lastRead         time.Time // when the last such message arrived
 }
 
-// Run implements goroutines.Job. It propagates EOF as a half-close, and aborts the tunnel on any
-// error.
+// Run implements goroutines.Job.
 func (d *direction) Run() {
 	t := d.t
 	err := d.copy()
 	if err == errParking {
-		t.group.Parking.Park(&d.spot, d, parking.Wait{Input: d.from, Until: t.idleDeadline()})
+		d.park()
 		return
 	}
-	d.spot.Leave()
-	// Many clients of other protocols close TLS connections without close_notify.
-	isEOF := err == io.EOF || (t.TCP && err == io.ErrUnexpectedEOF)
-	if why, ok := err.(*tunnelError); ok {
-		t.abort(why)
-	} else if isEOF {
-		d.forwardEOF()
-	} else {
-		t.abort(&tunnelError{d.sender, err})
-	}
+	d.spot.LeaveForGood()
+	d.end(err)
 	if t.copying.Add(-1) == 0 {
 		t.Request.Wake()
 	}
+}
+
+// end handles the result of copy. It propagates EOF as a half-close, and aborts the tunnel after an error.
+func (d *direction) end(err error) {
+	t := d.t
+	why, isAttributed := err.(*tunnelError)
+	// Many clients of other protocols than HTTP close TLS connections without close_notify.
+	isEOF := err == io.EOF || (t.TCP && err == io.ErrUnexpectedEOF)
+	failedWrite := t.failedWrite.Load()
+	switch {
+	case isAttributed && t.TCP && oserr.Is(why.err, syscall.EPIPE, syscall.ECONNRESET):
+		// A server that rejects a client often explains that, and closes without reading the rest. The other
+		// direction still forwards that explanation.
+		t.failedWrite.Store(why)
+		t.halfClose()
+	case isAttributed:
+		t.abort(why)
+	case !isEOF:
+		t.abort(&tunnelError{d.sender, err})
+	case failedWrite != nil && oserr.Is(failedWrite.err, syscall.ECONNRESET): // the kernel reports a reset only once
+		t.abort(failedWrite)
+	default:
+		d.forwardEOF()
+	}
+}
+
+// start parks a quiet direction without a first read, unless crypto/tls may have buffered its data.
+func (d *direction) start() {
+	from, isConn := d.from.(*wire.Conn)
+	if d.quiet && isConn && from.TLS() == nil {
+		d.park()
+	} else {
+		d.t.group.Goroutines.Serve(d)
+	}
+}
+
+func (d *direction) park() {
+	d.t.group.Parking.Park(&d.spot, d, parking.Wait{Input: d.from, Until: d.t.idleDeadline()})
 }
 
 func (d *direction) forwardEOF() {
@@ -130,6 +163,10 @@ func (d *direction) startInterval() int64 {
 
 // read returns the length of the data in the buffer that still has to be forwarded.
 func (d *direction) read() (int, error) {
+	if err := d.nextErr; err != nil {
+		d.nextErr = nil
+		return 0, err
+	}
 	if !d.quiet {
 		return d.from.ReadEach(d)
 	}
@@ -141,6 +178,11 @@ func (d *direction) read() (int, error) {
 	now := time.Now()
 	d.quiet, d.lastRead = now.Sub(d.lastRead) >= minPollInterval, now
 	d.startInterval()
+	if d.quiet && d.t.TCP && n < bufferSize {
+		var more int
+		more, d.nextErr = d.from.TryRead(d.buf[n:]) // lets the last data and the FIN share a packet
+		n += more
+	}
 	return n, nil
 }
 
@@ -168,7 +210,9 @@ func (d *direction) forward(n int) (err error) {
 		n = d.frames.scan(d.buf[:n], d.t.GoingAway())
 	}
 	d.moved += int64(n)
-	if n > 0 {
+	if to, isConn := d.to.(*wire.Conn); isConn && d.nextErr == io.EOF && d.t.failedWrite.Load() == nil {
+		_, err = to.WriteMore(d.buf[:n])
+	} else if n > 0 {
 		_, err = d.to.Write(d.buf[:n])
 	}
 	d.Give()
@@ -182,7 +226,7 @@ func (d *direction) forward(n int) (err error) {
 }
 
 // splice moves data with splice(2). It returns nil if the caller should resume copying, because
-// splicing is unsupported or the data has paused. For a WebSocket it moves only the current frame's
+// splicing is unsupported, or the data has paused or become small. For a WebSocket it moves only the current frame's
 // payload, because the scanner must see every frame header.
 func (d *direction) splice() error {
 	in, isConn := d.from.(*wire.Conn)
@@ -199,25 +243,26 @@ func (d *direction) splice() error {
 			return nil
 		}
 		in.Arm(time.Now(), minPollInterval, maxPollInterval)
-		n, ok, lost, err := in.Splice(out, limit)
-		d.moved += n
+		pipe, err := wire.AwaitPipe(in, out, limit)
+		if pipe == nil && (err == nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		n := pipe.Len()
+		d.recordActivity()
+		err = pipe.Drain()
+		d.moved += int64(n - pipe.Len())
+		pipe.Close()
 		if d.frames != nil {
 			d.frames.payload -= uint64(n)
 		}
-		if n > 0 {
-			d.recordActivity()
-		}
 		switch {
-		case lost: // the bytes in the pipe could not be written, so the stream cannot continue
-			return &tunnelError{d.receiver, err}
-		case d.t.isAborted():
-			return d.t.aborted.Load()
-		case !ok || errors.Is(err, os.ErrDeadlineExceeded):
-			return nil // release the pipe for other connections
 		case err != nil:
-			return err
-		case n < limit:
-			return io.EOF
+			return &tunnelError{d.receiver, err}
+		case n < minSplicedMessage:
+			return nil
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package tunnel
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -69,8 +70,14 @@ func (t *Tunnel) Start(requestID string) {
 	t.toWorker = direction{t: t, from: t.Client, to: t.Worker, sender: "client", receiver: "worker"}
 	t.toClient = direction{t: t, from: t.Worker, to: t.Client, sender: "worker", receiver: "client", frames: t.frames}
 	t.copying.Store(2)
-	t.group.Goroutines.Serve(&t.toWorker)
-	t.group.Goroutines.Serve(&t.toClient)
+	if t.TCP {
+		// Many connections carry one message each way. They are cheapest if they never enter the runtime's poller.
+		t.clientSpokeLast.Store(t.Worker.Written() > 0)
+		t.toWorker.quiet = true
+		t.toClient.quiet = true
+	}
+	t.toWorker.start()
+	t.toClient.start()
 }
 
 // Running reports whether a direction is still being copied.
@@ -79,7 +86,8 @@ func (t *Tunnel) Running() bool { return t.copying.Load() > 0 }
 // Result returns the bytes that a tunnel has moved, and the party that closed it with the reason.
 // Both are empty after a normal close. The tunnel must have stopped running.
 func (t *Tunnel) Result() (toClient, toWorker int64, closedBy string, cause error) {
-	if why := t.aborted.Load(); t.GoingAway() {
+	why := cmp.Or(t.aborted.Load(), t.failedWrite.Load())
+	if t.GoingAway() {
 		closedBy = "quorate"
 	} else if why != nil {
 		closedBy, cause = why.by, why.err
@@ -132,12 +140,14 @@ type Tunnel struct {
 	lastActivity    atomic.Int64                // when data last arrived
 	checks          atomic.Int32                // how many more times Check has to check this tunnel
 	aborted         atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
+	failedWrite     atomic.Pointer[tunnelError] // a peer of a TCP connection accepts no more data
 	closesIfIdle    atomic.Bool                 // GoAway has been called for a TCP connection
 	clientSpokeLast atomic.Bool
 	halfClosed      atomic.Bool // a direction has ended with EOF
 
-	mu    sync.Mutex
-	ended bool // check must no longer use the connections
+	mu           sync.Mutex
+	ended        bool // check must no longer use the connections
+	hasKeepAlive bool
 }
 
 // A tunnelError is a reason to abort a tunnel, with the party that the access log attributes it to.
@@ -234,6 +244,9 @@ func (g *Group) Check(clientTimeout time.Duration) {
 func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.TCP && !t.ended && !t.hasKeepAlive {
+		t.startKeepAlive()
+	}
 	switch {
 	case t.ended:
 	case t.isOverdue(), t.closesIfIdle.Load() && t.idleTime() >= tcpGrace && !t.clientSpokeLast.Load():
@@ -252,6 +265,16 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 		return t.checks.Add(-1) > 0
 	}
 	return false
+}
+
+// startKeepAlive makes the kernel notice when a peer of a TCP connection has vanished. Connections that end before
+// their first check save these system calls.
+func (t *Tunnel) startKeepAlive() {
+	t.hasKeepAlive = true
+	_ = t.Worker.Socket().SetKeepAliveConfig(wire.WorkerKeepAlive) // the connection also works without probes
+	if client, ok := t.Client.(*wire.Conn); ok {
+		_ = client.Socket().SetKeepAlive(true)
+	}
 }
 
 // GoAway starts closing the tunnel. Any goroutine can call it.
