@@ -1,6 +1,7 @@
 package health
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -87,5 +88,36 @@ func TestManagementPortDoesNotHideAWorkerWithoutHTTP2(t *testing.T) {
 	}
 	if err := probeShop(t, worker, fsm.ProtocolHTTP2, check); err == nil {
 		t.Error("HTTP/2: the check passes")
+	}
+}
+
+func TestTCPWorkerIsSentNothing(t *testing.T) {
+	received := make(chan []byte, 10)
+	host, port := split(listen(t, func(conn net.Conn) {
+		all, _ := io.ReadAll(conn)
+		received <- all
+	}))
+	_, management := split(serveStatus(t))
+	state := statetest.MustApply(t, statetest.Newest(t),
+		fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: fsm.TypeTCP, Balancer: "db", Host: host, Port: port}},
+		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{fsm.TCPAlias}, Contexts: []fsm.Path{fsm.TCPPath("db")}})
+	c := newChecker(t, Settings{Probe: "get"})
+	for d := range route.Compile(state, route.Options{Carries: anyType}).Deployments() {
+		check := fsm.HealthCheck{Path: "/1/503", Timeout: testTimeout.Milliseconds()}
+		if err := c.ProbeApplication(t.Context(), &d, &check, ""); err != nil {
+			t.Errorf("on its own port: %v", err)
+		}
+		check.Port = management
+		if err := c.ProbeApplication(t.Context(), &d, &check, ""); err == nil || !strings.Contains(err.Error(), "status 503") {
+			t.Errorf("on its management port: %v", err)
+		}
+	}
+	if err := c.CheckAddress(t.Context(), fsm.TypeTCP, host, port); err != nil {
+		t.Error(err)
+	}
+	for range 2 {
+		if text := <-received; len(text) > 0 {
+			t.Errorf("the worker has received %q", text)
+		}
 	}
 }
