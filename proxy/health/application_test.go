@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -100,7 +101,8 @@ func TestTCPWorkerIsSentNothing(t *testing.T) {
 	_, management := split(serveStatus(t))
 	state := statetest.MustApply(t, statetest.Newest(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Type: fsm.TypeTCP, Balancer: "db", Host: host, Port: port}},
-		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{fsm.TCPAlias}, Contexts: []fsm.Path{fsm.TCPPath("db")}})
+		fsm.Command{Op: fsm.OpEnable, Route: "w1", Aliases: []string{fsm.TCPAlias}, Contexts: []fsm.Path{fsm.TCPPath("db")}},
+		fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 100})
 	c := newChecker(t, Settings{Probe: "get"})
 	for d := range route.Compile(state, route.Options{Carries: anyType}).Deployments() {
 		check := fsm.HealthCheck{Path: "/1/503", Timeout: testTimeout.Milliseconds()}
@@ -115,6 +117,7 @@ func TestTCPWorkerIsSentNothing(t *testing.T) {
 	if err := c.CheckAddress(t.Context(), fsm.TypeTCP, host, port); err != nil {
 		t.Error(err)
 	}
+	testenv.Eventually(t, "both checks have connected", func() bool { return len(received) == 2 })
 	for range 2 {
 		if text := <-received; len(text) > 0 {
 			t.Errorf("the worker has received %q", text)
