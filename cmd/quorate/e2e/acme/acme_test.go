@@ -291,3 +291,14 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 		t.Error("the certificate of a removed host is still served")
 	}
 }
+
+// The HTTP listener responds to the challenge.
+func TestACMECertificateOnATCPListener(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	c := startACMECluster(t, ca, 1, acmeSettings(ca, "traffic.listeners[1].balancer=mqtt")...)
+	c.awaitCertificate(nil)
+	if len(ca.HTTP.Counts()) != 1 {
+		t.Errorf("validated at %v and %v", ca.HTTP.Counts(), ca.TLS.Counts())
+	}
+}
