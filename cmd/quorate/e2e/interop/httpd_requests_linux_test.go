@@ -261,6 +261,7 @@ type outcome struct {
 	facts       map[string]string
 	worker      string // the worker that responded, or "" if httpd or quorate did
 	defaultPage bool   // the body is httpd's default page
+	isFile      bool
 	text        string // human-readable form
 }
 
@@ -347,6 +348,7 @@ func (s *server) parseOutcome(r *testRequest, resp *http.Response, page string) 
 	for name, value := range a.facts {
 		a.facts[name] = s.names.Replace(value)
 	}
+	a.isFile = a.worker == "" && resp.StatusCode < 300 && resp.Header.Get("Last-Modified") != ""
 	a.defaultPage = a.worker == "" && (strings.Contains(page, "//DTD HTML ") || page == "")
 	a.text = s.names.Replace(fmt.Sprintf("%s %v %.200q %s", resp.Status, resp.Header, page, got.text()))
 	return a
@@ -398,7 +400,7 @@ func (a *outcome) differences(r *testRequest, quorate *outcome) (list []string) 
 		case name == "page" && a.defaultPage:
 		case name == "header Www-Authenticate" && q == h+`, charset="UTF-8"`:
 		case h == "" && slices.Contains(addedByQuorate, name):
-		case h == "" && own && a.facts["status"] >= "300" && strings.HasPrefix(name, "header "): // httpd's Header directive skips httpd's own errors and redirects unless it has "always"
+		case h == "" && own && !a.isFile && strings.HasPrefix(name, "header "): // httpd's Header directive skips httpd's own responses unless it has "always"
 		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // httpd redirects to a worker's address, which no client can reach
 		default:
 			list = append(list, fmt.Sprintf("%s: httpd %.200q, quorate %.200q", name, h, q))

@@ -133,7 +133,7 @@ var nginxProbes = map[string][]nginxProbe{
 		},
 	},
 	"ssl_verify_client, ssl_client_certificate": {
-		{do: proxyRequest{line: "GET https://shop.example/", certificate: true}.send, both: proxyFacts{"status": "200"}},
+		{do: proxyRequest{line: "GET https://shop.example/", certificate: true}.send, both: proxyFacts{"status": "200", "worker X-Subject": "CN=alice"}},
 		{
 			do:      proxyRequest{line: "GET https://shop.example/", maxTLS: tls.VersionTLS12}.send,
 			nginx:   proxyFacts{"status": "400"},
@@ -233,6 +233,11 @@ var nginxProbes = map[string][]nginxProbe{
 			do:   requesting("GET /", "X-Debug: 1", "X-Real-IP: 192.0.2.1"),
 			both: proxyFacts{"worker Host": "shop.example", "worker X-Real-Ip": "127.0.0.1", "worker X-Forwarded-Proto": "http", "worker X-Debug": ""},
 		},
+		{
+			do:   requesting("GET /a%20b?c=1", "X-Customer: blue", "X-Tenant: red"),
+			both: proxyFacts{"worker X-Original-Uri": "/a%20b?c=1", "worker X-Tenant": "blue"},
+		},
+		{do: requesting("GET /", "X-Tenant: red"), both: proxyFacts{"status": "200", "worker X-Tenant": ""}},
 	},
 	"proxy_set_header Upgrade (WebSockets)": {
 		{
@@ -388,6 +393,10 @@ var nginxProbes = map[string][]nginxProbe{
 			stated:  "also offers zstd",
 		},
 	},
+	"gzip_static, brotli_static": {
+		{do: requesting("GET /site.css", "Accept-Encoding: gzip"), both: proxyFacts{"body": "p {}", "Content-Encoding": "gzip"}},
+		{do: requesting("GET /site.css"), both: proxyFacts{"body": "p {}", "Content-Encoding": ""}},
+	},
 	"error_page, proxy_intercept_errors": {
 		{
 			do:      requesting("GET /error"),
@@ -429,7 +438,7 @@ var nginxProbes = map[string][]nginxProbe{
 		{do: requesting("GET http://other.example/", "X-User: root"), both: proxyFacts{"status": "401"}},
 		{
 			do:   requesting("GET /", "Cookie: login=alice", "X-User: root"),
-			both: proxyFacts{"status": "200", "worker X-User": "alice"},
+			both: proxyFacts{"status": "200", "worker X-User": "alice", "service URL": "http://shop.example/"},
 		},
 		{
 			do:      requesting("GET /", "Cookie: login=expired"),
@@ -466,6 +475,7 @@ var nginxProbes = map[string][]nginxProbe{
 		{do: requesting("GET /", "Api_Key: 1"), both: proxyFacts{"worker Api_key": "1"}},
 	},
 	"access_log, log_format": {
+		{do: requesting("GET /health"), both: proxyFacts{"status": "200"}},
 		{
 			do:   logging(requesting("GET /cart?a=1", "User-Agent: test")),
 			both: proxyFacts{"log": `127.0.0.1 "GET /cart?a=1 HTTP/1.1" 200 7 "test"` + "\n"},

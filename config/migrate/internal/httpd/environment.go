@@ -72,12 +72,14 @@ type setter struct {
 // conditionOf returns the requests for which SetEnvIf or a similar directive makes its assignments.
 func (s *server) conditionOf(d *source.Directive, h *host) (list []match, ok bool) {
 	c := condition{variable: strings.ToUpper(d.Arg(0)), pattern: d.Arg(1), noCase: strings.HasSuffix(strings.ToLower(d.Name), "nocase")}
+	// Without such a header, httpd tests the variable of that name.
+	testsVariable := slices.ContainsFunc(s.setters[strings.ToLower(d.Arg(0))], func(by setter) bool { return by.d != d })
 	switch {
 	case d.Is("SetEnvIfExpr"):
 		return s.matchExpression(h, d.Arg(0))
 	case d.Is("BrowserMatch"), d.Is("BrowserMatchNoCase"):
 		c.variable, c.pattern = "HTTP:USER-AGENT", d.Arg(0)
-	case (!d.Is("SetEnvIf") && !d.Is("SetEnvIfNoCase")) || s.setters[strings.ToLower(d.Arg(0))] != nil:
+	case (!d.Is("SetEnvIf") && !d.Is("SetEnvIfNoCase")) || testsVariable:
 		return nil, false
 	case headerName.MatchString(c.variable):
 		c.variable = "HTTP:" + c.variable

@@ -30,6 +30,9 @@ func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case err != nil || page == "":
 		return invalid("a status code followed by a page")
+	case n == 200:
+		s.section.successPage = &successPage{from: d.Where(), text: page}
+		return converted("shared.rules[].body", "the body of a Redirect or RewriteRule with this status")
 	case !slices.Contains(localStatuses, n) && (!w.server.replacesErrors || n < 400):
 		return needless("quorate never generates this status, and error pages from workers are forwarded unchanged")
 	case strings.EqualFold(page, "default"), page == "/.noindex.html":

@@ -186,6 +186,12 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			return unconverted(checkRegex(c.regex))
 		}
 	}
+	if capture, ok := w.server.captureOf(s.host, value, options); ok && d.Is("Header") && c.action == "set" && check(c.action, name) == nil {
+		c.value = capture.value
+		c.when = capture.when
+		*list = append(*list, c)
+		return converted(key, "quorate also adds the request header to Vary")
+	}
 	for _, o := range options {
 		some, ok := []match{everything}, strings.EqualFold(o, "early")
 		if variable, is := strings.CutPrefix(o, "env="); is {
@@ -211,7 +217,10 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 	}
 	values, ok := headerValues(value, c.action == "edit")
 	if !ok {
-		return unconverted("only the variables $client_ip, $scheme, $host and $request_id are supported")
+		return unconverted("a variable in the value has no equivalent: use the variables and captures of rules")
+	}
+	if d.Is("RequestHeader") && strings.Contains(values[0].value, "$client_subject") && ruletext.CheckSubjectHeader(name) != nil {
+		return unconverted(ruletext.CheckSubjectHeader(name).Error())
 	}
 	if err := check(c.action, name); err != nil {
 		if source.OneOf(name, "Connection Keep-Alive Transfer-Encoding Content-Length") {
@@ -245,6 +254,9 @@ func headerValues(text string, isEdit bool) (values []headerChange, ok bool) {
 	}
 	known := map[string]string{"remote_addr": "$client_ip", "request_scheme": "$scheme", "http_host": "$host", "server_name": "$host",
 		"unique_id": "$request_id"}
+	if !isEdit {
+		known["ssl_client_s_dn"] = "$client_subject"
+	}
 	for _, scheme := range []string{"https", "http"} {
 		byScheme := false
 		ok = true

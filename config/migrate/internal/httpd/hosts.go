@@ -55,6 +55,7 @@ type host struct {
 	documents         *rule               // from DocumentRoot
 	aliases           []rule              // from Alias
 	exemptions        []rule              // from the no-gzip variable
+	accessLogs        []*source.Directive // CustomLog and TransferLog
 	rewrites          []*source.Directive // the RewriteRules
 	proxies           []rule              // rules from mod_proxy
 	redirects         []rule              // rules from mod_alias

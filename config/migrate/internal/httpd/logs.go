@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
@@ -42,10 +43,32 @@ func handleErrorLog(w *walker, d *source.Directive, s scope) outcome {
 // handleCustomLog converts CustomLog and TransferLog.
 func handleCustomLog(w *walker, d *source.Directive, s scope) outcome {
 	w.server.accessLogs = append(w.server.accessLogs, d)
+	s.host.accessLogs = append(s.host.accessLogs, d)
 	if to := standardStreams[d.Arg(0)]; to != "" {
 		w.setGlobal(d, s, "access_log.output", to)
 	}
 	return reportedElsewhere
+}
+
+// logRules returns the rules that leave out the requests that no access log of h records, if all of its
+// logs have the same condition. Otherwise quorate logs all requests.
+func (s *server) logRules(h *host) (rules []rule) {
+	logs := h.accessLogs
+	if logs == nil {
+		logs = s.main.accessLogs
+	}
+	if logs == nil || slices.ContainsFunc(logs, func(d *source.Directive) bool { return d.Arg(2) != logs[0].Arg(2) }) {
+		return nil
+	}
+	variable, isNegated := strings.CutPrefix(logs[0].Arg(2), "env=!")
+	if !isNegated {
+		return nil
+	}
+	unlogged, _ := s.matchVariables(h, variable)
+	for _, m := range unlogged {
+		rules = append(rules, ruleWith(logs[0].Where(), m, "log", "false"))
+	}
+	return rules
 }
 
 func handleLogFormat(w *walker, d *source.Directive, _ scope) outcome {

@@ -275,10 +275,10 @@ func rewriteVariable(text string, conditions []condition) string {
 // rules cannot express that effect, it returns the reason.
 func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewriteFlags, p *pattern, to string) (problem string) {
 	if f.status != "" && f.status[0] != '3' {
-		if f.status < "400" || f.status > "599" {
-			return "rules cannot respond with this status. For the health check of a front-end load balancer, use traffic.ready_path"
+		if !isFixedStatus(f.status) && (f.status < "400" || f.status > "599") {
+			return "this status is not converted: write a rule with action: respond"
 		}
-		r.act = &action{kind: "reject", status: f.status}
+		r.act = actionForStatus(f.status)
 		return ""
 	}
 	if strings.Contains(to, "%{") || strings.Contains(to, "$${") {
@@ -341,7 +341,7 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		a := *next.act
 		overlapsOriginal := func(m match) bool { return r.overlaps(m) && !r.excludesPrefix(m.path+m.prefix) }
 		mapsToDirectory := a.kind == "files" && target.path == ""
-		servesPathUnchanged := a.path == "" && a.kind != "redirect" && !mapsToDirectory
+		servesPathUnchanged := a.path == "" && !source.OneOf(a.kind, "redirect respond") && !mapsToDirectory
 		forwardsOriginalPath := slices.Contains(s.nocanon, next.from)
 		hasSingleHandler := func() bool {
 			if !covered || !servesPathUnchanged || forwardsOriginalPath {

@@ -29,7 +29,7 @@ type condition struct {
 
 // Special values of condition.variable for conditions that test for a file.
 const (
-	requestedFile = "whether the requested file exists: for a fallback page, use FallbackResource and convert again"
+	requestedFile = "whether the requested file exists: for a fallback page, use FallbackResource and convert again; for .br and .gz files, set precompressed: true"
 	fixedFile     = "whether a file exists: for maintenance mode, use `quorate hold --context / --page FILE` instead"
 )
 

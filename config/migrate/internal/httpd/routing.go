@@ -281,7 +281,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 		*list = slices.DeleteFunc(*list, func(r rule) bool { return r.act.late })
 	}
 	for _, m := range where {
-		r := rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: status}}
+		r := rule{from: d.Where(), match: m, key: keyAction, act: actionForStatus(status)}
 		if away {
 			if problem := r.setRedirect(&p, status, p.toTemplate(args[0], nil), keep); problem != "" {
 				return manual(key, problem)

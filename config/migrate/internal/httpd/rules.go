@@ -53,10 +53,11 @@ func listValues(list []string, keys ...string) (all []ruleValue) {
 
 // action describes how a request is handled.
 type action struct {
-	kind                  string // "route", "files", "reject", "redirect", or "decline" if mod_proxy leaves the request to other modules
+	kind                  string // "route", "files", "reject", "redirect", "respond", or "decline" if mod_proxy leaves the request to other modules
 	balancer              string
 	status                string
 	to                    string
+	body                  string
 	keep                  bool    // append the rest of the path to the redirect target
 	target                *target // destination of a route; resolveTargets converts it to the balancer and replace fields
 	replace               string  // replace_prefix; "" leaves the path unchanged
@@ -71,6 +72,9 @@ type action struct {
 
 // forwards reports whether the request reaches a worker or a file, and is subject to access control.
 func (a *action) forwards() bool { return a != nil && (a.kind == "route" || a.kind == "files") }
+
+// checksAccess reports whether quorate applies access rules to the request.
+func (a *action) checksAccess() bool { return a.forwards() || (a != nil && a.kind == "respond") }
 
 const (
 	keyAction        = "action"
@@ -184,7 +188,7 @@ func isUnused(all []rule, r *rule) bool {
 		if a.covers(&r.match) {
 			return true
 		}
-		return a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix)
+		return a.act.checksAccess() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix)
 	})
-	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
+	return at >= 0 && !all[at].act.checksAccess() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }

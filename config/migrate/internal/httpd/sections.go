@@ -24,8 +24,9 @@ type section struct {
 	request      []headerChange // RequestHeader
 	response     []headerChange // Header
 	others       []rule         // rules for all remaining settings, in file order
-	actions      []rule         // Redirect, ProxyPass and SetHandler in a Location
-	upgrades     []rule         // from a RewriteRule for WebSockets in a Location
+	successPage  *successPage
+	actions      []rule // Redirect, ProxyPass and SetHandler in a Location
+	upgrades     []rule // from a RewriteRule for WebSockets in a Location
 	settings     settings
 	indexes      *source.Directive // DirectoryIndex
 	methods      *source.Directive // AllowMethods
@@ -183,7 +184,9 @@ func (s *server) rulesOf(h *host) []rule {
 	actions := admitRewrittenPaths(s.completeFileRules(s.qualifyRedirects(h, s.actionRules(h)), sections))
 	headers := headerRules(append([]*section{{where: []match{everything}, request: h.preservedHost}}, sections...))
 	access := accessRules(sections)
+	actions = s.completeFixedResponses(h, actions, access, sections)
 	all := slices.Concat(applyAccessToRedirects(actions, access), access, headers, h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
+	all = append(all, s.logRules(h)...)
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, r.match = range intersectAll([]match{r.match}, in.where) {

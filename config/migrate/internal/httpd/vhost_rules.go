@@ -479,12 +479,15 @@ func (r *rule) splitPredicates() (pathRegex string, conditions []predicate) {
 
 // ruleValues returns the YAML values that express the action.
 func (a *action) ruleValues() (all []ruleValue) {
-	defaults := map[string]string{"status": map[string]string{"reject": "404", "redirect": "302"}[a.kind], "keep_path": "false", "index": "index.html"}
+	defaults := map[string]string{"status": map[string]string{"reject": "404", "redirect": "302", "respond": "200"}[a.kind], "keep_path": "false", "index": "index.html"}
 	for pair := range slices.Chunk([]string{"action", a.kind, "balancer", a.balancer, "status", a.status, "to", a.to, "keep_path", strconv.FormatBool(a.keep), "replace_prefix", a.replace,
 		"rewrite_path", a.path, "rewrite_response", a.rewrite, "root", a.root, "index", a.index, "fallback", a.fallback}, 2) {
 		if pair[1] != "" && pair[1] != defaults[pair[0]] {
 			all = append(all, ruleValue{keys: pair[:1], value: pair[1]})
 		}
+	}
+	if a.body != "" {
+		all = append(all, ruleValue{keys: []string{"body"}, value: a.body, quoted: true})
 	}
 	if a.query != "" {
 		all = append(all, ruleValue{keys: []string{"rewrite_query"}, value: a.query[1:]})
