@@ -30,8 +30,6 @@ func TestGuideSites(t *testing.T) {
 		g.publishUnderAnotherPath()
 		g.selectStaging()
 		g.routeByAlias()
-		r.omit("quorate agent --mcmp lb1,lb2,lb3 --name sso1", "`make check-interop` runs it with Keycloak")
-		r.omit("quorate agent --mcmp lb1,lb2,lb3 --name git1", "`make check-interop` runs it with Gitea")
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -185,6 +186,33 @@ func afterStopping(action proxyAction, addresses ...string) proxyAction {
 			p.servers[address].Close()
 		}
 		return action(p)
+	}
+}
+
+// duringRestart stops the worker with the given address on the page, and starts it again once the request of
+// the action waits for it.
+func duringRestart(action proxyAction, address string) proxyAction {
+	return func(p *comparedProxy) proxyFacts {
+		stopped := p.servers[address]
+		stopped.Close()
+		result := make(chan proxyFacts, 1)
+		go func() {
+			defer close(result) // even if the action fails the test
+			result <- action(p)
+		}()
+		e2ekit.WaitFor(p.t, e2ekit.Timeout, "the request to wait", func() error {
+			if _, out, _ := p.cluster.RunCLI(0, "requests", "--in-flight"); !strings.Contains(out, "POST") {
+				return errors.New(out)
+			}
+			return nil
+		})
+		listener, err := net.Listen("tcp", stopped.Listener.Addr().String())
+		p.must(err)
+		restarted := &httptest.Server{Listener: listener, Config: &http.Server{Handler: stopped.Config.Handler}}
+		restarted.Start()
+		p.t.Cleanup(restarted.Close)
+		p.servers[address] = restarted
+		return <-result
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testcert"
@@ -59,25 +60,27 @@ func newNginxSite(t *testing.T) *nginxSite {
 	s.client = clientCA.Issue("alice")
 	hash := sha1.Sum([]byte("secret"))
 	for name, content := range map[string]string{
-		"etc/ssl/shop.pem":         string(s.cert.CertPEM()),
-		"etc/ssl/shop-key.pem":     string(s.cert.KeyPEM()),
-		"etc/ssl/workers.pem":      string(s.cert.CertPEM()),
-		"etc/ssl/clients.pem":      string(clientCA.CertPEM()),
-		"etc/auth/users":           "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
-		"etc/quorate/auth/users":   "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\nbob:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
-		"var/www/assets/site.css":  "p {}",
-		"var/www/assets/.env":      "hidden",
-		"var/www/images/a":         "image",
-		"var/www/app/site.css":     "p {}",
-		"var/www/sorry.html":       "<p>Sorry",
-		"var/www/static/site.css":  "p {}",
-		"var/www/static/.env":      "hidden",
-		"var/www/app/index.html":   "<p>App",
-		"var/www/app/a/index.html": "<p>A",
+		"etc/ssl/shop.pem":               string(s.cert.CertPEM()),
+		"etc/ssl/shop-key.pem":           string(s.cert.KeyPEM()),
+		"etc/ssl/workers.pem":            string(s.cert.CertPEM()),
+		"etc/ssl/clients.pem":            string(clientCA.CertPEM()),
+		"etc/auth/users":                 "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
+		"etc/quorate/auth/users":         "alice:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\nbob:{SHA}" + base64.StdEncoding.EncodeToString(hash[:]) + "\n",
+		"var/www/assets/site.css":        "p {}",
+		"var/www/assets/.env":            "hidden",
+		"var/www/images/a":               "image",
+		"var/www/app/assets/app-1f3a.js": "start()",
+		"var/www/app/site.css":           "p {}",
+		"var/www/sorry.html":             "<p>Sorry",
+		"var/www/static/site.css":        "p {}",
+		"var/www/static/.env":            "hidden",
+		"var/www/app/index.html":         "<p>App",
+		"var/www/app/a/index.html":       "<p>A",
 	} {
 		s.writeFile(filepath.Join(s.dir, name), content)
 	}
 	s.compress("gzip", filepath.Join(s.dir, "var/www/app/site.css"), ".gz")
+	s.compress("gzip", filepath.Join(s.dir, "var/www/app/assets/app-1f3a.js"), ".gz")
 	s.must(os.Symlink("../sorry.html", filepath.Join(s.dir, "var/www/static/link.html")))
 
 	s.servers["10.0.0.11:8080"] = httptest.NewServer(s.worker("app-1"))
@@ -133,6 +136,9 @@ func (s *nginxSite) verifyLogin(w http.ResponseWriter, r *http.Request) {
 func (s *nginxSite) worker(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		behavior := path.Base(r.URL.Path)
+		if r.Header.Get(loopdetect.Check) != "" {
+			return // quorate's own health check
+		}
 		if behavior == "stream" && r.Method == http.MethodPost {
 			s.uploads <- struct{}{}
 		}
@@ -226,6 +232,7 @@ type comparedProxy struct {
 	isNginx       bool
 	plain, secure string // the addresses that stand for ports 80 and 443
 	logDir        string
+	cluster       *e2ekit.Cluster // nil for nginx
 }
 
 func (s *nginxSite) newProxy() *comparedProxy {
@@ -337,6 +344,7 @@ func (s *nginxSite) startQuorate(examples ...string) *comparedProxy {
 func (s *nginxSite) launchQuorate(examples ...string) (*comparedProxy, *e2ekit.Cluster, string) {
 	p := s.newProxy()
 	cluster := e2ekit.NewCluster(s.t, localcluster.Config{Replicas: 1})
+	p.cluster = cluster
 	file := cluster.Replicas[0].File
 	base, err := os.ReadFile(file)
 	s.must(err)

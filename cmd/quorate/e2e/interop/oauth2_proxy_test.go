@@ -22,14 +22,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const oauth2ProxyModule = "github.com/oauth2-proxy/oauth2-proxy/v7@v7.15.6"
 
-// With the configuration from docs/authentication.md, a user logs in through a real oauth2-proxy,
+// With the recipe in docs/recipes.md, a user logs in through a real oauth2-proxy,
 // and the application sees that user and never a forged one.
 func TestCheckOAuth2Proxy(t *testing.T) {
 	testenv.SkipIfShort(t)
@@ -43,38 +42,28 @@ func TestCheckOAuth2Proxy(t *testing.T) {
 		fmt.Fprint(w, r.RequestURI, r.Header["X-Auth-Request-User"], r.Header["X_auth_request_user"], r.Header["X-Auth-Request-Email"])
 	}))
 	defer app.Close()
-	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"traffic.underscores_in_headers=true"}})
-	c.StartAll()
-	site, address := "http://"+c.Replicas[0].Traffic, e2ekit.FreeAddress(t)
+	c, secure, authority := e2ekit.StartStandalone(t, "traffic.underscores_in_headers=true")
+	site, address := "https://"+secure, e2ekit.FreeAddress(t)
+	local := []string{"127.0.0.1:4180", address, "http://10.0.0.11:8080", app.URL, "https://shop.example", site,
+		"https://sso.example/realms/shop", startOIDCProvider(t), "\\\n", ""}
 
-	service := exec.Command(filepath.Join(dir, "oauth2-proxy"), "--http-address="+address, "--reverse-proxy", "--set-xauthrequest",
-		"--redirect-url="+site+"/oauth2/callback", "--provider=oidc", "--oidc-issuer-url="+startOIDCProvider(t), "--client-id=shop", "--client-secret=secret",
-		"--email-domain=*", "--cookie-secret="+strings.Repeat("0123456789abcdef", 2), "--cookie-secure=false")
+	args := strings.Fields(recipeBlock(t, singleSignOnRecipe, "sh", local...))
+	service := exec.Command(filepath.Join(dir, args[0]), args[1:]...)
+	service.Env = append(os.Environ(), "OAUTH2_PROXY_CLIENT_SECRET=secret", "OAUTH2_PROXY_COOKIE_SECRET="+strings.Repeat("0123456789abcdef", 2))
 	service.Stdout, service.Stderr = t.Output(), t.Output()
 	c.Must(service.Start())
 	stop := func() { service.Process.Kill(); service.Wait() }
 	defer stop()
 
 	file := filepath.Join(dir, "shared.yaml")
-	c.WriteFile(file, fmt.Sprintf(`shared:
-  workers:
-    - {name: app, url: "%[2]s"}
-    - {name: oauth2-proxy, url: "http://%[1]s", contexts: [/oauth2], balancer: login}
-  rules:
-    - {path_prefix: /oauth2, action: route, balancer: login, auth: {type: none}}
-    - {path_prefix: /public, auth: {type: none}}
-    - auth:
-        type: forward
-        url: http://%[1]s/oauth2/auth
-        sign_in_url: /oauth2/start?rd=$uri
-        identity_headers: [X-Auth-Request-User, X-Auth-Request-Email]
-`, address, app.URL))
+	_, shared, _ := strings.Cut(recipeBlock(t, singleSignOnRecipe, "yaml", local...), "\nshared:")
+	c.WriteFile(file, "shared:"+shared)
 	if code, out, errs := c.RunCLI(0, "config", "apply", file); code != 0 {
 		t.Fatal(out, errs)
 	}
 
 	jar, _ := cookiejar.New(nil)
-	browser := &http.Client{Jar: jar, Timeout: e2ekit.Timeout}
+	browser := &http.Client{Jar: jar, Timeout: e2ekit.Timeout, Transport: &http.Transport{TLSClientConfig: authority}}
 	defer browser.CloseIdleConnections()
 	// get sends forged identity headers with every request, including those that follow redirects.
 	get := func(url, accept string, status int, body string) error {

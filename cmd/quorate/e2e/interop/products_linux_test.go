@@ -22,11 +22,11 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// Keycloak, Gitea and Tomcat run at /, set up as docs/sites.md says. Whatever happens to one of them, the
+// Keycloak, Gitea and Tomcat run at /, set up as docs/recipes.md says. Whatever happens to one of them, the
 // clients of the other two do not notice.
 func TestCheckProductsSideBySide(t *testing.T) {
 	testenv.SkipIfShort(t)
-	k := &productScenario{productCluster: startProductCluster(t), report: e2ekit.Report{T: t}}
+	k := &productScenario{productCluster: startProductCluster(t, shopSettings, keycloakRecipe, giteaRecipe), report: e2ekit.Report{T: t}}
 	defer k.report.Print()
 	tomcats := &shopTomcats{c: k.productCluster, classes: appserver.BuildTomcat(t), running: map[string]*appserver.Tomcat{}}
 	shop := tomcats.product()
@@ -35,13 +35,14 @@ func TestCheckProductsSideBySide(t *testing.T) {
 		p.start()
 	}
 	e2ekit.WaitFor(t, productStart, "all workers to register", func() error { // an earlier request would count as an error
-		if workers := k.Status(0).Workers; workers.Usable < 4 || len(workers.Unavailable) > 0 {
+		if workers := k.Status(0).Workers; workers.Usable < 5 || len(workers.Unavailable) > 0 {
 			return fmt.Errorf("%+v", workers)
 		}
 		return nil
 	})
 	k.AwaitWorkersUp("sso1", "git1", "blue1", "blue2")
 	k.checkLogins()
+	k.waitStatus(&product{host: "sso.example", page: "/admin/master/console/"}, http.StatusForbidden)
 	k.checkErrorsStayWith(shop, tomcats)
 
 	for _, p := range k.products {

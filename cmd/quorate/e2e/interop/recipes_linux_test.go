@@ -20,6 +20,8 @@ type recipeProbe struct {
 // bothListeners are the listeners that the recipes leave to the reader.
 const bothListeners = `traffic: {listeners: [":80", {address: ":443", tls: {cert_file: /etc/ssl/shop.pem, key_file: /etc/ssl/shop-key.pem}}]}`
 
+const shopURL = "https://shop.example"
+
 func refused(status string) proxyFacts { return proxyFacts{"status": status, "worker": ""} }
 
 // recipeProbes has the probes for each YAML block of some pages, by page and heading. They run in order.
@@ -33,20 +35,12 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET /static/..%2Fsorry.html"), refused("400")},
 			{requesting("GET /static../sorry.html"), proxyFacts{"body": "<p>Page"}},
 		},
-		"Directories and fallbacks": {
-			{requesting("GET /api/orders"), proxyFacts{"worker": "app-1"}},
-			{requesting("GET /api/missing"), proxyFacts{"status": "404", "worker": "app-1"}},
-			{requesting("GET /orders/7"), proxyFacts{"body": "<p>App", "worker": ""}},
-			{requesting("GET /sorry.html"), proxyFacts{"body": "<p>App"}},
-			{requesting("POST /manager/html"), refused("405")},
-		},
 		"Precompressed files": {
 			{requesting("GET /site.css", "Accept-Encoding: gzip"), proxyFacts{"body": "p {}", "Content-Encoding": "gzip", "Vary": "Accept-Encoding"}},
 			{requesting("GET /site.css"), proxyFacts{"body": "p {}", "Content-Encoding": "", "Vary": "Accept-Encoding"}},
 		},
 		"Cache lifetimes": {
 			{requesting("GET /static/site.css"), proxyFacts{"body": "p {}", "Cache-Control": "max-age=86400"}},
-			{requesting("GET /orders/7"), proxyFacts{"body": "<p>App", "Cache-Control": "no-cache"}},
 			{requesting("GET /api/private"), proxyFacts{"worker": "app-1", "Cache-Control": "private, no-store"}},
 			{requesting("GET /api/orders"), proxyFacts{"worker": "app-1", "Cache-Control": ""}},
 			{requesting("GET /static/private"), proxyFacts{"worker": "app-1", "Cache-Control": "private, no-store"}},
@@ -72,21 +66,45 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET /%63art?a=1", "Cookie: login=alice", "X-Original-URL: /public"), proxyFacts{"worker": "app-1", "service URL": "http://shop.example/cart?a=1"}},
 			{requesting("GET /cart"), refused("401")},
 		},
-		"oauth2-proxy": {
-			{requesting("GET /cart", "Accept: text/html"), proxyFacts{"Location": "/oauth2/start?rd=%2Fcart", "worker": ""}},
-			{requesting("GET /oauth2/start?rd=%2Fcart"), proxyFacts{"status": "200", "worker": "oauth2-proxy"}},
+	},
+	"recipes.md": {
+		"A single-page application with an API": {
+			{requesting("GET /orders/7"), proxyFacts{"status": "308", "Location": "https://shop.example/orders/7"}},
+			{requesting("GET " + shopURL + "/orders/7"), proxyFacts{"body": "<p>App", "Cache-Control": "no-cache", "worker": ""}},
+			{requesting("GET " + shopURL + "/sorry.html"), proxyFacts{"body": "<p>App"}},
 			{
-				requesting("GET /cart", "Cookie: login=alice", "X-Auth-Request-User: root", "X-Auth-Request-Email: root@example.org"),
+				requesting("GET "+shopURL+"/assets/app-1f3a.js", "Accept-Encoding: gzip"),
+				proxyFacts{"body": "start()", "Content-Encoding": "gzip", "Cache-Control": "max-age=31536000, immutable"},
+			},
+			{requesting("GET " + shopURL + "/assets/app-0000.js"), proxyFacts{"status": "404", "Cache-Control": "no-store"}},
+			{repeating(2, "worker", requesting("GET "+shopURL+"/api/orders")), proxyFacts{"values": "app-1 app-2"}},
+			{requesting("GET " + shopURL + "/api/missing"), proxyFacts{"status": "404", "body": "<p>Page", "Cache-Control": ""}},
+			{requesting("GET "+shopURL+"/api/document?type=application/json&length=2000", "Accept-Encoding: gzip"), proxyFacts{"Content-Encoding": "gzip"}},
+			{requesting("POST " + shopURL + "/manager/html"), refused("405")},
+		},
+		"An application with one worker": {
+			{requesting("GET " + shopURL + "/cart"), proxyFacts{"status": "200", "worker": "app-1"}},
+			{duringRestart(requesting("POST "+shopURL+"/cart"), "10.0.0.11:8080"), proxyFacts{"status": "200", "target": "POST /cart"}},
+			{afterStopping(requesting("GET "+shopURL+"/cart"), "10.0.0.11:8080"), proxyFacts{"status": "503", "body": "<h1>We will be back soon</h1>"}},
+		},
+		singleSignOnRecipe: { // TestCheckOAuth2Proxy runs it with the real service
+			{requesting("GET "+shopURL+"/cart", "Accept: text/html"), proxyFacts{"Location": shopURL + "/oauth2/start?rd=%2Fcart", "worker": ""}},
+			{requesting("GET " + shopURL + "/oauth2/start?rd=%2Fcart"), proxyFacts{"status": "200", "worker": "oauth2-proxy"}},
+			{
+				requesting("GET "+shopURL+"/cart", "Cookie: login=alice", "X-Auth-Request-User: root", "X-Auth-Request-Email: root@example.org"),
 				proxyFacts{"worker": "app-1", "worker X-Auth-Request-User": "alice", "worker X-Auth-Request-Email": ""},
 			},
-			{requesting("POST /cart", "X-Auth-Request-User: root"), refused("401")},
-			{requesting("POST http://other.example/cart"), refused("401")},
-			{requesting("POST /oauth2.jsp"), refused("401")},
-			{requesting("GET /oauth2/..;/cart"), refused("400")},
-			{requesting("GET /oauth2/cart", "Cookie: JSESSIONID=A.app-1"), proxyFacts{"worker": "oauth2-proxy"}},
-			{afterStopping(requesting("GET /oauth2/cart"), "127.0.0.1:4180"), refused("503")},
-			{requesting("GET /cart", "Cookie: login=alice"), refused("503")},
+			{requesting("GET "+shopURL+"/public", "X-Auth-Request-User: root"), proxyFacts{"worker": "app-1", "worker X-Auth-Request-User": ""}},
+			{requesting("POST "+shopURL+"/cart", "X-Auth-Request-User: root"), refused("401")},
+			{requesting("POST https://app.internal/cart"), refused("401")},
+			{requesting("POST " + shopURL + "/oauth2.jsp"), refused("401")},
+			{requesting("GET " + shopURL + "/oauth2/..;/cart"), refused("400")},
+			{requesting("GET "+shopURL+"/oauth2/cart", "Cookie: JSESSIONID=A.app-1"), proxyFacts{"worker": "oauth2-proxy"}},
+			{afterStopping(requesting("GET "+shopURL+"/oauth2/cart"), "127.0.0.1:4180"), refused("503")},
+			{requesting("GET "+shopURL+"/cart", "Cookie: login=alice"), refused("503")},
 		},
+		keycloakRecipe: nil, // TestCheckProductsSideBySide
+		giteaRecipe:    nil, // the same, and TestCheckGiteaRecipeClonesOverSSH
 	},
 }
 
@@ -122,6 +140,9 @@ func TestCheckRecipesAreSafeAsPrinted(t *testing.T) {
 		for heading, probes := range probesOf {
 			if recipes[heading] == "" {
 				t.Errorf("%s has no recipe %q: rename or remove its probes", page, heading)
+				continue
+			}
+			if probes == nil {
 				continue
 			}
 			runWithAndWithoutSite(t, heading, func(t *testing.T, site *nginxSite) {
