@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Drain is the response to POST /api/v1/workers/{route}/{drain|hold|release} and GET
@@ -35,6 +36,7 @@ type Drain struct {
 	// Impact lists the [applications](sites.md#naming-an-application) that the change would make
 	// unavailable. Only a dry run has it.
 	Impact []string `json:"impact,omitempty"`
+	TCP    bool     `json:"tcp,omitempty"` // the target is a [TCP](tcp.md) worker or application, so `in_flight` counts open connections
 	// Sessions is present if one of the applications has a
 	// [`session_timeout`](workers.md#draining-a-worker).
 	Sessions *DrainSessions `json:"sessions,omitempty"`
@@ -71,6 +73,41 @@ func (d Drain) ActiveClients(idle time.Duration) []DrainClient {
 // DrainedAfter is the default time without requests after which a draining worker is considered
 // drained, for applications without sessions.
 const DrainedAfter = time.Minute
+
+// tcpDrainedAfter replaces DrainedAfter for TCP workers, which have no sessions beyond their connections.
+const tcpDrainedAfter = 2 * time.Second
+
+// Traffic returns the plural noun for what the target receives.
+func (d Drain) Traffic() string {
+	if d.TCP {
+		return "connections"
+	}
+	return "requests"
+}
+
+// NewTraffic returns the phrase for what a drain withholds.
+func (d Drain) NewTraffic() string {
+	if d.TCP {
+		return "new connections"
+	}
+	return "new sessions"
+}
+
+// DescribeInFlight returns a phrase such as "2 requests in flight" or "1 open connection".
+func (d Drain) DescribeInFlight() string {
+	if d.TCP {
+		return textfmt.Plural(d.InFlight, "open connection", "open connections")
+	}
+	return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
+}
+
+// DescribeClient returns a phrase for one of d.Clients.
+func (d Drain) DescribeClient(c DrainClient) string {
+	if d.TCP && c.Streams > 0 {
+		return c.Address + ", " + textfmt.Plural(c.Streams, "open connection", "open connections")
+	}
+	return c.String()
+}
 
 // Over reports whether the drain is complete: no request is in flight, and none has been for at
 // least the given idle time. That is unknown while a replica is partitioned.

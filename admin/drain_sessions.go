@@ -60,6 +60,9 @@ func (d Drain) RequiredIdle() time.Duration {
 // DefaultIdle returns the RequiredIdle of a drain for which no operator has chosen one. It is the longest session
 // timeout, and at least DrainedAfter if an application has none.
 func (d Drain) DefaultIdle() time.Duration {
+	if d.TCP && len(d.Silent) == 0 { // a silent replica can have connections, and a partition takes time to detect
+		return tcpDrainedAfter
+	}
 	timeout, _ := d.sessionTimeout()
 	if d.Sessions == nil || len(d.Sessions.Untracked) > 0 {
 		return max(timeout, DrainedAfter)

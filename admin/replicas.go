@@ -108,3 +108,14 @@ func (r Replica) TrafficAddresses() []string {
 	}
 	return list
 }
+
+// ShownTrafficAddresses is like TrafficAddresses, but marks the TCP listeners as in tcp://10.0.0.11:1883.
+func (r Replica) ShownTrafficAddresses() []string {
+	list := r.TrafficAddresses()
+	for i, address := range r.Addresses.Traffic {
+		if r.Addresses.TCP[address] != "" {
+			list[i] = "tcp://" + list[i]
+		}
+	}
+	return list
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/eligibility"
 	"github.com/quorate/quorate/internal/base/outcome"
@@ -100,6 +101,20 @@ type Addresses struct {
 	Metrics string   `json:"metrics,omitempty"` // for the separate metrics listener
 	Cluster string   `json:"cluster,omitempty"` // for Raft and other calls between replicas
 	Gossip  string   `json:"gossip,omitempty"`  // for replica discovery
+
+	TCP map[string]string `json:"tcp,omitempty"` // the balancer of each address in `traffic` that [forwards TCP](tcp.md)
+}
+
+// AddTraffic adds a traffic listener. The balancer is "" unless it forwards TCP.
+func (a *Addresses) AddTraffic(address, balancer string) {
+	a.Traffic = append(a.Traffic, address)
+	if balancer == "" {
+		return
+	}
+	if a.TCP == nil {
+		a.TCP = map[string]string{}
+	}
+	a.TCP[address] = balancer
 }
 
 // Replica describes a cluster member, which can be the responding replica.
@@ -458,9 +473,15 @@ type Context struct {
 // worker can have thousands of aliases and as many contexts.
 const MostAliases = 100
 
+// HasHosts reports whether the context has aliases that mean something. That of a TCP worker does not.
+func (c *Context) HasHosts() bool { return len(c.Aliases) > 0 && !fsm.Path(c.Path).IsTCP() }
+
 // Hosts returns an abbreviated, human-readable list of the aliases.
 func (c *Context) Hosts() string {
 	const limit = 5
+	if fsm.Path(c.Path).IsTCP() {
+		return "-"
+	}
 	if len(c.Aliases)+c.More <= limit {
 		return strings.Join(c.Aliases, ",")
 	}

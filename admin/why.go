@@ -13,10 +13,11 @@ type Why struct {
 	Hold *Intent `json:"hold,omitempty"` // present if the application is drained or held on all workers
 
 	// The following fields break down the final step for the console.
-	NoContext   bool   `json:"-"` // no worker has an application for the path
-	Failover    string `json:"-"` // for example "session moved from app-1"
-	Problem     string `json:"-"` // the selected worker's problem, such as "is unreachable"
-	Consequence string `json:"-"` // effect of Problem, such as "503 unless it responds"
+	IsConnection bool   `json:"-"` // the subject is a connection to a TCP listener
+	NoContext    bool   `json:"-"` // no worker has an application for the path
+	Failover     string `json:"-"` // for example "session moved from app-1"
+	Problem      string `json:"-"` // the selected worker's problem, such as "is unreachable"
+	Consequence  string `json:"-"` // effect of Problem, such as "503 unless it responds"
 }
 
 // Step is one stage of a routing decision and its result. The first step, "at", gives the index and
@@ -26,7 +27,7 @@ type Step struct {
 	// step for each worker that has the application, and a `rule` step for each rule that applies. A
 	// `balancer` step explains the choice among several balancers. A `file` step shows which
 	// [static file](static-files.md) this replica would serve, or why it would serve none. A `setting`
-	// step appears if a setting rejects the request or drops part of it.
+	// step appears if a setting rejects the request or drops part of it, and a `listener` step for a connection.
 	Step   string `json:"step"`
 	Detail string `json:"detail"` // the explanation for people
 

@@ -19,11 +19,11 @@ type WhyRequest struct {
 	Headers []string `query:"header"` // further headers, each as `NAME: VALUE`; `Host` is not accepted
 	At      string   `query:"at"`     // an earlier point in time; local settings keep their current values
 
-	Method      string     `query:"method"`                   // the request method; the default is `GET`
-	Client      netip.Addr `query:"client"`                   // the client's address; the default is `127.0.0.1`
-	Scheme      string     `query:"scheme" enum:"http,https"` // the scheme of the request; the default is `https`
-	Port        int        `query:"port" min:"0" max:"65535"` // the listener's port; the default is that of the host or the scheme
-	Certificate bool       `query:"certificate"`              // the client presents a valid certificate
+	Method      string     `query:"method"`                       // the request method; the default is `GET`
+	Client      netip.Addr `query:"client"`                       // the client's address; the default is `127.0.0.1`
+	Scheme      string     `query:"scheme" enum:"http,https,tcp"` // the scheme of the request, or `tcp` for a [connection](tcp.md); the default is `https`
+	Port        int        `query:"port" min:"0" max:"65535"`     // the listener's port; the default is that of the host or the scheme
+	Certificate bool       `query:"certificate"`                  // the client presents a valid certificate
 
 	// URL is the whole URL, instead of Host and Path. It also supplies the default of Scheme.
 	URL string `query:"url"`
@@ -63,6 +63,13 @@ func (q *WhyRequest) validate() error {
 	return nil
 }
 
+// IsConnection reports whether q describes a connection to a TCP listener: by its scheme, or by the name of
+// its application instead of a URL.
+func (q *WhyRequest) IsConnection() bool {
+	namesApplication := q.Scheme == "" && q.Host == "" && fsm.Path(q.Path).IsTCP()
+	return q.Scheme == fsm.TypeTCP || namesApplication
+}
+
 // CheckHeader validates an element of WhyRequest.Headers.
 func CheckHeader(line string) error {
 	name, _, ok := strings.Cut(line, ":")
@@ -77,8 +84,8 @@ func CheckHeader(line string) error {
 }
 
 // SplitURL splits http://HOST/PATH, HOST/PATH or /PATH into its components. The path includes the
-// query and is not decoded, because escapes affect routing. The scheme is empty unless it is http
-// or https.
+// query and is not decoded, because escapes affect routing. The scheme is empty unless it is http,
+// https or tcp.
 func SplitURL(text string) (scheme, host, path string, ok bool) {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "#")
 	if strings.HasPrefix(text, "/") {
@@ -87,7 +94,7 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 	// The query can contain another URL.
 	if before, rest, found := strings.Cut(text, "://"); found && !strings.ContainsAny(before, "/?") {
 		text = rest
-		if before == "http" || before == "https" {
+		if before == "http" || before == "https" || before == fsm.TypeTCP {
 			scheme = before
 		}
 	}

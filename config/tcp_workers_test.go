@@ -52,3 +52,15 @@ func TestTeamConfiguresOnlyItsOwnTCPApplication(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesDoNotMatchThePortOfATCPListener(t *testing.T) {
+	c, err := Load(Source{Set: []string{"traffic.listeners[1].address=127.0.0.1:5432", "traffic.listeners[1].balancer=db"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for port, want := range map[int]int{8080: 0, 5432: 1} {
+		if got := c.Unmet([]Rule{{Ports: []int{port}, Action: "reject"}}); len(got) != want {
+			t.Errorf("port %d: got %q", port, got)
+		}
+	}
+}

@@ -192,13 +192,16 @@ func (c *Config) Unmet(rules []Rule) []string {
 func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 	asks, known := false, map[int]bool{}
 	for _, x := range c.Traffic.Listeners {
+		if x.IsTCP() {
+			continue
+		}
 		asks = asks || (x.TLS != nil && x.TLS.ClientAuth != "none")
 		_, port, _ := net.SplitHostPort(x.Address)
 		n, _ := strconv.Atoi(port)
 		known[x.RulesPort.Or(n)] = true
 	}
 	if len(known) == 0 {
-		return // a replica without traffic listeners is a witness, which applies no rules
+		return // a replica without HTTP listeners, such as a witness, applies no rules
 	}
 	for i, r := range rules {
 		path := indexPath("shared.rules", i)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/proxy/accesslog"
 )
 
 // A requestSet holds the requests that `quorate requests` can find.
@@ -128,6 +129,10 @@ func (l *runningList) search(q *requestlog.Query, res *requestlog.Result) {
 		path := bytesconv.UnsafeString(requestlog.AppendSafePath(safe, r.target, cap(safe))) // or a filter could probe a session ID
 		s := requestlog.Request{ID: x.req.id, Time: x.timing.start, Listener: x.l.label, Client: x.origin.Address, Method: x.req.method, Host: r.host, Path: path,
 			Duration: requestlog.Seconds(now.Sub(x.timing.start)), Waiting: waitNames[awaits], Context: r.context, Worker: r.worker, Stream: awaits == awaitsStream}
+		if x.l.tcp != nil {
+			s.Protocol = accesslog.ProtocolTCP
+			s.Balancer = x.l.tcp.Balancer
+		}
 		if !q.Matches(&s) {
 			continue
 		}

@@ -62,6 +62,25 @@ func TestTCPWorkerCanSpeakFirst(t *testing.T) {
 	}
 }
 
+func TestTCPConnectionIsNoLatencyOfItsWorker(t *testing.T) {
+	r := startTCP(t, nil)
+	r.addWorker("w1", greetAs("w1"))
+	c, _ := r.connect()
+	c.Close()
+	testenv.Eventually(t, "the connection has ended", func() bool { return r.Stats().InFlight == 0 })
+	r.stats.hour.Tick(time.Now().Add(time.Minute), time.Minute)
+	var requests uint32
+	for _, p := range r.stats.hour.Series("", "w1") {
+		requests += p.Requests
+		if p.P99 != 0 {
+			t.Errorf("got %+v", p)
+		}
+	}
+	if requests != 1 {
+		t.Errorf("the worker has counted %d connections", requests)
+	}
+}
+
 func TestTCPForwardsAHalfCloseInEachDirection(t *testing.T) {
 	data := make([]byte, 3<<20)
 	rand.Read(data)

@@ -165,6 +165,8 @@ type Addresses struct {
 	Metrics string   `json:"metrics,omitempty"`
 	Cluster string   `json:"cluster"`
 	Gossip  string   `json:"gossip"`
+
+	TCP map[string]string `json:"tcp,omitempty"` // the balancers of the TCP listeners, by their address in Traffic
 }
 
 // InFlight is the number of in-flight requests on one replica for one context of one worker.

@@ -276,6 +276,9 @@ func (a *actionDialog) Progress() drainProgress {
 	switch {
 	case len(a.Now.Partitioned) > 0:
 		p.Left = "unknown until all replicas respond"
+	case a.Now.InFlight > 0 && a.Now.TCP:
+		p.Idle = "0s"
+		p.Left = p.Quiet + " after the last connection closes"
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
 	case idle < quiet:

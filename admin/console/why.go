@@ -223,6 +223,6 @@ func (q *request) Schemes() []string { return []string{"http", "https"} }
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{
-	"setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "balancer": "Balancer", "session": "Session", "cookie": "Cookie", "tls": "Worker TLS", "route": "Session route", "domain": "Failover domain",
+	"listener": "Listener", "setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "balancer": "Balancer", "session": "Session", "cookie": "Cookie", "tls": "Worker TLS", "route": "Session route", "domain": "Failover domain",
 	"zone": "Zone", "choose": "Worker selection", "hold": "Maintenance", "limit": "Concurrency limit", "wait": "Wait for a worker", "reach": "Reachability at that time", "dates": "Dates",
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -103,6 +104,10 @@ func nextStep(w *admin.Worker) string {
 	}
 	if len(w.Unasked) > 0 {
 		return "Check the network to " + strings.Join(w.Unasked, ", ") + " before you stop or remove the worker, which may still be in use."
+	}
+	isOutOfService := w.Status == "draining" || w.Status == "held"
+	if w.Type == fsm.TypeTCP && isOutOfService {
+		return "You can stop the worker once its connections have closed. Release it to return it to service."
 	}
 	return nextSteps[w.Status]
 }

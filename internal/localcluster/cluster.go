@@ -37,6 +37,7 @@ type Config struct {
 
 	UsualPorts bool          // number the ports upward from 8080, 6666 and 7303 (the demo has 7302), if those are free
 	HTTP2      bool          // also accept cleartext HTTP/2 from clients
+	TCP        []string      // balancers for which each replica has a TCP listener
 	LogFormat  string        // default json
 	Drain      time.Duration // replica.drain_timeout; default 20 s
 }
@@ -105,6 +106,14 @@ func (c *Cluster) newReplica(name string) (*Replica, error) {
 			return nil, err
 		}
 	}
+	r.TCP = map[string]string{}
+	for _, balancer := range c.TCP {
+		address, err := FreeAddress(0)
+		if err != nil {
+			return nil, err
+		}
+		r.TCP[balancer] = address
+	}
 	if c.Network != nil {
 		if err := c.Network.addGate(r); err != nil {
 			return nil, err
@@ -120,6 +129,9 @@ func (c *Cluster) Configure(r *Replica, section string) error {
 	traffic := strconv.Quote(r.Traffic)
 	if c.HTTP2 {
 		traffic = "{address: " + traffic + ", protocols: [http/1.1, h2]}"
+	}
+	for _, balancer := range c.TCP {
+		traffic += fmt.Sprintf(", {address: %q, balancer: %s}", r.TCP[balancer], balancer)
 	}
 	text := fmt.Sprintf(`replica:
   name: %s

@@ -23,6 +23,8 @@ type Replica struct {
 	Name, Dir, File, Log, AccessLog       string // Dir is the data directory, and File the configuration file
 	Traffic, MCMP, Admin, Cluster, Gossip string // listen addresses
 
+	TCP map[string]string // the addresses of the TCP listeners, by balancer
+
 	// Command, if set, can modify the command before each start.
 	Command func(*exec.Cmd)
 

@@ -76,6 +76,10 @@ func (n *Node) statusAndReason(now int64) (status, why string) {
 	switch {
 	case n.removed:
 		return StatusRemoved, fmt.Sprintf("removed %s ago", formatElapsed(rec.Removed, now))
+	case rec.Hold.Mode == fsm.HoldAll && n.isTCP:
+		return StatusHeld, describeHold(&rec.Hold, now) + ": no new connections"
+	case rec.Hold.Mode == fsm.HoldDrain && n.isTCP:
+		return StatusDraining, describeHold(&rec.Hold, now) + ": no new connections"
 	case rec.Hold.Mode == fsm.HoldAll:
 		return StatusHeld, describeHold(&rec.Hold, now) + ": no requests"
 	case rec.Hold.Mode == fsm.HoldDrain:
@@ -111,6 +115,9 @@ func (n *Node) reachableStatusAndReason() (status, why string) {
 		return StatusStandby, "weight 0%: new sessions only if no other worker is available"
 	} else if w != fsm.DefaultWeight {
 		return StatusUp, fmt.Sprintf("accepts new sessions with a weight of %d%%", w)
+	}
+	if n.isTCP {
+		return StatusUp, "accepts new connections"
 	}
 	return StatusUp, "accepts new sessions"
 }
@@ -153,6 +160,9 @@ func describeHold(h *fsm.Hold, now int64) string {
 func (n *Node) withRequestsLeft(status, reason string) string {
 	if status != StatusHeld && status != StatusDraining {
 		return reason
+	}
+	if n.isTCP {
+		return reason + "; " + textfmt.Plural(int(n.InFlight()), "open connection", "open connections")
 	}
 	return reason + "; " + textfmt.Plural(int(n.InFlight()), "request", "requests") + " in flight"
 }

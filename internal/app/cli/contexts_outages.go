@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -45,7 +46,7 @@ func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
 		return row
 	}
 	for i, o := range list.Outages {
-		rowFor(o.Context, o.Balancer, admin.Context{Aliases: o.Aliases, More: o.More}).Outage = &list.Outages[i]
+		rowFor(o.Context, o.Balancer, admin.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}).Outage = &list.Outages[i]
 	}
 	for i, s := range list.Shortages {
 		rowFor(s.Context, s.Balancer, admin.Context{Aliases: s.Hosts}).Shortage = &list.Shortages[i]
@@ -87,7 +88,11 @@ func (g *globals) printRemainingOutages(ctx context.Context, worker string) {
 		}
 	}
 	if paths = slices.Compact(paths); len(paths) > 0 {
-		fmt.Fprintf(g.stdout, "Clients of %s receive 503 until a worker returns.\nIf none will: %s\n", textfmt.Some(paths, 5), textfmt.Command("quorate", "contexts", "forget").Operands(paths[0]))
+		effect := "receive 503"
+		if fsm.Path(paths[0]).IsTCP() {
+			effect = "are refused"
+		}
+		fmt.Fprintf(g.stdout, "Clients of %s %s until a worker returns.\nIf none will: %s\n", textfmt.Some(paths, 5), effect, textfmt.Command("quorate", "contexts", "forget").Operands(paths[0]))
 	}
 }
 

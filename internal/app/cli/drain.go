@@ -46,8 +46,8 @@ worker restarts. --zone also warns if the quorum depends on the zone's replicas.
 
 By default, --idle is the longest session timeout of the applications. That is
 session_timeout in shared.applications, or 30m for one that has shown sessions.
-Without sessions, it is 1m. --idle is stored with the drain: repeat the command
-with another value to change it, also for commands that are already waiting.
+Without sessions, it is 1m, and for TCP 2s. --idle is stored with the drain:
+repeat the command with another value to change it, also for waiting commands.
 
 Warning: sessions that pause for longer than --idle are lost when you stop the
 worker, unless the application replicates them.`,
@@ -128,10 +128,10 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 			d.g.printWarning(d.describeRemainingHold(hold))
 		}
 		if hold != nil && d.noWait {
-			return d.printResult(raw, "%s stays held, %s in flight.", d, textfmt.Plural(now.InFlight, "request", "requests"))
+			return d.printResult(raw, "%s stays held, %s.", d, now.DescribeInFlight())
 		}
 		if d.noWait {
-			return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
+			return d.printResult(raw, "%s is draining%s, %s%s.", d, ifConfirmed(now, ": no "+now.NewTraffic()), now.DescribeInFlight(), sessionSuffix(now))
 		}
 		if started == nil {
 			d.printSessionWarning(now)
@@ -272,13 +272,16 @@ func (d *startedDrain) finish(ctx context.Context) (err error) {
 	raw, now := d.raw, d.now
 	took := textfmt.Duration(time.Since(d.began))
 	if raw == nil {
-		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
+		return d.printResult(nil, "%s unregistered after %s and receives no %s.", d, took, now.Traffic())
 	}
 	if d.then == "hold" {
 		if raw, _, err = d.send(ctx, d.g, holdIntent); err != nil {
 			return err
 		}
 		return d.printResult(raw, "%s drained after %s and is now held%s.", d, took, sessionSuffix(now))
+	}
+	if now.TCP {
+		return d.printResult(raw, "%s drained after %s: no open connections.", d, took)
 	}
 	idle, _ := d.limits(now)
 	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight%s.", d, took, textfmt.Duration(idle), sessionSuffix(now))
@@ -371,7 +374,7 @@ func describeClients(now admin.Drain, idle time.Duration) (line string) {
 		if i == 0 {
 			line = "\nStill used by:"
 		}
-		line += "\n  " + c.String()
+		line += "\n  " + now.DescribeClient(c)
 	}
 	return line
 }
@@ -381,9 +384,9 @@ func (d *drainer) describeProgress(now admin.Drain, err error) string {
 	case err != nil:
 		return err.Error()
 	case len(now.Partitioned) > 0:
-		return strings.Join(now.Partitioned, ", ") + " may be partitioned and still send requests"
+		return strings.Join(now.Partitioned, ", ") + " may be partitioned and still send " + now.Traffic()
 	case now.InFlight > 0:
-		return textfmt.Plural(now.InFlight, "request", "requests") + " in flight" + sessionSuffix(now)
+		return now.DescribeInFlight() + sessionSuffix(now)
 	}
 	idle, _ := d.limits(now)
 	return fmt.Sprintf("idle for %s of %s%s", textfmt.Duration(time.Duration(now.Idle*float64(time.Second))), textfmt.Duration(idle), sessionSuffix(now))
@@ -394,9 +397,11 @@ func workerStopAdvice(now admin.Drain) string {
 	idle := time.Duration(now.Idle * float64(time.Second))
 	switch {
 	case len(now.Unconfirmed) > 0:
-		return "Do not stop the worker yet: " + strings.Join(now.Unconfirmed, ", ") + " may still send requests to it."
+		return "Do not stop the worker yet: " + strings.Join(now.Unconfirmed, ", ") + " may still send " + now.Traffic() + " to it."
 	case now.InFlight > 0:
-		return "Do not stop the worker yet: " + textfmt.Plural(now.InFlight, "request", "requests") + " in flight."
+		return "Do not stop the worker yet: " + now.DescribeInFlight() + "."
+	case now.Hold.Mode == "hold" && now.TCP:
+		return "No connections are open: the worker can be stopped now."
 	case now.Hold.Mode == "hold":
 		return "No requests are in flight: the worker can be stopped now."
 	case now.Over(now.RequiredIdle()):

@@ -245,8 +245,11 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	if err != nil {
 		return
 	}
+	if preview.TCP {
+		more = "" // open connections stay
+	}
 	for _, path := range preview.Unserved {
-		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: new sessions will fail%s\n", path, more)
+		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: %s will fail%s\n", path, preview.NewTraffic(), more)
 	}
 }
 
@@ -308,6 +311,16 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 	}
 }
 
+func describeHoldEffect(now admin.Drain) string {
+	switch {
+	case now.Route != "":
+		return "it receives no new " + now.Traffic()
+	case now.TCP:
+		return "new connections are reset"
+	}
+	return "clients receive 503"
+}
+
 func holdCommand(g *globals) *cobra.Command {
 	var i holdTarget
 	c := &cobra.Command{
@@ -334,12 +347,8 @@ replicates them. Use "quorate drain" to let them finish.`,
 					return err
 				}
 				i.warnIfLastWorker(ctx, g, ", as will the existing sessions on "+i.worker)
-				what := ": it receives no new requests"
-				if i.worker == "" {
-					what = ": clients receive 503"
-				}
-				return g.printResult(raw, "%s held%s, %s in flight.%s\nTo release: %s", &i, ifConfirmed(now, what),
-					textfmt.Plural(now.InFlight, "request", "requests"), describeNames(now), i.releaseCommandLine())
+				return g.printResult(raw, "%s held%s, %s.%s\nTo release: %s", &i, ifConfirmed(now, ": "+describeHoldEffect(now)),
+					now.DescribeInFlight(), describeNames(now), i.releaseCommandLine())
 			})
 		},
 	}

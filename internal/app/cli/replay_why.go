@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/spf13/cobra"
 )
@@ -30,12 +31,16 @@ differ from the actual one.`,
 			if err != nil {
 				return err
 			}
+			settings := localconfig.RequestSettings(conf)
+			if err := history.CheckListener(&q, settings); err != nil {
+				return usageError{err}
+			}
 			past, err := r.openPast(q.At)
 			if err != nil {
 				return err
 			}
 			q.Disclosure = fsm.OrdinaryValues // the caller can read the files
-			why := past.Explain(q, localconfig.RequestSettings(conf))
+			why := past.Explain(q, settings)
 			if r.output == "json" {
 				return r.printJSON(why)
 			}

@@ -195,7 +195,7 @@ func (g *globals) printRequests(t *textfmt.Table, list []requestlog.Request) {
 	}
 	today := time.Now().In(g.timeZone()).Format(time.DateOnly + " ")
 	for _, r := range list {
-		line := strings.Join(textfmt.NonEmpty(textfmt.Dash(r.Method), r.Host+r.Path), " ")
+		line := textfmt.Dash(r.Title())
 		if cause := r.Cause(); cause != "" {
 			line += " (" + cause + ")"
 		}

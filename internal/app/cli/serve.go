@@ -98,7 +98,8 @@ func readyText(conf *config.Config, a admin.Addresses, workers int) string {
 	var w strings.Builder
 	data, _ := filepath.Abs(conf.Replica.DataDir)
 	fmt.Fprintf(&w, "quorate %s: replica %s, data in %s\n\n", version, conf.Replica.Name, data)
-	for _, row := range [][2]string{{"traffic", strings.Join(a.Traffic, " ")}, {"mcmp", strings.Join(a.MCMP, " ")}, {"admin", a.Admin}, {"metrics", a.Metrics},
+	traffic := admin.Replica{Addresses: admin.Addresses{Traffic: a.Traffic, TCP: a.TCP}}.ShownTrafficAddresses()
+	for _, row := range [][2]string{{"traffic", strings.Join(traffic, " ")}, {"mcmp", strings.Join(a.MCMP, " ")}, {"admin", a.Admin}, {"metrics", a.Metrics},
 		{"cluster", a.Cluster}, {"gossip", a.Gossip}, {"console", server.ConsoleURL(conf, a.Admin)}} {
 		if row[1] != "" {
 			fmt.Fprintf(&w, "  %-8s %s\n", row[0], row[1])

@@ -255,7 +255,7 @@ func printReplicas(w io.Writer, s *admin.Status) {
 			state = "differs"
 		}
 		t.Add(zones.insert(r.ShownZone(), name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state,
-			textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.TrafficAddresses(), " ")))...)
+			textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.ShownTrafficAddresses(), " ")))...)
 	}
 	t.Print(w)
 	fmt.Fprintln(w, "* replica queried")

@@ -46,7 +46,7 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 			}
 			fmt.Fprintf(w, "result   %s\n", s.Detail)
 		default:
-			fmt.Fprintf(w, "%-7s  %s\n", s.Step, textfmt.Fold(w, s.Detail, strings.Repeat(" ", 9)))
+			fmt.Fprintf(w, "%-8s %s\n", s.Step, textfmt.Fold(w, s.Detail, strings.Repeat(" ", 9)))
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (f *requestFlags) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&f.at, "at", "", "use the state at `TIME`: "+history.MomentHelp)
 	c.Flags().StringVar(&f.method, "method", "GET", "request `METHOD`")
 	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "client IP `ADDRESS`")
-	c.Flags().StringVar(&f.scheme, "scheme", "", "http or https (default: from the URL, otherwise https)")
+	c.Flags().StringVar(&f.scheme, "scheme", "", "http, https or tcp (default: from the URL, otherwise https)")
 	c.Flags().Uint16Var(&f.port, "port", 0, "listener `PORT` (default: from the URL)")
 	c.Flags().BoolVar(&f.certificate, "certificate", false, "assume a valid client certificate")
 }
@@ -105,8 +105,8 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 			return q, usageError{fmt.Errorf("--header %q: %w", line, err)}
 		}
 	}
-	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
-		return q, usageError{fmt.Errorf("--scheme %q: must be http or https", f.scheme)}
+	if !slices.Contains([]string{"", "http", "https", fsm.TypeTCP}, q.Scheme) {
+		return q, usageError{fmt.Errorf("--scheme %q: must be http, https or tcp", f.scheme)}
 	}
 	if len(args) == 0 {
 		if !c.Flags().Changed("host") && !c.Flags().Changed("path") {
@@ -184,7 +184,7 @@ func whyCommand(g *globals) *cobra.Command {
 		GroupID: groupInspect,
 		Long: `With a URL, simulates the request on a replica, without contacting a worker or
 changing a counter. If a setting rejects the request or drops one of its
-headers, the output names that setting.
+headers, the output names that setting. tcp://HOST:PORT explains a connection.
 
 With a request ID, finds that request on any replica, and shows its attempts,
 its routing and the events around it. This requires the drain role.`,
@@ -221,6 +221,9 @@ its routing and the events around it. This requires the drain role.`,
 				return g.printRaw(raw)
 			}
 			printWhy(g.stdout, &why, g.timeZone())
+			if q.IsConnection() && why.Status != nil && *why.Status == http.StatusForbidden && !cmd.Flags().Changed("client") {
+				fmt.Fprintln(g.stderr, "To ask for another client, add --client ADDRESS")
+			}
 			isForFile := slices.ContainsFunc(why.Steps, func(s admin.Step) bool { return s.Step == "file" })
 			if why.Status != nil && *why.Status == http.StatusNotFound && !isForFile {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")

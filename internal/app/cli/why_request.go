@@ -40,7 +40,7 @@ func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Loc
 	line := func(label, format string, args ...any) {
 		fmt.Fprintf(w, "%-7s  %s\n", label, textfmt.Fold(w, textfmt.Plain(fmt.Sprintf(format, args...)), strings.Repeat(" ", 9)))
 	}
-	line("request", "%s %s", textfmt.Dash(r.Method), r.Host+r.Path)
+	line("request", "%s", textfmt.Dash(r.Title()))
 	line("from", "%s to %s (%s) at %s", r.Client, r.Replica, r.Listener, r.Time.In(zone).Format(time.DateTime+".000 MST"))
 	for _, a := range r.Attempts {
 		times := "started at +" + a.Start.String()

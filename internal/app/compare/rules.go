@@ -37,6 +37,9 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 	port := 0
 	// If no listener has the port, assume a port mapping to the first listener for the scheme.
 	for i, l := range cfg.Traffic.Listeners {
+		if l.IsTCP() {
+			continue
+		}
 		if _, p, _ := net.SplitHostPort(l.Address); p == o.New.Port || (port == 0 && (l.TLS != nil) == (o.New.Scheme == "https")) {
 			port = settings.Listeners[i].RulesPort
 		}

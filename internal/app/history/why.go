@@ -48,11 +48,13 @@ func (p *Past) Explain(q admin.WhyRequest, settings *proxy.Config) admin.Why {
 func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
+	if q.IsConnection() {
+		explainConnection(&why, t, now, &q, settings, correct)
+		return why
+	}
 	target, headers := requestOf(&q)
 	facts := route.Request{Method: cmp.Or(q.Method, http.MethodGet), HTTPS: q.Scheme != "http", Port: PortOf(&q), Certificate: q.Certificate}
-	if facts.Client = q.Client; !facts.Client.IsValid() {
-		facts.Client = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	}
+	facts.Client = clientOf(&q)
 	in := settings.Inspect(t, facts, q.Host, target, headers)
 	for _, r := range in.Restrictions {
 		why.Steps = append(why.Steps, admin.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
@@ -85,18 +87,28 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if c := x.Decision.Context; c != nil && c.Application().Concurrency.IsLimited() {
 		why.Steps = append(why.Steps, admin.Step{Step: "limit", Why: overload.NameOf(c.Application()), Detail: overload.Describe(&c.Application().Concurrency, x.Decision.HasSession())})
 	}
-	for _, c := range x.Candidates(now.UnixMilli()) {
-		c.Why = c.Reason
-		correct(&c)
-		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Status: c.Status, Why: c.Why,
-			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
-	}
+	addDecision(&why, &x, now, correct)
 	answer := x.Outcome
 	if wait := settings.ExplainWait(t, facts, &x.Decision); wait != "" {
 		why.Steps = append(why.Steps, admin.Step{Step: "wait", Detail: wait})
 		if n := x.Decision.Node; n == nil || !n.Suspect() {
 			answer += ", unless a worker returns in time"
 		}
+	}
+	if why.Problem != "" {
+		answer += ", but it " + why.Problem + ": " + why.Consequence
+	}
+	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer + in.AuthClause})
+	return why
+}
+
+// addDecision adds a step for each candidate, and sets the fields of why that describe the decision.
+func addDecision(why *admin.Why, x *route.Explanation, now time.Time, correct func(*route.Candidate)) {
+	for _, c := range x.Candidates(now.UnixMilli()) {
+		c.Why = c.Reason
+		correct(&c)
+		why.Steps = append(why.Steps, admin.Step{Step: "worker", Worker: c.Route, Status: c.Status, Why: c.Why,
+			Detail: fmt.Sprintf("%s %s: %s", c.Route, c.Status, c.Why)})
 	}
 	why.Context = x.Decision.Path
 	why.NoContext = x.Decision.Why == route.NoContext
@@ -116,11 +128,10 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if n := x.Decision.Node; n != nil {
 		why.Worker, why.Failover = n.Route, x.Decision.Failover()
 	}
-	if why.Problem != "" {
-		answer += ", but it " + why.Problem + ": " + why.Consequence
-	}
-	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer + in.AuthClause})
-	return why
+}
+
+func clientOf(q *admin.WhyRequest) netip.Addr {
+	return cmp.Or(q.Client, netip.AddrFrom4([4]byte{127, 0, 0, 1}))
 }
 
 // requestOf returns the request target of q, and all header lines except Host.

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // addStaticWorker registers or updates the static worker described by item, an element of
@@ -96,10 +98,26 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests. To replace it, stop and remove that worker", n.Route, at)}
 		}
 	}
+	if w.IsTCP() {
+		return checkNotListener(w, o.replica.Members())
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if err := o.proxy.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
 		return &admin.Refused{Detail: err.Error()}
+	}
+	return nil
+}
+
+// checkNotListener returns an error if w has the address of a replica's TCP listener for its own balancer. No probe
+// can detect that, because it must send nothing.
+func checkNotListener(w config.Worker, members []raftnode.Member) error {
+	for _, m := range members {
+		replica := admin.Replica{Addresses: admin.Addresses(m.Report.Addresses)}
+		at := slices.Index(replica.ShownTrafficAddresses(), w.URL)
+		if at >= 0 && replica.Addresses.TCP[replica.Addresses.Traffic[at]] == w.Balancer {
+			return &admin.Refused{Detail: fmt.Sprintf("%s is the listener of %s for this balancer, so connections would loop: use the address of the server itself", w.URL, m.Name)}
+		}
 	}
 	return nil
 }

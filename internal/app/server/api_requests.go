@@ -171,6 +171,9 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if a, err := netip.ParseAddrPort(r.Listener); err == nil {
 		q.Port = int(a.Port())
 	}
+	if r.IsConnection() {
+		q = s.questionForConnection(r, q.Client)
+	}
 	if b := p.Table.State().Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
 		app := p.Table.State().Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name)
 		registered := "JSESSIONID"
@@ -201,9 +204,18 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	site := p.Table.State().SiteAt(r.Host, fsm.Path(r.Path))
 	isNamedBySite := site != nil && site.Path == r.Context && why.Context != ""
 	hasOtherContext := why.Context != r.Context && r.Context != "" && !isNamedBySite
-	if hasOtherContext || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.Table.State().Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
+	hasConditions := !r.IsConnection() && slices.ContainsFunc(p.Table.State().Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 })
+	if hasOtherContext || (why.Worker == "") != (r.Worker == "") || hasConditions {
 		report.Notes = append(report.Notes, "The routing steps can differ from what happened: records have no headers, cookies or query, and the history has reachability only to the second")
 	}
+}
+
+// questionForConnection names the listener of a connection, or its application if the listener has changed since.
+func (s *Server) questionForConnection(r *requestlog.Request, client netip.Addr) admin.WhyRequest {
+	if s.addresses.TCP[r.Listener] == r.Balancer {
+		return admin.WhyRequest{Scheme: fsm.TypeTCP, Host: r.Listener, Client: client}
+	}
+	return admin.WhyRequest{Path: string(fsm.TCPPath(r.Balancer)), Client: client}
 }
 
 // explainTimeout names the setting that made a request time out, or returns "" if none did. The table is
@@ -211,7 +223,7 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 func explainTimeout(r *requestlog.Request, q admin.WhyRequest, t *route.Table, settings *proxy.Config) string {
 	worker := t.Record(fsm.JVMRoute(r.Worker))
 	path, refusal := route.ParsePath(r.Path, settings.Path)
-	if r.Error == "" || worker == nil || refusal != route.None {
+	if r.Error == "" || r.IsConnection() || worker == nil || refusal != route.None {
 		return ""
 	}
 	facts := route.NewFacts(r.Host, path, nil)

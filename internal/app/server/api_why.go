@@ -42,7 +42,12 @@ func (s *Server) ownRoutingAt(moment string, instant time.Time) (*historicalRout
 // handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
 func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
-	q.Port = s.listenerPort(&q)
+	if err := history.CheckListener(&q, settings); err != nil {
+		return admin.Why{}, err
+	}
+	if !q.IsConnection() {
+		q.Port = s.listenerPort(&q)
+	}
 	if q.At == "" {
 		why := history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.view().UpdateCandidate)
 		s.addOverload(&why)
@@ -60,11 +65,14 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	return why, nil
 }
 
-// listenerPort returns the listener port on which a request arrives. If no listener has the
+// listenerPort returns the port of the HTTP listener on which a request arrives. If no listener has the
 // requested port, it assumes a port mapping to the first listener for the request's scheme.
 func (s *Server) listenerPort(q *admin.WhyRequest) int {
 	asked, fits := history.PortOf(q), 0
 	for i, address := range s.addresses.Traffic {
+		if s.cfg.Traffic.Listeners[i].IsTCP() {
+			continue
+		}
 		a, err := netip.ParseAddrPort(address)
 		port := int(a.Port())
 		if port == asked {

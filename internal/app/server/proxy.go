@@ -92,7 +92,7 @@ func (s *Server) openTraffic() error {
 		pl.Kept = socket.Kept
 		pc.Listeners = append(pc.Listeners, pl)
 		s.floating.traffic = append(s.floating.traffic, pl.Listener)
-		s.addresses.Traffic = append(s.addresses.Traffic, pl.Listener.Addr().String())
+		s.addresses.AddTraffic(pl.Listener.Addr().String(), l.Balancer)
 	}
 	if err := sockets.Unused(); err != nil {
 		return localconfig.Error{Err: err}

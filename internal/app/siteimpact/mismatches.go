@@ -62,7 +62,7 @@ func mismatchesAmong(t *route.Table, includes func(*fsm.Node) bool) (list []Mism
 	}
 	byBalancer := map[string][]*fsm.Node{}
 	for _, n := range s.Nodes() {
-		if name := n.Config.Balancer; n.Removed == 0 && len(s.SitesOf(name)) > 0 && includes(n) {
+		if name := n.Config.Balancer; n.Removed == 0 && s.ServesSites(n) && includes(n) {
 			byBalancer[name] = append(byBalancer[name], n)
 		}
 	}

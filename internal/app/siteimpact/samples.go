@@ -41,6 +41,9 @@ func ownAddresses(s *fsm.State) iter.Seq[address] {
 			}
 		}
 		for _, n := range s.Nodes() {
+			if n.Config.IsTCP() {
+				continue
+			}
 			for _, v := range n.VHosts {
 				hosts := namesOf(s, n, v.Aliases)
 				if len(hosts) == 0 {

@@ -34,8 +34,9 @@ func balancerWarnings(before, after *fsm.State) (list []string) {
 			removed = append(removed, site.Hosts[0]+site.Path+" ("+site.Balancer+")")
 		}
 	}
+	hasWorker := appid.HTTPBalancers(after)
 	for _, site := range after.Settings().Sites {
-		if len(before.SitesOf(site.Balancer)) == 0 && after.Balancer(site.Balancer) == nil {
+		if len(before.SitesOf(site.Balancer)) == 0 && !hasWorker[site.Balancer] {
 			vacant = append(vacant, site.Hosts[0]+site.Path+" ("+site.Balancer+")")
 		}
 	}

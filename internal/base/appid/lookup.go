@@ -127,3 +127,14 @@ func SitesAt(s *fsm.State, path fsm.Path) (list []ID) {
 	slices.SortFunc(list, ID.Compare)
 	return slices.Compact(list)
 }
+
+// HTTPBalancers returns the balancers that have a worker for requests. TCP workers do not count.
+func HTTPBalancers(s *fsm.State) map[string]bool {
+	balancers := map[string]bool{}
+	for _, n := range s.Nodes() {
+		if !n.Config.IsTCP() {
+			balancers[n.Config.Balancer] = true
+		}
+	}
+	return balancers
+}

@@ -63,7 +63,7 @@ func Find(id appid.ID, failures []requestlog.Request) *Source {
 	}
 	s := &Source{Finding: fmt.Sprintf("Of the last %d such requests, %s.", len(failures), strings.Join(shares, ", and "))}
 	switch kind := failures[0].Kind; {
-	case !kind.BlamesWorker(), kind == outcome.Hung:
+	case !kind.BlamesWorker(), kind == outcome.Hung, id.Path.IsTCP(): // rules do not apply to connections
 	case ofPath != nil:
 		s.Rule = ruleFor(ofPath, path.matcher())
 	default:

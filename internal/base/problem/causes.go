@@ -21,6 +21,7 @@ const (
 	CauseExpired     = "expired"
 	CauseOnlySite    = "only_site"
 	CauseHostClaimed = "host_claimed"
+	CauseInDemand    = "in_demand"
 )
 
 const (
@@ -61,6 +62,8 @@ var causes = []struct {
 
 	{HostUnregistered, CauseOnlySite, onClients, "Start a worker with that alias. If the site is retired, add a `reject` or `redirect` rule for the host.",
 		"If the running workers are meant to serve the name, run `quorate hosts forget HOST`."},
+
+	{TCPWorkersMissing, CauseInDemand, onClients, "Clients are trying to connect. Start or add a TCP worker in that balancer, or correct `balancer` of the listener.", holdIfPlanned},
 
 	{CertificateExpires, CauseExpired, onClients, "Replace the file with a chain in which no certificate has expired. The replica reloads it within two seconds. If the file is no longer needed, delete it from the configuration and run `quorate reload`.", ""},
 	{ACMENoCertificate, CauseExpired, onClients, "Correct what keeps the certificate from being renewed.", "Then run `quorate certificates renew HOST`. If the host is retired, delete it from `shared.acme.hosts` with `quorate config apply`."},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -43,6 +44,8 @@ func (r *Request) Cause() string {
 func (r *Request) Outcome() string {
 	var text string
 	switch {
+	case r.IsConnection():
+		return strings.Join(textfmt.NonEmpty(r.connectionOutcome(), r.Cause()), ": ")
 	case r.Waiting != "":
 		return fmt.Sprintf("in flight for %s, waiting for: %s", r.Duration, r.Awaited())
 	case r.Status == 499:
@@ -56,6 +59,18 @@ func (r *Request) Outcome() string {
 		text += ", then closed by " + r.ClosedBy
 	}
 	return strings.Join(textfmt.NonEmpty(text, r.Cause()), ": ")
+}
+
+func (r *Request) connectionOutcome() string {
+	switch {
+	case r.Waiting != "":
+		return fmt.Sprintf("open for %s, waiting for: %s", r.Duration, r.Awaited())
+	case r.Status != 200:
+		return fmt.Sprintf("not forwarded (logged as %d)", r.Status)
+	case r.ClosedBy != "":
+		return fmt.Sprintf("forwarded to %s, and closed by %s after %s", r.Worker, r.ClosedBy, r.Duration)
+	}
+	return fmt.Sprintf("forwarded to %s, and closed after %s", r.Worker, r.Duration)
 }
 
 // isFromWorker reports whether the client received a worker's status code.
@@ -95,4 +110,23 @@ func (res *Result) Notes(zone *time.Location) (notes []string) {
 		notes = append(notes, "The figures are estimates, partly from a sample of 1 in "+strconv.Itoa(sampleEvery)+" requests")
 	}
 	return notes
+}
+
+// IsConnection reports whether r is a connection to a TCP listener, which has no method, host or path.
+func (r *Request) IsConnection() bool { return r.Protocol == "TCP" }
+
+// Title returns the method, the host and the path, or the listener of a connection. It is "" if nothing is known.
+func (r *Request) Title() string {
+	if r.IsConnection() {
+		return "TCP " + r.Listener
+	}
+	return strings.Join(textfmt.NonEmpty(r.Method, r.Host+r.Path), " ")
+}
+
+// rankedPath returns the path by which r is ranked and searched. For a connection, that is the name of its application.
+func (r *Request) rankedPath() string {
+	if r.IsConnection() {
+		return string(fsm.TCPPath(r.Balancer))
+	}
+	return r.Path
 }

@@ -208,7 +208,7 @@ func (q *Query) Matches(r *Request) bool {
 		q.onlyJudged && r.IsExcused(),
 		q.application.Path != "" && !q.selectsApplicationOf(r),
 		q.worker != "" && r.Worker != q.worker && !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Worker == q.worker }),
-		!strings.HasPrefix(r.Path, q.path) && (q.encodedPath == "" || !strings.HasPrefix(r.Path, q.encodedPath)),
+		q.path != "" && !strings.HasPrefix(r.rankedPath(), q.path) && (q.encodedPath == "" || !strings.HasPrefix(r.Path, q.encodedPath)),
 		q.slower > 0 && (time.Duration(r.Duration) < q.slower || r.Stream),
 		end.Before(q.Since), !q.until.IsZero() && r.Time.After(q.until),
 		!q.cursor.IsZero() && (end.After(q.cursor) || !end.After(q.after)):

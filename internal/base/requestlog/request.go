@@ -19,7 +19,7 @@ type Request struct {
 	Time     time.Time `json:"time"`               // when the request headers were complete
 	Replica  string    `json:"replica"`            // the replica that received the request
 	Listener string    `json:"listener"`           // the listener that received it
-	Protocol string    `json:"protocol,omitempty"` // the client's HTTP version
+	Protocol string    `json:"protocol,omitempty"` // the client's HTTP version, or `TCP` for a [connection](tcp.md)
 	Client   string    `json:"client"`             // the client's address
 	Method   string    `json:"method"`             // the request method
 	Host     string    `json:"host"`               // the requested host

@@ -59,7 +59,7 @@ func (all pathTotals) add(t PathTotal) {
 }
 
 func (all pathTotals) addRequest(r *Request, weight int) {
-	t := PathTotal{Path: strings.Clone(r.Path), Site: r.Site, Count: weight}
+	t := PathTotal{Path: strings.Clone(r.rankedPath()), Site: r.Site, Count: weight}
 	if r.Kind.FailsUser() {
 		t.Errors = weight
 	}

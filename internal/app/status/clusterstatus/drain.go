@@ -21,6 +21,8 @@ import (
 // AddSessions adds to d what the members know about the sessions of its applications, and the resulting idle time.
 func AddSessions(d *admin.Drain, t *route.Table, members []raftnode.Member) {
 	r, id := fsm.JVMRoute(d.Route), appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)}
+	n := t.Record(r)
+	d.TCP = id.Path.IsTCP() || (n != nil && n.Config.IsTCP())
 	d.Sessions = DrainSessions(t, r, id, members)
 	d.UntimedSessions = t.UntimedSessionsOf(r, id, func(name string) bool {
 		for i := range members {
@@ -186,12 +188,12 @@ func describeDrain(n *fsm.Node, members []raftnode.Member, t *route.Table) strin
 	d := admin.Drain{Route: string(n.Route), Hold: stateview.HoldOf(n.Hold)}
 	AddSessions(&d, t, members)
 	AddDraining(&d, []fsm.JVMRoute{n.Route}, members, 0, 0)
-	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
+	quiet := "no " + d.Traffic() + " for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
 	switch {
 	case len(d.Partitioned) > 0:
-		return strings.Join(d.Partitioned, ", ") + " may still send requests"
+		return strings.Join(d.Partitioned, ", ") + " may still send " + d.Traffic()
 	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
-		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
+		return d.DescribeInFlight()
 	case len(d.Unconfirmed) == 0 && d.Over(d.RequiredIdle()):
 		return "empty, " + quiet
 	case d.Sessions != nil:

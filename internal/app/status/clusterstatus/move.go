@@ -15,6 +15,9 @@ import (
 // CheckMove returns why the workers of r cannot move to r.ToBalancer without an effect on their clients, or "".
 // The state must contain r.
 func CheckMove(s *fsm.State, r *fsm.Roll) string {
+	if r.Path.IsTCP() {
+		return "their listeners name the balancer; start new workers in " + r.ToBalancer + ", and then change the listeners"
+	}
 	if why := checkBalancers(s, r); why != "" {
 		return why
 	}

@@ -20,7 +20,7 @@ func disagreementProblems(a *analysis) (list []admin.Problem) {
 	for d := range a.Table.Deployments() {
 		cfg := &d.Node.Record().Config
 		b := state.Balancer(cfg.Balancer)
-		if b == nil || cfg.Fixed || cfg.KeepsBalancer {
+		if b == nil || cfg.Fixed || cfg.KeepsBalancer || cfg.IsTCP() {
 			continue
 		}
 		for _, setting := range overruledSettings(cfg, b, state.Settings(), d.Context.Application()) {

@@ -64,7 +64,7 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 		func(x *report) { x.checkConfiguration(r.Config) },
 		func(x *report) { x.checkExpiry(r.Certificates.CurrentChains(), x.fail) },
 		func(x *report) { x.checkCRLs(r.Certificates.CurrentCRLs()) },
-		func(x *report) { x.checkListeners(addresses.Traffic) },
+		func(x *report) { x.checkListeners(addresses) },
 		func(x *report) { x.checkCluster(r.Status) },
 		func(x *report) { x.checkZones(r.Status, r.Members, r.State) },
 		func(x *report) { x.checkFloatingIPs(r.Status) },
@@ -81,10 +81,13 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 	return x.findings
 }
 
-// checkListeners connects to this replica's traffic listeners.
-func (x *report) checkListeners(addresses []string) {
-	for _, address := range addresses {
-		if err := tryConnect(context.Background(), "tcp", address); err != nil {
+// checkListeners connects to this replica's HTTP listeners. A connection to a TCP listener would reach a worker,
+// or count as a client that was turned away.
+func (x *report) checkListeners(addresses admin.Addresses) {
+	for _, address := range addresses.Traffic {
+		if balancer := addresses.TCP[address]; balancer != "" {
+			x.ok("traffic "+address, "forwards TCP to the balancer %s", balancer)
+		} else if err := tryConnect(context.Background(), "tcp", address); err != nil {
 			x.fail("traffic "+address, "%v", err)
 		} else {
 			x.ok("traffic "+address, "accepts connections")

@@ -35,7 +35,9 @@ func DeclaredHostsOf(s *fsm.State) map[string][]admin.HostSite {
 	}
 	workers := map[string]int{}
 	for _, n := range LiveNodes(s) {
-		workers[n.Config.Balancer]++
+		if s.ServesSites(n) {
+			workers[n.Config.Balancer]++
+		}
 	}
 	declared := map[string][]admin.HostSite{}
 	add := func(name string, site *fsm.Site) {

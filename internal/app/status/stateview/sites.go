@@ -26,9 +26,9 @@ func SiteThatTakes(s *fsm.State, balancer, host string, path fsm.Path) *fsm.Site
 	return site
 }
 
-// isSelectedByAlias reports whether there are declared sites, but none for the balancer of n.
+// isSelectedByAlias reports whether there are declared sites, but none for the balancer of the HTTP worker n.
 func isSelectedByAlias(s *fsm.State, n *fsm.Node) bool {
-	return len(s.Settings().Sites) > 0 && len(s.SitesOf(n.Config.Balancer)) == 0
+	return len(s.Settings().Sites) > 0 && len(s.SitesOf(n.Config.Balancer)) == 0 && !n.Config.IsTCP()
 }
 
 // isDisplaced reports whether a context has site names, and declared sites of other balancers take all of them.

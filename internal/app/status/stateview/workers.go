@@ -45,7 +45,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 	w := admin.Worker{
 		Route:        string(n.Route),
 		Balancer:     n.Config.Balancer,
-		HasSites:     len(table.State().SitesOf(n.Config.Balancer)) > 0,
+		HasSites:     table.State().ServesSites(n),
 		Domain:       n.Config.Domain,
 		Zone:         table.Zones().OfWorker(n.Placement()),
 		Type:         n.Config.Type,
