@@ -101,6 +101,12 @@ const (
 	Zoning Kind = "zoning"
 	// Visit is like Request, for a request that a fault or an inspection sends. It is allowed to fail.
 	Visit Kind = "visit"
+	// Connection is a connection from the client o.Who to a TCP listener of the replica o.Via. o.What is the path of
+	// the listener's application. o.Worker is the worker that responded, and must be among the space-separated names
+	// in o.Want. The outcome is OK if all data has returned, and o.Saw is Altered if any has changed.
+	Connection Kind = "connection"
+	// Stray records that the TCP worker o.Who received the bytes in o.Saw, which no TCP client sends.
+	Stray Kind = "stray"
 	// Alarms is a status of the replica o.Via. o.Failing and o.Unavailable list the applications for
 	// which it has a problem.
 	Alarms Kind = "alarms"
@@ -148,6 +154,9 @@ const InOrder = "in order"
 // Detected is the value of Operation.What that marks a Sick operation as a period in which the
 // worker must receive no new sessions.
 const Detected = "detected"
+
+// Altered is the value of Operation.Saw that marks a Connection operation whose data has changed on its way.
+const Altered = "altered"
 
 // AllDown is the value of Operation.Note that marks a Holders operation in which no replica was
 // running.
@@ -224,7 +233,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Alarms, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, MovingSite, DeclaredSite, RunningSite, BadDeployment, LocalSession, Belief, Zoning, Visit, Connection, Stray, Alarms, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

@@ -47,6 +47,7 @@ var operatorActions = []operatorAction{
 	{share: 2, do: suspendBriefly("hold", true)},
 	{share: 1, do: (*localRunner).changeWeight, feature: feature.Weights},
 	{share: 1, do: (*localRunner).reloadUnchanged},
+	{share: 2, do: (*localRunner).suspendTCPWorker, feature: feature.TCP},
 }
 
 // setUpOperator applies the first variant of the settings.
@@ -56,6 +57,9 @@ func (l *localRunner) setUpOperator(ctx context.Context) error {
 		if w.spec.Static {
 			l.operator.addresses[w.Name] = w.advertisedAddress()
 		}
+	}
+	for _, w := range l.tcpWorkers {
+		l.operator.addresses[w.Name] = w.Address
 	}
 	rng := rand.New(rand.NewPCG(l.Seed, 2001))
 	l.operator.settings = l.features.Settings(rng, l.Workers, l.operator.addresses)
@@ -120,13 +124,17 @@ func suspendBriefly(intent string, onlyApp bool) func(*localRunner, context.Cont
 		if onlyApp {
 			app = w.App
 		}
-		release := intentOrder("release", w.Name, app)
-		if !l.sendOrder(ctx, rng, intentOrder(intent, w.Name, app)) {
-			l.operator.repeat = append(l.operator.repeat, release)
-		}
-		syncutil.Sleep(ctx, time.Duration(200+rng.IntN(800))*time.Millisecond)
-		l.insist(ctx, rng, release)
+		l.suspendAndRelease(ctx, rng, intent, w.Name, app)
 	}
+}
+
+func (l *localRunner) suspendAndRelease(ctx context.Context, rng *rand.Rand, intent, worker, app string) {
+	release := intentOrder("release", worker, app)
+	if !l.sendOrder(ctx, rng, intentOrder(intent, worker, app)) {
+		l.operator.repeat = append(l.operator.repeat, release)
+	}
+	syncutil.Sleep(ctx, time.Duration(200+rng.IntN(800))*time.Millisecond)
+	l.insist(ctx, rng, release)
 }
 
 // changeWeight overrides a worker's weight. No weight is so low that a survey could miss the worker.

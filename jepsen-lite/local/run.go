@@ -74,6 +74,8 @@ type localRunner struct {
 	tenants []*worker // see feature.Tenants
 	others  []*worker // the remaining workers, except for the deployers
 
+	tcpWorkers []*localcluster.TCPWorker
+
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
 	deployerServers []*deployerServer           // the deployers' web servers
 	workload        *runner.Workload
@@ -110,7 +112,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	var set []string
 	if c.Old != "" { // these features need the newest schema
 		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool {
-			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting, feature.Responses}, name)
+			return slices.Contains([]string{feature.DeclaredSites, feature.HeaderPatterns, feature.Waiting, feature.Responses, feature.TCP}, name)
 		})
 	}
 	if slices.Contains(l.features, feature.Tracing) {
@@ -132,7 +134,7 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 	}
 	// Disable the per-source MCMP rate limit. All workers share one source address, and together
 	// they would exceed the limit.
-	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: append(set,
+	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, TCP: l.tcpBalancers(), Network: l.network, Set: append(set,
 		"mcmp.rate.per_source=0",
 		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // snapshot often, so that replicas restart from snapshots
 	)})
@@ -215,6 +217,9 @@ func (l *localRunner) startCluster(ctx context.Context) error {
 	if err := l.startWorkers(ctx, others, &l.others); err != nil {
 		return err
 	}
+	if err := l.startTCPWorkers(); err != nil {
+		return err
+	}
 	if err := l.setUpOperator(ctx); err != nil {
 		return err
 	}
@@ -231,6 +236,9 @@ func (l *localRunner) killWorkers() {
 	for _, s := range l.deployerServers {
 		s.Kill()
 	}
+	for _, w := range l.tcpWorkers {
+		w.Kill()
+	}
 }
 
 // startWorkload starts the deployers, the clients, the operator and the observer.
@@ -246,6 +254,9 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 	}
 	if l.features.Has(feature.DeclaredSites) {
 		l.workload.Go(func() { l.visitDeclaredSites(ctx) })
+	}
+	for i, balancer := range l.tcpBalancers() {
+		l.workload.Go(func() { l.runTCPClient(i, balancer) })
 	}
 	l.workload.Go(func() { l.runOperator(ctx) })
 	l.workload.Go(func() { l.runObserver(ctx) })

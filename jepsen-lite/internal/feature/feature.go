@@ -36,6 +36,7 @@ const (
 	HeaderPatterns      = "header-patterns"
 	Waiting             = "waiting"
 	Responses           = "responses"
+	TCP                 = "tcp"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -132,6 +133,7 @@ var All = []Feature{
 		s.application(Shop, "wait_worker: %s", s.oneOf("0s", "2s", "20s"))
 	}},
 	{Name: Responses, Text: "rules send a fixed response, put captures into headers and leave requests out of the access log", configure: addResponses},
+	{Name: TCP, Text: "TCP listeners forward connections to balancers that also have HTTP workers or declared sites", configure: addTCPWorkers},
 }
 
 // HasChecks reports whether any application has a health check.

@@ -29,24 +29,24 @@ type Settings struct {
 	rng         *rand.Rand
 	shopWorkers int
 	hasZones    bool
+	addresses   map[string]string // of the static workers, by name
 	// The following fields hold YAML mappings in flow style, without their braces.
-	keys, rules  []string
-	applications map[string][]string // by context path
+	keys, rules, workers []string
+	applications         map[string][]string // by context path
 }
 
 // Settings returns a random variant of the shared settings for the given number of workers of Shop.
 // The addresses are those of the static workers, by name. A missing one is replaced with an example.
 func (s Set) Settings(rng *rand.Rand, shopWorkers int, addresses map[string]string) *Settings {
-	v := &Settings{rng: rng, shopWorkers: shopWorkers, hasZones: s.Has(Zones), applications: map[string][]string{}}
+	v := &Settings{rng: rng, shopWorkers: shopWorkers, hasZones: s.Has(Zones), addresses: addresses, applications: map[string][]string{}}
 	v.set("no_context_status: %s", v.oneOf("404", "410"))
-	var static []string
 	for _, f := range s.enabled() {
 		if f.configure != nil {
 			f.configure(v)
 		}
 		for _, w := range f.workers {
 			if w.Static {
-				static = append(static, v.staticWorker(w, cmp.Or(addresses[w.Name], w.Name+".example:8080")))
+				v.workers = append(v.workers, v.staticWorker(w))
 			}
 		}
 	}
@@ -56,15 +56,19 @@ func (s Set) Settings(rng *rand.Rand, shopWorkers int, addresses map[string]stri
 	}
 	v.setList("rules", v.rules)
 	v.setList("applications", applications)
-	v.setList("workers", static)
+	v.setList("workers", v.workers)
 	return v
 }
 
 // YAML returns the settings as a configuration file.
 func (s *Settings) YAML() string { return "shared:\n  " + strings.Join(s.keys, "\n  ") + "\n" }
 
-func (s *Settings) staticWorker(w Worker, address string) string {
-	text := fmt.Sprintf(`name: %s, url: "%s://%s", contexts: [%s], load: 80, response_timeout: 1m`, w.Name, w.Protocol(), address, w.App)
+func (s *Settings) addressOf(worker string) string {
+	return cmp.Or(s.addresses[worker], worker+".example:8080")
+}
+
+func (s *Settings) staticWorker(w Worker) string {
+	text := fmt.Sprintf(`name: %s, url: "%s://%s", contexts: [%s], load: 80, response_timeout: 1m`, w.Name, w.Protocol(), s.addressOf(w.Name), w.App)
 	for _, optional := range []struct{ format, value string }{
 		{", balancer: %s", w.Balancer}, {", domain: %s", w.Domain}, {", hosts: [%q]", cmp.Or(w.Host, "*")}, {", affinity_cookie: %s", w.AffinityCookie},
 	} {

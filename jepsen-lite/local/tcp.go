@@ -1,0 +1,78 @@
+package local
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+const (
+	connectionInterval = 50 * time.Millisecond // the pause between the connections of one client
+	connectionPatience = 10 * time.Second
+)
+
+// tcpBalancers returns the balancers for which the replicas have TCP listeners.
+func (l *localRunner) tcpBalancers() []string {
+	if !l.features.Has(feature.TCP) {
+		return nil
+	}
+	return feature.TCPBalancers
+}
+
+// startTCPWorkers starts the TCP workers, which the operator's settings then register.
+func (l *localRunner) startTCPWorkers() error {
+	for _, balancer := range l.tcpBalancers() {
+		for _, name := range feature.TCPWorkersOf(balancer) {
+			w, err := localcluster.StartTCPWorker(name, func(received string) {
+				now := time.Now()
+				l.record.Add(history.Operation{Kind: history.Stray, Who: name, Saw: received, Began: now, Ended: now})
+			})
+			if err != nil {
+				return err
+			}
+			l.tcpWorkers = append(l.tcpWorkers, w)
+		}
+	}
+	return nil
+}
+
+// runTCPClient connects to a balancer through random replicas, until the workload stops.
+func (l *localRunner) runTCPClient(number int, balancer string) {
+	rng := rand.New(rand.NewPCG(l.Seed, 2200+uint64(number)))
+	for l.workload.Pause(connectionInterval) {
+		r := l.replicas[rng.IntN(len(l.replicas))]
+		data := make([]byte, 1<<rng.IntN(18))
+		cryptorand.Read(data)
+		o := history.Operation{Kind: history.Connection, Who: "tcp-client", What: string(fsm.TCPPath(balancer)), Via: r.Name,
+			Want: strings.Join(feature.TCPWorkersOf(balancer), " "), Began: time.Now(), Outcome: history.OK}
+		client, err := localcluster.DialTCP(r.TCP[balancer], connectionPatience)
+		if err == nil {
+			o.Worker = client.Worker
+			err = client.Echo(data)
+			client.Close()
+		}
+		o.Ended = time.Now()
+		if err != nil {
+			o.Outcome = history.Unknown
+			o.Note = err.Error()
+		}
+		if errors.As(err, new(localcluster.AlteredError)) {
+			o.Saw = history.Altered
+		}
+		l.record.Add(o)
+	}
+}
+
+// suspendTCPWorker drains or holds a TCP worker, and releases it shortly afterwards.
+func (l *localRunner) suspendTCPWorker(ctx context.Context, rng *rand.Rand) {
+	intent := []string{"drain", "hold"}[rng.IntN(2)]
+	l.suspendAndRelease(ctx, rng, intent, l.tcpWorkers[rng.IntN(len(l.tcpWorkers))].Name, "")
+}
