@@ -49,8 +49,11 @@ func (c *Conn) TryWrite(b []byte) int {
 	e := &c.state
 	if e.onTryWrite == nil {
 		e.onTryWrite = func(fd uintptr) {
-			n, _ := write(fd, e.left)
+			n, err := write(fd, e.left)
 			e.left = e.left[n:]
+			if err == syscall.ECONNRESET { // the kernel reports it only once, so keep it for Write
+				e.writeErr = c.wrapError("write to", err)
+			}
 		}
 	}
 	e.left = b

@@ -114,6 +114,7 @@ func (c *Conn) writeAdvanced(n int) {
 func (c *Conn) writeStopped(err error) (done bool) {
 	e := &c.state
 	switch {
+	case e.writeErr != nil: // from TryWrite
 	case err != syscall.EAGAIN:
 		e.writeErr = c.wrapError("write to", err)
 	case c.closing.Load():

@@ -1,0 +1,53 @@
+package tunnel
+
+import (
+	"net"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/wire"
+)
+
+// connect returns both ends of a connection.
+func connect(t *testing.T) (*wire.Conn, *net.TCPConn) {
+	t.Helper()
+	l := testenv.Listen(t)
+	defer l.Close()
+	peer, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { peer.Close() })
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { accepted.Close() })
+	c, err := wire.New(accepted.(*net.TCPConn))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c, peer.(*net.TCPConn)
+}
+
+// The kernel reports a reset only once. If a write gets it, the next read finds EOF.
+func TestResetThatAWriteDiscoversIsNotForwardedAsEOF(t *testing.T) {
+	for _, isQuiet := range []bool{true, false} {
+		client, clientPeer := connect(t)
+		worker, workerPeer := connect(t)
+		tunnel := new(Group).New(Config{Client: client, Worker: worker, TCP: true}, nil)
+		tunnel.toWorker = direction{t: tunnel, from: client, to: worker, sender: "client", receiver: "worker", quiet: true}
+		tunnel.toClient = direction{t: tunnel, from: worker, to: client, sender: "worker", receiver: "client", quiet: isQuiet}
+		clientPeer.SetLinger(0)
+		clientPeer.Close()
+		testenv.Eventually(t, "the reset has arrived", client.Gone)
+		workerPeer.Write([]byte("progress"))
+		worker.Wait()
+
+		tunnel.toClient.end(tunnel.toClient.copy())
+		tunnel.toWorker.end(tunnel.toWorker.copy())
+		if _, toWorker := tunnel.Completed(); toWorker {
+			t.Errorf("quiet %t: the worker takes the client's data for complete", isQuiet)
+		}
+	}
+}
