@@ -38,7 +38,7 @@ var flagNames = map[string]nameSource{
 	"path":         contextPaths,
 	"replica":      replicaNames,
 	"role":         words("view", "deploy", "drain", "admin"),
-	"scheme":       words("http", "https"),
+	"scheme":       words("http", "https", "tcp"),
 	"set":          settings,
 	"status":       words("1xx", "2xx", "3xx", "4xx", "5xx"),
 	"then":         words("hold"),
