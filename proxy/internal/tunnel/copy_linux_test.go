@@ -2,6 +2,7 @@ package tunnel
 
 import (
 	"net"
+	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -49,5 +50,21 @@ func TestResetThatAWriteDiscoversIsNotForwardedAsEOF(t *testing.T) {
 		if _, toWorker := tunnel.Completed(); toWorker {
 			t.Errorf("quiet %t: the worker takes the client's data for complete", isQuiet)
 		}
+	}
+}
+
+func TestFirstCheckOfATCPConnectionStartsKeepAlive(t *testing.T) {
+	client, _ := connect(t)
+	worker, _ := connect(t)
+	client.Socket().SetKeepAlive(false)
+	worker.Socket().SetKeepAlive(false)
+	new(Group).New(Config{Client: client, Worker: worker, TCP: true}, nil).check(0)
+	for name, c := range map[string]*wire.Conn{"client": client, "worker": worker} {
+		c.Control(func(fd uintptr) {
+			isOn, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
+			if isOn == 0 {
+				t.Errorf("the %s gets no probes (%v)", name, err)
+			}
+		})
 	}
 }
