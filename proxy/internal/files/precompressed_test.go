@@ -1,6 +1,7 @@
 package files
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,5 +32,23 @@ func TestLookupNamesTheSiblingAndAnOutdatedOne(t *testing.T) {
 		if !strings.Contains(detail, want) {
 			t.Errorf("%q lacks %q", detail, want)
 		}
+	}
+}
+
+func TestFileThatASiblingReplacesIsClosed(t *testing.T) {
+	s := newSite(t, "a.txt.gz")
+	name := filepath.Join(s.root, "a.txt")
+	err := errors.Join(os.WriteFile(name, make([]byte, maxSmallFile+1), 0o644), os.Chtimes(name, modified, modified))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var accepted compress.Accepted
+	accepted.Add("gzip")
+	l := Lookup{File: s.open("a.txt"), Path: "/a.txt"}
+	replaced := l.File.open
+	s.preferSibling(&l, s.root, accepted)
+	defer l.File.Close()
+	if !errors.Is(replaced.Close(), os.ErrClosed) {
+		t.Error("the file has stayed open")
 	}
 }
