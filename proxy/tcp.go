@@ -178,7 +178,6 @@ func (w *roundTrip) runTCPTunnel() {
 	if _, err := w.c.Write(x.req.buf[:x.req.buffered]); err != nil {
 		x.result.closedBy = "worker"
 		x.result.cause = err
-		x.downstream.abort()
 	}
 	x.req.releaseBuf()
 	w.startTunnel()

@@ -403,3 +403,22 @@ func TestTCPForwardsTheLastWordsOfAWorker(t *testing.T) {
 		c.Close()
 	}
 }
+
+// The drain timeout expires while the proxy is connecting to the worker.
+func TestTCPConnectionWhoseTunnelNeverStartsIsReset(t *testing.T) {
+	testenv.SkipUnlessLinux(t, "reading data that precedes a reset")
+	r := startTCP(t, func(_ *Config, l *Listener) { l.TCP.SendProxyProtocol = 1 })
+	ended := make(chan error, 1)
+	r.addWorker("w1", func(c *net.TCPConn) {
+		received, err := io.ReadAll(c)
+		if len(received) > 0 { // a health check sends nothing
+			ended <- err
+		}
+	})
+	r.shutdown.aborting.Store(true)
+	r.wantRefused()
+	err := <-ended
+	if !oserr.Is(err, syscall.ECONNRESET) {
+		t.Errorf("the worker's connection ends with %v, want a reset", err)
+	}
+}

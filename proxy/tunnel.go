@@ -68,7 +68,7 @@ func (w *roundTrip) runTunnel() {
 func (w *roundTrip) startTunnel() {
 	x := w.x
 	if x.result.closedBy != "" || x.p.isAborting() {
-		w.release(false, 0)
+		w.endTunnel()
 		return
 	}
 	x.req.buffered = x.body.raw
@@ -92,6 +92,11 @@ func (w *roundTrip) awaitTunnelEnd() {
 	x.result.sent += sent
 	x.body.total += received
 	x.result.closedBy, x.result.cause = closedBy, cause
+	w.endTunnel()
+}
+
+// endTunnel closes the worker's connection. The tunnel must not be running.
+func (w *roundTrip) endTunnel() {
 	if w.tunnel.TCP {
 		w.resetCutStreams()
 	}
