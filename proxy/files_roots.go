@@ -38,6 +38,7 @@ func (p *Proxy) UnusableRoots() []UnusableRoot {
 // watchRoots checks the roots and empties the file cache once a second. It has its own goroutine,
 // because a network file system can block it.
 func (p *Proxy) watchRoots(ctx context.Context) {
+	defer p.files.Expire() // closes its files
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		p.files.Expire()
 		p.checkRoots()

@@ -24,6 +24,7 @@ const (
 	maxSmallFile  = 64 << 10 // larger files are streamed from disk
 	maxCacheBytes = 16 << 20
 	entryOverhead = 1 << 10 // the approximate size of a cache entry without its names and content
+	maxOpenFiles  = 64      // large files that the cache keeps open
 	recentNames   = 4096
 )
 
@@ -44,7 +45,7 @@ type File struct {
 	Headers string // the header lines of a 200 response, except Content-Length
 	Content []byte // the content of a small file; nil for a large one
 
-	open   *os.File            // nil for a small file
+	open   *descriptor         // nil for a small file
 	buffer *[maxSmallFile]byte // holds Content until Close; nil for a large or a cached file
 }
 
@@ -55,7 +56,7 @@ func (f *File) Reader() io.ReadSeeker {
 	if f.open == nil {
 		return bytes.NewReader(f.Content)
 	}
-	return io.NewSectionReader(f.open, 0, f.Info.Size())
+	return io.NewSectionReader(f.open.file, 0, f.Info.Size())
 }
 
 // Locate returns the open file and the position from which r reads, if r is the result of Reader for a large
@@ -77,7 +78,8 @@ func Locate(r io.Reader) (f *os.File, offset int64, ok bool) {
 // Close releases the file. Content is invalid afterwards.
 func (f *File) Close() {
 	if f.open != nil {
-		f.open.Close()
+		f.open.release()
+		f.open = nil
 	}
 	if f.buffer != nil {
 		buffers.Put(f.buffer)
@@ -87,17 +89,18 @@ func (f *File) Close() {
 
 // A Store opens files under the roots that a policy allows.
 //
-// Opening a file safely and hashing its content is expensive, so the Store keeps small files in memory
-// until the next call of Expire. It uses such a copy only after one stat call has shown that the
-// name still leads to the same, unchanged file. A copy costs an allocation, so only a file that is
-// requested repeatedly gets one.
+// Opening a file safely and hashing its content is expensive, so the Store keeps small files in memory,
+// and some large ones open, until the next call of Expire. It uses such an entry only after one stat
+// call has shown that the name still leads to the same, unchanged file. An entry costs an allocation,
+// so only a file that is requested repeatedly gets one.
 type Store struct {
 	policy *allowdir.Policy
-	recent [recentNames]atomic.Uint64 // hashes of the names of small files that were read; see isRepeated
+	recent [recentNames]atomic.Uint64 // hashes of the names of files that were read; see isRepeated
 
-	mu    sync.RWMutex
-	cache map[cacheKey]*File
-	bytes int
+	mu        sync.RWMutex
+	cache     map[cacheKey]*File
+	bytes     int
+	openFiles int
 }
 
 // A cacheKey identifies a file. With an empty name, it records that the root is usable.
@@ -114,13 +117,25 @@ func NewStore(policy *allowdir.Policy) *Store { return &Store{policy: policy} }
 func (s *Store) Expire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.cache, s.bytes = nil, 0
+	for _, f := range s.cache {
+		f.Close()
+	}
+	s.cache = nil
+	s.bytes = 0
+	s.openFiles = 0
 }
 
+// cached returns an entry of the cache, which the caller must close, or nil.
 func (s *Store) cached(key cacheKey) *File {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.cache[key]
+	f := s.cache[key]
+	if f == nil || f.open == nil {
+		return f
+	}
+	own := *f
+	own.open.retain()
+	return &own
 }
 
 // isRepeated records that a file was read, and reports whether it was also read recently. Other names
@@ -130,13 +145,23 @@ func (s *Store) isRepeated(name string) bool {
 	return s.recent[hash%recentNames].Swap(hash) == hash
 }
 
-// remember caches a copy of a small file, if there is room.
+// remember caches a copy of f, if there is room. On Windows, an open file could not be replaced.
 func (s *Store) remember(key cacheKey, f *File) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	size := entryOverhead + len(f.Name) + len(key.name) + len(f.Content)
 	if s.bytes+size > maxCacheBytes {
 		return
+	}
+	if f.open != nil {
+		if s.openFiles == maxOpenFiles || runtime.GOOS == "windows" {
+			return
+		}
+		s.openFiles++
+		f.open.retain()
+	}
+	if replaced := s.cache[key]; replaced != nil {
+		replaced.Close()
 	}
 	if s.cache == nil {
 		s.cache = map[cacheKey]*File{}
@@ -164,6 +189,7 @@ func (s *Store) open(root, path string, sibling compress.Coding, isOftenMissing 
 		if now, err := os.Stat(f.Name); err == nil && isUnchanged(f.Info, now) {
 			return f, nil
 		}
+		f.Close()
 	}
 	if rootKey := (cacheKey{generation: key.generation, root: root}); s.cached(rootKey) == nil {
 		if err := s.policy.CheckRoot(root); err != nil {
@@ -183,7 +209,7 @@ func (s *Store) open(root, path string, sibling compress.Coding, isOftenMissing 
 		return nil, err
 	}
 	f, err := newFile(name, sibling, open, info)
-	if err == nil && f.open == nil && s.isRepeated(name) {
+	if err == nil && s.isRepeated(name) {
 		s.remember(key, f)
 	}
 	return f, err
@@ -198,7 +224,7 @@ func newFile(name string, sibling compress.Coding, open *os.File, info fs.FileIn
 	}
 	version := uint64(info.ModTime().UnixNano())
 	if info.Size() > maxSmallFile {
-		f.open = open
+		f.open = newDescriptor(open)
 	} else {
 		defer open.Close()
 		f.buffer = buffers.Get().(*[maxSmallFile]byte)
