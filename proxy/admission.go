@@ -61,7 +61,7 @@ func (x *exchange) admit() *local.Response {
 	return nil
 }
 
-func (s *stage) appliesTo(x *exchange) bool { return !s.byRules || x.matched.Any() }
+func (s *stage) appliesTo(x *exchange) bool { return !s.byRules || x.hasRules }
 
 // matchRules parses the request target and finds the matching rules. It precedes the stages whose
 // responses rules can change, so a refused path is left to checkPath.
@@ -76,7 +76,9 @@ func matchRules(x *exchange) *local.Response {
 	if x.login.IdentityHeaders != nil {
 		x.login.PublicPath = x.facts.Path
 	}
-	if t.Match(&x.facts, &x.matched); x.matched.Any() {
+	t.Match(&x.facts, &x.matched)
+	x.hasRules = x.matched.Any()
+	if x.hasRules {
 		x.result.index, x.body.limit = index, x.matched.BodyBytes(x.body.limit)
 		x.body.hasRuleLimit = x.matched.BodyBytes(-1) >= 0
 	}

@@ -191,7 +191,7 @@ func (r *record) describeResult(x *exchange) {
 		r.HeaderBytesOut = int64(res.sentHeaderBytes)
 		r.ResponseHeaders = bytesconv.UnsafeString(x.response.loggedHeaders)
 	}
-	r.isUnlogged = x.hidesSuccess() && r.hasSucceeded()
+	r.isUnlogged = x.hasRules && x.hidesSuccess() && r.hasSucceeded()
 	if res.outcome.FailsUser() {
 		if t := x.p.workers.targetOf(fsm.JVMRoute(res.worker)); t != nil {
 			r.failedWorker = t.hour

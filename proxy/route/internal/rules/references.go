@@ -100,13 +100,19 @@ func (m *Matched) ReferenceValue(p *ruletext.Part) string {
 	return ""
 }
 
-// readRequest stores the values that the effective rules need. For a client without a certificate, it drops
-// the request headers with $client_subject, because an application might take an empty one for a login.
-func (m *Matched) readRequest(f *Request) {
+// readRequest stores the values that the effective rules need, and adds Vary. For a client without a certificate,
+// it drops the request headers with $client_subject, because an application might take an empty one for a login.
+func (m *Matched) readRequest(s *Set, f *Request) {
 	for _, r := range m.effective {
+		if !r.readsRequest {
+			continue
+		}
 		m.storeValues(r, f, f.Path.Match)
+		if !f.Certificate {
+			m.Request = slices.DeleteFunc(m.Request, (*rewrite.Header).HasSubject)
+		}
 	}
-	if !f.Certificate {
-		m.Request = slices.DeleteFunc(m.Request, (*rewrite.Header).HasSubject)
+	if s.varying != nil {
+		m.addVary(s.varying, f)
 	}
 }
