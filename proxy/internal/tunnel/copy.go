@@ -34,16 +34,17 @@ type direction struct {
 	frames           *frameScanner // nil except for the direction from a WebSocket worker to its client
 	moved            int64
 	spot             parking.Spot
-	isComplete       bool      // all data has been forwarded, and then EOF
-	quiet            bool      // messages are rare, so the direction is parked after each one
-	nextErr          error     // the result of the next read, if that has been made in advance
-	lastRead         time.Time // when the last such message arrived
+	active           sync.Mutex // held by run, so that the opposite direction can wait for the result of a write
+	isComplete       bool       // all data has been forwarded, and then EOF
+	quiet            bool       // messages are rare, so the direction is parked after each one
+	nextErr          error      // the result of the next read, if that has been made in advance
+	lastRead         time.Time  // when the last such message arrived
 }
 
 // Run implements goroutines.Job.
 func (d *direction) Run() {
 	t := d.t
-	err := d.copy()
+	err := d.run()
 	if err == errParking {
 		d.park()
 		return
@@ -55,25 +56,74 @@ func (d *direction) Run() {
 	}
 }
 
-// end handles the result of copy. It propagates EOF as a half-close, and aborts the tunnel after an error.
+// run calls copy, and records whether the receiver of a TCP connection accepts no more data.
+func (d *direction) run() error {
+	d.active.Lock()
+	defer d.active.Unlock()
+	err := d.copy()
+	why, isAttributed := err.(*tunnelError)
+	if isAttributed && d.t.TCP && oserr.Is(why.err, syscall.EPIPE, syscall.ECONNRESET) {
+		d.t.failedWrite.Store(why)
+	}
+	return err
+}
+
+func (d *direction) opposite() *direction {
+	if d == &d.t.toWorker {
+		return &d.t.toClient
+	}
+	return &d.t.toWorker
+}
+
+// isActive reports whether a call of run is in progress.
+func (d *direction) isActive() bool {
+	isFree := d.active.TryLock()
+	if isFree {
+		d.active.Unlock()
+	}
+	return !isFree
+}
+
+// isEOFCertain reports whether the EOF that d has read is known to be a FIN. The kernel reports a reset only once,
+// so a read also finds EOF if a write of the opposite direction has got that report.
+func (d *direction) isEOFCertain() bool {
+	return !d.t.TCP || (!d.opposite().isActive() && d.t.failedWrite.Load() == nil)
+}
+
+// hiddenReset returns the error of a write that has got the sender's reset, or nil. If the sender's connection is
+// broken, it waits for the opposite direction, which then either fails to write or is parked.
+func (d *direction) hiddenReset() *tunnelError {
+	if d.isEOFCertain() {
+		return nil
+	}
+	other := d.opposite()
+	from, isConn := d.from.(*wire.Conn)
+	if isConn && from.Broken() {
+		other.active.Lock()
+		defer other.active.Unlock()
+	}
+	why := d.t.failedWrite.Load()
+	if why == nil || !oserr.Is(why.err, syscall.ECONNRESET) {
+		return nil
+	}
+	return why
+}
+
+// end handles the result of run. It propagates EOF as a half-close, and aborts the tunnel after an error.
 func (d *direction) end(err error) {
 	t := d.t
 	why, isAttributed := err.(*tunnelError)
 	// Many clients of other protocols than HTTP close TLS connections without close_notify.
 	isEOF := err == io.EOF || (t.TCP && err == io.ErrUnexpectedEOF)
-	failedWrite := t.failedWrite.Load()
 	switch {
-	case isAttributed && t.TCP && oserr.Is(why.err, syscall.EPIPE, syscall.ECONNRESET):
+	case isAttributed && why == t.failedWrite.Load():
 		// A server that rejects a client often explains that, and closes without reading the rest. The other
 		// direction still forwards that explanation.
-		t.failedWrite.Store(why)
 		t.halfClose()
 	case isAttributed:
 		t.abort(why)
 	case !isEOF:
 		t.abort(&tunnelError{d.sender, err})
-	case failedWrite != nil && oserr.Is(failedWrite.err, syscall.ECONNRESET): // the kernel reports a reset only once
-		t.abort(failedWrite)
 	default:
 		d.forwardEOF()
 	}
@@ -94,6 +144,11 @@ func (d *direction) park() {
 }
 
 func (d *direction) forwardEOF() {
+	reset := d.hiddenReset()
+	if reset != nil {
+		d.t.abort(reset)
+		return
+	}
 	d.isComplete = true
 	isFirst := d.t.halfClose()
 	err := d.to.CloseWrite()
@@ -210,7 +265,7 @@ func (d *direction) forward(n int) (err error) {
 		n = d.frames.scan(d.buf[:n], d.t.GoingAway())
 	}
 	d.moved += int64(n)
-	if to, isConn := d.to.(*wire.Conn); isConn && d.nextErr == io.EOF && d.t.failedWrite.Load() == nil {
+	if to, isConn := d.to.(*wire.Conn); isConn && d.nextErr == io.EOF && d.isEOFCertain() {
 		_, err = to.WriteMore(d.buf[:n])
 	} else if n > 0 {
 		_, err = d.to.Write(d.buf[:n])

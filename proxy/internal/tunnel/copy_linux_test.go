@@ -1,9 +1,12 @@
 package tunnel
 
 import (
+	"io"
 	"net"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire"
@@ -45,11 +48,50 @@ func TestResetThatAWriteDiscoversIsNotForwardedAsEOF(t *testing.T) {
 		workerPeer.Write([]byte("progress"))
 		worker.Wait()
 
-		tunnel.toClient.end(tunnel.toClient.copy())
-		tunnel.toWorker.end(tunnel.toWorker.copy())
+		tunnel.toClient.end(tunnel.toClient.run())
+		tunnel.toWorker.end(tunnel.toWorker.run())
 		if _, toWorker := tunnel.Completed(); toWorker {
 			t.Errorf("quiet %t: the worker takes the client's data for complete", isQuiet)
 		}
+	}
+}
+
+// A stalledEnd calls a function before a write returns.
+type stalledEnd struct {
+	*wire.Conn
+	afterWrite func()
+}
+
+func (e stalledEnd) Write(b []byte) (int, error) {
+	defer e.afterWrite()
+	return e.Conn.Write(b)
+}
+
+func TestEOFWaitsForAWriteThatHasGotTheReset(t *testing.T) {
+	client, clientPeer := connect(t)
+	worker, workerPeer := connect(t)
+	tunnel := new(Group).New(Config{Client: client, Worker: worker, TCP: true}, nil)
+	var reading sync.WaitGroup
+	readEOF := func() {
+		reading.Go(func() { tunnel.toWorker.end(tunnel.toWorker.run()) })
+		workerPeer.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+		_, err := workerPeer.Read(make([]byte, 1))
+		if err == io.EOF {
+			t.Error("the worker takes the client's data for complete")
+		}
+	}
+	tunnel.toWorker = direction{t: tunnel, from: client, to: worker, quiet: true}
+	tunnel.toClient = direction{t: tunnel, from: worker, to: stalledEnd{client, readEOF}, quiet: true}
+	clientPeer.SetLinger(0)
+	clientPeer.Close()
+	testenv.Eventually(t, "the reset has arrived", client.Gone)
+	workerPeer.Write([]byte("progress"))
+	worker.Wait()
+
+	tunnel.toClient.end(tunnel.toClient.run())
+	reading.Wait()
+	if !tunnel.isAborted() {
+		t.Error("the reset is not forwarded")
 	}
 }
 
