@@ -45,7 +45,7 @@ func TestFileThatASiblingReplacesIsClosed(t *testing.T) {
 	var accepted compress.Accepted
 	accepted.Add("gzip")
 	l := Lookup{File: s.open("a.txt"), Path: "/a.txt"}
-	replaced := l.File.open
+	replaced := l.File.open.file
 	s.preferSibling(&l, s.root, accepted)
 	defer l.File.Close()
 	if !errors.Is(replaced.Close(), os.ErrClosed) {
