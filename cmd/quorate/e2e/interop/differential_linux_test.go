@@ -264,6 +264,7 @@ func (b *bench) startHTTPD(c configuration) (configuration, *localcluster.Proces
 		if strings.Contains(text, "Jk") {
 			before += fmt.Sprintf("JkLogFile /dev/null\nJkShmFile %s/jk\n", b.dir)
 		}
+		before += emptyDocumentRoot(b.t, b.dir)
 		log := b.dir + "/httpd.log"
 		b.must(errors.Join(os.WriteFile(b.dir+"/before.conf", []byte(before), 0o644), os.RemoveAll(log), os.RemoveAll(b.dir+"/pid")))
 		p, err := localcluster.Start(exec.Command("/usr/sbin/apache2", "-D", "FOREGROUND", "-d", "/srv/run", "-C", "Include "+b.dir+"/before.conf", "-f", file), log)

@@ -126,6 +126,15 @@ var httpdModules = strings.Fields(`mpm_event access_compat alias allowmethods au
 	authz_host authz_user deflate dir env expires filter headers lbmethod_bybusyness lbmethod_byrequests lbmethod_bytraffic mime
 	proxy proxy_ajp proxy_balancer proxy_http proxy_wstunnel remoteip reqtimeout rewrite setenvif slotmem_shm socache_shmcb ssl status`)
 
+// emptyDocumentRoot returns a directive that keeps httpd from its built-in document root, in which the host can have files.
+func emptyDocumentRoot(t testing.TB, parent string) string {
+	dir := filepath.Join(parent, "empty")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return "DocumentRoot " + dir + "\n"
+}
+
 // startHTTPD runs httpd until the test ends.
 func (s *site) startHTTPD() *server {
 	s.t.Helper()
@@ -153,6 +162,7 @@ AsyncRequestWorkerFactor 20
 KeepAliveTimeout 60
 MaxKeepAliveRequests 0
 `)
+	b.WriteString(emptyDocumentRoot(s.t, root))
 	for _, name := range s.dynamicBalancers() {
 		kind := "http"
 		if s.AJP {
