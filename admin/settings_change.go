@@ -45,7 +45,7 @@ type SettingsHistory struct {
 type SettingsEntry struct {
 	Index   uint64    `json:"index"`          // the log index of the change
 	Time    time.Time `json:"time"`           // when it was made
-	Source  string    `json:"source"`         // the sender, as in an [event](#event-object)
+	Source  string    `json:"source"`         // the sender, as in an event
 	Reason  string    `json:"reason"`         // the reason that the operator gave
 	Summary string    `json:"summary"`        // what changed, for people
 	Diff    string    `json:"diff,omitempty"` // the change as a unified diff of YAML; only with `diff=true`

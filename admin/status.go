@@ -247,7 +247,7 @@ type WorkerSums struct {
 
 	Weights map[string]*Weight `json:"weights,omitempty"` // the weight overrides, by worker
 
-	Outages     []Outage      `json:"outages,omitempty"`     // as in the [worker list](#workers-object)
+	Outages     []Outage      `json:"outages,omitempty"`     // as in the worker list
 	Shortages   []Shortage    `json:"shortages,omitempty"`   // as in the worker list
 	Unavailable []Unavailable `json:"unavailable,omitempty"` // as in the worker list, but at most 1,000
 

@@ -64,7 +64,7 @@ func wantParts(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func TestReferenceHasTheCommentsAndTypes(t *testing.T) {
+func TestReferenceHasTheCommentsAndNamesTheSchemas(t *testing.T) {
 	api, err := load(paint.Describe())
 	if err != nil {
 		t.Fatal(err)
@@ -72,15 +72,9 @@ func TestReferenceHasTheCommentsAndTypes(t *testing.T) {
 	wantParts(t, api.Reference(),
 		"| [`POST /walls/{wall}`](#post-wallswall) | admin | Paints a wall |\n",
 		"## Wall endpoints\n\n### POST /walls/{wall}\n\n[Paints](#painting) a wall.\n\nThe wall must be clean.\n",
-		"* Body: [paintRequest](#paintrequest-object). At most 1 MiB.\n",
+		"* Body: `paintRequest`. At most 1 MiB.\n* Response: `paintResult`.\n",
 		"| `wall` | string, in the path | The wall |\n| `coats` | 1 to 3 | How often |\n",
-		"| `color` | `red` or `blue`, required | The color |\n| `reason` | string | Why |\n",
-		"| `dry` | time or null | When the last of the `layers` is [dry](#drying) |\n",
-		"| `layers` | list of [Layer](#layer-object), optional | Old \\| new |\n",
 	)
-	if strings.Contains(api.Reference(), "Secret") {
-		t.Error("the reference lists a field that is not encoded")
-	}
 }
 
 func TestSchemasFollowTheJSONEncoding(t *testing.T) {

@@ -19,7 +19,8 @@ func ErrorCodes() string {
 	return page.String()
 }
 
-// Reference returns the sections of the manual that list and describe the endpoints and their types.
+// Reference returns the sections of the manual that list and describe the endpoints. It names
+// their JSON bodies by the schemas of the OpenAPI description.
 func (api *API) Reference() string {
 	var page strings.Builder
 	page.WriteString("## Endpoints\n\n| Endpoint | Role | Description |\n|---|---|---|\n")
@@ -31,11 +32,6 @@ func (api *API) Reference() string {
 			fmt.Fprintf(&page, "\n## %s endpoints\n", op.group)
 		}
 		api.writeOperation(&page, op)
-	}
-	page.WriteString("\n## Types\n\nA list or a map in a response can be `null` if it is empty. A field marked \"optional\" is omitted if it is empty.\n")
-	for _, o := range api.objects {
-		fmt.Fprintf(&page, "\n### %s\n", o.heading())
-		writeProperties(&page, "Field", o.properties, o.inRequest)
 	}
 	return page.String()
 }
@@ -51,13 +47,13 @@ func (api *API) writeOperation(page *strings.Builder, op *operation) {
 		limit = " At most " + endpoint.FormatLimit(op.MaxBody) + "."
 	}
 	if op.jsonBody != nil {
-		fmt.Fprintf(page, "* Body: %s.%s\n", op.jsonBody.link(), limit)
+		fmt.Fprintf(page, "* Body: %s.%s\n", op.jsonBody.schemaName(), limit)
 	}
 	if op.rawBody != nil {
 		fmt.Fprintf(page, "* Body (`%s`): %s.%s\n", strings.ReplaceAll(op.rawBody.Name, ",", "` or `"), op.rawBody.text, limit)
 	}
 	fmt.Fprintf(page, "* Response: %s.\n", api.describeResponse(op))
-	writeProperties(page, "Parameter", op.parameters, true)
+	writeParameters(page, op.parameters)
 }
 
 // access returns the sentences about what an operation requires.
@@ -82,29 +78,30 @@ func (api *API) describeResponse(op *operation) string {
 	text := "an empty object"
 	switch {
 	case op.MediaType != "" && op.result != nil:
-		text = "`" + op.MediaType + "`, with one " + op.result.link() + " for each event"
+		text = "`" + op.MediaType + "`, with one " + op.result.schemaName() + " for each event"
 	case op.MediaType != "":
 		text = "`" + op.MediaType + "`"
 	case op.result != nil:
-		text = op.result.link()
+		text = op.result.schemaName()
 	}
 	if op.Unavailable != nil {
-		text += ", or " + api.objectFor(reflect.TypeOf(op.Unavailable), false).link() + " with status 503"
+		text += ", or " + api.objectFor(reflect.TypeOf(op.Unavailable), false).schemaName() + " with status 503"
 	}
 	return text
 }
 
-func writeProperties(page *strings.Builder, title string, properties []property, inRequest bool) {
-	if len(properties) == 0 {
+func writeParameters(page *strings.Builder, parameters []property) {
+	if len(parameters) == 0 {
 		return
 	}
-	fmt.Fprintf(page, "\n| %s | Type | Description |\n|---|---|---|\n", title)
-	for _, p := range properties {
-		fmt.Fprintf(page, "| `%s` | %s | %s |\n", p.Name, p.describeType(inRequest), strings.ReplaceAll(p.text, "|", `\|`))
+	page.WriteString("\n| Parameter | Type | Description |\n|---|---|---|\n")
+	for _, p := range parameters {
+		fmt.Fprintf(page, "| `%s` | %s | %s |\n", p.Name, p.describeType(), strings.ReplaceAll(p.text, "|", `\|`))
 	}
 }
 
-func (p property) describeType(inRequest bool) string {
+// describeType returns the type of a parameter, with its place or whether it is required.
+func (p property) describeType() string {
 	text := p.shape.String()
 	if values := p.Enum(); values != nil {
 		text = "`" + strings.Join(values, "` or `") + "`"
@@ -118,34 +115,21 @@ func (p property) describeType(inRequest bool) string {
 		text += ", in the " + string(p.In)
 	case p.In == endpoint.InQuery && p.shape.element != nil:
 		text = p.shape.element.String() + ", repeatable"
-	case inRequest && p.required:
+	case p.required:
 		text += ", required"
-	case !inRequest && !p.required:
-		text += ", optional"
-	case p.shape.nullable && p.shape.element == nil:
-		text += " or null"
 	}
 	return text
 }
 
 func (s shape) String() string {
-	switch {
-	case s.object != nil:
-		return s.object.link()
-	case s.kind == "array":
-		return "list of " + s.element.String()
-	case s.element != nil:
-		return "map of " + s.element.String()
-	case s.format == "date-time":
+	if s.format == "date-time" {
 		return "time"
 	}
 	return s.kind
 }
 
-// heading differs from the plain name, so that its anchor cannot be that of another section.
-func (o *object) heading() string { return o.name + " object" }
-
-func (o *object) link() string { return "[" + o.name + "](#" + anchor(o.heading()) + ")" }
+// schemaName returns the name of the object's schema in the OpenAPI description, as a code span.
+func (o *object) schemaName() string { return "`" + o.name + "`" }
 
 var notInAnchor = regexp.MustCompile(`[^a-z0-9_ -]`)
 
