@@ -207,7 +207,7 @@ changes:
     paths: [internal/app/tls/autotls, internal/app/tls/dns01]
     suites: [test-e2e, check-acme, check-dns-01]
   - subject: Floating IP addresses
-    paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/one-address.md]
+    paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/floating-ips.md]
     suites: [check-floating-ips]
   - subject: The history
     paths: [internal/app/history, internal/app/status/clustertraffic]

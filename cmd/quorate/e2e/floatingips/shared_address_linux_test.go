@@ -34,7 +34,7 @@ var (
 // guideBlock returns the code block of the guide "One address for clients" that starts with prefix.
 func guideBlock(t testing.TB, prefix string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", "one-address.md"))
+	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", "floating-ips.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
