@@ -26,7 +26,7 @@ func TestManualHasTheTableOfObstacles(t *testing.T) {
 			word[o.CanServe()], word[o.IsAvailable()], word[o.CanReplace()], word[o.Works()], word[o.HasFailed()])
 	}
 	golden.Section(t, "../../../docs/health-checks.md", "<!-- obstacles -->", summary)
-	golden.Section(t, "../../../docs/behavior.md", "<!-- obstacles -->", table)
+	golden.Section(t, "../../../docs/internals/behavior.md", "<!-- obstacles -->", table)
 }
 
 func TestWhyNotSkipsObstaclesThatTheQuestionIgnores(t *testing.T) {
