@@ -181,7 +181,7 @@ func (s *productionSite) startTomcats() {
 	s.page.take("bin/startup.sh")
 	for i, route := range []string{attribute("jvmRoute"), "app-2"} {
 		appserver.StartTomcatWith(s.t, os.Getenv(classesVariable), route, "/shop", strings.Split(attribute("proxyList"), ","),
-			fmt.Sprintf("-Daddress=10.0.0.%d", 21+i), "-Dport="+attribute("connectorPort"))
+			fmt.Sprintf("-Daddress=10.0.0.%d", 21+i), "-Dport="+attribute("connectorPort"), "-Dbalancer="+attribute("balancer"))
 	}
 }
 
