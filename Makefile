@@ -83,7 +83,7 @@ test-short:     ## Run only the fastest tests
 # These tests run other programs, so Go's test cache would miss changes.
 E2E          = ./cmd/quorate/e2e
 E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footprint storeddata) \
-	./internal/app/tls/autotls ./internal/base/planted $(TOOLS)
+	./cmd/quorate/app/tls/autotls ./internal/base/planted $(TOOLS)
 TEST_E2E     = $(WITH_PROGRAM) $(TEST) -parallel 4 -tags e2e -count=1
 test-e2e: build ## Run the other end-to-end tests and those of the development tools, which also need only Go
 	$(TEST_E2E) -skip '^TestGuide' $(or $(PACKAGES),$(E2E_PACKAGES))
@@ -102,7 +102,7 @@ endif
 
 # fsm and config start no goroutines, and repocheck and suites mostly read files.
 CONCURRENT = $$(go list ./... | grep -vE '/(fsm|config|repocheck|suites)(/|$$)' | tr '\n' ' ')
-COMPONENTS = ./proxy ./proxy/wire ./proxy/http2 ./proxy/pool ./proxy/health ./raftnode ./mcmp ./gossip ./admin ./internal/app/server
+COMPONENTS = ./proxy ./proxy/wire ./proxy/http2 ./proxy/pool ./proxy/health ./raftnode ./mcmp ./gossip ./admin ./cmd/quorate/app/server
 test-race:      ## Run the tests of all concurrent packages, or of PACKAGES, with the race detector
 ifdef PACKAGES
 	$(MAKE) test RACE=1
@@ -110,7 +110,7 @@ else ifdef SHORT
 	$(MAKE) test RACE=1 PACKAGES='-short $(COMPONENTS)'
 else
 	$(MAKE) test RACE=1 PACKAGES="$(CONCURRENT)"
-	$(MAKE) test-e2e RACE=1 PACKAGES=./internal/app/tls/autotls
+	$(MAKE) test-e2e RACE=1 PACKAGES=./cmd/quorate/app/tls/autotls
 endif
 	$(RECORD)
 

@@ -89,8 +89,8 @@ changes:
       - proxy/route
       - proxy/internal/apphealth
       - proxy/internal/outlier
-      - internal/app/deadworkers
-      - internal/app/sessionapps
+      - cmd/quorate/app/deadworkers
+      - cmd/quorate/app/sessionapps
       - internal/base/appid
       - internal/base/connectivity
       - internal/base/dnscache
@@ -101,19 +101,19 @@ changes:
     paths: [proxy/health, proxy/internal/apphealth, proxy/ajp]
     suites: [check-interop, check-older-servers]
   - subject: Behavior without a quorum, worker expiry or resynchronization
-    paths: [mcmp, raftnode, internal/app/deadworkers, internal/base/localstate, internal/base/resyncfile]
+    paths: [mcmp, raftnode, cmd/quorate/app/deadworkers, internal/base/localstate, internal/base/resyncfile]
     suites: [check-sites]
   - subject: Replication, membership, startup or shutdown
-    paths: [fsm, raftnode, gossip, 'proxy/shutdown*', cmd/quorate/*.go, internal/app/server, internal/app/wiring, internal/base/localstate]
+    paths: [fsm, raftnode, gossip, 'proxy/shutdown*', cmd/quorate/*.go, cmd/quorate/app/server, cmd/quorate/app/wiring, internal/base/localstate]
     suites: [test-e2e, smoke, check-cluster, self-test, soak-sim]
   - subject: Startup, shutdown or blocked disks
     paths:
       - cmd/quorate/*.go
-      - internal/app/cli/serve*
-      - internal/app/server
-      - internal/app/handover
-      - internal/app/hostenv
-      - internal/app/logging
+      - cmd/quorate/app/cli/serve*
+      - cmd/quorate/app/server
+      - cmd/quorate/app/handover
+      - cmd/quorate/app/hostenv
+      - cmd/quorate/app/logging
       - internal/base/logwriter
       - internal/base/panics
     suites: [test-e2e, scorecard, check-packaging]
@@ -159,8 +159,8 @@ changes:
       - proxy/alerts*
       - proxy/outcome*
       - proxy/tally
-      - internal/app/status/clusterstatus
-      - internal/app/status/statusmetrics
+      - cmd/quorate/app/status/clusterstatus
+      - cmd/quorate/app/status/statusmetrics
       - internal/base/errorrate
       - internal/base/failure
       - internal/base/failuresource
@@ -174,24 +174,24 @@ changes:
     paths:
       - fsm
       - proxy/route
-      - internal/app/cli/drain*
-      - internal/app/cli/hold*
-      - internal/app/cli/restore*
-      - internal/app/cli/*roll*
-      - internal/app/deployment
-      - internal/app/siteimpact
+      - cmd/quorate/app/cli/drain*
+      - cmd/quorate/app/cli/hold*
+      - cmd/quorate/app/cli/restore*
+      - cmd/quorate/app/cli/*roll*
+      - cmd/quorate/app/deployment
+      - cmd/quorate/app/siteimpact
       - internal/base/drainclient
       - internal/base/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
-    paths: [internal/app/deployment, 'internal/app/cli/*roll*', deploy/ansible]
+    paths: [cmd/quorate/app/deployment, 'cmd/quorate/app/cli/*roll*', deploy/ansible]
     suites: [check-interop, check-agent]
   - subject: Code that visits every worker or rule
-    paths: [fsm, mcmp/*.go, proxy/route, admin, internal/app/status/clusterstatus, internal/app/status/clustertraffic, internal/app/status/stateview, internal/app/status/statusmetrics]
+    paths: [fsm, mcmp/*.go, proxy/route, admin, cmd/quorate/app/status/clusterstatus, cmd/quorate/app/status/clustertraffic, cmd/quorate/app/status/stateview, cmd/quorate/app/status/statusmetrics]
     suites: [check-scale]
 
   - subject: The agent
-    paths: [internal/app/agent, 'internal/app/cli/agent*', mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
+    paths: [cmd/quorate/app/agent, 'cmd/quorate/app/cli/agent*', mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
     suites: [test-e2e, check-agent, check-packaging, check-kubernetes]
   - subject: The web console or the admin API
     paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
@@ -201,30 +201,30 @@ changes:
     suites: [check-console]
   - {subject: The CORS recipe, paths: [docs/rules.md], suites: [check-console]}
   - subject: quorate migrate
-    paths: [config/migrate, 'internal/app/cli/migrate*']
+    paths: [config/migrate, 'cmd/quorate/app/cli/migrate*']
     suites: [test, check-interop]
   - subject: ACME
-    paths: [internal/app/tls/autotls, internal/app/tls/dns01]
+    paths: [cmd/quorate/app/tls/autotls, cmd/quorate/app/tls/dns01]
     suites: [test-e2e, check-acme, check-dns-01]
   - subject: Floating IP addresses
-    paths: [internal/app/floatingip, 'internal/app/cli/floating*', deploy/floating-ips.conf, docs/floating-ips.md]
+    paths: [cmd/quorate/app/floatingip, 'cmd/quorate/app/cli/floating*', deploy/floating-ips.conf, docs/floating-ips.md]
     suites: [check-floating-ips]
   - subject: The history
-    paths: [internal/app/history, internal/app/status/clustertraffic]
+    paths: [cmd/quorate/app/history, cmd/quorate/app/status/clustertraffic]
     suites: [test, test-e2e, check-cluster]
   - subject: Settings, commands or listeners' certificates
     paths:
       - config
       - internal/ruletext
-      - internal/app/cli
-      - internal/app/compare
-      - internal/app/status/doctor
-      - internal/app/filewatch
-      - internal/app/tls/listenertls
-      - internal/app/localconfig
-      - internal/app/sharedsettings
-      - internal/app/status/statusline
-      - internal/app/tls/tlstickets
+      - cmd/quorate/app/cli
+      - cmd/quorate/app/compare
+      - cmd/quorate/app/status/doctor
+      - cmd/quorate/app/filewatch
+      - cmd/quorate/app/tls/listenertls
+      - cmd/quorate/app/localconfig
+      - cmd/quorate/app/sharedsettings
+      - cmd/quorate/app/status/statusline
+      - cmd/quorate/app/tls/tlstickets
       - internal/base/allowdir
       - internal/base/certfile
       - internal/base/hostport
@@ -240,7 +240,7 @@ changes:
     paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo]
     suites: [test, check-packaging]
   - subject: Metrics
-    paths: ['**/metrics.go', internal/app/status/statusmetrics]
+    paths: ['**/metrics.go', cmd/quorate/app/status/statusmetrics]
     suites: [check-packaging]
   - subject: The Helm chart
     paths: [deploy/helm, deploy/helmtest]
@@ -249,7 +249,7 @@ changes:
   # Kinds of code that many packages contain.
 
   - subject: Goroutines or shared data
-    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, internal/app/server, internal/app/tls/autotls, internal/base/syncutil]
+    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, cmd/quorate/app/server, cmd/quorate/app/tls/autotls, internal/base/syncutil]
     suites: [test-race]
   - subject: A parser
     paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/base/grpcwire, raftnode/archive]
@@ -277,7 +277,7 @@ changes:
     paths: [cmd/bench]
     suites: [test-e2e, cost]
   - subject: The end-to-end tests and the development tools
-    paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, internal/localcluster, internal/testutil]
+    paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, cmd/quorate/app/localcluster, internal/testutil]
     suites: [test-e2e]
   - subject: The long tests
     paths: ['**/*soak*_test.go']

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/dnstest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.uber.org/goleak"

@@ -15,9 +15,9 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"

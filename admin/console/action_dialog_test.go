@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history/historytest"
-	"github.com/quorate/quorate/internal/app/status/clusterstatus"
-	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 const (

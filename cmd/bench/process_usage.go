@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/base/procstat"
-	"github.com/quorate/quorate/internal/localcluster"
 	"golang.org/x/sys/unix"
 )
 

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // proxyProcess is a running proxy.

@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/procstat"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // measureTrios measures the CPU time of an idle cluster of three replicas, for each build of

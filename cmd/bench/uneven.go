@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // The scenarios of this file measure what clients without a session wait when workers are uneven. Each

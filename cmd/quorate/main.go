@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"github.com/quorate/quorate/internal/app/cli"
+	"github.com/quorate/quorate/cmd/quorate/app/cli"
 )
 
 // The Makefile and the Dockerfile set these with the linker's -X flag.

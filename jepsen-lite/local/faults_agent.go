@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/agent"
+	"github.com/quorate/quorate/cmd/quorate/app/agent"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 

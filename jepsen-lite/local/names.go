@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -24,7 +24,7 @@ type wildcardListener struct{ net.Listener }
 
 func (wildcardListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6zero, Port: 80} }
 
-// openFloatingIPs creates the agent as internal/app/server does.
+// openFloatingIPs creates the agent as cmd/quorate/app/server does.
 func (p *process) openFloatingIPs(r *Replica) {
 	p.floating = p.host.NewAgent(floatingip.Config{
 		Name:         r.Name,

@@ -18,7 +18,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/internal/app/floatingip"
+	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
 )

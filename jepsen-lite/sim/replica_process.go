@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
+	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/app/floatingip"
-	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp"
@@ -18,7 +18,7 @@ import (
 )
 
 // process is one run of a replica, from start to exit. It has the same components as package
-// internal/app/server, except for the proxy and the admin listener.
+// cmd/quorate/app/server, except for the proxy and the admin listener.
 type process struct {
 	expiries wiring.ExpiryTracker
 
@@ -199,7 +199,7 @@ func (p *process) run() {
 	}()
 }
 
-// stop shuts the components down in the same order as internal/app/server.
+// stop shuts the components down in the same order as cmd/quorate/app/server.
 func (p *process) stop() {
 	p.setExitReason(nil)
 	p.floating.HandOver(context.Background())

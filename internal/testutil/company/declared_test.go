@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/status/clusterstatus"
-	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/deployment/roll"
-	"github.com/quorate/quorate/internal/app/status/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode"
 )

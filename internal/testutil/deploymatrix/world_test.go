@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/deployment/rollout"
-	"github.com/quorate/quorate/internal/app/status/clusterstatus"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"

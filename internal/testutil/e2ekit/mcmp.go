@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 // SendMCMP sends one MCMP message, whose target is "/" or "/*". A network error fails the test.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/panics"
-	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // A failureCounter counts failures instead of failing the test.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 )
 
 // A Fleet has FleetPairs pairs of workers, and each worker has FleetContexts contexts.

@@ -21,10 +21,10 @@ var restrictedLibraries = map[string]struct{ owner, why string }{
 	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
 	"go.etcd.io/bbolt":                 {"raftnode", "the log store belongs to raftnode"},
 	"github.com/hashicorp/memberlist":  {"gossip", "gossip only suggests members; decisions come from the log"},
-	"github.com/spf13/cobra":           {"internal/app/cli", "other packages know nothing of flags"},
+	"github.com/spf13/cobra":           {"cmd/quorate/app/cli", "other packages know nothing of flags"},
 }
 
-// components are the top-level packages that internal/app/server connects. Each includes its subpackages.
+// components are the top-level packages that cmd/quorate/app/server connects. Each includes its subpackages.
 var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
 
 // layer returns the layer of a package, given its path relative to the module. Test support is the
@@ -57,8 +57,8 @@ func importViolation(pkg, imported string) string {
 	if inModule && layer(target) > layer(pkg) {
 		return "a package imports only from its own layer or a lower one"
 	}
-	mayAssemble := pkg == "internal/app/cli" || layer(pkg) == 4
-	if imported == module+"internal/app/server" && !mayAssemble {
+	mayAssemble := pkg == "cmd/quorate/app/cli" || layer(pkg) == 4
+	if imported == module+"cmd/quorate/app/server" && !mayAssemble {
 		return "only the CLI and test support import the server: move the code that you need into a package of its own"
 	}
 	from, _, _ := strings.Cut(pkg, "/")
@@ -69,7 +69,7 @@ func importViolation(pkg, imported string) string {
 	if to == "fsm" || (from == "mcmp" && target == "proxy/http1") {
 		return ""
 	}
-	return "components do not import each other: add a function to the Config and supply it in internal/app/server"
+	return "components do not import each other: add a function to the Config and supply it in cmd/quorate/app/server"
 }
 
 // TestImportsFollowLayers enforces the import rules of docs/internals/architecture.md.
@@ -105,19 +105,19 @@ func TestImportViolation(t *testing.T) {
 	}{
 		{"raftnode/internal/logstore", "go.etcd.io/bbolt", true},
 		{"raftnode/archive", "github.com/hashicorp/raft", false},
-		{"internal/app/server", "github.com/spf13/cobra", false},
-		{"internal/app/server", module + "proxy", true},
-		{"internal/app/cli", module + "internal/app/server", true},
-		{"internal/testutil/servertest", module + "internal/app/server", true},
-		{"internal/app/compare", module + "internal/app/server", false},
-		{"internal/app/status/clusterstatus", module + "internal/app/server", false},
+		{"cmd/quorate/app/server", "github.com/spf13/cobra", false},
+		{"cmd/quorate/app/server", module + "proxy", true},
+		{"cmd/quorate/app/cli", module + "cmd/quorate/app/server", true},
+		{"internal/testutil/servertest", module + "cmd/quorate/app/server", true},
+		{"cmd/quorate/app/compare", module + "cmd/quorate/app/server", false},
+		{"cmd/quorate/app/status/clusterstatus", module + "cmd/quorate/app/server", false},
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
 		{"fsm", module + "internal/base/textfmt", false},
 		{"internal/base/problem", module + "admin", false},
-		{"proxy", module + "internal/app/history", false},
-		{"internal/app/cli", module + "internal/testutil/golden", false},
+		{"proxy", module + "cmd/quorate/app/history", false},
+		{"cmd/quorate/app/cli", module + "internal/testutil/golden", false},
 		{"admin/console", module + "raftnode/archive", false},
 		{"mcmp", module + "proxy/http1", true},
 		{"mcmp", module + "proxy/route", false},

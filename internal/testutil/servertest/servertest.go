@@ -26,10 +26,10 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/logging"
+	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/logging"
-	"github.com/quorate/quorate/internal/app/server"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/testutil/acmetest"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )

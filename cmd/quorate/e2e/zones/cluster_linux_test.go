@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/sitenet"
 	"github.com/quorate/quorate/internal/testutil/sitetest"

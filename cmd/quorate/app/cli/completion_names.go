@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A nameSource returns the candidates for a completion, in any order and with duplicates.
+type nameSource func(*nameQuery) []string
+
+// A nameQuery is the input of a nameSource.
+type nameQuery struct {
+	ctx     context.Context
+	connect func() (*apiClient, error)
+	args    []string // the positional arguments so far
+	typed   string   // the start of the word to complete
+}
+
+// fetch calls an endpoint without parameters. A completion cannot report errors, so the response is
+// empty after one.
+func fetch[Q, R any](q *nameQuery, e endpoint.Endpoint[Q, R]) (response R) {
+	client, err := q.connect()
+	if err != nil {
+		return response
+	}
+	var request Q
+	response, _, _ = e.Call(q.ctx, client, request)
+	return response
+}
+
+// collectNames returns the name of each item.
+func collectNames[T any](items []T, name func(T) string) []string {
+	names := make([]string, len(items))
+	for i, item := range items {
+		names[i] = name(item)
+	}
+	return names
+}
+
+// words returns a source of fixed names. Without any, it only stops the shell from offering files.
+func words(names ...string) nameSource {
+	return func(*nameQuery) []string { return names }
+}
+
+var requestOrders = words("time", "count", "errors")
+
+func allOps(*nameQuery) []string { return append(history.RecordedOps(), history.ObservedOps()...) }
+
+// settings returns each key as "KEY=" or, once a key has been typed, its enumerated values.
+func settings(q *nameQuery) (names []string) {
+	typedKey, _, hasValue := strings.Cut(q.typed, "=")
+	for _, key := range new(config.Config).Keys() {
+		if !hasValue {
+			names = append(names, key.Name+"=")
+		} else if key.Name == typedKey {
+			return collectNames(key.Words, func(word string) string { return key.Name + "=" + word })
+		}
+	}
+	return names
+}
+
+func workerNames(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Route })
+}
+
+// releasableWorkers also returns the unregistered workers that are still drained or held.
+func releasableWorkers(q *nameQuery) []string {
+	list := fetch(q, admin.ListWorkers)
+	registered := collectNames(list.Workers, func(w admin.Worker) string { return w.Route })
+	return append(registered, collectNames(list.Away, func(a admin.Away) string { return a.Route })...)
+}
+
+func domainNames(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Domain })
+}
+
+func zoneNames(q *nameQuery) []string {
+	names, _ := zonesOf(fetch(q, admin.GetSettings)) // a completion cannot report errors
+	return names
+}
+
+func balancerNames(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.ListWorkers).Workers, func(w admin.Worker) string { return w.Balancer })
+}
+
+// selectContexts returns the contexts of the workers that args names, or of all if it names none.
+func selectContexts(workers []admin.Worker, args []string) (contexts []admin.Context) {
+	isNamed := func(w admin.Worker) bool { return slices.Contains(args, w.Route) }
+	all := !slices.ContainsFunc(workers, isNamed)
+	for _, w := range workers {
+		if all || isNamed(w) {
+			contexts = append(contexts, w.Contexts...)
+		}
+	}
+	return contexts
+}
+
+func contextPaths(q *nameQuery) []string {
+	contexts := selectContexts(fetch(q, admin.ListWorkers).Workers, q.args)
+	hosts := map[string]string{} // by path, the host of an application
+	isShared := map[string]bool{}
+	for _, c := range contexts {
+		host, known := hosts[c.Path]
+		isShared[c.Path] = isShared[c.Path] || (known && host != c.Host)
+		hosts[c.Path] = c.Host
+	}
+	return collectNames(contexts, func(c admin.Context) string {
+		if isShared[c.Path] {
+			return c.Host + c.Path
+		}
+		return c.Path
+	})
+}
+
+func aliasNames(q *nameQuery) (names []string) {
+	list := fetch(q, admin.ListWorkers)
+	for _, c := range selectContexts(list.Workers, q.args) {
+		names = append(names, c.Aliases...)
+	}
+	for _, o := range list.Outages {
+		names = append(names, o.Aliases...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "*" })
+}
+
+func outagePaths(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.ListWorkers).Outages, func(o admin.Outage) string { return o.Context })
+}
+
+// forgettableHosts returns the remembered host names that no worker has.
+func forgettableHosts(q *nameQuery) (names []string) {
+	for _, h := range fetch(q, admin.ListHosts).Hosts {
+		if !h.Registered {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}
+
+// replicaNames returns the name of each replica, or its ID if another replica has the same name.
+func replicaNames(q *nameQuery) []string {
+	replicas := fetch(q, admin.GetStatus).Replicas
+	return collectNames(replicas, func(r admin.Replica) string {
+		hasSameName := func(other admin.Replica) bool { return other.Name == r.Name && other.ID != r.ID }
+		if slices.ContainsFunc(replicas, hasSameName) {
+			return textfmt.ShortID(r.ID)
+		}
+		return r.Name
+	})
+}
+
+func floatingIPs(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.GetStatus).FloatingIPs, func(f admin.FloatingIP) string { return f.Address })
+}
+
+// certificateHosts returns the hosts of the ACME certificates, which are the ones that can be renewed.
+func certificateHosts(q *nameQuery) (names []string) {
+	for _, c := range fetch(q, admin.GetStatus).Certificates {
+		if c.Source == admin.CertificateFromACME {
+			names = append(names, c.Names...)
+		}
+	}
+	return names
+}
+
+func rolloutPaths(q *nameQuery) []string {
+	return collectNames(fetch(q, admin.ListRollouts).Rollouts, func(r admin.Rollout) string { return r.Name() })
+}
+
+// tokenNames returns the tokens that can be revoked, which excludes those of admin.tokens_file.
+func tokenNames(q *nameQuery) (names []string) {
+	for _, t := range fetch(q, admin.ListTokens).Tokens {
+		if !t.File {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}

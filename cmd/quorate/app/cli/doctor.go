@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"syscall"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func doctorCommand(g *globals) *cobra.Command {
+	var bundle string
+	c := &cobra.Command{
+		Use:     "doctor",
+		Short:   "Check ports, clock, certificates, disk, limits and connectivity",
+		GroupID: groupMaintain,
+		Long: `A running replica performs the checks with its own user and limits. If none is
+running, the command checks whether the configuration would work on this host.
+Exits with 3 if a check fails.
+
+Warning: a support bundle reveals names, addresses and the cluster state.
+It omits key, token and secret files, and masks the secrets in rules.`,
+		Example: `  quorate doctor
+  quorate doctor --config /etc/quorate/quorate.yaml
+  quorate doctor --bundle lb1.tar.gz`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			findings, err := g.runChecks(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if g.output == "json" {
+				err = json.NewEncoder(g.stdout).Encode(admin.Findings{Findings: findings})
+			} else {
+				printFindings(g.stdout, findings, g.colourMode())
+			}
+			if err == nil && bundle != "" {
+				err = g.fetchBundle(cmd.Context(), bundle)
+			}
+			if err == nil && countFindings(findings, "fail") > 0 {
+				return exitCodeError(3)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
+	g.addConfigFlags(c)
+	g.addReplicaFlags(c)
+	return c
+}
+
+// runChecks asks the replica to run its checks. If no replica is listening, it checks the local
+// host itself.
+func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
+	g.client.http.Timeout = doctor.Timeout
+	p := textfmt.NewProgress(g.stderr)
+	if g.stderrTerminal() {
+		p.Say("running checks, which can take up to %s", textfmt.Duration(doctor.Timeout))
+	}
+	defer p.End()
+	all, _, err := admin.RunDoctor.Call(ctx, g.client, endpoint.None{})
+	if !oserr.Is(err, syscall.ECONNREFUSED) {
+		return all.Findings, err
+	}
+	conf, err := g.loadConfig()
+	if err != nil {
+		return nil, err
+	}
+	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
+	return append([]admin.Finding{noReplica}, doctor.ExamineHost(ctx, conf)...), nil
+}
+
+func (g *globals) fetchBundle(ctx context.Context, file string) error {
+	g.client.http.Timeout = doctor.Timeout
+	raw, err := g.client.Do(ctx, admin.GetBundle.Request(endpoint.None{}))
+	if err != nil {
+		return fmt.Errorf("bundle: %w", err)
+	}
+	if err := fsutil.WritePrivate(file, raw); err != nil {
+		return withMkdirHint(fmt.Errorf("bundle: %w", err), file)
+	}
+	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and the cluster state.\n", file, textfmt.Size(int64(len(raw))))
+	return nil
+}
+
+func countFindings(findings []admin.Finding, result string) (n int) {
+	for _, f := range findings {
+		if f.Result == result {
+			n++
+		}
+	}
+	return n
+}
+
+func printFindings(w io.Writer, findings []admin.Finding, c textfmt.Colour) {
+	for _, f := range findings {
+		mark := fmt.Sprintf("%-4s", f.Result)
+		switch f.Result {
+		case "ok":
+			mark = c.Green(mark)
+		case "warn":
+			mark = c.Yellow(mark)
+		default:
+			mark = c.Red(mark)
+		}
+		fmt.Fprintf(w, "%s  %s\n", mark, textfmt.Fold(w, f.What+": "+f.Detail, "      "))
+	}
+	var sums []string
+	if n := countFindings(findings, "fail"); n > 0 {
+		sums = append(sums, fmt.Sprintf("%d failed", n))
+	}
+	if n := countFindings(findings, "warn"); n > 0 {
+		sums = append(sums, textfmt.Plural(n, "warning", "warnings"))
+	}
+	fmt.Fprintln(w, strings.Join(append(sums, fmt.Sprintf("%d ok", countFindings(findings, "ok"))), ", "))
+}

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/spf13/cobra"
+)
+
+func replayWhyCommand(r *replay) *cobra.Command {
+	var f requestFlags
+	c := &cobra.Command{
+		Use:   "why [URL]",
+		Short: "Explain how a request was routed at a point in time",
+		Long: `A worker counts as unreachable or unhealthy if all replicas observed that. The
+history does not record the round-robin position, so the selected worker can
+differ from the actual one.`,
+		Example: `  quorate replay why --at 14:05 http://localhost/shop/a
+  quorate replay why --at 8412 --path /shop/a --cookie JSESSIONID=8F.app-4`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q, err := f.buildRequest(cmd, args)
+			if err != nil {
+				return err
+			}
+			conf, err := config.Load(config.Source{}) // the default configuration
+			if r.file != "" {
+				conf, err = r.loadConfig()
+			}
+			if err != nil {
+				return err
+			}
+			settings := localconfig.RequestSettings(conf)
+			if err := history.CheckListener(&q, settings); err != nil {
+				return usageError{err}
+			}
+			past, err := r.openPast(q.At)
+			if err != nil {
+				return err
+			}
+			q.Disclosure = fsm.OrdinaryValues // the caller can read the files
+			why := past.Explain(q, settings)
+			if r.output == "json" {
+				return r.printJSON(why)
+			}
+			printWhy(r.stdout, &why, r.timeZone())
+			return nil
+		},
+	}
+	f.addFlags(c)
+	r.addOutputFlag(c)
+	return c
+}

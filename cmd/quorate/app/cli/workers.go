@@ -1,0 +1,522 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/history"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/spf13/cobra"
+)
+
+func workersCommand(g *globals) *cobra.Command {
+	var at string
+	c := &cobra.Command{
+		Use:        "workers [NAME]",
+		SuggestFor: []string{"nodes", "backends"},
+		Short:      "List the workers and explain their status",
+		GroupID:    groupInspect,
+		Long: `With NAME, shows the details of that worker. If the worker has the name of a
+subcommand, put -- before it. While a worker is named list,
+"quorate workers list" also shows that worker, with a warning.`,
+		Example: `  quorate workers
+  quorate workers app-3
+  quorate workers --at 02:30
+  quorate workers -o json`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spelledList := cmd.Name() == "list" && len(args) == 0
+			return g.showWorkers(cmd.Context(), args, at, spelledList)
+		},
+	}
+	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
+	g.addClientFlags(c)
+	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), workersRollCommand(g))
+	return c
+}
+
+// showWorkers prints all workers, or the one that args names. A non-empty at selects an earlier state.
+// If spelledList is true, the command was `workers list`, which names a worker if one has that name.
+func (g *globals) showWorkers(ctx context.Context, args []string, at string, spelledList bool) (err error) {
+	var q admin.AtRequest
+	var moment history.Moment
+	if at != "" {
+		moment, err = g.momentFlag("at", at)
+		if err != nil {
+			return err
+		}
+		q.At = moment.String()
+	}
+	list, raw, err := admin.ListWorkers.Call(ctx, g.client, q)
+	if err != nil {
+		return withEarliestHint(err)
+	}
+	if spelledList && mentionsWorker(&list, "list") {
+		g.printWarning("showing the worker named list; to list all workers, run `quorate workers`")
+		args = []string{"list"}
+	}
+	if len(args) == 1 {
+		if err := filterByWorker(&list, args[0]); err != nil {
+			return err
+		}
+	}
+	switch {
+	case g.output == "json" && len(args) == 1:
+		return json.NewEncoder(g.stdout).Encode(list)
+	case g.output == "json":
+		return g.printRaw(raw)
+	case at != "":
+		return printHistoricalWorkers(g.stdout, &list, moment, g.colourMode(), g.timeZone())
+	case len(args) == 1 && len(list.Workers) == 1:
+		printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
+		if list.Workers[0].Hold != nil {
+			g.printStopAdvice(ctx, args[0])
+		}
+		printRefused(g.stdout, list.Refused)
+	default:
+		printWorkers(g.stdout, &list, g.colourMode())
+		if len(args) == 0 && len(list.Workers) == 0 {
+			status, _, _ := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{}) // an error only skips the advice
+			printRegistrationAdvice(g.stdout, status.Replica.Addresses)
+		}
+	}
+	return nil
+}
+
+// printRegistrationAdvice prints where workers can register, if the replica has an MCMP listener.
+func printRegistrationAdvice(w io.Writer, a admin.Addresses) {
+	if len(a.MCMP) > 0 {
+		fmt.Fprintf(w, "Workers register at %s (mcmp.listeners).\n", strings.Join(a.MCMP, ", "))
+	}
+}
+
+// printStopAdvice says whether a draining or held worker can be stopped. It prints nothing if the
+// replica does not respond.
+func (g *globals) printStopAdvice(ctx context.Context, worker string) {
+	now, _, err := admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: worker})
+	if err != nil || now.Hold == nil {
+		return
+	}
+	fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.RequiredIdle()))
+	if warning := now.SessionWarning(now.RequiredIdle()); warning != "" && now.Hold.Mode == "drain" {
+		fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
+	}
+}
+
+// filterByWorker reduces list to the entries for the named worker. It returns an error if there are
+// none.
+func filterByWorker(list *admin.Workers, name string) error {
+	if !mentionsWorker(list, name) {
+		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(list.Workers))
+	}
+	list.Workers = slices.DeleteFunc(list.Workers, func(w admin.Worker) bool { return w.Route != name })
+	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
+	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
+	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
+	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
+	list.Applications, list.Rollouts = nil, nil
+	list.LiveVersions = nil
+	return nil
+}
+
+// mentionsWorker reports whether the named worker is registered, was rejected, or has a drain, a
+// hold or a weight.
+func mentionsWorker(list *admin.Workers, name string) bool {
+	_, hasWeight := list.AwayWeights[name]
+	return hasWeight ||
+		slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Route == name }) ||
+		slices.ContainsFunc(list.Away, func(a admin.Away) bool { return a.Route == name }) ||
+		slices.ContainsFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker == name })
+}
+
+func describeKnownWorkers(workers []admin.Worker) string {
+	var names []string
+	for _, w := range workers {
+		names = append(names, w.Route)
+	}
+	slices.SortFunc(names, textfmt.Natural)
+	return admin.ThereAre("no workers are registered", names)
+}
+
+func workersRemoveCommand(g *globals) *cobra.Command {
+	var reason string
+	var dryRun bool
+	c := &cobra.Command{
+		Use:        "remove NAME",
+		SuggestFor: []string{"rm", "delete"},
+		Short:      "Remove a static worker, or a worker that is permanently gone",
+		Long: `A worker that stopped without unregistering is also removed automatically after
+upstream.health.remove_after. In both cases, an application that has no other
+worker returns 503 until you run "quorate contexts forget".
+
+Warning: the worker's sessions fail over to other workers. A running mod_cluster
+worker registers again; use "quorate hold" to keep it out of service.`,
+		Example: `  quorate workers remove app-9
+  quorate workers remove app-9 --reason "host retired"`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if dryRun {
+				return g.previewRemoval(cmd.Context(), args[0], reason)
+			}
+			after := "If it is still running, it will register again."
+			for _, w := range g.knownWorkers(cmd.Context()) {
+				if w.Route == args[0] && w.Fixed {
+					after = "It was a static worker, so it will not register again."
+				} else if w.Route == args[0] && slices.Contains(slices.Collect(maps.Values(w.Reachable)), true) {
+					after = reregistrationNote(w)
+				}
+			}
+			did, raw, err := admin.RemoveWorker.Call(cmd.Context(), g.client, admin.RemoveWorkerRequest{Route: args[0], Reason: reason})
+			if err != nil {
+				return fmt.Errorf("workers remove: %w", err)
+			}
+			g.warnAboutImpact(did.Impact)
+			g.warnUnconfirmed(did.Unconfirmed)
+			if g.output == "json" {
+				return g.printRaw(raw)
+			}
+			fmt.Fprintf(g.stdout, "%s removed. %s\n", args[0], after)
+			g.printRemainingOutages(cmd.Context(), args[0])
+			return nil
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without changing anything")
+	g.addClientFlags(c)
+	return c
+}
+
+// previewRemoval prints the effect of removing a worker.
+func (g *globals) previewRemoval(ctx context.Context, worker, reason string) error {
+	would, raw, err := admin.RemoveWorker.Call(ctx, g.client, admin.RemoveWorkerRequest{Route: worker, Reason: reason, DryRun: true})
+	if err != nil {
+		return fmt.Errorf("workers remove: %w", err)
+	}
+	return g.printResult(raw, "Dry run of the removal of %s. %s", worker, describeAvailability(would.Impact, would.Unserved))
+}
+
+// reregistrationNote explains what happens after a running worker is removed. The worker cannot be
+// held until it has registered again.
+func reregistrationNote(w admin.Worker) string {
+	if w.Hold != nil {
+		return "It is still running, so it will register again. Its " + w.Hold.Mode + " remains in effect."
+	}
+	return "It is still running, so it will register again, usually within a minute.\n" +
+		"To keep it out of service, stop it, or wait until `quorate workers` lists it and run: " + textfmt.Command("quorate", "hold").Operands(w.Route).String()
+}
+
+// knownWorkers returns the registered workers on a best-effort basis. It waits at most one second
+// and ignores errors.
+func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	client, err := g.newClient()
+	if err != nil {
+		return nil
+	}
+	list, _ := client.workers(ctx)
+	return list.Workers
+}
+
+const loadLegend = "LOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service."
+
+const provisionalNote = "provisional: only this replica routes to it, because the cluster has not stored its registration"
+
+func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
+	zones := zoneColumnOf(workers)
+	t := &textfmt.Table{
+		Head:  zones.insert("ZONE", "WORKER", "ADDRESS", "LOAD", "CONTEXTS", "IN FLIGHT", "STATUS"),
+		Right: map[string]bool{"LOAD": true, "CONTEXTS": true, "IN FLIGHT": true},
+	}
+	for _, w := range workers {
+		var requests int64
+		for _, x := range w.Contexts {
+			requests += x.Requests
+		}
+		t.Add(zones.insert(w.Zone, w.Route, w.Address(), strconv.Itoa(w.Load),
+			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.ShownStatus(), c))...)
+		if !isServingNormally(w) {
+			t.Note(w.Why)
+		}
+		if w.Provisional {
+			t.Note(provisionalNote)
+		}
+		if w.Hold != nil && w.Status != route.StatusHeld && w.Status != route.StatusDraining {
+			t.Note(holdNote(w.Hold))
+		}
+		if w.Weight != nil {
+			t.Note(weightNote(w.Weight))
+		}
+		if len(w.SlowStart) > 0 {
+			t.Note(slowStartNote(w.SlowStart))
+		}
+		if paths := w.LaggingContexts(); len(paths) > 0 {
+			t.Note("lags, and gets fewer new sessions for " + textfmt.Some(paths, 3))
+		}
+		if names := heldContexts(w); len(names) > 0 {
+			t.Note(textfmt.Some(names, 3))
+		}
+		for _, note := range unhealthyContexts(w) {
+			t.Note(note)
+		}
+		if len(w.Unrouted) > 0 && !slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return !c.Displaced }) {
+			t.Note("no site routes to its applications; see `quorate contexts`")
+		}
+		for _, m := range w.Missing {
+			t.Note(m.String())
+		}
+	}
+	return t
+}
+
+// isServingNormally reports whether a worker receives its share of new sessions, so that its status
+// needs no explanation.
+func isServingNormally(w admin.Worker) bool { return w.Usable && w.Status == route.StatusUp }
+
+// countWorkers returns a phrase such as "3 workers, 2 available".
+func countWorkers(workers []admin.Worker) string {
+	available, unknown := 0, 0
+	for i := range workers {
+		if w := &workers[i]; w.Usable && w.Unobserved {
+			unknown++
+		} else if w.Usable {
+			available++
+		}
+	}
+	total := textfmt.Plural(len(workers), "worker", "workers")
+	switch {
+	case unknown == 0:
+		return fmt.Sprintf("%s, %d available", total, available)
+	case available == 0:
+		return fmt.Sprintf("%s, %d unknown", total, unknown)
+	}
+	return fmt.Sprintf("%s, %d available, %d unknown", total, available, unknown)
+}
+
+func colourStatus(s string, c textfmt.Colour) string {
+	switch s {
+	case "up":
+		return c.Green(s)
+	case "down", "unreachable", "removed":
+		return c.Red(s)
+	}
+	return c.Yellow(s)
+}
+
+func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
+	workers := list.Workers
+	slices.SortFunc(workers, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	switch {
+	case len(workers) > 0:
+		workerTable(workers, c).Print(w)
+		fmt.Fprintf(w, "%s.\n%s\n", countWorkers(workers), loadLegend)
+	case len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0:
+		fmt.Fprintln(w, "No workers are registered.")
+	}
+	printUnregisteredHolds(w, list.Away)
+	printUnregisteredWeights(w, list.AwayWeights)
+	printRefused(w, list.Refused)
+	printApplicationHolds(w, list.Applications)
+	printRolloutLines(w, list.Rollouts)
+	printTruncatedList(w, describeIdleVersions(list.LiveVersions, liveVersionLine))
+	if len(list.Rollouts) > 0 && slices.ContainsFunc(workers, func(x admin.Worker) bool { return x.Status == route.StatusStandby }) {
+		fmt.Fprintln(w, "In a rollout, the old version keeps its share even if it has only standbys.")
+	}
+}
+
+// printRefused lists the workers whose registration was rejected.
+func printRefused(w io.Writer, list []admin.RefusedWorker) {
+	for _, r := range list {
+		fmt.Fprintln(w, textfmt.Fold(w, fmt.Sprintf("%s from %s was rejected: %s.", cmp.Or(r.Worker, "An unnamed worker"), r.Source, r.Why), "  "))
+	}
+}
+
+// printApplicationHolds lists the applications that are drained or held on all workers.
+func printApplicationHolds(w io.Writer, list []admin.Intent) {
+	for _, x := range list {
+		i := holdTarget{Path: x.Context, Alias: x.Alias}
+		fmt.Fprintf(w, "%s%s: %s.\n  To release: %s\n", &i, otherNamesNote(&x), holdNote(&x.Hold), i.releaseCommandLine())
+	}
+}
+
+// otherNamesNote lists the further host names that a drain or hold covers, as in " (also www.shop.example)".
+func otherNamesNote(x *admin.Intent) string {
+	names := slices.DeleteFunc(slices.Clone(x.OtherNames), func(name string) bool { return name == fsm.AnyName })
+	if len(names) == 0 {
+		return ""
+	}
+	return " (also " + textfmt.Some(names, 3) + ")"
+}
+
+// printHistoricalWorkers prints the workers at a past point in time, in the format of `replay
+// state`, followed by any caveats.
+func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, c textfmt.Colour, zone *time.Location) error {
+	at := formatPosition(list.Index, list.At, zone)
+	if !m.Time.IsZero() { // the last change can be much older than the requested time
+		at = fmt.Sprintf("%s: index %d, since %s", textfmt.Time(m.Time, zone), list.Index, timeIn(list.At, zone))
+	}
+	if err := printState(w, list, at, c); err != nil {
+		return err
+	}
+	for _, note := range list.Notes {
+		fmt.Fprintln(w, textfmt.Fold(w, note+".", ""))
+	}
+	return nil
+}
+
+// printUnregisteredHolds lists the drains and holds on workers that are not currently registered.
+func printUnregisteredHolds(w io.Writer, list []admin.Away) {
+	for _, x := range list {
+		i := holdTarget{worker: x.Route, Path: x.Context}
+		fmt.Fprintf(w, "%s is not registered: %s.\n  To release: %s\n", &i, holdNote(&x.Hold), i.releaseCommandLine())
+	}
+}
+
+func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Location) {
+	workerTable([]admin.Worker{x}, c).Print(w)
+	fmt.Fprintln(w, loadLegend)
+	from := "Registered %s from %s."
+	if x.Fixed {
+		from = "Static worker, added %s by %s."
+	}
+	fmt.Fprintf(w, "Balancer %s, domain %s.\n"+from+"\n", x.Balancer, textfmt.Dash(x.Domain),
+		textfmt.Time(x.RegisteredAt, zone), textfmt.Dash(userOf(x.Source)))
+	if x.SessionCookie != "" {
+		fmt.Fprintf(w, "quorate sets the session cookie %s.\n", x.SessionCookie)
+	}
+	fmt.Fprintln(w)
+	t := &textfmt.Table{Head: []string{"CONTEXT", "ALIASES", "REPORTED", "EFFECTIVE", "IN FLIGHT"}, Right: map[string]bool{"IN FLIGHT": true}}
+	for _, k := range x.Contexts {
+		now := k.Effective
+		if now == "ENABLED" && slices.Contains([]string{"new", "down", "unreachable"}, x.Status) {
+			now = x.Status // the worker receives no requests, so ENABLED would be misleading
+		}
+		if now == "ENABLED" && k.Health != nil {
+			now = k.Health.State
+		}
+		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
+		if k.Health != nil {
+			t.Note(k.Health.Reason)
+		}
+		if k.NotLive {
+			t.Note("This is not the live version; see `quorate rollout status`.")
+		}
+		if k.Hold != nil {
+			i := holdTarget{worker: x.Route, Path: k.Path}
+			if k.Hold.AllWorkers {
+				i.worker = ""
+			} else if k.Hold.ByRollout {
+				i.Alias = k.Host // another site's version at this path must stay out
+			}
+			t.Note(holdNote(k.Hold) + ".")
+			t.Command("To release", i.releaseCommandLine())
+		}
+	}
+	t.Print(w)
+	printUnrouted(w, groupUnrouted([]admin.Worker{x}))
+	var yes, no []string
+	for name, ok := range x.Reachable {
+		if ok {
+			yes = append(yes, name)
+		} else {
+			no = append(no, name)
+		}
+	}
+	slices.SortFunc(yes, textfmt.Natural)
+	slices.SortFunc(no, textfmt.Natural)
+	switch {
+	case len(yes) == 0:
+		fmt.Fprintf(w, "Not reachable from %s.\n", textfmt.Dash(strings.Join(no, ", ")))
+	case len(no) == 0:
+		fmt.Fprintf(w, "Reachable from %s.\n", strings.Join(yes, ", "))
+	default:
+		fmt.Fprintf(w, "Reachable from %s, not from %s.\n", strings.Join(yes, ", "), strings.Join(no, ", "))
+	}
+	isHeldAndDown := x.Status == "held" && len(yes) == 0 && len(no) > 0
+	if x.Awaited {
+		fmt.Fprintln(w, textfmt.Fold(w, awaitedAdvice, ""))
+	} else if x.Status == "unreachable" || isHeldAndDown {
+		fmt.Fprintln(w, restartAdvice([]string{x.Route}, x.Unasked))
+	}
+	if x.Hold != nil {
+		fmt.Fprintf(w, "To release: %s\n", (&holdTarget{worker: x.Route}).releaseCommandLine())
+	}
+}
+
+// userOf returns the user name in the source of a change, such as "ops" for "cli:ops".
+func userOf(source string) string {
+	for _, kind := range []string{"cli:", "api:", "console:"} {
+		if user, ok := strings.CutPrefix(source, kind); ok {
+			return user
+		}
+	}
+	return source
+}
+
+const awaitedAdvice = "A running worker returns by itself, normally with its next STATUS. If it does not, check what listens at its address."
+
+// restartAdvice returns advice for one or more workers that no responding replica can reach. The
+// unasked replicas may still be using them.
+func restartAdvice(names, unasked []string) string {
+	if len(unasked) > 0 {
+		return "Check the network to " + strings.Join(unasked, ", ") + " before you restart or remove a worker."
+	}
+	remove := textfmt.Command("quorate", "workers", "remove").Operands(names[0]).String()
+	if len(names) == 1 {
+		return "Restart the worker, or remove it: " + remove
+	}
+	return "Restart the workers, or remove each, as in: " + remove
+}
+
+// heldContexts describes the contexts that are drained or held on this worker only.
+func heldContexts(w admin.Worker) (list []string) {
+	for _, c := range w.Contexts {
+		if c.Hold != nil && !c.Hold.AllWorkers {
+			list = append(list, c.Path+" "+describeHold(c.Hold))
+		}
+	}
+	return list
+}
+
+// unhealthyContexts describes the first few applications that are unhealthy on a reachable worker.
+func unhealthyContexts(w admin.Worker) (list []string) {
+	const limit = 3
+	for _, c := range w.Contexts {
+		if c.Health != nil && w.Status != "unreachable" {
+			list = append(list, c.Path+" "+c.Health.String())
+		}
+	}
+	if len(list) > limit {
+		list = append(list[:limit], fmt.Sprintf("and %d more", len(list)-limit))
+	}
+	return list
+}
+
+// describeHold describes the effect of a drain or hold, as in "held by ops".
+func describeHold(h *admin.Hold) string {
+	text := map[string]string{"drain": "draining", "hold": "held"}[h.Mode] + " by " + h.By
+	if h.AllWorkers {
+		text += " on all workers"
+	}
+	return text
+}
+
+// holdNote describes a drain or hold with its reason, as in: hold by ops ("kernel update").
+func holdNote(h *admin.Hold) string {
+	text := h.Mode + " by " + h.By
+	if h.Reason != "" {
+		text += fmt.Sprintf(" (%q)", h.Reason)
+	}
+	return text
+}

@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
+	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// automaticTLS holds the components that obtain and serve ACME certificates.
+type automaticTLS struct {
+	store   *autotls.Store
+	manager *autotls.Manager
+}
+
+// openACME creates the components. The replica must be open.
+func (s *Server) openACME() error {
+	keyring, err := localconfig.ACMEKeyring(s.cfg)
+	if err != nil {
+		return err
+	}
+	s.acme.store = autotls.NewStore(func() *fsm.State { return s.replica.State().State })
+	s.acme.store.SetKeyring(keyring)
+	s.acme.manager = autotls.NewManager(autotls.Config{
+		Store:       s.acme.store,
+		UserAgent:   "quorate/" + s.options.Version,
+		Log:         s.log,
+		WhileLeader: s.replica.WhileLeader,
+		Read:        s.replica.Read,
+		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
+			c.Origin = fsm.FromSystem
+			c.Replica = s.cfg.Replica.Name
+			c.Source = "system"
+			return s.replica.Propose(ctx, c)
+		},
+		Peers: s.acmePeers,
+		RootCAs: func() (*x509.CertPool, error) {
+			return localconfig.ReadKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, certfile.Pool)
+		},
+		DNSSolver: func() (autotls.DNSSolver, error) { return localconfig.DNSSolver(s.latestCfg.Load()) },
+		EABKey: func() (string, error) {
+			files := s.latestCfg.Load().ACME
+			if files.EABKeyFile == "" {
+				return "", errors.New("shared.acme.eab_key_id requires acme.eab_key_file on " + s.cfg.Replica.Name)
+			}
+			return localconfig.ReadKeyFile("acme.eab_key_file", files.EABKeyFile, func(string) (string, error) { return files.EABKey() })
+		},
+	})
+	return nil
+}
+
+// acmeReport returns this replica's part of the reports that acmePeers reads.
+func (s *Server) acmeReport() raftnode.ACMEReport {
+	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs(), HasDNSProvider: s.latestCfg.Load().ACME.DNS != nil}
+	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil && !l.IsTCP() }) {
+		report.Challenges = append(report.Challenges, autotls.HTTP01)
+	}
+	if s.cfg.ServesACME() {
+		report.Challenges = append(report.Challenges, autotls.TLSALPN01)
+	}
+	return report
+}
+
+func (s *Server) acmePeers(ctx context.Context, refresh bool) (peers []autotls.Peer) {
+	if refresh {
+		s.replica.Ask(ctx)
+	}
+	for _, m := range s.replica.Members() {
+		if m.Reachable {
+			peers = append(peers, autotls.Peer{Name: m.Name, AppliedIndex: m.Report.AppliedIndex, SecretIDs: m.Report.ACME.SecretIDs, Challenges: m.Report.ACME.Challenges})
+		}
+	}
+	return peers
+}
+
+// checkACMESettings returns an error if this replica could not store the keys for the given hosts.
+func checkACMESettings(next fsm.ACMESettings, store *autotls.Store) error {
+	if len(next.Hosts) == 0 || len(store.Keyring().IDs()) > 0 {
+		return nil
+	}
+	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+		Err: errors.New("shared.acme.hosts: requires cluster.secret_file or acme.key_file on the replicas, to encrypt the private keys")}
+}
+
+// checkDNSProvider refuses the first host that needs DNS-01 while this replica cannot publish its record. Settings
+// that need it already are not refused, because the status reports that.
+func checkDNSProvider(now, next fsm.ACMESettings, cfg *config.Config) error {
+	needsDNS := func(a fsm.ACMESettings) bool { return len(a.Hosts) > 0 && a.UsesDNS() }
+	isFirstUse := needsDNS(next) && !needsDNS(now)
+	if !isFirstUse || cfg.ACME.DNS != nil {
+		return nil
+	}
+	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+		Err: errors.New("shared.acme.hosts: a wildcard or dns-01 requires the section acme.dns: first add it to every replica's configuration, and reload")}
+}
+
+// describeRestoredACME describes the account and the certificates among the commands of a restore.
+func describeRestoredACME(cmds []fsm.Command, store *autotls.Store) (lines []string) {
+	for _, c := range cmds {
+		if c.Op != fsm.OpACME {
+			continue
+		}
+		line, consequence := "+ certificate of "+c.ACME.Host, "ordered"
+		if c.ACME.Host == "" {
+			line, consequence = "+ ACME account", "registered"
+		}
+		if !store.Keyring().Has(c.ACME.Key) {
+			line += ": its key is encrypted with another secret, so it will be " + consequence + " again"
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

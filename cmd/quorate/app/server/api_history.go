@@ -1,0 +1,34 @@
+package server
+
+import (
+	"context"
+	"iter"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/history/eventlog"
+)
+
+// handleHistory implements GET /api/v1/history.
+func (s *Server) handleHistory(q admin.HistoryQuery) (admin.History, error) {
+	return s.eventLog.History(s.replica.State(), q)
+}
+
+// handleEvents implements GET /api/v1/events.
+func (s *Server) handleEvents(ctx context.Context, since admin.Since) (iter.Seq[admin.Event], error) {
+	return s.eventLog.Stream(ctx, since, s.replica.State().Index)
+}
+
+// stateAt returns the state at a log index or time. The "field" argument is the name of the query
+// parameter to use in errors.
+func (s *Server) stateAt(field, moment string) (*eventlog.HistoricalState, error) {
+	return s.eventLog.StateAt(s.replica.State(), field, moment)
+}
+
+// resolveMoment converts an index or a time, which can be relative, to an absolute Moment.
+func (s *Server) resolveMoment(moment string) (admin.Moment, error) {
+	t, err := s.stateAt("at", moment)
+	if err != nil {
+		return admin.Moment{}, err
+	}
+	return t.Moment, nil
+}

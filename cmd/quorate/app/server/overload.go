@@ -1,0 +1,93 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// shareLimits divides the applications' concurrency limits with the other replicas until ctx is done.
+func (s *Server) shareLimits(ctx context.Context) error {
+	var reports map[string]overload.Report
+	for {
+		began, interval := time.Now(), time.Second
+		var responses map[string]json.RawMessage
+		if !s.concurrency.IsEmpty() && len(s.addresses.Traffic) > 0 {
+			responses = s.replica.QueryPeers(ctx, topicClaims)
+			interval = overload.Round
+		}
+		reports = s.endRound(responses, reports)
+		if syncutil.Sleep(ctx, interval-time.Since(began)) != nil {
+			return nil
+		}
+	}
+}
+
+// endRound passes the peers' responses to s.concurrency. It takes and returns each peer's latest report.
+func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[string]overload.Report) map[string]overload.Report {
+	peers, latest := sharingPeers(s.replica.Peers(), s.replica.HasLeader(), responses, earlier)
+	s.concurrency.Share(s.replica.ID(), 1+len(latest), peers)
+	return latest
+}
+
+// sharingPeers returns the peers that keep their slots, and the latest report of each that may be serving traffic.
+func sharingPeers(members []raftnode.Member, hasLeader bool, responses map[string]json.RawMessage, earlier map[string]overload.Report) (
+	peers []overload.Peer, latest map[string]overload.Report) {
+	latest = map[string]overload.Report{}
+	for _, m := range members {
+		if m.IsWitness() || m.Stopped {
+			continue
+		}
+		p := overload.Peer{ID: m.ID}
+		p.Silent = json.Unmarshal(responses[m.ID], &p.Report) != nil
+		if p.Silent {
+			p.Report = earlier[m.ID]
+		}
+		latest[m.ID] = p.Report
+		// Only the side of a partition that has the leader redistributes the slots of the other side.
+		if !p.Silent || m.Reachable || !hasLeader {
+			peers = append(peers, p)
+		}
+	}
+	return peers, latest
+}
+
+// activeQueues lists this replica's applications with limits that are in use.
+func (s *Server) activeQueues() []overload.Usage {
+	return slices.DeleteFunc(s.concurrency.Usage(), func(u overload.Usage) bool {
+		return u.InFlight+u.Queued == 0 && u.LongestWait == 0 && !u.IsOverloaded()
+	})
+}
+
+// overloadedApplications describes the applications that are overloaded on any reachable replica.
+func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Usage {
+	return slices.DeleteFunc(clusterstatus.SumQueues(s.concurrency.Usage(), members), func(u overload.Usage) bool { return !u.IsOverloaded() })
+}
+
+// addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.
+func (s *Server) addOverload(why *admin.Why) {
+	if why.Problem == "" && slices.ContainsFunc(s.saturatedPools(), func(p raftnode.SaturatedPool) bool { return string(p.Route) == why.Worker }) {
+		noteWait(why, "has a full connection pool")
+	}
+	for _, u := range s.overloadedApplications(s.replica.Peers()) {
+		if i := slices.IndexFunc(why.Steps, func(x admin.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
+			why.Steps[i].Detail += ". It is overloaded: " + u.String()
+			if why.Problem == "" {
+				noteWait(why, "is overloaded")
+			}
+		}
+	}
+}
+
+func noteWait(why *admin.Why, cause string) {
+	why.Problem = cause
+	why.Consequence = "503 unless a slot becomes free in time"
+	why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
+}

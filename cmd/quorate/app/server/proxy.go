@@ -1,0 +1,109 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"github.com/quorate/quorate/cmd/quorate/app/handover"
+	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
+	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
+	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/accesslog"
+)
+
+// openAccessLog opens the access log, unless it is disabled or the replica has no traffic
+// listeners.
+func (s *Server) openAccessLog() error {
+	c := s.cfg.AccessLog
+	if !c.Enabled || len(s.cfg.Traffic.Listeners) == 0 || s.access != nil {
+		return nil
+	}
+	var err error
+	s.access, err = accesslog.Open(accesslog.Config{Output: c.Output, Format: c.Format, Fields: c.Fields, Sample: float64(c.Sample), Log: s.log})
+	return err
+}
+
+// openTraffic opens the traffic listeners and builds the first routing table.
+func (s *Server) openTraffic() error {
+	t := s.cfg.Traffic
+	windowBudget, strictWindows := localconfig.WindowBudget(s.cfg, hostenv.MemoryLimit())
+	pc := proxy.Config{
+		Name:              s.cfg.Replica.Name,
+		Cluster:           s.replica.ClusterID,
+		ReadyPath:         t.ReadyPath,
+		NotReady:          s.notReady,
+		ReadyPolled:       s.readinessPolled,
+		KeyAuthorization:  s.acme.store.KeyAuthorization,
+		Paused:            s.takeover.Predecessor != nil,
+		LastReplica:       s.isLastReplica,
+		Learning:          func() bool { return !s.hasState.Load() },
+		Tuning:            localconfig.ProxyTuning(t, s.log),
+		WindowBudget:      windowBudget,
+		StrictWindows:     strictWindows,
+		MaxStreams:        t.HTTP2.MaxConcurrentStreams,
+		Path:              localconfig.PathOptions(s.cfg),
+		DisallowedMethods: t.DisallowedMethods,
+		Underscores:       t.Underscores,
+		Concurrency:       s.concurrency,
+		DefaultWait:       proxy.DefaultWaitWorker,
+		Files:             new(allowdir.Policy),
+		Compression:       localconfig.ProxyCompression(t.Compression),
+		Alive:             s.supervisor.Alive(),
+		AccessLog:         s.access,
+		Tracer:            s.tracer,
+		PerWorkerMetrics:  s.cfg.Metrics.PerWorker,
+		Log:               s.log,
+	}
+	localconfig.ConfigureFiles(pc.Files, s.cfg, s.cfg)
+	upstreamFiles, err := listenertls.LoadUpstream(s.cfg)
+	if err != nil {
+		return err
+	}
+	if pc.Upstream, err = localconfig.ProxyUpstream(s.cfg); err != nil {
+		return err
+	}
+	s.certificates.Watch(upstreamFiles, s.renewUpstreamTLS)
+	sockets, err := hostenv.InheritedSockets()
+	if err != nil {
+		return err
+	}
+	for i, l := range t.Listeners {
+		key := localconfig.ListenerKey("traffic", i)
+		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
+		pl.TCP = localconfig.ProxyTCP(l)
+		if l.TLS != nil {
+			if err := s.certificates.ConfigureTraffic(&pl, s.cfg, i, s.acme.store); err != nil {
+				return err
+			}
+		}
+		socket, err := s.listenOrKeep(l.Address, func() (socket handover.Socket, err error) {
+			if kept := sockets.Take(l.Address); kept != nil {
+				return handover.Socket{Listener: kept, Kept: true}, nil
+			}
+			socket.Listener, err = hostenv.Listen(l.Address, key, s.log)
+			return socket, err
+		})
+		if err != nil {
+			return err
+		}
+		pl.Listener = socket.Listener
+		pl.Kept = socket.Kept
+		pc.Listeners = append(pc.Listeners, pl)
+		s.floating.traffic = append(s.floating.traffic, pl.Listener)
+		s.addresses.AddTraffic(pl.Listener.Addr().String(), l.Balancer)
+	}
+	if err := sockets.Unused(); err != nil {
+		return localconfig.Error{Err: err}
+	}
+	if s.proxy, err = proxy.New(pc); err != nil {
+		return err
+	}
+	s.applicationErrors = cachePerSecond(s.proxy.ApplicationErrors)
+	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[clusterstatus.ContextCache])}
+	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
+	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
+	s.eventLog.Reset(s.replica.State().Index)
+	return nil
+}

@@ -1,0 +1,67 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/errorrate"
+)
+
+func (s *Server) newRolloutController() *rollout.Controller {
+	return &rollout.Controller{
+		State:   func() *fsm.State { return s.replica.State().State },
+		Observe: s.observeRollouts,
+		Log:     s.log,
+		Propose: func(ctx context.Context, c fsm.Command) error {
+			return s.replica.WhileLeader(ctx, func(ctx context.Context) error {
+				c.Replica, c.Source = s.cfg.Replica.Name, "system"
+				res, _, err := s.replica.Propose(ctx, c)
+				if err == nil && res.Code != fsm.OK {
+					return errors.New(res.Mess)
+				}
+				return err
+			})
+		},
+	}
+}
+
+func (s *Server) observeRollouts() rollout.Observation {
+	view := s.workers.view()
+	o := rollout.Observation{
+		Outcomes:  map[string][]errorrate.Step{},
+		HasLeader: s.replica.HasLeader(),
+		Failed:    view.FailedByApplication(),
+		Unproven:  view.UnprovenByApplication(),
+		Entrances: view.Table.EntrancesOf,
+		IsWarming: func(r fsm.JVMRoute, p fsm.Path) bool {
+			return view.Table.SlowStart(r, time.Now().UnixMilli())[string(p)] > 0
+		},
+	}
+	for _, m := range view.Members {
+		o.Outcomes[m.ID] = m.Report.Rollouts
+	}
+	return o
+}
+
+// describeRollout describes a rollout of st, with the figures of its current step.
+func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) admin.Rollout {
+	return stateview.RolloutOf(st, r, s.rollouts.Progress(r))
+}
+
+// describeRolloutWithWarnings adds what the status reports as problems.
+func (s *Server) describeRolloutWithWarnings(st *fsm.State, r *fsm.Rollout) admin.Rollout {
+	out := s.describeRollout(st, r)
+	out.Warnings = clusterstatus.RolloutWarnings(st, s.proxy.Table(), r)
+	return out
+}
+
+// describeRoll describes a rolling deployment, with the judgement of its updated workers.
+func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
+	return stateview.RollOf(s.replica.State().State, r, s.rollouts.Verdict(r))
+}

@@ -1,0 +1,104 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/cmd/quorate/app/status/statusline"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// handleStatus implements GET /api/v1/status.
+func (s *Server) handleStatus() admin.Status {
+	// Peer reports can be a second old, and many entries can be applied in a second, so request
+	// fresh ones.
+	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+	s.replica.Ask(ctx)
+	cancel()
+	return s.currentStatus()
+}
+
+// statusLine returns the first line of `quorate status`.
+func (s *Server) statusLine() string {
+	// The packages' scripts look for the first words.
+	if s.restarts.Last().State == admin.RestartRunning {
+		return restartingStatus
+	}
+	if last, hasFailed := s.restarts.recentFailure(); hasFailed {
+		return textfmt.Plain("Restart failed at " + last.Started.Format("15:04:05.000") + " UTC: " + last.Error)
+	}
+	now := s.currentStatus()
+	return textfmt.Plain(statusline.Of(&now, time.Now(), false)) // no colours, because systemctl prints it
+}
+
+// currentStatus returns the status based on the latest peer reports, without querying the peers.
+func (s *Server) currentStatus() admin.Status {
+	status, memory := clusterstatus.BuildAndRemember(s.statusInput())
+	s.lastStatus.Store(&memory)
+	return status
+}
+
+// statusInput collects what the components know.
+func (s *Server) statusInput() *clusterstatus.Input {
+	in := &clusterstatus.Input{
+		Raft:     s.replica.Status(),
+		View:     s.workers.view(),
+		State:    s.replica.State().State,
+		Previous: *s.lastStatus.Load(),
+		Self: admin.Self{
+			ID:        s.replica.ID(),
+			Name:      s.cfg.Replica.Name,
+			Version:   s.options.Version,
+			StartedAt: s.start.UTC(),
+			Ready:     len(s.notReady()) == 0,
+			Addresses: s.listenAddresses(),
+		},
+		Config:       s.cfg,
+		LatestConfig: s.latestCfg.Load(),
+		RaftProblems: s.replica.Problems(),
+		Removed:      s.replica.IsRemoved(),
+		Hints:        s.gossipHints(),
+		LastChange:   s.lastChange.Load(),
+		Queues:       s.concurrency.Usage(),
+		FloatingIPs:  s.floating.Statuses(),
+		Traffic:      s.proxy.Stats(),
+	}
+	if s.gossip != nil {
+		in.SilentSeeds = s.gossip.SilentSeeds()
+	}
+	in.Deployed = clusterstatus.CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
+	s.deployCounts.Store(in.Deployed)
+	in.OpenRules = clusterstatus.FindOpenRules(in.Table, in.Now, s.openRules.Load())
+	s.openRules.Store(in.OpenRules)
+	in.Undeployed = s.proxy.Undeployed() // after the table, so that it has every undeployment that the table shows
+	in.RefusedHosts = s.proxy.RefusedHosts()
+	for _, r := range in.State.Rolls() {
+		in.Rolls = append(in.Rolls, s.describeRoll(r))
+	}
+	for _, r := range in.State.Rollouts() {
+		in.Rollouts = append(in.Rollouts, s.describeRollout(in.State, r))
+	}
+	automatic := stateview.CertificatesOf(in.State, in.Now, s.acme.store.Summary)
+	in.Certificates = append(automatic, s.certificates.DescribeFiles(in.Now)...)
+	return in
+}
+
+// statusAt implements GET /api/v1/status for an earlier point in time.
+func (s *Server) statusAt(moment string) (admin.Status, error) {
+	p, err := s.routingAt(moment)
+	if err != nil {
+		return admin.Status{}, err
+	}
+	in := &clusterstatus.PastInput{
+		Past:      p.Past,
+		Moment:    p.moment,
+		Notes:     append(p.warnings, p.Reached),
+		ClusterID: s.replica.ClusterID(),
+		Self:      admin.Self{ID: s.replica.ID(), Name: s.cfg.Replica.Name},
+		Members:   s.eventLog.MembersAt(s.replica.Members(), p.Instant),
+	}
+	return clusterstatus.BuildPast(in), nil
+}

@@ -1,0 +1,92 @@
+package clusterstatus
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/cmd/quorate/app/floatingip"
+	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+// describeFloatingIPs combines the recorded holders with what the replicas report.
+func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin.FloatingIP {
+	list := stateview.FloatingIPsOf(state)
+	for i := range list {
+		f := &list[i]
+		f.Holder = ""
+		holders := 0
+		var moving, conflict bool
+		for _, replica := range statuses {
+			s := replica.Address(f.Address)
+			f.Replicas = append(f.Replicas, admin.FloatingIPReplica{Name: replica.Name, Interface: s.Interface, Holds: s.Holds,
+				Eligible: s.Eligible, Problem: s.Problem, Conflict: s.Conflict})
+			if s.Holds {
+				f.Holder = replica.Name
+				holders++
+			}
+			if s.Draining || s.HandedTo != "" {
+				moving = true
+			}
+			if s.Conflict != "" || floatingip.IsConfiguredOnHost(s.Problem) {
+				conflict = true
+			}
+		}
+		switch {
+		case holders > 1 || conflict:
+			f.State = admin.FloatingIPConflict
+		case moving:
+			f.State = admin.FloatingIPMoving
+		case holders == 0:
+			f.State = admin.FloatingIPUnassigned
+		default:
+			f.State = admin.FloatingIPActive
+		}
+	}
+	return list
+}
+
+// floatingIPProblems reports the addresses that have no holder or several users, and the replicas that
+// cannot take over.
+func floatingIPProblems(a *analysis) (problems []admin.Problem) {
+	report := func(code, replica, detail string) {
+		p := admin.Problem{Code: code, Replica: replica, Detail: detail}
+		if !slices.ContainsFunc(problems, func(q admin.Problem) bool { return q.Replica == replica && q.Detail == detail }) {
+			problems = append(problems, p)
+		}
+	}
+	servesTraffic := func(name string) bool {
+		return slices.ContainsFunc(a.status.Replicas, func(r admin.Replica) bool { return r.Name == name && len(r.Addresses.Traffic) > 0 })
+	}
+	floating := map[string]bool{}
+	for _, f := range a.status.FloatingIPs {
+		floating[f.Address] = true
+		if f.Holder == "" && f.State != admin.FloatingIPMoving {
+			report(problem.FloatingIPUnassigned, "", "no reachable replica holds the floating IP "+f.Address)
+		}
+		for _, r := range f.Replicas {
+			if r.Problem != "" && servesTraffic(r.Name) {
+				report(problem.FloatingIPUnusable, r.Name, "cannot hold the floating IP "+f.Address+": "+r.Problem)
+			}
+			if floatingip.IsConfiguredOnHost(r.Problem) {
+				report(problem.FloatingIPConflict, r.Name, "has the floating IP "+f.Address+" in its host's own network configuration")
+			} else if r.Conflict != "" {
+				report(problem.FloatingIPConflict, "", "the floating IP "+f.Address+" is used by another host (MAC address "+r.Conflict+")")
+			} else if r.Holds && r.Name != f.Holder {
+				report(problem.FloatingIPConflict, r.Name, "holds the floating IP "+f.Address+", and so does "+f.Holder)
+			}
+		}
+	}
+	if len(floating) == 0 {
+		return problems
+	}
+	for _, n := range a.State.Nodes() {
+		if ip, err := netip.ParseAddr(strings.Trim(n.Config.Host, "[]")); err == nil && n.Removed == 0 && floating[ip.Unmap().String()] {
+			report(problem.FloatingIPWorker, "", "worker "+string(n.Route)+" is registered with the floating IP "+ip.String())
+		}
+	}
+	return problems
+}
