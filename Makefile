@@ -18,9 +18,9 @@ VERSION ?= $(shell .ci/version)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
 MAKEFLAGS += --no-print-directory
 # GOTEST is go test, but it lists skipped tests and fails on those without an accepted reason.
-GOTEST = go run ./internal/testutil/gotest
+GOTEST = go run ./test/gotest
 # SUITES selects and schedules the suites in .ci/suites.yaml.
-SUITES = go run ./internal/testutil/suites
+SUITES = go run ./test/suites
 # RECORD ends the recipe of each suite, and notes for `make suites` that it has passed. make expands a whole
 # recipe before it runs the first line, so the time and the version are those of the start.
 RECORD = @$(SUITES) record $@ $(shell date +%s) $(shell git rev-parse --short=8 HEAD 2>/dev/null)$(if $(shell git status --porcelain --untracked-files=normal 2>/dev/null),-dirty)
@@ -67,7 +67,7 @@ UNCACHED = $(if $(filter-out 1,$(RAPID_SEED))$(RAPID_CHECKS),-count=1)
 # The tests of these packages often wait for timers or the disk, so they start first, and JOBS exceeds the number of CPUs.
 WAITING = ./proxy ./proxy/wire ./raftnode/...
 # The tests of the development tools simulate clusters or run other programs, so they belong to test-e2e.
-TOOLS   = ./jepsen-lite/... ./cmd/bench/... $(addprefix ./internal/testutil/,company deploymatrix gotest loadgen mutate)
+TOOLS   = ./jepsen-lite/... ./cmd/bench/... $(addprefix ./test/,company deploymatrix gotest loadgen mutate)
 OTHERS  = $$(go list ./... | grep -vxF "$$(go list $(TOOLS))")
 JOBS    = $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 
@@ -93,7 +93,7 @@ test-e2e: build ## Run the other end-to-end tests and those of the development t
 DOC_TESTS = $(shell grep -rlE --include='*_test.go' '"(\.\./)+(docs/|README)|"\.\.", "docs"' . | grep -v /repocheck/)
 test-docs: build ## Run the tests that compare the manual with the code, check its links and follow its tutorials and guides
 	$(TEST) -run '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(DOC_TESTS) | paste -s -d '|' -))$$' $(sort $(dir $(DOC_TESTS)))
-	$(TEST) ./internal/testutil/repocheck
+	$(TEST) ./test/repocheck
 ifeq ($(shell uname),Linux)
 	$(TEST_E2E) -run '^Test(Tutorial|Guide)' $(E2E)
 	$(CHECK) -run '^TestCheckTradesArePublished$$' $(E2E)/scorecard
@@ -115,7 +115,7 @@ endif
 	$(RECORD)
 
 mutate:         ## Plant COUNT (20) random bugs in PACKAGES, and list those that the tests miss; SEED, FILES, KINDS and SINCE select others
-	go run ./internal/testutil/mutate -count $(or $(COUNT),20) -seed $(or $(SEED),1) -files '$(FILES)' -kinds '$(KINDS)' -since '$(SINCE)' $(PACKAGES)
+	go run ./test/mutate -count $(or $(COUNT),20) -seed $(or $(SEED),1) -files '$(FILES)' -kinds '$(KINDS)' -since '$(SINCE)' $(PACKAGES)
 
 lint:           ## Run gofmt, go vet, staticcheck and actionlint
 	@files=$$(gofmt -l $(filter-out bin/ dist/,$(wildcard */))) || exit; test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
@@ -197,7 +197,7 @@ check-alerts: build ## Evaluate the shipped alerts on a table of traffic pattern
 
 check-sites: build ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
 	.ci/install sites
-	QUORATE_CUTS=$(CUTS) $(CHECK) $(E2E)/sites ./internal/testutil/sitenet
+	QUORATE_CUTS=$(CUTS) $(CHECK) $(E2E)/sites ./test/sitenet
 	$(RECORD)
 
 check-zones: build ## Test locality and site maintenance, and compare partitions with httpd; CUTS (10s,7m) selects their durations (needs root)
@@ -260,7 +260,7 @@ check-cluster: build ## Test upgrades, network and disk faults, the history, bal
 	$(RECORD)
 
 check-deployments: build ## Run every combination of deployment method, version and conditions, and 20,000 random companies
-	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix ./internal/testutil/company
+	GOGC=800 $(CHECK) -run '^TestCheck' ./test/deploymatrix ./test/company
 	$(RECORD)
 
 check-latency: build ## Test that slow clients, faulty workers and overload delay no others, and time failovers (needs root and an idle host)

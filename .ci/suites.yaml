@@ -277,20 +277,20 @@ changes:
     paths: [cmd/bench]
     suites: [test-e2e, cost]
   - subject: The end-to-end tests and the development tools
-    paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, cmd/quorate/app/localcluster, internal/testutil]
+    paths: [cmd/quorate/e2e/*.go, cmd/quorate/e2e/testdata, cmd/quorate/app/localcluster, test]
     suites: [test-e2e]
   - subject: The long tests
     paths: ['**/*soak*_test.go']
     suites: [soak-tests]
   - subject: The test servers
-    paths: [internal/testutil/appserver, internal/testutil/buildcache, internal/testutil/javatest, internal/testutil/releasetest]
+    paths: [test/appserver, test/buildcache, test/javatest, test/releasetest]
     suites: [check-tomcat, check-interop]
   - subject: The test networks
-    paths: [internal/testutil/sitenet, internal/testutil/sitetest]
+    paths: [test/sitenet, test/sitetest]
     suites: [check-sites, check-zones]
   - {subject: Its tests, paths: [cmd/quorate/e2e/acme], suites: [test-e2e, check-acme, check-dns-01]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/agent], suites: [test-e2e, check-agent]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, internal/testutil/bystander], suites: [check-bystanders]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/bystanders, test/bystander], suites: [check-bystanders]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/console], suites: [check-console]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/faults, cmd/quorate/e2e/load], suites: [test-e2e, check-cluster, check-latency]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/floatingips], suites: [check-floating-ips, check-latency]}
@@ -302,9 +302,9 @@ changes:
   - {subject: Its tests, paths: [cmd/quorate/e2e/openapi], suites: [check-api]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/packaging], suites: [check-packaging, check-alerts]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/scale], suites: [check-scale]}
-  - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, internal/testutil/scoring], suites: [scorecard]}
+  - {subject: Its tests, paths: [cmd/quorate/e2e/scorecard, test/scoring], suites: [scorecard]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/sites], suites: [check-sites]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/storeddata], suites: [test-e2e]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/upgrades], suites: [check-cluster]}
   - {subject: Its tests, paths: [cmd/quorate/e2e/zones], suites: [check-zones]}
-  - {subject: Its tests, paths: [internal/testutil/company, internal/testutil/deploymatrix], suites: [check-deployments]}
+  - {subject: Its tests, paths: [test/company, test/deploymatrix], suites: [check-deployments]}

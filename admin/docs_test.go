@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/apidoc"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/apidoc"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // allEndpoints returns the endpoints that a server serves.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // fakeCluster is an in-memory state that the server under test reads and changes.

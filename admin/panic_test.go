@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/panics"
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 func TestPanicIsCountedAndAffectsOnlyOneRequest(t *testing.T) {

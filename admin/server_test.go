@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(panictest.Guard(m)) }

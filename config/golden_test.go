@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/testutil/golden"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/golden"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // chdirToFixtures changes to a temporary directory with a secret, a certificate, its key and the

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/dnscache"
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/testutil/dnstest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/dnstest"
+	"github.com/quorate/quorate/test/testenv"
 	"go.uber.org/goleak"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // docs/internals/jepsen-lite.md contains the tables that `list` prints. Regenerate them with `go test

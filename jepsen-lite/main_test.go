@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/local"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // invoke runs a subcommand and returns its exit code, its output, and the last line of its

@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/mcmp/client/trace"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var rewriteGolden = flag.Bool("rewrite-golden", false, "write testdata/golden anew")

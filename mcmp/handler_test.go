@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 // register registers a worker with one context and a load factor.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var rewriteHostile = flag.Bool("rewrite-hostile", false, "write testdata/hostile.txt anew")

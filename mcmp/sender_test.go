@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestRemovalBeforeConfigSparesLiveWorkerOnAnotherHost(t *testing.T) {

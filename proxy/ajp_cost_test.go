@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // BenchmarkAJPCost compares the proxy's CPU time per request for AJP and HTTP. The clients and the

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // If a worker with many idle connections becomes unresponsive, a request tries only two of them.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 func (r *rig) setApplicationList(list ...fsm.Application) {

@@ -20,11 +20,11 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const secretHash = "{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=" // the hash of "secret"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A limited number of bodies of unknown length can stay below the minimum rate. All other slow bodies get 408.

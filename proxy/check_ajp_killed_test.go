@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/javatest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/javatest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // TestCheckAJPKilled kills one of two Tomcats under load and expects no client errors. The

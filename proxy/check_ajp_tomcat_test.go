@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/javatest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/javatest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // startAJPTomcat builds testdata/tomcat and runs it until the test ends. It returns the addresses

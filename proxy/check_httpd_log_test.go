@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // comparedLogFormat has the directives whose values do not depend on the server or the exact time.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/test/javatest"
 )
 
 // Tomcat 7 has 200 threads and dedicates one to each open AJP connection. Bursts through three replicas

@@ -13,11 +13,11 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var testCompression = Compression{MinBytes: 100, MediaTypes: []string{"text/*", "*+json"}}

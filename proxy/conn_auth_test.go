@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // connAuthState is a worker's authentication state for one connection.

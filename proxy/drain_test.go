@@ -16,7 +16,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The owner of a listener can close it. That frees the address and does not affect existing

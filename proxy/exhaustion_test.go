@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/wire"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestLongestIdleConnectionMakesRoom(t *testing.T) {

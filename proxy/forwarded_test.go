@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/forwarded/forwardedtest"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // redirect_to_https, HTTP workers, AJP workers and the access log all interpret a trusted proxy's

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/base/tracing"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/otlptest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/otlptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const grpcContentType = "content-type: application/grpc"

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/proxy/wire"
+	"github.com/quorate/quorate/test/h2test"
 	"golang.org/x/net/http2"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/test/h2test"
 	"golang.org/x/net/http2"
 )
 

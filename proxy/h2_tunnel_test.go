@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A WebSocket over HTTP/2 (RFC 8441) reaches the worker as an HTTP/1.1 upgrade. Other streams

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // wantLogged waits for a request's line in the access log, and checks that it has all the parts.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/panictest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/panictest"
+	"github.com/quorate/quorate/test/testenv"
 	"go.uber.org/goleak"
 )
 

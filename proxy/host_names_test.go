@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/dnstest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/test/dnstest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func byName(n *fsm.NodeConfig) { n.Host = "worker.test" }

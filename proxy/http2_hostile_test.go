@@ -14,8 +14,8 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // An h2Request is a request to a scripted HTTP/2 worker.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // An h2Rig is a proxy between an HTTP/2 client and the worker w1, both of which the test drives frame by frame.

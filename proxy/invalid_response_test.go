@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // eachProtocol calls f with an HTTP/1.1 client and with an HTTP/2 client.

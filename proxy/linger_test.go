@@ -4,7 +4,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Without a free slot for a lingering close, unread input resets the connection. The end of the

@@ -14,8 +14,8 @@ import (
 	"weak"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const firstEvent = "data: 1\n\n"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/wire/wiretest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func quickPing(n *fsm.NodeConfig) { n.Ping = 400 }

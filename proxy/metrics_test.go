@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/hour"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // gatherSeries returns the value of every metric of p, keyed by "name{label=value}".

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestRunningReplicaForgetsARetiredApplication(t *testing.T) {

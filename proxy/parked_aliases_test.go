@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/rewrite"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Parking hands the client buffer to other clients, so bytesconv.Rebase must reach every string in the

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/panictest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/panictest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func (r *rig) parkedJobs() int {

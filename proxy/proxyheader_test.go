@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testenv"
 	"golang.org/x/net/http2"
 )
 

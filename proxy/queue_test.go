@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // patientQueue returns limits whose timeouts a test does not reach.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 func TestCapturesReachWorkersAndClientsWithoutAddingAHeader(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 	"golang.org/x/net/http2"
 )
 

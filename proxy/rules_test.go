@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // setRules replaces shared.rules.

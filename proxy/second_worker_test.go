@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func respondWithStatus(status int) func(net.Conn, *receivedRequest) bool {

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/wire/wiretest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // startCuttable registers a worker that closes each connection. While the result has last been called with

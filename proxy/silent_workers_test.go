@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestUnreachableWorkersAreCandidatesOnlyIfAllAre(t *testing.T) {

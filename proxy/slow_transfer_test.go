@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A slow but steady upload violates neither timeouts.body nor body_min_rate, even when it is

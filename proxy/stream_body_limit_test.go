@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestStreamOverBodyLimitOfRuleNamesTheRule(t *testing.T) {

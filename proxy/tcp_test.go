@@ -20,8 +20,8 @@ import (
 	proxyproto "github.com/pires/go-proxyproto"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // wantEnd checks that a connection ends without further data, and returns how.

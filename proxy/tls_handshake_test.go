@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 func TestHandshakeFailuresAreCountedAndLoggedOnce(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestHandshakesLeaveOneCPUFree(t *testing.T) {

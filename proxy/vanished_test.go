@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // outcomeOf sends a request, and returns its application and outcome.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/zones"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // startInZones starts a proxy in dc1 with the workers w1 in dc1 and w2 in dc2, and returns w2.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // wholeHistory returns the state hashes in r's archive, by index. It returns an error if there is a

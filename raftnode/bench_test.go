@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // BenchmarkPropose measures up to 256 concurrent load factor updates on the leader of three

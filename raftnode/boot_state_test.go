@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // openStore opens the log and the snapshots of a data directory until the test ends.

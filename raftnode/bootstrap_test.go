@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestTrioForms(t *testing.T) {

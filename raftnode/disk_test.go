@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // When the leader's disk hangs, the others elect a new leader. The old leader becomes a follower

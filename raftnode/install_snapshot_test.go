@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A partitioned leader appends entries that never commit, while the other replicas compact their

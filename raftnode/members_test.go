@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/membership"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // fastPatience shortens the delays of membership changes for tests.

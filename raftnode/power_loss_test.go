@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A powerLossDisk keeps a copy of log.db and log.mark as of the last completed write. At least that

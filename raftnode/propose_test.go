@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // withTrio runs a test in virtual time against three replicas at which worker w1 has registered, and

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/mounttest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
+	"github.com/quorate/quorate/test/mounttest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestStartOnReadOnlyFileSystem(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // restoreStaleCopy makes the cluster lose an acknowledged write. While lb2 is down, lb1 and lb3

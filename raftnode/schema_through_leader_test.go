@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/transport"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var reportedSchema = regexp.MustCompile(`"schema":\d+`)

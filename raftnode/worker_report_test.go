@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // AskAbout returns the peers' reports on one worker, and does not store them as their periodic reports.

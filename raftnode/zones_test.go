@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/membership"
+	"github.com/quorate/quorate/test/statetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // threeZones puts lb1 and lb2 into zone a, lb3 and lb4 into b, and lb5 and lb6 into c.

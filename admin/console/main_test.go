@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 func TestMain(m *testing.M) { os.Exit(panictest.Guard(m).Run()) }

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/shelltest"
+	"github.com/quorate/quorate/test/shelltest"
 )
 
 // The dialog's JavaScript must quote user input so that a shell sees the same arguments as with the

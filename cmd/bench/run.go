@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/testutil/buildcache"
+	"github.com/quorate/quorate/test/buildcache"
 )
 
 // bench holds the state of one run.

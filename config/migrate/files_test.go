@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 const workersHost = "Listen 10.1.0.5:6666\n<VirtualHost 10.1.0.5:6666>\n  EnableMCPMReceive\n  Require ip 10.1.0.0/16\n</VirtualHost>\n"

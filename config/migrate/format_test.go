@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/base/textfile"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // encoders convert a text to the encodings and line endings that editors produce.

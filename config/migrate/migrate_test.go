@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/testutil/golden"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/golden"
+	"github.com/quorate/quorate/test/migratetest"
+	"github.com/quorate/quorate/test/testenv"
 	"go.yaml.in/yaml/v3"
 )
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // commandExceptions gives the reason why the test's run does not have to log a command.

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/quorate/quorate/internal/testutil/buildcache"
+	"github.com/quorate/quorate/test/buildcache"
 )
 
 func requireOldVersion(c Config) error {

@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/nameserver"
 )
 
 // workersHostName is the name of 127.0.0.1 in a run with a name server. The workers share it, so that

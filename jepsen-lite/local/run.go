@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/nameserver"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/internal/sites"
+	"github.com/quorate/quorate/test/nameserver"
 )
 
 // The size of the workload.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/test/testenv"
 	"golang.org/x/net/html"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/check"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func runSimCommand(t *testing.T, args ...string) (code int, said string) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The run must also have looked at something in each of the checks for features that meet.

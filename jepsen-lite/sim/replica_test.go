@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // testCluster has three replicas, and a host from which workers send messages to them.

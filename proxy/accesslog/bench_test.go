@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // startLog returns a log that runs until the test ends.

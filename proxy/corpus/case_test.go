@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/corpusfile"
+	"github.com/quorate/quorate/test/corpusfile"
 )
 
 // testCase is one block of a data file.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/test/javatest"
 )
 
 // For each forwarded path, a real Tomcat selects the same context as quorate or refuses the path.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/corpusfile"
+	"github.com/quorate/quorate/test/corpusfile"
 )
 
 // patience is the timeout for expected events. It is generous, because the host may be busy.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // rigCache shares one Proxy among the cases that need the same configuration.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/corpusfile"
-	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/test/corpusfile"
+	"github.com/quorate/quorate/test/h2test"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 )

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/corpusfile"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/corpusfile"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/testenv"
 	"golang.org/x/net/http2"
 )
 

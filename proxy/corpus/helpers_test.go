@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/panictest"
 	"go.uber.org/goleak"
 )
 

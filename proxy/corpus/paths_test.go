@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/corpusfile"
+	"github.com/quorate/quorate/test/corpusfile"
 )
 
 // A pathCase is a case of testdata/paths: a request target, followed by either a refusal or the

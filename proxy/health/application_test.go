@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/statetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // probeShop runs a check on a worker at address whose application has the given protocol.

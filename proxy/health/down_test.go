@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/failure"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestListenerThatClosesLastIsNotTakenForLive(t *testing.T) {

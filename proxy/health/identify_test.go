@@ -15,10 +15,10 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/restartgate"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // A restarted is the worker w1 with the context /shop. Its address has refused a connection, and

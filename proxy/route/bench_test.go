@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // sizes are realistic numbers of workers. Each worker has 50 contexts, and each context is on at

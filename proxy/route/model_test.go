@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // This file compares the table with a model of the manual's rules for hosts, balancers, settings and access, in random

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 	"golang.org/x/sys/unix"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // assertNoAllocs fails the test if running f allocates in any goroutine.

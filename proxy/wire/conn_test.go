@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestReadEnds(t *testing.T) {

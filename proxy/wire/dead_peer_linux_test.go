@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire/wiretest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Lost reports a vanished host only after the time limit has passed. Time during which the

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestLastDescriptorsAreReserved(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // readAll returns all records, and fails the test on corruption.

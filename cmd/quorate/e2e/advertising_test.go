@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp/advertise"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A worker with no configured proxy discovers the replicas through their advertisements and

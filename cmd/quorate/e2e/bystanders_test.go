@@ -5,8 +5,8 @@ package e2e
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/bystander"
-	"github.com/quorate/quorate/internal/testutil/bystander/mockworker"
+	"github.com/quorate/quorate/test/bystander"
+	"github.com/quorate/quorate/test/bystander/mockworker"
 )
 
 // This is the short version of `make check-bystanders`, with mocks instead of real servers.

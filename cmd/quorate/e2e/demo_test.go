@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // transcript collects the output of a child process.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A replica that restarts is not ready until it knows on which workers an application is broken.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A fourth replica joins, given only the secret and the addresses of the others.

@@ -2,13 +2,13 @@
 
 // Package e2e tests the quorate binary from the outside, with real processes and connections.
 // `make test-e2e` runs it. Each subdirectory is a suite for one subject, and the shared helpers are
-// in internal/testutil/e2ekit.
+// in test/e2ekit.
 package e2e
 
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 func TestMain(m *testing.M) { e2ekit.Main(m) }

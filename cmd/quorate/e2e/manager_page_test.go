@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // These patterns are typical of scripts that scrape httpd's mod_cluster manager page. Each capture

@@ -19,8 +19,8 @@ import (
 	"golang.org/x/net/websocket"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // startEchoWorker registers a worker whose /chat has a WebSocket that repeats each message.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/golden"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/golden"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // Runs the command-line scripts in testdata/script. They can use these commands in

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // The cluster secret is rotated under load in three rounds of SIGHUP, without any reported problem.

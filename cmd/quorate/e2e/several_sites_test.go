@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // getSite requests the root of a site, and returns the status code and the worker.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // backend is a plain web server without MCMP support.

@@ -5,7 +5,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 func TestStopAppCountsRequestsOnOtherReplicas(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // getOverTLS sends a request on a new connection, and returns the status and whether the session

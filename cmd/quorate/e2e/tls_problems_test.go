@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // The status reports an ACME listener that has neither hosts nor files, and a file that cannot be

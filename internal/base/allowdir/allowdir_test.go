@@ -11,7 +11,7 @@ import (
 	"testing/fstest"
 	"testing/synctest"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A tree is a temporary directory whose subdirectory www is allowed. Each file contains its own name.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 func TestChainIsExpiringInTheLastQuarterOfItsLifetime(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The files in keyDir were written by OpenSSL, keytool, NSS and Bouncy Castle; see generate.sh there.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // crlWith returns an empty list in DER with the given extension.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 func TestManualHasTheTableOfObstacles(t *testing.T) {

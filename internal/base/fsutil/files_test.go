@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func must(t *testing.T, err error) {

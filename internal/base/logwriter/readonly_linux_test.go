@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/mounttest"
+	"github.com/quorate/quorate/test/mounttest"
 )
 
 func TestOpenOnReadOnlyFileSystem(t *testing.T) {

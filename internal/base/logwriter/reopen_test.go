@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // With repeated rotation under load, every line appears exactly once, intact, in one of the files.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A release binary does not even contain the names of the bugs.

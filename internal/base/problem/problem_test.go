@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // Every declared code has exactly one complete entry in the table.

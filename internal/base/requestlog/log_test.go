@@ -18,7 +18,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var epoch = time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/textfile"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 	"golang.org/x/text/encoding/unicode"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/shelltest"
+	"github.com/quorate/quorate/test/shelltest"
 )
 
 func TestCommandSurvivesPrintingAndShell(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // typicalRequest returns a request with two spans.

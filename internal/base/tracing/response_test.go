@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/otlptest"
+	"github.com/quorate/quorate/test/otlptest"
 )
 
 // partialSuccess returns an ExportTraceServiceResponse with the message "quota".

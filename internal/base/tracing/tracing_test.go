@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/internal/base/outcome"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/otlptest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/otlptest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const validParent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"

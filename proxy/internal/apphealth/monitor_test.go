@@ -15,8 +15,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A rig runs a Monitor and the real worker selection in virtual time. Its workers w1, w2, … have the

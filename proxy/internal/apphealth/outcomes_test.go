@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // serve routes a request, whose outcome is onW1 if that worker receives it, and otherwise a success.

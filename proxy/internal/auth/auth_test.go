@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
-	"github.com/quorate/quorate/internal/testutil/dnstest"
+	"github.com/quorate/quorate/test/dnstest"
 )
 
 func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestFindReportsThePathThatItTriedLast(t *testing.T) {

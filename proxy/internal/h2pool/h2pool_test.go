@@ -15,10 +15,10 @@ import (
 
 	xhttp2 "golang.org/x/net/http2"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/pool"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A fixture is a Pool for a worker that announces its settings, and then only discards what it receives.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/wire"
+	"github.com/quorate/quorate/test/testenv"
 	"go.uber.org/goleak"
 )
 

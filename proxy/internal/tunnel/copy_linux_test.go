@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // connect returns both ends of a connection.

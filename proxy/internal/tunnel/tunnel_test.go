@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/panictest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/wire"
+	"github.com/quorate/quorate/test/panictest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 type panickingEnd struct{ End }

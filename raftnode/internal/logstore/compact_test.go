@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/testkit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A file that consists mostly of free pages is compacted at startup. A crash during compaction

@@ -18,8 +18,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/testkit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Flipped bits in log.db are either detected or leave the log's content unchanged. They never crash

@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/internal/testutil/panictest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/panictest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Slowdown is the factor by which tests stretch their timeouts, including Raft's own.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // An operatorCA is an operator-provided CA, stored in files.

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/dnstest"
+	"github.com/quorate/quorate/test/dnstest"
 )
 
 func TestPeerIsReachedWhileDNSFails(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/dnstest"
+	"github.com/quorate/quorate/test/dnstest"
 )
 
 func TestLinkClassifiesTheResponseToPing(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestCPUUseIncludesTheChildrenOfTheCommand(t *testing.T) {

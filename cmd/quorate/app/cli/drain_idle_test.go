@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // addShop registers w1, whose /shop starts sessions, and whose /api only sets another cookie.

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestKeepWithdrawsAllSelectedWorkersOrNone(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 // wantPage checks for each host whether its requests for / get the maintenance page "Back soon".

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 func TestMain(m *testing.M) {

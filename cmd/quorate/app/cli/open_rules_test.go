@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 const ruleOfOneHost = "rules: [{hosts: [a.example], path_prefix: /admin, allow_clients: [10.0.0.0/8]}]"

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/shelltest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/shelltest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A command that quorate prints can be pasted into a shell: after shell and flag parsing, it still

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

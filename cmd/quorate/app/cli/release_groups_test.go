@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // twoVersions is a replica with /shop on the workers "old" and "new". The old one also has /api.

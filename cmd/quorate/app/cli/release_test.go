@@ -5,7 +5,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestReleaseStopsAtTheFirstError(t *testing.T) {

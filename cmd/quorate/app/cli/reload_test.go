@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestReloadReportsWhatItApplied(t *testing.T) {

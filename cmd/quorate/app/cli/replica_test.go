@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 // This file has the helpers of the tests that run commands against a real replica.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 func TestReplicasText(t *testing.T) {

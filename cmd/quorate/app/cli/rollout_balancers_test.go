@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 // startTwoBalancers starts a replica whose balancers prod and stage have /shop on a blue and a green worker each.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A stoppedRollout is a rollout from the worker NAME-old to NAME-new of the application /NAME.

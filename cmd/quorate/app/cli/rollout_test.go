@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestRolloutCommands(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestFailingApplicationFailsStatusButNotTheWait(t *testing.T) {

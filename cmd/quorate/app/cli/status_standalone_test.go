@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestStandaloneReplicaIsDescribedWithoutRaft(t *testing.T) {

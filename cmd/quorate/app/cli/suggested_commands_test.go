@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/shelltest"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/shelltest"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func startTCPWorker(t *testing.T, name string) *localcluster.TCPWorker {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 // deployArgument makes the test binary act as the command of `workers roll`, which then needs no

@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/restartgate"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // A replica has the worker w1, and one peer. It has run for a minute, and its probes pass without a connection.

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // archiveWithWorkers returns an archive in which n workers register, each with one context.

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestFilterForASiteMatchesItsWorkersAndEvents(t *testing.T) {

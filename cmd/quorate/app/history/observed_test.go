@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // shopState has /shop and /blog on w1, and /site on two virtual hosts of w2.

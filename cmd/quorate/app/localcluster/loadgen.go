@@ -64,7 +64,7 @@ func (y *Seen) add(o *Seen) {
 	}
 }
 
-// Users are the clients of the demo, which retry like browsers. Tests use internal/testutil/loadgen.
+// Users are the clients of the demo, which retry like browsers. Tests use test/loadgen.
 type Users struct {
 	cfg   UsersConfig
 	begin time.Time

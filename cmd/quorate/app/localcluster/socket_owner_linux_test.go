@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestSocketInodeIdentifiesPeer(t *testing.T) {

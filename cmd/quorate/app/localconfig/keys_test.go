@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/configkeys"
+	"github.com/quorate/quorate/test/configkeys"
 )
 
 // The reload tag, from which docs/configuration.md is generated, must match what SIGHUP reloads.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // chdirToCertDir changes to a directory with the certificates a, b and c and two token files.

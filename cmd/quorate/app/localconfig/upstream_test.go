@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/configkeys"
+	"github.com/quorate/quorate/test/configkeys"
 )
 
 // Every upstream key, including one added later, must reach the proxy on a reload.

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestDriftFollowsTheFileWithoutReload(t *testing.T) {

@@ -22,9 +22,9 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func wantEqual[T any](t *testing.T, what string, got, want T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/panictest"
+	"github.com/quorate/quorate/test/panictest"
 	"go.uber.org/goleak"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/metrictest"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/metrictest"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 func TestACMECertificatesAreExportedByHost(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/test/servertest"
 )
 
 func TestMetricsAddressServesOnlyMetrics(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/restartgate"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestOnlyLargeClustersObserveTheirProblemsLessOften(t *testing.T) {

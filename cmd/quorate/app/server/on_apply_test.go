@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/statetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The process log shows which shared keys an operator changed, down to the individual rule.

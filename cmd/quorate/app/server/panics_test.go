@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/tracing"
-	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/panictest"
 )
 
 // The bubble's clock is decades behind, so the servers of other tests do not report this panic.

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestPeerThatFailsQueriesIsNotIgnored(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A lagging replica gives up its traffic only if another replica serves with a newer state.

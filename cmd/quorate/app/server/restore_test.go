@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func configAtPort(port int) fsm.Command {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/dnstest"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/dnstest"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestStatusReportsAFailureOfDNS(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A replica exits on request even if a hung disk blocks its startup.

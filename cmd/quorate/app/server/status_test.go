@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/servertest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/servertest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestStatusAndMetricsDescribeApplications(t *testing.T) {

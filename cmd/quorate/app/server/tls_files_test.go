@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // writeCertificate writes a new self-signed certificate, whose common name is its only name.

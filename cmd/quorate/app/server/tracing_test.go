@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/tracing"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestOnlyAPersistentTraceFailureIsReported(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // The names that the rules of these tests can use.

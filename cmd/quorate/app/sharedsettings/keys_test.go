@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/configkeys"
+	"github.com/quorate/quorate/test/configkeys"
 )
 
 // Every shared key round-trips through the replicated settings under the same name.

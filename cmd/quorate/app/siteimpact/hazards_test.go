@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // withServers returns s with one worker for each "BALANCER ALIASES..." between semicolons. Each list of aliases is

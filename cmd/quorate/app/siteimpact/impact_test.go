@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // withWorkers returns a state with one worker for each "BALANCER ALIASES PATH..." between semicolons.

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/acmetest"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/acmetest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // Pebble validates a challenge three times, so each replica responds to it once. Neither a redirect

@@ -16,7 +16,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // The zones of every name server. The second receives delegated challenges.

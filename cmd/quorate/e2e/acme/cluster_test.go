@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/acmetest"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/acmetest"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 const acmeHost = "shop.example.test"

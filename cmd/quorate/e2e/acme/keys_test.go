@@ -20,9 +20,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/acmetest"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/acmetest"
 )
 
 func TestACMEPrivateKeysAreNeverInClear(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/testutil/acmetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/acmetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The leader is killed at random times, and at random requests of its orders. Clients verify every

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 const serving = "100 /shop=ENABLED"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/releasetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/releasetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestCheckSpringBootReleasesContainAHangingOne(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/procstat"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/javatest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var java = []string{"java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-jar"}

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/console"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // consolePages returns the name and path of every console page for a cluster set up by

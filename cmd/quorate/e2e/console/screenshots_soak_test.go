@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // TestSoakConsolePicture generates the README's screenshots of the Overview page during a partial

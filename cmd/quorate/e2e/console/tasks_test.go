@@ -15,8 +15,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Performs everyday operator tasks in the browser against a real cluster, and checks that the

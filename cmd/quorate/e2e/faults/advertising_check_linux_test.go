@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp/advertise"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Advertisements reach another host over IPv4 and IPv6, both through a configured interface and

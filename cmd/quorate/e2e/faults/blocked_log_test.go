@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // logPipe is a named pipe that replaces a replica's log file. Nothing reads from the pipe until the

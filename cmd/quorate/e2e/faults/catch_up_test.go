@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A replica restarts after the cluster state has changed. Once it reports ready, it routes by

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A follower starts and serves traffic even if its disk is completely full, and its MCMP replies

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Two of three replicas are lost with their disks. The survivor recovers with the complete state,

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // All replicas are killed and only one is restarted. Without a leader or quorum, it still routes by

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // One voter of a 2+1 cluster is down, so the leader's lease depends on the link between the sites. The

@@ -27,8 +27,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // A loadedCluster is a trio whose leader holds the floating IP address. Its tests must run in namespaces.

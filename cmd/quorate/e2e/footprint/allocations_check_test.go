@@ -5,7 +5,7 @@ package footprint
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestCheckAllocationsPerRequest(t *testing.T) {

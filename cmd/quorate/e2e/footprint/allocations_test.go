@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Measures the allocations per request through runtime/metrics, with the access log and metrics

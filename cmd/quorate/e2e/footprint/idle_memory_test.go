@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/h2test"
 )
 
 // Measures the memory cost of an idle client connection. The runtime returns memory to the system

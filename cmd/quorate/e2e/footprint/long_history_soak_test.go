@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Measures how long an archive of a million entries takes to open, and how quickly the state at any

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // A cost is what an operation has used.

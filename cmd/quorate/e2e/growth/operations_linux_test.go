@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin/console"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // An operation is a GET request to the admin port, or a command. In its text, WORKER and HOST stand for the first

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.applications[0].protocol=h2"}

@@ -7,7 +7,7 @@ package grpc
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 func TestMain(m *testing.M) { e2ekit.Main(m) }

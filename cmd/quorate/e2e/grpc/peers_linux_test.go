@@ -22,8 +22,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/javatest"
 )
 
 // The programs in testdata/grpc are each a server and a client of the service test.Echo, whose

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // awaitRecorded waits until the first replica's data directory has at least n observations with an operation.

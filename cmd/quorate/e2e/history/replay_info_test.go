@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode/archive"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 func TestReplayedStateMatchesINFO(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // Compares the output of `quorate replay` for a small history with golden files.

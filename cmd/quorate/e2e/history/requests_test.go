@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/otlptest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/otlptest"
 )
 
 // failOnce makes a request to lb3 time out on the worker w2, and returns its ID.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Every replica reports the whole cluster's traffic of the last hour and each worker's number of

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // cell is one entry of the test matrix: one connector of one servlet container.

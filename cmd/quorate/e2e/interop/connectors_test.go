@@ -19,12 +19,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/javatest"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Runs one suite of requests through every connector of every Tomcat version. TestCheckWildFly runs

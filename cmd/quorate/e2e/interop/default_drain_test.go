@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Without any setting, a roll waits for users who read a page for five minutes, although the only replica has

@@ -19,7 +19,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // testRequest is a request that is sent to both httpd and quorate.

@@ -22,9 +22,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // httpd and quorate listen on the same ports, each on its own address.

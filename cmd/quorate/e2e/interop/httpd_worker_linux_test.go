@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // echoHeader is the response header in which a worker echoes the request that it received. Unlike a

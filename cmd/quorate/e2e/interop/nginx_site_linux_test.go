@@ -27,8 +27,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // An nginxSite has the workers and files to which the examples of docs/nginx.md refer.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // badWorker has the version of /billing that is rolled back.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // productBrowser is a Chromium that finds all sites at one replica, and can reach only the loopback address.

@@ -5,10 +5,10 @@ package interop
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/releasetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/releasetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestCheckTomcatReleasesContainAHangingOne(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Follows "Changing host names" in docs/sites.md with a Tomcat that has its default host and two virtual hosts.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // An agent that joins WildFly's balancer leaves its sticky-session settings unchanged.

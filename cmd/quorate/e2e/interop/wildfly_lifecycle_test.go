@@ -3,7 +3,7 @@
 package interop
 
 import (
-	"github.com/quorate/quorate/internal/testutil/appserver"
+	"github.com/quorate/quorate/test/appserver"
 )
 
 // wildflyScenario takes a WildFly out of service in every possible way and brings it back, while

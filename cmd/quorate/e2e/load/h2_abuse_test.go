@@ -19,9 +19,9 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // testHTTP2Abuse compares the latency of fixed-rate clients at a replica with misbehaving clients

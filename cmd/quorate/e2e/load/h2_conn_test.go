@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/h2test"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/h2test"
 )
 
 // dialH2 opens an HTTP/2 connection: over TLS if a TLS configuration is given, and otherwise in

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/h2test"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/h2test"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // Multiplexes all kinds of requests over HTTP/2 while a worker and two of three replicas are killed

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // Sends all kinds of requests concurrently, each with an ID and a body digest, and verifies every

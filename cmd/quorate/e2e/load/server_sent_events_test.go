@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // testEventLatency measures event delays in turns, each with streams through the replica and

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // runDocumentedCommand runs the `docker run` command from the Dockerfile's header comment, with a

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/buildcache"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/buildcache"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 // debian is a Debian system in a directory. It has its own PID, network, UTS and mount namespaces, so

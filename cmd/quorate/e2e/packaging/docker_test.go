@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // isInOwnNetwork reports whether this process runs in a network namespace of the test. If not, it runs the

@@ -21,10 +21,10 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/net/websocket"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // bootScript makes the directory $0 the root, and runs systemd in it. The kernel's settings are read-only, and the

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // With ten times as many sites at /, a status, a scrape and the memory cost at most ten times as much. The

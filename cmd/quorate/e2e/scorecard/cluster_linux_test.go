@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 // statusPollInterval is the time between two runs of `quorate status`. The shortest outage lasts a little

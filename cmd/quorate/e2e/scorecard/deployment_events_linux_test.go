@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/scoring"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/test/scoring"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 const (

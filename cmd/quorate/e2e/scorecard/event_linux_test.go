@@ -5,7 +5,7 @@ package scorecard
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/scoring"
+	"github.com/quorate/quorate/test/scoring"
 )
 
 // The default timing in docs/health-checks.md.

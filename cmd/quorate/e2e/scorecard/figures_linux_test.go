@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/scoring"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/scoring"
 )
 
 const (

@@ -5,9 +5,9 @@ package scorecard
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/scoring"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/scoring"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 // registrationTime outlasts the two status intervals in which a worker notices that it has lost a

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/sitenet"
 )
 
 const (

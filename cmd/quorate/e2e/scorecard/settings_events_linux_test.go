@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 const (

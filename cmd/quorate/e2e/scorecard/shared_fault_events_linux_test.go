@@ -15,9 +15,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/scoring"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
+	"github.com/quorate/quorate/test/scoring"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/testutil/appserver"
+	"github.com/quorate/quorate/test/appserver"
 )
 
 // withShopOnWildFly gives the shop a WildFly with shop.war, beside a Tomcat.

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Two Tomcats register the same route on both sides of a cut. They share one application, and each has

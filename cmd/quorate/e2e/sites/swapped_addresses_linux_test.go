@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/javatest"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/javatest"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Two Tomcats with different sites crash, and return with each other's addresses. Once a replica has seen

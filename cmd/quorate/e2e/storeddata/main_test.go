@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 func TestMain(m *testing.M) { e2ekit.Main(m) }

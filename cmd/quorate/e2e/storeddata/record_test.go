@@ -20,7 +20,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/test/e2ekit"
 )
 
 var record = flag.Bool("record", false, "record the missing fixtures, with releases built from the Git history; needs Linux")

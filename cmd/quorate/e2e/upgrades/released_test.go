@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // finalizeOutput is a part of what `upgrade finalize` prints after an upgrade.

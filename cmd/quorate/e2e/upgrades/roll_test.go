@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
 )
 
 // This CLI continues a roll of the previous release at each stage of an upgrade.

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 // A demand describes the sessions that start in one zone. They start at a fixed rate, however slow the

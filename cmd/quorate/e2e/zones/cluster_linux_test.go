@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
 	"github.com/quorate/quorate/mcmp/client"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 // The layouts give the zone of each replica.

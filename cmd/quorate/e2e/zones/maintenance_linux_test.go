@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
 )
 
 // The test runs the commands of the guide. Instead of systemctl, it stops and starts the workers and

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // maxOverload is the multiple of its fair share that locality can give to a worker.

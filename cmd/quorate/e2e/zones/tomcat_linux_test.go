@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/testutil/appserver"
-	"github.com/quorate/quorate/internal/testutil/e2ekit"
-	"github.com/quorate/quorate/internal/testutil/loadgen"
-	"github.com/quorate/quorate/internal/testutil/sitenet"
-	"github.com/quorate/quorate/internal/testutil/sitetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/appserver"
+	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/loadgen"
+	"github.com/quorate/quorate/test/sitenet"
+	"github.com/quorate/quorate/test/sitetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 var twoZones = []sitenet.Site{sitenet.DC1, sitenet.DC2}

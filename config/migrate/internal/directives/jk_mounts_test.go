@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/directives"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // A translation is the result of replacing the directives of mod_jk.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // listenedPorts returns the ports from 81 to 89 that the new configuration listens on. Tests use

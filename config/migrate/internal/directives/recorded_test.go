@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 func TestJKMountsMatchRecordedResponses(t *testing.T) {

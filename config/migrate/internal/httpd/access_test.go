@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // inVirtualHost returns a configuration with the directives inside a virtual host. An earlier line

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // onlyBalancer is like balancerSection, and forwards all requests to the balancer, whose name is b.

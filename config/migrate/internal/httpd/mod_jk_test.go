@@ -3,7 +3,7 @@ package httpd_test
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 func TestExclusionOfOneWorkerIsNarrowedToItsMount(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // recordings are generated configurations, with the responses of httpd and two versions of mod_cluster.

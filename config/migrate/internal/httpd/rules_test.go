@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/migratetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // Each case adds directives to a virtual host that forwards all other requests to the balancer

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // scopeCase is a configuration and what its conversion must contain. In the text, " ; " separates lines.

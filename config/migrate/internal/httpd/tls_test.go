@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // inTLSHost returns a configuration with the directives in a virtual host that requires client

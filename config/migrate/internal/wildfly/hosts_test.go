@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // Parts of the standalone server, for tests to replace.

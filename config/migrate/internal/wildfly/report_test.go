@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // Every element of the undertow and modcluster subsystems appears in the report, with all

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/testutil/migratetest"
+	"github.com/quorate/quorate/test/migratetest"
 )
 
 // The product of a per-thread limit and the number of threads is capped at the largest value that

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // The large cluster of docs/replay.md.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/testutil/golden"
+	"github.com/quorate/quorate/test/golden"
 )
 
 // The store of release 0.5.0 wrote these files, with every operation and field. One replica ran for more

@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestSecretsInHealthCheckHeadersAreSentButNotShown(t *testing.T) {

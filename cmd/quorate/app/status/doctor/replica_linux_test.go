@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/advertise"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestDoctorWaitsForItsOwnAdvertisement(t *testing.T) {

@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/statetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
+	"github.com/quorate/quorate/test/statetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestDoctorAdvisesRouteCookie(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestCertificateExpiresWithItsChain(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestRolloutReportsItsActualShare(t *testing.T) {

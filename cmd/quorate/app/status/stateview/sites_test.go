@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 // withSites returns a state in which prod has a.example and *.w.example, and api has a.example/api.

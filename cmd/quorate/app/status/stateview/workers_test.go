@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 func TestAliasesAreTruncated(t *testing.T) {

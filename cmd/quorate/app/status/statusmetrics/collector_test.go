@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/testutil/metrictest"
+	"github.com/quorate/quorate/test/metrictest"
 )
 
 func TestOutagesAreExportedByPathAndBySite(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 const accountURL = "https://ca.test/account"

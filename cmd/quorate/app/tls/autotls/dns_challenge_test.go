@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const testWildcard = "*." + testHost

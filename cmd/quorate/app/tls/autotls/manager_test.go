@@ -20,8 +20,8 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/testutil/acmetest"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/acmetest"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 const testHost = "shop.example.test"

@@ -24,7 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
+	"github.com/quorate/quorate/test/statetest"
 )
 
 const (

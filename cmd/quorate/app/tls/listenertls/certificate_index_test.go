@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/test/testcert"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // handshakeInMemory returns the client's view of a handshake.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 const day = 24 * time.Hour

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/testutil/statetest"
-	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/test/statetest"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // save writes a certificate to the directory.

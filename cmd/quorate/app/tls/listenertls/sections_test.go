@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/test/testcert"
 )
 
 // A component records the contents that Reload passes to it.

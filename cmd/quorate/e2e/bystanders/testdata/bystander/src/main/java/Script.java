@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Runs the script of one request. internal/testutil/bystander/doc.go describes the steps. */
+/** Runs the script of one request. test/bystander/doc.go describes the steps. */
 abstract class Script {
     private static final String WORKER = System.getProperty("worker");
     private static final Pattern USER = Pattern.compile("user=([\\w-]+)");

@@ -1,0 +1,13 @@
+//go:build check
+
+package deploymatrix
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/test/testenv"
+)
+
+func TestCheckEveryDeployment(t *testing.T) {
+	runMatrix(t, testenv.IfShort(1, len(allConditions())))
+}

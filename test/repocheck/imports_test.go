@@ -1,0 +1,159 @@
+package repocheck
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/test/testenv"
+)
+
+const module = "github.com/quorate/quorate/"
+
+// restrictedLibraries maps a library to the only package that may import it, and gives the reason.
+// The package's internal subpackages may also import it.
+var restrictedLibraries = map[string]struct{ owner, why string }{
+	"github.com/hashicorp/raft":        {"raftnode", "all other packages propose commands and read the state through raftnode"},
+	"github.com/hashicorp/raft-boltdb": {"raftnode", "the log store belongs to raftnode"},
+	"go.etcd.io/bbolt":                 {"raftnode", "the log store belongs to raftnode"},
+	"github.com/hashicorp/memberlist":  {"gossip", "gossip only suggests members; decisions come from the log"},
+	"github.com/spf13/cobra":           {"cmd/quorate/app/cli", "other packages know nothing of flags"},
+}
+
+// components are the top-level packages that cmd/quorate/app/server connects. Each includes its subpackages.
+var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "raftnode"}
+
+// layer returns the layer of a package, given its path relative to the module. Test support is the
+// highest layer, which keeps it out of the quorate binary.
+func layer(pkg string) int {
+	top, _, _ := strings.Cut(pkg, "/")
+	switch {
+	case strings.HasPrefix(pkg, "test/"), pkg == "raftnode/internal/testkit", top == "jepsen-lite",
+		top == "cmd" && pkg != "cmd/quorate":
+		return 4
+	case top == "fsm":
+		return 0
+	case strings.HasPrefix(pkg, "internal/base/"), pkg == "internal/ruletext":
+		return 1
+	case slices.Contains(components, top):
+		return 2
+	}
+	return 3
+}
+
+// importViolation returns the rule that an import violates, or "" if the import is allowed. The
+// importing package, pkg, is relative to the module; the imported package is a full import path.
+func importViolation(pkg, imported string) string {
+	for lib, o := range restrictedLibraries {
+		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {
+			return "only " + o.owner + " may import it: " + o.why
+		}
+	}
+	target, inModule := strings.CutPrefix(imported, module)
+	if inModule && layer(target) > layer(pkg) {
+		return "a package imports only from its own layer or a lower one"
+	}
+	mayAssemble := pkg == "cmd/quorate/app/cli" || layer(pkg) == 4
+	if imported == module+"cmd/quorate/app/server" && !mayAssemble {
+		return "only the CLI and test support import the server: move the code that you need into a package of its own"
+	}
+	from, _, _ := strings.Cut(pkg, "/")
+	to, _, _ := strings.Cut(target, "/")
+	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
+		return ""
+	}
+	if to == "fsm" || (from == "mcmp" && target == "proxy/http1") {
+		return ""
+	}
+	return "components do not import each other: add a function to the Config and supply it in cmd/quorate/app/server"
+}
+
+// TestImportsFollowLayers enforces the import rules of docs/internals/architecture.md.
+func TestImportsFollowLayers(t *testing.T) {
+	testenv.SkipIfShort(t)
+	testenv.DependOnSources(moduleRoot(t))
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, out)
+	}
+	listed := map[string]bool{}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		pkg := strings.TrimPrefix(fields[0], module)
+		listed[pkg] = true
+		for _, imported := range fields[1:] {
+			if rule := importViolation(pkg, imported); rule != "" {
+				t.Errorf("%s imports %s, but %s", pkg, imported, rule)
+			}
+		}
+	}
+	for _, component := range components {
+		if !listed[component] {
+			t.Errorf("component %s does not exist, so its imports were not checked", component)
+		}
+	}
+}
+
+func TestImportViolation(t *testing.T) {
+	for _, c := range []struct {
+		pkg, imported string
+		allowed       bool
+	}{
+		{"raftnode/internal/logstore", "go.etcd.io/bbolt", true},
+		{"raftnode/archive", "github.com/hashicorp/raft", false},
+		{"cmd/quorate/app/server", "github.com/spf13/cobra", false},
+		{"cmd/quorate/app/server", module + "proxy", true},
+		{"cmd/quorate/app/cli", module + "cmd/quorate/app/server", true},
+		{"test/servertest", module + "cmd/quorate/app/server", true},
+		{"cmd/quorate/app/compare", module + "cmd/quorate/app/server", false},
+		{"cmd/quorate/app/status/clusterstatus", module + "cmd/quorate/app/server", false},
+		{"proxy", module + "proxy/route", true},
+		{"proxy/route", module + "fsm", true},
+		{"fsm", module + "config", false},
+		{"fsm", module + "internal/base/textfmt", false},
+		{"internal/base/problem", module + "admin", false},
+		{"proxy", module + "cmd/quorate/app/history", false},
+		{"cmd/quorate/app/cli", module + "test/golden", false},
+		{"admin/console", module + "raftnode/archive", false},
+		{"mcmp", module + "proxy/http1", true},
+		{"mcmp", module + "proxy/route", false},
+		{"admin", module + "proxy/http1", false},
+	} {
+		if rule := importViolation(c.pkg, c.imported); (rule == "") != c.allowed {
+			t.Errorf("importViolation(%q, %q) = %q, want allowed = %t", c.pkg, c.imported, rule, c.allowed)
+		}
+	}
+}
+
+// Every Go file that docs/internals/architecture.md mentions exists. A name without a directory can be in any
+// directory.
+func TestFilesInArchitecture(t *testing.T) {
+	page, err := os.ReadFile("../../docs/internals/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	there := map[string]bool{}
+	_ = fs.WalkDir(os.DirFS("../.."), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return nil // another test deleted the file during the walk
+		}
+		if d.IsDir() && d.Name() == ".git" {
+			return fs.SkipDir
+		}
+		there[name], there[d.Name()] = true, true
+		return nil
+	})
+	names := regexp.MustCompile(`[a-z0-9_/]+\.go\b`).FindAllString(string(page), -1)
+	if len(names) < 30 {
+		t.Errorf("only %d names of files were found", len(names))
+	}
+	for _, name := range names {
+		if !there[name] {
+			t.Errorf("docs/internals/architecture.md names %s, which does not exist", name)
+		}
+	}
+}
