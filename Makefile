@@ -83,7 +83,7 @@ test-short:     ## Run only the fastest tests
 # These tests run other programs, so Go's test cache would miss changes.
 E2E          = ./cmd/quorate/e2e
 E2E_PACKAGES = $(E2E) $(addprefix $(E2E)/,faults load acme history agent footprint storeddata) \
-	./cmd/quorate/app/tls/autotls ./internal/base/planted $(TOOLS)
+	./cmd/quorate/app/tls/autotls ./internal/planted $(TOOLS)
 TEST_E2E     = $(WITH_PROGRAM) $(TEST) -parallel 4 -tags e2e -count=1
 test-e2e: build ## Run the other end-to-end tests and those of the development tools, which also need only Go
 	$(TEST_E2E) -skip '^TestGuide' $(or $(PACKAGES),$(E2E_PACKAGES))
@@ -120,7 +120,7 @@ mutate:         ## Plant COUNT (20) random bugs in PACKAGES, and list those that
 lint:           ## Run gofmt, go vet, staticcheck and actionlint
 	@files=$$(gofmt -l $(filter-out bin/ dist/,$(wildcard */))) || exit; test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
 	go vet -tags e2e,check,soak,pages,profile ./...
-	go vet -tags planted ./internal/base/planted
+	go vet -tags planted ./internal/planted
 	go run $(STATICCHECK) -tags e2e,check,soak,pages,profile ./...
 	go run $(ACTIONLINT)
 	$(RECORD)

@@ -78,7 +78,7 @@ changes:
   # The product.
 
   - subject: MCMP
-    paths: [mcmp, internal/base/resyncfile]
+    paths: [mcmp, internal/resyncfile]
     suites: [test-e2e, check-tomcat, check-interop, check-older-servers]
   - subject: Registration, health checks, routing or name resolution
     paths:
@@ -91,20 +91,20 @@ changes:
       - proxy/internal/outlier
       - cmd/quorate/app/deadworkers
       - cmd/quorate/app/sessionapps
-      - internal/base/appid
-      - internal/base/connectivity
-      - internal/base/dnscache
-      - internal/base/eligibility
-      - internal/base/restartgate
+      - internal/appid
+      - internal/connectivity
+      - internal/dnscache
+      - internal/eligibility
+      - internal/restartgate
     suites: [test-e2e, smoke, scorecard]
   - subject: Health checks or AJP
     paths: [proxy/health, proxy/internal/apphealth, proxy/ajp]
     suites: [check-interop, check-older-servers]
   - subject: Behavior without a quorum, worker expiry or resynchronization
-    paths: [mcmp, raftnode, cmd/quorate/app/deadworkers, internal/base/localstate, internal/base/resyncfile]
+    paths: [mcmp, raftnode, cmd/quorate/app/deadworkers, internal/localstate, internal/resyncfile]
     suites: [check-sites]
   - subject: Replication, membership, startup or shutdown
-    paths: [fsm, raftnode, gossip, 'proxy/shutdown*', cmd/quorate/*.go, cmd/quorate/app/server, cmd/quorate/app/wiring, internal/base/localstate]
+    paths: [fsm, raftnode, gossip, 'proxy/shutdown*', cmd/quorate/*.go, cmd/quorate/app/server, cmd/quorate/app/wiring, internal/localstate]
     suites: [test-e2e, smoke, check-cluster, self-test, soak-sim]
   - subject: Startup, shutdown or blocked disks
     paths:
@@ -114,8 +114,8 @@ changes:
       - cmd/quorate/app/handover
       - cmd/quorate/app/hostenv
       - cmd/quorate/app/logging
-      - internal/base/logwriter
-      - internal/base/panics
+      - internal/logwriter
+      - internal/panics
     suites: [test-e2e, scorecard, check-packaging]
   - subject: Elections or replication latency
     paths: [raftnode/*.go]
@@ -124,14 +124,14 @@ changes:
     paths: [gossip, raftnode/internal/membership]
     suites: [check-kubernetes]
   - subject: Zones
-    paths: [internal/base/zones, '**/*zone*.go', docs/data-centers.md]
+    paths: [internal/zones, '**/*zone*.go', docs/data-centers.md]
     suites: [check-zones]
 
   - subject: The data path
-    paths: [proxy, internal/base/bytesconv, internal/base/counters, internal/base/pace, internal/base/requestlog, internal/base/tracing]
+    paths: [proxy, internal/bytesconv, internal/counters, internal/pace, internal/requestlog, internal/tracing]
     suites: [test-e2e, cost, check-cluster, check-latency]
   - subject: Worker connections, message framing or retries
-    paths: [proxy/*.go, proxy/wire, proxy/pool, proxy/http1, proxy/http2, proxy/ajp, proxy/budget, proxy/internal/h2pool, proxy/internal/tunnel, internal/base/keepalive]
+    paths: [proxy/*.go, proxy/wire, proxy/pool, proxy/http1, proxy/http2, proxy/ajp, proxy/budget, proxy/internal/h2pool, proxy/internal/tunnel, internal/keepalive]
     suites: [check-bystanders]
   - subject: What workers receive
     paths:
@@ -140,18 +140,18 @@ changes:
       - proxy/rewrite
       - proxy/corpus
       - proxy/internal/auth
-      - internal/base/clientca
-      - internal/base/tracing
-      - internal/base/workertoken
+      - internal/clientca
+      - internal/tracing
+      - internal/workertoken
     suites: [check-interop]
   - subject: HTTP/2, the access log or rate limits
-    paths: [proxy/*.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/base/logformat]
+    paths: [proxy/*.go, proxy/http2, proxy/accesslog, proxy/internal/ratelimit, proxy/internal/windowbudget, internal/logformat]
     suites: [check-protocols]
   - subject: gRPC, or HTTP/2 to workers
-    paths: [proxy/*.go, proxy/http2, proxy/internal/h2pool, internal/base/grpcwire]
+    paths: [proxy/*.go, proxy/http2, proxy/internal/h2pool, internal/grpcwire]
     suites: [check-grpc, check-bystanders]
   - subject: Concurrency limits
-    paths: [internal/base/overload, 'proxy/queue*', 'proxy/admission*']
+    paths: [internal/overload, 'proxy/queue*', 'proxy/admission*']
     suites: [check-latency, check-deployments]
   - subject: Request outcomes, the problems of applications or the alerts
     paths:
@@ -161,14 +161,14 @@ changes:
       - proxy/tally
       - cmd/quorate/app/status/clusterstatus
       - cmd/quorate/app/status/statusmetrics
-      - internal/base/errorrate
-      - internal/base/failure
-      - internal/base/failuresource
-      - internal/base/outcome
-      - internal/base/problem
+      - internal/errorrate
+      - internal/failure
+      - internal/failuresource
+      - internal/outcome
+      - internal/problem
     suites: [check-alerts, every-fault]
   - subject: Request outcomes
-    paths: [internal/base/errorrate, internal/base/failure, internal/base/failuresource, internal/base/outcome]
+    paths: [internal/errorrate, internal/failure, internal/failuresource, internal/outcome]
     suites: [check-interop]
   - subject: Rollouts, rolls, drains, holds, restores or sticky sessions
     paths:
@@ -180,8 +180,8 @@ changes:
       - cmd/quorate/app/cli/*roll*
       - cmd/quorate/app/deployment
       - cmd/quorate/app/siteimpact
-      - internal/base/drainclient
-      - internal/base/sessioncount
+      - internal/drainclient
+      - internal/sessioncount
     suites: [test-e2e, check-deployments]
   - subject: Rollouts or workers roll
     paths: [cmd/quorate/app/deployment, 'cmd/quorate/app/cli/*roll*', deploy/ansible]
@@ -191,10 +191,10 @@ changes:
     suites: [check-scale]
 
   - subject: The agent
-    paths: [cmd/quorate/app/agent, 'cmd/quorate/app/cli/agent*', mcmp/client, deploy/agent, internal/base/childproc, internal/base/procstat]
+    paths: [cmd/quorate/app/agent, 'cmd/quorate/app/cli/agent*', mcmp/client, deploy/agent, internal/childproc, internal/procstat]
     suites: [test-e2e, check-agent, check-packaging, check-kubernetes]
   - subject: The web console or the admin API
-    paths: [admin, internal/base/endpoint, internal/base/managerview, internal/base/webstyle]
+    paths: [admin, internal/endpoint, internal/managerview, internal/webstyle]
     suites: [test, test-e2e, check-console, check-api]
   - subject: The affinity cookie
     paths: ['proxy/route/affinity_*', proxy/own_cookies.go]
@@ -225,16 +225,16 @@ changes:
       - cmd/quorate/app/sharedsettings
       - cmd/quorate/app/status/statusline
       - cmd/quorate/app/tls/tlstickets
-      - internal/base/allowdir
-      - internal/base/certfile
-      - internal/base/hostport
-      - internal/base/linediff
-      - internal/base/loopdetect
-      - internal/base/maputil
-      - internal/base/profiling
-      - internal/base/textfile
-      - internal/base/textfmt
-      - internal/base/tlspolicy
+      - internal/allowdir
+      - internal/certfile
+      - internal/hostport
+      - internal/linediff
+      - internal/loopdetect
+      - internal/maputil
+      - internal/profiling
+      - internal/textfile
+      - internal/textfmt
+      - internal/tlspolicy
     suites: [test, test-e2e]
   - subject: Packages or images
     paths: [deploy, Dockerfile, .dockerignore, docker-compose.yml, .goreleaser.yaml, .ci/release, .ci/notices, LICENSE, cmd/quorate/cpu.pgo]
@@ -249,10 +249,10 @@ changes:
   # Kinds of code that many packages contain.
 
   - subject: Goroutines or shared data
-    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, cmd/quorate/app/server, cmd/quorate/app/tls/autotls, internal/base/syncutil]
+    paths: [mcmp, proxy, raftnode, gossip, admin/*.go, cmd/quorate/app/server, cmd/quorate/app/tls/autotls, internal/syncutil]
     suites: [test-race]
   - subject: A parser
-    paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/base/grpcwire, raftnode/archive]
+    paths: [mcmp, proxy/http1, proxy/http2, proxy/ajp, proxy/wire, config, internal/ruletext, internal/grpcwire, raftnode/archive]
     suites: [fuzz]
   - subject: Platform-specific code, files or sockets
     paths:
@@ -262,8 +262,8 @@ changes:
       - '**/*_other.go'
       - '**/*.s'
       - proxy/wire
-      - internal/base/fsutil
-      - internal/base/oserr
+      - internal/fsutil
+      - internal/oserr
       - cmd/quorate/e2e/platforms
       - .ci/wine
     suites: [compile, check-386, check-windows, check-mixed-platforms]
@@ -271,7 +271,7 @@ changes:
   # The tests and their tools.
 
   - subject: jepsen-lite
-    paths: [jepsen-lite, internal/base/planted]
+    paths: [jepsen-lite, internal/planted]
     suites: [test-e2e, smoke, every-fault, self-test, soak-sim]
   - subject: The benchmarks
     paths: [cmd/bench]

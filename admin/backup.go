@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // Restored is the response to POST /api/v1/restore. It lists the changes to the state.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {

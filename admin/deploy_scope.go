@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // This file limits the deploy role to its balancer. The router admits that role only to the changes that declare

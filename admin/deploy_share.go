@@ -2,7 +2,7 @@ package admin
 
 import (
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // checkShare returns an error if a deploy token's commands would give its balancer more than half of what the

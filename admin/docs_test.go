@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/apidoc"
 	"github.com/quorate/quorate/test/golden"
 )
@@ -71,7 +71,7 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden.File(t, "openapi.json", description)
-	golden.Section(t, "../docs/api.md", "<!-- error codes, generated from internal/base/endpoint -->", apidoc.ErrorCodes())
+	golden.Section(t, "../docs/api.md", "<!-- error codes, generated from internal/endpoint -->", apidoc.ErrorCodes())
 	golden.Section(t, "../docs/api.md", "<!-- reference, generated from admin/endpoints.go -->", api.Reference())
 }
 

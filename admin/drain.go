@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/drainclient"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/drainclient"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Drain is the response to POST /api/v1/workers/{route}/{drain|hold|release} and GET

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 // This file declares the endpoints of the admin API. routes.go connects each to its handler. The

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Moment is a point in the history.

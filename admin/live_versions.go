@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // LiveVersion names the workers that [get the new sessions](deploying.md#the-live-version) of an application.

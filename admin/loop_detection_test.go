@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/loopdetect"
 )
 
 // If the admin port is mistakenly registered as a worker, its response to a replica's health check

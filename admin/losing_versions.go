@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // LosingVersion is an application on a worker that does not have the [live version](deploying.md#the-live-version).

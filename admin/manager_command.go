@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/managerview"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/managerview"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // managerError is a rejected command, expressed as an MCMP error type and message.

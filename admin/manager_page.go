@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/managerview"
+	"github.com/quorate/quorate/internal/managerview"
 )
 
 // page is the data for manager.html: either the state or an error.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/panics"
 )
 
 // NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and

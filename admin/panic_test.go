@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/test/panictest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/profiling"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/profiling"
 )
 
 // The default and the limit of ProfileRequest.Seconds.

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // ReloadResult is the response to POST /api/v1/reload.

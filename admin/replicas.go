@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // Membership holds the callbacks that change the cluster's membership and leadership. The text of a

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // jsonTypeNames has the names for error messages that differ from those of Go.

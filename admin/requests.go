@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 // RequestReport is the response to GET /api/v1/requests/{id}.

@@ -3,7 +3,7 @@ package admin
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // The states of a Restart.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // newStagedAPI returns a server whose balancers prod and stage have /cart on a blue and a green worker each.

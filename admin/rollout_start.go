@@ -10,8 +10,8 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Rollouts is the response to GET /api/v1/rollouts.

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/profiling"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/profiling"
 )
 
 // route is one endpoint or page of the admin port. The router enforces everything that it declares

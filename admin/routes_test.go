@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/testenv"
 )
 

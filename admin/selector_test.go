@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 func TestAliasMustAgreeWithTheHostOfTheContext(t *testing.T) {

@@ -25,12 +25,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/internal/base/panics"
-	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/loopdetect"
+	"github.com/quorate/quorate/internal/panics"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/textfile"
 	"golang.org/x/time/rate"
 )
 

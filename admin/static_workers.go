@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // Fixed holds the callbacks that manage static workers, which do not register through MCMP. A

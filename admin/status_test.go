@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 func TestAdviceNamesTheHoldThatKeepsAnApplicationFromServing(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/workertoken"
 )
 
 // Tokens is the response to GET /api/v1/tokens.

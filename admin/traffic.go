@@ -3,8 +3,8 @@ package admin
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of

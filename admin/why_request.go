@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // WhyRequest describes the request that GET /api/v1/why explains.

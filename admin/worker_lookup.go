@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
 )
 
 // resolveRoute maps a worker name as it appears in JSON to the actual route. Workers registered by

@@ -1,6 +1,6 @@
 package admin
 
-import "github.com/quorate/quorate/internal/base/textfmt"
+import "github.com/quorate/quorate/internal/textfmt"
 
 // Zones describes the [zones](cluster.md#zones), and what the loss of each would mean.
 type Zones struct {

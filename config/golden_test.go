@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/test/golden"
 	"github.com/quorate/quorate/test/testcert"
 	"github.com/quorate/quorate/test/testenv"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // The warnings in this file concern rules that are valid but probably do not do what was intended.

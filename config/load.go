@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // Source specifies the inputs of a configuration. In order of increasing precedence, they are the

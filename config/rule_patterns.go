@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A Condition is an item of a rule's `when`. It has one subject: Header, Cookie, Query or Field.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 )
 
 const (

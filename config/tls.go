@@ -1,8 +1,8 @@
 package config
 
 import (
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/clientca"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/clientca"
 )
 
 // KeyPairOptions holds the optional keys that accompany cert_file and key_file.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/hostport"
 )
 
 // validate runs all checks on the configuration.

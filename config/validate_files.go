@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // checkFile validates the file that a key refers to, according to the key's "file" tag. A "ca" file

@@ -12,8 +12,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/base/hostport"
-	"github.com/quorate/quorate/internal/base/logformat"
+	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/logformat"
 	"github.com/quorate/quorate/internal/ruletext"
 	"golang.org/x/net/idna"
 )

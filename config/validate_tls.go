@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/tlspolicy"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/tlspolicy"
 )
 
 // fileKey is a key of a tls section, with the file or directory that it refers to.

@@ -13,7 +13,7 @@ import (
 )
 
 func TestTLSErrorsAndWarningsNameTheKey(t *testing.T) {
-	keystore, err := os.ReadFile("../internal/base/certfile/testdata/keys/keytool.p12")
+	keystore, err := os.ReadFile("../internal/certfile/testdata/keys/keytool.p12")
 	if err != nil {
 		t.Fatal(err)
 	}

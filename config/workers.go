@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/hostport"
 )
 
 // A Worker is an item of shared.workers: a static worker, which does not register through MCMP.

@@ -15,7 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 	"go.yaml.in/yaml/v3"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // resolveTimeout limits one DNS lookup.

@@ -27,7 +27,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // label prefixes every packet and stream. It is the same for all clusters, because memberlist

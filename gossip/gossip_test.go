@@ -17,8 +17,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/test/dnstest"
 	"github.com/quorate/quorate/test/testenv"
 	"go.uber.org/goleak"

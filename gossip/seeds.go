@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // errSecret means that a seed responded but uses a different encryption key.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // transport carries memberlist's packets over UDP and its streams over TCP, on the same port.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // A message is compared with its token's grant before anything is recorded about it or its sender.

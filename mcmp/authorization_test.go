@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 var teamTokens = []string{"plain-secret", "shop-secret balancer=Shop", "blog-secret balancer=blog"}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // handleConfig commits a CONFIG, or applies it locally if there is no leader.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // A confirmation is a registration that has been requested only to learn whether a path still has a running

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/loopdetect"
+	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

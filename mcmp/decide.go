@@ -2,7 +2,7 @@ package mcmp
 
 import (
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // This file has the decisions of docs/decisions/0024-without-a-leader.md, as functions without side effects.

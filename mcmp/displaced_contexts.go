@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/resyncfile"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/resyncfile"
 )
 
 // Without a quorum, a worker can register an address that the log has for another worker. After a restart, the

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/resyncfile"
+	"github.com/quorate/quorate/internal/resyncfile"
 )
 
 // loseQuorum returns a replica without a quorum, a running worker that its log has, and a worker with the

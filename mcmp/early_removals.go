@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // After INFO, the mod_cluster client removes the contexts that are listed under its route but that it does

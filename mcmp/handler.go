@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // handleMessage handles one message within the reply budget, and records it in the metrics and the

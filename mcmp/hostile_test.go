@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // protocolVersion is the MCMP version that the server reports.

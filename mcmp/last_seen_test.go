@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/restartgate"
 )
 
 func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // When a message times out, the mod_cluster client closes the connection, and later repeats or

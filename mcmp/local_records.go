@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // registrationPeriods is the number of status intervals for which a local record is kept while its worker

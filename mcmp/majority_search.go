@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // A worker behind a load balancer sends its messages to one replica, on a connection that stays open. If that

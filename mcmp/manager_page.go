@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/managerview"
+	"github.com/quorate/quorate/internal/managerview"
 )
 
 // Shown is an INFO or DUMP reply for use outside MCMP.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/loopdetect"
 )
 
 // A replica that probes this port as if it were a worker gets the loop detection response, even

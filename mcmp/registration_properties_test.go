@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/proxy/route"
 )
 

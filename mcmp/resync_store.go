@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/resyncfile"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/resyncfile"
 )
 
 // A restart loses the local records, but their workers still believe that they apply.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/resyncfile"
+	"github.com/quorate/quorate/internal/resyncfile"
 )
 
 // restart replaces the server as after a crash: the overrides are lost, and nothing more is saved.

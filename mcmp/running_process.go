@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/keepalive"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/keepalive"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // A process is an application server that runs at least as long as its end of an MCMP connection exists.

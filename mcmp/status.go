@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // maxCheckTime limits a health check, even if the worker's ping setting is longer.

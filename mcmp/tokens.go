@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/workertoken"
 )
 
 // A grant is the set of balancers whose workers a token can see and change. The zero value has all balancers.

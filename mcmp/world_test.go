@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 	"github.com/quorate/quorate/proxy/route"
 )
 

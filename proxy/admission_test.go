@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/loopdetect"
 )
 
 // ExplainForTest is what `quorate why` runs.

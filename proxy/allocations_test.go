@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/tracing"
 	"github.com/quorate/quorate/test/testenv"
 )
 

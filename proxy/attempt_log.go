@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/tracing"
 )
 
 // This file maintains exchange.attempts, from which the request log and traces describe a request.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/internal/drainclient"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/proxy/pool"
 )
 

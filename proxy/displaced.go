@@ -3,7 +3,7 @@ package proxy
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/route"
 )
 

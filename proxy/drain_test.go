@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/test/testenv"
 )
 

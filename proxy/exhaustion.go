@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // A replica that is out of connections or file descriptors closes its longest-idle connections, and

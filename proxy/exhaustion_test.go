@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/wire"
 	"github.com/quorate/quorate/test/testenv"

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // Sockets do not work in virtual time, so the test of ageing uses these in place of Run and of clients.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/allowdir"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/allowdir"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/internal/files"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/allowdir"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/allowdir"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/grpcwire"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/grpcwire"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/internal/local"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/grpcwire"
+	"github.com/quorate/quorate/internal/grpcwire"
 )
 
 // gRPC does not tell a proxy whether a method streams, so this file infers it. A stream needs no slot and has no

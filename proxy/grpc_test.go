@@ -11,8 +11,8 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/grpcwire"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/grpcwire"
+	"github.com/quorate/quorate/internal/tracing"
 	"github.com/quorate/quorate/test/h2test"
 	"github.com/quorate/quorate/test/otlptest"
 	"github.com/quorate/quorate/test/testenv"

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/h2test"
 	"github.com/quorate/quorate/test/testenv"
 )

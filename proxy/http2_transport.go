@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/grpcwire"
+	"github.com/quorate/quorate/internal/grpcwire"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/internal/h2pool"

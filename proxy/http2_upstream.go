@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http2"
 	"github.com/quorate/quorate/proxy/internal/h2pool"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/loopdetect"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )

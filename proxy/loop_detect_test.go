@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/loopdetect"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 const (

@@ -3,7 +3,7 @@ package proxy
 import (
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // class returns what the request's outcome shows about its application.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"

@@ -19,7 +19,7 @@ import (
 
 	proxyproto "github.com/pires/go-proxyproto"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/test/testcert"
 	"github.com/quorate/quorate/test/testenv"
 )

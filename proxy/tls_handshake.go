@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/internal/base/clientca"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/clientca"
+	"github.com/quorate/quorate/internal/oserr"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"

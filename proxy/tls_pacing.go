@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/pace"
+	"github.com/quorate/quorate/internal/pace"
 )
 
 const (

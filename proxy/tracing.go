@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/tracing"
 )
 
 // traceState is a request's part in a distributed trace.

@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestUnpublishedApplicationIsReportedWhileClientsKeepAsking(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func TestRestartedReplicaReportsUndeploymentsAlike(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/failure"
-	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/internal/apphealth"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // Restarted containers can swap their addresses. When one registers, its host name is resolved

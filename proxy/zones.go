@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/zones"
 	"github.com/quorate/quorate/proxy/route"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 func TestOnlySilentZonesAreSampled(t *testing.T) {

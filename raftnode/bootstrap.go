@@ -12,9 +12,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (

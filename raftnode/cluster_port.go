@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 

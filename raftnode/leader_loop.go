@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Limits for batching commands into one entry. Batching improves throughput more than any option of

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // betterLeaderDelay is how long a voter must be the better leader before it takes

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // link returns the state of the link to the peer, and false if there is no current result.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 func brokenLinksOf(r *testReplica) []Problem {

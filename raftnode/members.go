@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )

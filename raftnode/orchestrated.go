@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // This file supports clusters whose replicas are started and stopped by an orchestrator, so that no

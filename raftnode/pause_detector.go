@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // A pauseDetector detects that the process was suspended, for example by SIGSTOP or in a frozen

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // defaultTimeout limits a command whose context has no deadline. It equals the time allowed for an

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 var errWritableAgain = errors.New("the file system is writable again: the replica must restart to rejoin its cluster")

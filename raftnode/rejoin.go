@@ -15,9 +15,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 

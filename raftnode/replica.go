@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/drainclient"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/restartgate"
-	"github.com/quorate/quorate/internal/base/sessioncount"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/drainclient"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/sessioncount"
 )
 
 // A Report is the status that a replica sends to its peers every second. Config.Report supplies the

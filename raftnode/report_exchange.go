@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // noteFormation records the newest schema version of the binary that formed the cluster. A new cluster starts

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // An fsmSnapshot is the content of a snapshot: a header followed by the state. The header holds the

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // Status is this replica's view of itself and of the cluster.
@@ -222,7 +222,7 @@ func (r *Replica) members(withSelf bool) []Member {
 
 // A Problem is a condition that needs an operator's attention.
 type Problem struct {
-	Code    string // a code from internal/base/problem
+	Code    string // a code from internal/problem
 	Replica string // replica name, or "" for the whole cluster
 	Detail  string
 	Since   time.Time

@@ -2,7 +2,7 @@ package raftnode
 
 import (
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // A parsedZones caches the map of shared.zones for one value of the shared settings.

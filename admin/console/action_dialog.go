@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // actionDialog is the data for the confirmation dialog of an action: its effect, the affected

@@ -7,11 +7,11 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/failuresource"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/failuresource"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // applicationPage shows the traffic and the workers of one application, or of all at a context path.

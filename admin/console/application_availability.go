@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // An unavailableIndex finds the items of admin.Workers.Unavailable by context path and worker. The

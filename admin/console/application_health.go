@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // appState is the health of an application. Lower values are worse.

@@ -2,7 +2,7 @@ package console
 
 import (
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // An unroutedContext is a context that shared.sites keeps requests from, on the workers of one balancer.

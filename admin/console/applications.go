@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (

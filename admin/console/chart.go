@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 // charts is the data for the "chart" template: the traffic of the selected period, rendered as SVG

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // maxGridTiles is the number of applications that the overview shows.

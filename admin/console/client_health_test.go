@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // obstaclesByStatus has the obstacles that the status of a worker gives its contexts.

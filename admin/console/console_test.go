@@ -15,8 +15,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 

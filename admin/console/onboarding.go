@@ -6,7 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/hostport"
 )
 
 // onboarding holds the registration instructions that the overview shows until the first worker

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/eligibility"
 )
 
 // Each problem comes with advice and a link to its cause or remedy.

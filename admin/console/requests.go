@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 var errMayNotSeeRequests = errors.New("viewing requests requires the drain or admin role, because they contain paths and client addresses")

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestRequestsRequireTheDrainRole(t *testing.T) {

@@ -3,7 +3,7 @@ package console
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 const maxRuleRows = 100

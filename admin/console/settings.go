@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // settingsPage shows the cluster's shared settings.

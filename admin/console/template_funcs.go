@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // templateFuncs are available in all templates.

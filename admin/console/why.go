@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/hostport"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // whyPage explains how a request is routed, and suggests remedies if the client would get an error.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // maxWorkerApps is the number of applications per page on a worker's page.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // workerGroup is the section of the worker table for one balancer, domain, zone or application. It

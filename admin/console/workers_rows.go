@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // workerRow is a row of the worker table. Rejected workers and unregistered workers with a drain or

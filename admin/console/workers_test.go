@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/eligibility"
 )
 
 // shopWorkers returns four workers. All but w4 run /shop, and none accepts new sessions for it.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/procstat"
 	"github.com/quorate/quorate/test/testenv"
 )
 

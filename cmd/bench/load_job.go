@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/procstat"
 )
 
 // Job describes the load to generate against one proxy. A child process reads the Job as JSON from

@@ -29,7 +29,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // options holds the parsed flags.

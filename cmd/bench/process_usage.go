@@ -16,8 +16,8 @@ import (
 
 	"github.com/prometheus/procfs"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/procstat"
 	"golang.org/x/sys/unix"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/procstat"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/procstat"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // measureTrios measures the CPU time of an idle cluster of three replicas, for each build of

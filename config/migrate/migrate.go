@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/config/migrate/internal/wildfly"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // The output of a conversion. Result.Document is the new configuration, and Result.Items has an

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 )
 
 // clockServerName is the argv[0] with which this binary re-executes itself to serve clock_gettime.

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 )
 
 // resolvConfLauncher is the argv[0] with which this binary re-executes itself in a new mount

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/base/webstyle"
+	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/webstyle"
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 

@@ -3,7 +3,7 @@ package selftest
 import (
 	"runtime"
 
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // scenario is a run that exposes a planted bug.

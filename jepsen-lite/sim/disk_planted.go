@@ -4,7 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // maxUnsyncedWrites is the largest number of log writes that a power loss can undo when a planted

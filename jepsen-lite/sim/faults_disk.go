@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 

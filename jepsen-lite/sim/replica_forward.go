@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/proxy/route"
 )
 

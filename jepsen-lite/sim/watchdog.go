@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/procstat"
 )
 
 // How much real time can pass without progress: stuckAfter applies during the simulation, and

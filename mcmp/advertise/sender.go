@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/quorate/quorate/internal/base/hostport"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/syncutil"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 )

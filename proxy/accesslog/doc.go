@@ -1,6 +1,6 @@
 // Package accesslog writes the access log: one line per request, without ever blocking the request.
 //
-// This package formats the lines, and package internal/base/logwriter buffers and writes them. A
+// This package formats the lines, and package internal/logwriter buffers and writes them. A
 // line reaches the output within 100 ms, or as soon as 512 KiB are due. Lines appear in the order
 // in which their requests completed.
 //
@@ -37,7 +37,7 @@
 // # httpd
 //
 // The formats common, combined and vhost_combined, and any format string that package
-// internal/base/logformat accepts, are for tools that parse Apache httpd's logs:
+// internal/logformat accepts, are for tools that parse Apache httpd's logs:
 //
 //	10.0.0.7 - - [24/Nov/2026:21:09:40 +0000] "GET /cart?id=1 HTTP/1.1" 200 14512 "https://shop.example/" "Mozilla/5.0"
 //

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/logformat"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/logformat"
 )
 
 var processID = int64(os.Getpid())

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/logformat"
+	"github.com/quorate/quorate/internal/logformat"
 )
 
 func detailedRecord() Record {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/logformat"
+	"github.com/quorate/quorate/internal/logformat"
 )
 
 func inFormat(r Record, format string) string {

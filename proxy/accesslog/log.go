@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/logformat"
-	"github.com/quorate/quorate/internal/base/logwriter"
+	"github.com/quorate/quorate/internal/logformat"
+	"github.com/quorate/quorate/internal/logwriter"
 	"golang.org/x/term"
 )
 

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // ProtocolTCP is the Protocol of a connection to a TCP listener, which has no method, host or path.

@@ -3,7 +3,7 @@ package ajp
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // Attribute codes of a FORWARD_REQUEST. Do not add others: a worker that does not know a code would

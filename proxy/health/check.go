@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // Reason classifies a failed dial.

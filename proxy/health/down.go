@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 const (

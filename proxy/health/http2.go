@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/grpcwire"
+	"github.com/quorate/quorate/internal/grpcwire"
 	"github.com/quorate/quorate/proxy/http2"
 )
 

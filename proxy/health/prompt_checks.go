@@ -3,7 +3,7 @@ package health
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // This file has the checks that an event starts ahead of the schedule.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/failure"
-	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/failure"
+	"github.com/quorate/quorate/internal/restartgate"
 )
 
 // A worker is silent while it accepts connections but responds to neither probes nor requests, as during

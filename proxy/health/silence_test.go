@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/failure"
 )
 
 func TestOnlyRecentStatusShowsThatASilentWorkerIsAlive(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // connectInterval is how long TryConnect remembers that a worker has accepted a connection.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/restartgate"
 )
 
 func TestUnobservedWorkerIsUncheckedUntilMoreIsKnown(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // Recent figures include the current step, sum over replicas and expire after a minute.

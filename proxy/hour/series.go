@@ -3,9 +3,9 @@ package hour
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // A series holds the steps since the first request, oldest first.

@@ -3,7 +3,7 @@ package hour
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func TestOnlyAServedPrimaryRequestEndsAStreak(t *testing.T) {

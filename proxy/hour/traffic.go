@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/maputil"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/maputil"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy/tally"
 )
 

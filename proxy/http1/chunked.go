@@ -3,7 +3,7 @@ package http1
 import (
 	"bytes"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // framing collects the headers that determine the length of the message body.

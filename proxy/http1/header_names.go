@@ -1,6 +1,6 @@
 package http1
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import "github.com/quorate/quorate/internal/bytesconv"
 
 // A Name identifies a header field that the proxy interprets.
 type Name uint8

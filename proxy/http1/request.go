@@ -3,7 +3,7 @@ package http1
 import (
 	"bytes"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // A Request is a parsed request line and header section. Its spans refer to the buffer passed to

@@ -3,7 +3,7 @@ package http1
 import (
 	"strconv"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // A Response is the parsed status line and header section of a final or interim response. Its spans

@@ -1,6 +1,6 @@
 package http2
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import "github.com/quorate/quorate/internal/bytesconv"
 
 // decoder decodes HPACK header blocks. It replaces hpack.Decoder, which allocates for each new
 // string and keeps two maps per connection (BenchmarkDecoder compares them).

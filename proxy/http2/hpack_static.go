@@ -1,6 +1,6 @@
 package http2
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import "github.com/quorate/quorate/internal/bytesconv"
 
 // staticTable is the HPACK static table (RFC 7541, appendix A). Indexes start at 1.
 var staticTable = [...]struct{ name, value string }{

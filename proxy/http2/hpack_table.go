@@ -1,6 +1,6 @@
 package http2
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import "github.com/quorate/quorate/internal/bytesconv"
 
 // dynamicTable is the HPACK dynamic table (RFC 7541, section 2.3.2). The names and values of its
 // entries are stored contiguously in one buffer, oldest first.

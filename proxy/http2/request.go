@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

@@ -3,7 +3,7 @@ package http2
 import (
 	"strconv"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

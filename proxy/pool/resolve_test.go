@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // fakeResolver returns preset lookup results and counts the queries.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 )

@@ -3,7 +3,7 @@ package rewrite
 import (
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // Back rewrites the URLs and cookie paths of a response from the worker's view to the client's view.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // An aliasIndex lists the contexts of one table by canonical alias and path. It is built on first

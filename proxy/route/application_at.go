@@ -2,7 +2,7 @@ package route
 
 import (
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy/route/internal/hostname"
 )
 

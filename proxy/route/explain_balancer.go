@@ -3,7 +3,7 @@ package route
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // addBalancer records why the balancer of e was chosen, unless there was no choice to make.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/failure"
+	"github.com/quorate/quorate/internal/failure"
 )
 
 // inGrace returns the sorted workers that Table.InGrace yields.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // In a cluster with zones, a request that cannot go to its session's worker prefers one zone. A new

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // A zonedCluster has one replica in each of the zones dc1 to dc3. Workers are named after their zone and

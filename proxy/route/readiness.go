@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is

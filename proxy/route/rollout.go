@@ -9,7 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/proxy/route/internal/rules"
 )
 

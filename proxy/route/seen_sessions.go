@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/sessioncount"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/bytesconv"
+	"github.com/quorate/quorate/internal/sessioncount"
 )
 
 // sessionTracker records the sessions of a context that has a session_timeout.

@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // A session iterates over the session IDs of a request, using one balancer's cookie and path

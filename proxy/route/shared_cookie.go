@@ -2,7 +2,7 @@ package route
 
 import (
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // SharesCookie reports whether a session that starts in the context at from also binds its client to the

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // A drain must know whether an application without a session_timeout has sessions at all. The responses show it.

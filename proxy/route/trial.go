@@ -8,8 +8,8 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/proxy/route/internal/trialstats"
 )
 

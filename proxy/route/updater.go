@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/localstate"
+	"github.com/quorate/quorate/internal/localstate"
 )
 
 // An Updater derives each routing table of a replica from the previous one. It compiles the committed

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // verifyModes lists the ways to verify a worker's certificate, from the least to the most strict.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 // A Histogram is a sharded histogram of durations. Each shard holds the sum in nanoseconds, one

@@ -31,7 +31,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // ErrStale is returned by WriteRead if the peer has closed the connection or sent unexpected data.

@@ -1,6 +1,6 @@
 package wire
 
-import "github.com/quorate/quorate/internal/base/fsutil"
+import "github.com/quorate/quorate/internal/fsutil"
 
 // reservedDescriptors is the number of file descriptors withheld from client traffic, for the admin
 // API, log files and other replicas. At most a sixteenth of the limit is reserved.

@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/test/testenv"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // A replica that joins through a snapshot lacks the entries before it. The Writer fetches them

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 // A shape is the JSON type of a value.

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )

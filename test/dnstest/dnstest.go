@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // A Server gives the same response for every name.

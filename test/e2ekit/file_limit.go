@@ -3,7 +3,7 @@ package e2ekit
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 )
 
 // OpenFileLimit returns the open-file limit that child processes inherit.

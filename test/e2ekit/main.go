@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/test/testenv"
 )
 

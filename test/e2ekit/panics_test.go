@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/panics"
 )
 
 // A failureCounter counts failures instead of failing the test.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/procstat"
 )
 
 // CPUTime returns the CPU time that replica i has used so far, with a resolution of 10 ms.

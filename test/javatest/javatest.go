@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/test/buildcache"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // DirFiles is a Files that treats a directory as the root of the file system.

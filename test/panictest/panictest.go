@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/panics"
 )
 
 // Provoked is the value to panic with in a test that provokes a panic on purpose.

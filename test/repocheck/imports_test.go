@@ -37,7 +37,7 @@ func layer(pkg string) int {
 		return 4
 	case top == "fsm":
 		return 0
-	case strings.HasPrefix(pkg, "internal/base/"), pkg == "internal/ruletext":
+	case strings.HasPrefix(pkg, "internal/"), pkg == "internal/ruletext":
 		return 1
 	case slices.Contains(components, top):
 		return 2
@@ -114,8 +114,8 @@ func TestImportViolation(t *testing.T) {
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
-		{"fsm", module + "internal/base/textfmt", false},
-		{"internal/base/problem", module + "admin", false},
+		{"fsm", module + "internal/textfmt", false},
+		{"internal/problem", module + "admin", false},
 		{"proxy", module + "cmd/quorate/app/history", false},
 		{"cmd/quorate/app/cli", module + "test/golden", false},
 		{"admin/console", module + "raftnode/archive", false},

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 

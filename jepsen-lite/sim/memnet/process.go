@@ -8,7 +8,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Process is one process's view of the network. All its addresses are on one host.

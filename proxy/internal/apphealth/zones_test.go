@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // runInZones is like run, for a replica in dc1 whose peers in dc2 each have the same demand. The first half

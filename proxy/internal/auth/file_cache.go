@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/allowdir"
 )
 
 // maxFileSize leaves room for about 100,000 users.

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/loopdetect"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/rewrite"

@@ -18,7 +18,7 @@ import (
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/quorate/quorate/internal/base/pace"
+	"github.com/quorate/quorate/internal/pace"
 )
 
 // BlockSize is the number of input bytes that a Stream collects before it has to compress them.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
 )

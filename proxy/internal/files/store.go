@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/proxy/internal/compress"
 )
 

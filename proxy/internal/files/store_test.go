@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/allowdir"
 )
 
 var modified = time.Date(2026, time.March, 4, 5, 6, 7, 0, time.UTC)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // maxPassword is the maximum length of a password in bytes, as in htpasswd(1). The cost of SHA-crypt

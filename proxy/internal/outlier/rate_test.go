@@ -3,7 +3,7 @@ package outlier
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 func TestOutlierNeedsAHighRateAGapAndEvidence(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 func TestOnlyTheFailuresOfTheWorstSessionAreLeftOut(t *testing.T) {

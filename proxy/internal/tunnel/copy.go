@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/panics"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/wire"
 )

@@ -3,7 +3,7 @@ package logstore
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 // A placeholder is what GetLog returns for an entry that the log does not contain but whose term Raft

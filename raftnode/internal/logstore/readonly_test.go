@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // contentsOf returns all files and directories below dir.

@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // snapshotStore adds a metadata checksum to Raft's file snapshot store. Raft's own checksum covers

@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Store implements Raft's log store and stable store (term and vote), and provides the snapshot

@@ -12,7 +12,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 )
 
 // Protocols on the cluster port, negotiated by ALPN.

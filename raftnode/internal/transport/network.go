@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 )
 
 // A Network listens on the cluster port and dials those of other replicas. Addresses are host:port.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/panics"
 )
 
 const (

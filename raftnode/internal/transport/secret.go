@@ -9,8 +9,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // A Secret is the shared secret of a cluster. Anyone who has it can join the cluster; see

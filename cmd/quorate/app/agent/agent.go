@@ -17,8 +17,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Config describes the application, and the replicas with which it is registered.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
+	"github.com/quorate/quorate/internal/dnscache"
 	"github.com/quorate/quorate/mcmp/client"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A process is the running command, with the processes that it starts. Its methods do nothing if it is nil.

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/procstat"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/procstat"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // CanMeasureCPU reports whether LoadFromCPU works on this platform.

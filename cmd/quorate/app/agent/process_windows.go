@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"golang.org/x/sys/windows"
 )
 

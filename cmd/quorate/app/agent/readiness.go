@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/grpcwire"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/grpcwire"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 const userAgent = "quorate-agent"

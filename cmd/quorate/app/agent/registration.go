@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/dnscache"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/dnscache"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/mcmp/client"
 )
 

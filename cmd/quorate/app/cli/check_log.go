@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
 )

@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/spf13/cobra"
 )
 

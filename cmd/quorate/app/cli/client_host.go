@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Without --addr and QUORATE_ADDR, a command is meant for the replica on this host. The host's

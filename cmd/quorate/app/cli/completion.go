@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

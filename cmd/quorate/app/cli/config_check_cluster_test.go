@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 func TestConfigCheckReportsAFailedComparison(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/hostport"
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/workertoken"
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/spf13/cobra"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // warnAboutQuorum says what must change before the replicas of a zone can be stopped, if anything.

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // describeAvailability describes the result of a dry run that takes a worker out of service.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // exitCodeError makes the process exit with this code without printing a message.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/internal/base/endpoint"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/endpoint"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 const (

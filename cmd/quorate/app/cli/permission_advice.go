@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // serviceUser is the account that the packages create and that the systemd unit runs quorate as.

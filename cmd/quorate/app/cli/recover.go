@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/server"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // releaseAndWait releases the workers, and reports each as soon as it is back.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/eligibility"
 )
 
 func TestWaitEndsOnlyForALosingVersionWhoseWorkerIsBack(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/historyfile"
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/spf13/cobra"
 )
 

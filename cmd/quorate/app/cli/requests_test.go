@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestRequestsExplainsFiltersThatCannotMatch(t *testing.T) {

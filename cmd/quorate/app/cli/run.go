@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/cmd/quorate/app/hostenv"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
 )

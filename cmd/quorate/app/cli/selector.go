@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // splitSelector moves the host of a selector such as "shop.example/" to the value of --alias.

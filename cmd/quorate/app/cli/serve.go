@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
 	"github.com/quorate/quorate/cmd/quorate/app/server"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 // openTerminal returns the user's and the program's side of a new pseudo-terminal.

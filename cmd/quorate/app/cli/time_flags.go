@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // momentFlag parses the point in time given in the named flag. An empty value yields the zero

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // tokensLine matches a line of admin.tokens_file: the name, role and hash of a token, and possibly its balancer.

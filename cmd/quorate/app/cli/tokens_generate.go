@@ -12,8 +12,8 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/workertoken"
 	"github.com/spf13/cobra"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/roll"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/logformat"
+	"github.com/quorate/quorate/internal/logformat"
 )
 
 // LogCounts describes the access log lines that were read.

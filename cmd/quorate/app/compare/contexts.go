@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Registered holds what workers have registered with mod_cluster. It affects routing, but appears in no file.

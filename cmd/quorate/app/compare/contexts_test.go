@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 func TestMCMPListenersAreOnTheGivenHost(t *testing.T) {

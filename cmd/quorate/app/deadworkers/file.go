@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/restartgate"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/restartgate"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 )
 

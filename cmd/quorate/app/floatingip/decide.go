@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 )
 
 const (

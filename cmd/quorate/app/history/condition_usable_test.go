@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 func TestUsableAgreesWithThePastWorkerList(t *testing.T) {

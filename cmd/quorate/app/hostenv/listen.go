@@ -12,8 +12,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Listen opens a TCP listener. The "key" argument is the configuration key that specifies the

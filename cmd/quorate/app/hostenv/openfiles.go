@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"math"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 )
 
 // reservedFiles is the number of file descriptors reserved for everything except client traffic:

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/coreos/go-systemd/v22/activation"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Sockets are the listeners inherited through socket activation (sd_listen_fds(3)). The service

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/childproc"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // Process is a child process. It does not outlive its parent.

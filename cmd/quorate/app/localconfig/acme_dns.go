@@ -5,8 +5,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/tls/dns01"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/hostport"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/hostport"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 const defaultDNSPort = "53"

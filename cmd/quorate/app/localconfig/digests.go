@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/workertoken"
 	"github.com/quorate/quorate/raftnode"
 )
 

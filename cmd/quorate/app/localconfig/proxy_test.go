@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/allowdir"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/textfile"
-	"github.com/quorate/quorate/internal/base/workertoken"
+	"github.com/quorate/quorate/internal/textfile"
+	"github.com/quorate/quorate/internal/workertoken"
 	"github.com/quorate/quorate/mcmp/advertise"
 	"github.com/quorate/quorate/raftnode"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/textfile"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/textfile"
+	"github.com/quorate/quorate/internal/tracing"
 	"github.com/quorate/quorate/proxy/http1"
 )
 

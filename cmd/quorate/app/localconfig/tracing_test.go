@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/tracing"
 )
 
 func TestTracesAreCompressedByDefaultOnlyOverHTTPS(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/health"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/logwriter"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/logwriter"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // maxWriteDelay is how long a blocked output, such as a hung disk or log reader, can delay a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
-	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/mcmp/advertise"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/requestlog"
 )
 
 func TestRoutingExplanationSaysWhenItCanDiffer(t *testing.T) {

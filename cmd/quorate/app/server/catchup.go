@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )

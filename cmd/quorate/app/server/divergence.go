@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/status/doctor"
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/raftnode"
 )
 

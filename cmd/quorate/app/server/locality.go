@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // minLocalityInterval limits how often surges make a replica ask its peers for their demand.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/status/statusmetrics"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/test/metrictest"
 	"github.com/quorate/quorate/test/testcert"
 )

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/internal/base/panics"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/panics"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/requestlog"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/testenv"
 )

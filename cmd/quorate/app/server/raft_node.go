@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
 

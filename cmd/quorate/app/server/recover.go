@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/resyncfile"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/resyncfile"
+	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
 

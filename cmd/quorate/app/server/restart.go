@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/wiring"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // A restart replaces the process without closing a listener. This file has its first step, in which the

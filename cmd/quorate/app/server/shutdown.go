@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/handover"
 	"github.com/quorate/quorate/cmd/quorate/app/logging"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 // stop ends a replica: immediately after a failure, and otherwise gracefully for the given reason.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/requestlog"
-	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/requestlog"
+	"github.com/quorate/quorate/internal/tracing"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 const fileName = "sessions.json"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // CatchAllWarnings reports the sites whose requests a static worker without hosts can receive once the commands

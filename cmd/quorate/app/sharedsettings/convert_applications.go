@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/overload"
 )
 
 // applicationInLog converts a configured application to its replicated form.

@@ -3,7 +3,7 @@ package sharedsettings
 import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/linediff"
+	"github.com/quorate/quorate/internal/linediff"
 )
 
 // Diff returns the change of the shared settings, including the static workers, as a unified diff

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/zones"
 )
 
 // A static worker does not use MCMP. An operator registers it with `quorate workers add` or in

@@ -12,7 +12,7 @@ import (
 	"weak"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // maxSamples bounds the work, which is otherwise the product of all host names and paths.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/internal/base/restartgate"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/planted"
+	"github.com/quorate/quorate/internal/restartgate"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"

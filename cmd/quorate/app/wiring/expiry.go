@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/planted"
 	"github.com/quorate/quorate/proxy/route"
 )
 

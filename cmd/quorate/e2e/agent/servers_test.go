@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/procstat"
+	"github.com/quorate/quorate/internal/procstat"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/javatest"
 	"github.com/quorate/quorate/test/testenv"

@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testcert"
 	"github.com/quorate/quorate/test/testenv"

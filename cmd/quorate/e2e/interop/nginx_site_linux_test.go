@@ -26,7 +26,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
-	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/loopdetect"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testcert"
 )

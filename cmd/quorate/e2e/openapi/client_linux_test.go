@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/test/e2ekit"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/jepsen-lite/intercept"
 	"github.com/quorate/quorate/test/scoring"
 	"github.com/quorate/quorate/test/sitetest"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // AddJK replaces the mod_jk directives in server with equivalent mod_proxy_balancer directives:

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/oserr"
 )
 
 // localStatuses are the statuses of the responses that quorate generates itself.

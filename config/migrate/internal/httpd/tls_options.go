@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/tlspolicy"
+	"github.com/quorate/quorate/internal/tlspolicy"
 	"go.yaml.in/yaml/v3"
 )
 

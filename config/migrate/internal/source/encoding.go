@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/textfile"
 )
 
 // Clean decodes text according to its byte order mark, and converts its line endings to \n.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Variables holds the values for ${NAME} in httpd's files. Define takes precedence over the

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"golang.org/x/net/idna"
 )
 

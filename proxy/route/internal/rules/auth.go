@@ -9,8 +9,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/rewrite"
 	"github.com/quorate/quorate/proxy/route/internal/reason"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 // Count counts a request for each rule that applies to it.

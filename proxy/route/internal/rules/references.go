@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/rewrite"
 	"github.com/quorate/quorate/proxy/route/internal/urlpath"

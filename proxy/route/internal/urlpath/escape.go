@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // EncodePath percent-encodes a decoded path, so that Parse decodes the result to the same path.

@@ -3,7 +3,7 @@ package urlpath
 import (
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/bytesconv"
 )
 
 // AfterPrefix returns the part of the forwarded path that follows prefix. The path must start with

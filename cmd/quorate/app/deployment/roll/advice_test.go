@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/pflag"
 )
 

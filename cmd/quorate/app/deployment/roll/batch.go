@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // checkUndisturbed returns an error if an operator or another run has drained, held or released the worker.

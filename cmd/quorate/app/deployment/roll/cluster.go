@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // Options are the settings of a deployment.

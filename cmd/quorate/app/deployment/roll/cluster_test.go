@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/eligibility"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/eligibility"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 const drainTime = 10 * time.Minute

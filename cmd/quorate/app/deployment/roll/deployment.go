@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A Deployment is one run of a rolling deployment. Set the exported fields, and call one of its methods.

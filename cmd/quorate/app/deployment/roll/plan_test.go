@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 func mustPlan(t *testing.T, d *Deployment) *snapshot {

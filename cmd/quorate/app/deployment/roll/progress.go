@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // The progress of a deployment is a record in the cluster's state, so that it can be resumed from any host.

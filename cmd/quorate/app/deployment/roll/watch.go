@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/syncutil"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 const (

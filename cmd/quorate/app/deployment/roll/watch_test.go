@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 func TestLastingDoubtIsPrintedEveryMinute(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 // The analysis compares two kinds of requests separately. No client can choose the version of a drawn

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A Verdict is the judgement of a new version. It is the same for rollouts and rolling deployments.

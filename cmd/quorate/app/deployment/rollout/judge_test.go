@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 func TestVerdictKeepsItsFirstHarmAndDoubt(t *testing.T) {

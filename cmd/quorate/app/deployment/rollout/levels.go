@@ -3,7 +3,7 @@ package rollout
 import (
 	"time"
 
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 // A level compares the share of requests that have one result or a worse one. A version that turns failures

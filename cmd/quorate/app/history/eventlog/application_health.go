@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // unhealthySet holds the latest OUTLIER, EJECTED or FAILING event of each application that is unhealthy

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/overload"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // Counts describes a number of requests. Those that release 0.5.0 has recorded have the outcome

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // The symptoms that follow from counters.Disruptions. Counts.symptom has the others.

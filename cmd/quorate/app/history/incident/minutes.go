@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 // A Minute holds the counts of one minute.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func minutesOf(list ...Minute) (l Minutes) {

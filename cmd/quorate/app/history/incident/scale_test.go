@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/history/historytest"
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/test/testenv"
 )
 

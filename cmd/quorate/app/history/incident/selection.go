@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // selectApplications sets b.selected to the applications that a selector matches, among the recorded

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // Table returns the cells of the traffic table, starting with its headers. It is nil without traffic.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/app/history/observation"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func TestSymptomRespectsTheClassesOfRequests(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 func TestConditionsHaveAPhraseAndAProblem(t *testing.T) {

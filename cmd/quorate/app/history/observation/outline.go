@@ -8,7 +8,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/fsutil"
 )
 
 // Request counts are nearly all of a file, and only a report needs them. The outline of a file is its

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/counters"
 )
 
 func TestWorkerStandsOutOnlyAgainstBetterPeers(t *testing.T) {

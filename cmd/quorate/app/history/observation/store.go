@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/syncutil"
 )
 
 const (

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/maputil"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/maputil"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // failureInterval is how often counts with failed requests are written, so that a crash loses few of them.

@@ -3,8 +3,8 @@ package observation
 import (
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/counters"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/counters"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func TestTrafficHasTheIncreaseOfEachClass(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 var usualTraffic = Traffic{Host: "a.example", Context: "/", Requests: 90, ClientErrors: 1, ServerErrors: 2, Abandoned: 3, Slow: 4,

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 // badMinutes holds the ends of each application's recent minutes with many failures, oldest first. The

@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/sessioncount"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/sessioncount"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/proxy/hour"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 func anyName(string) bool { return true }

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/deployment/rollout"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/proxy/route"
 )
 

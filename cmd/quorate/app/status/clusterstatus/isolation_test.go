@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 var isolationSequences = flag.Uint64("sequences", 200, "the number of sequences for TestSitesDoNotInterfere")

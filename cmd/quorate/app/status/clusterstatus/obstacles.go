@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/eligibility"
+	"github.com/quorate/quorate/internal/eligibility"
 	"github.com/quorate/quorate/proxy/route"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // disagreementProblems reports, for each balancer, the workers whose session settings do not apply.

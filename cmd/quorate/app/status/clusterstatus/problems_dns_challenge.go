@@ -2,7 +2,7 @@ package clusterstatus
 
 import (
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // dnsProviderProblems reports the replicas that could not complete a DNS-01 challenge as the leader.

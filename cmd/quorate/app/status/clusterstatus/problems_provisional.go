@@ -2,7 +2,7 @@ package clusterstatus
 
 import (
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // provisionalProblems returns a problem for each worker that this replica routes to although the

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 var undeployedShop = scenario{}.worker("w1", "blue", "a.example", "/shop").app(fsm.OpEnable, "w1", "a.example", "/blog").app(fsm.OpRemove, "w1", "a.example", "/shop")

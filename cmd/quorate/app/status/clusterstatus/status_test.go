@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/overload"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/appid"
 )
 
 // HasTwin reports whether a reliable worker, which is none of the others, has the same applications as the given

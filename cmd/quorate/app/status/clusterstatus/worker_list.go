@@ -4,9 +4,9 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/localstate"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/localstate"
+	"github.com/quorate/quorate/internal/zones"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/connectivity"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/connectivity"
+	"github.com/quorate/quorate/internal/problem"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/raftnode"
 )

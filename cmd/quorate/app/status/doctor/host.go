@@ -18,12 +18,12 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/tls/listenertls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/clientca"
-	"github.com/quorate/quorate/internal/base/fsutil"
-	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/clientca"
+	"github.com/quorate/quorate/internal/fsutil"
+	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // ExamineHost checks whether this host is ready for a replica with the given configuration. It is

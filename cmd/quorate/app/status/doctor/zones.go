@@ -6,8 +6,8 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfmt"
-	"github.com/quorate/quorate/internal/base/zones"
+	"github.com/quorate/quorate/internal/textfmt"
+	"github.com/quorate/quorate/internal/zones"
 	"github.com/quorate/quorate/raftnode"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 )
 
 // CertificatesOf describes the certificates of shared.acme.hosts at the given time. The parse

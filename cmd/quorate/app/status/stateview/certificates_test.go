@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/test/statetest"
 )
 

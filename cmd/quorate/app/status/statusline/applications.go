@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // DescribeFailures explains in a clause why an application is failing or affected.

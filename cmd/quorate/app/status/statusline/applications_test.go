@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/errorrate"
-	"github.com/quorate/quorate/internal/base/outcome"
+	"github.com/quorate/quorate/internal/errorrate"
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 func TestFailuresAreDescribedInAClause(t *testing.T) {

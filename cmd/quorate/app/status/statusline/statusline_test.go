@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/problem"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 func TestFailingApplicationComesBeforeASoundCluster(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/status/clusterstatus"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/appid"
-	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/appid"
+	"github.com/quorate/quorate/internal/problem"
 )
 
 // A Collector exports the status that it returns. The state is the current one.

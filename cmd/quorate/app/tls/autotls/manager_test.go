@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 	"github.com/quorate/quorate/test/acmetest"
 	"github.com/quorate/quorate/test/testenv"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 )
 
 // The challenge types.

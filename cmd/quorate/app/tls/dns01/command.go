@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/childproc"
 )
 
 const (

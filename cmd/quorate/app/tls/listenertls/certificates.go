@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/cmd/quorate/app/tls/tlstickets"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/clientca"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/clientca"
 )
 
 // Certificates manages the TLS material of all listeners: certificates, client CAs and CRLs. Each

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/app/filewatch"
-	"github.com/quorate/quorate/internal/base/clientca"
+	"github.com/quorate/quorate/internal/clientca"
 )
 
 // clientTrust holds the CAs and CRLs against which a listener verifies client certificates.

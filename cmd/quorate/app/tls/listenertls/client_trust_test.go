@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/internal/base/clientca"
+	"github.com/quorate/quorate/internal/clientca"
 	"github.com/quorate/quorate/test/testcert"
 )
 

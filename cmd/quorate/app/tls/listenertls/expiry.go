@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/status/stateview"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/clientca"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/clientca"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // ExpiringSoon returns the expiry times of the chains whose renewal is overdue, by file.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/filewatch"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/certfile"
 )
 
 // keyPair is a certificate chain and its private key.

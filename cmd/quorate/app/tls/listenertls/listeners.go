@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/tls/autotls"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/tlspolicy"
+	"github.com/quorate/quorate/internal/tlspolicy"
 	"github.com/quorate/quorate/proxy"
 )
 

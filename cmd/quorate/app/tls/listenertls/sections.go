@@ -9,8 +9,8 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/app/filewatch"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/certfile"
-	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/certfile"
+	"github.com/quorate/quorate/internal/textfmt"
 )
 
 // A Section has the files of upstream.tls or cluster.tls, whose connections belong to other
