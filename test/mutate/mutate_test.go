@@ -43,9 +43,9 @@ func TestSampleListsSurvivorsAndSkipsWhatDoesNotCompile(t *testing.T) {
 Survivors with seed 7: 1
 test/mutate/testdata/sample/sample.go:3:41: func isAdult(age int) bool { return age «>= → >» 18 }
 
-PACKAGE                                   MUTANTS  TESTED  CAUGHT
+PACKAGE                      MUTANTS  TESTED  CAUGHT
 test/mutate/testdata/sample  3        2       1 (50%)
-all                                       3        2       1 (50%)
+all                          3        2       1 (50%)
 `
 	if summary.String() != want {
 		t.Errorf("got:%s\nwant:%s", &summary, want)

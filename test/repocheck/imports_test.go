@@ -32,12 +32,11 @@ var components = []string{"admin", "config", "fsm", "gossip", "mcmp", "proxy", "
 func layer(pkg string) int {
 	top, _, _ := strings.Cut(pkg, "/")
 	switch {
-	case strings.HasPrefix(pkg, "test/"), pkg == "raftnode/internal/testkit", top == "jepsen-lite",
-		top == "cmd" && pkg != "cmd/quorate":
+	case top == "test", top == "jepsen-lite", pkg == "raftnode/internal/testkit", pkg == "cmd/bench", strings.HasPrefix(pkg, "cmd/quorate/e2e"):
 		return 4
 	case top == "fsm":
 		return 0
-	case strings.HasPrefix(pkg, "internal/"), pkg == "internal/ruletext":
+	case top == "internal":
 		return 1
 	case slices.Contains(components, top):
 		return 2
@@ -111,6 +110,8 @@ func TestImportViolation(t *testing.T) {
 		{"test/servertest", module + "cmd/quorate/app/server", true},
 		{"cmd/quorate/app/compare", module + "cmd/quorate/app/server", false},
 		{"cmd/quorate/app/status/clusterstatus", module + "cmd/quorate/app/server", false},
+		{"cmd/quorate/app/cli", module + "cmd/quorate/app/localcluster", true},
+		{"cmd/quorate/app/cli", module + "cmd/quorate/e2e/interop", false},
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
