@@ -35,11 +35,7 @@ func (s *Server) finishPostponed(ctx context.Context, from *conn) {
 		return
 	}
 	c := from.postponed[0]
-	isDuplicate := func(r Refused) bool {
-		isSameSender := r.Source == c.Source && r.Worker == toPrintable(string(c.Route))
-		return isSameSender && r.ofConfig && !r.exceedsGrant
-	}
-	if slices.ContainsFunc(s.Refused(), isDuplicate) {
+	if s.refusals.hasConflict(c.Source, c.Route) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget)

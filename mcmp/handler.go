@@ -82,6 +82,7 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	}
 	if x.from != nil && len(x.from.postponed) > 0 {
 		if err := s.applyPostponed(ctx, x.from, m.Command); err != nil {
+			x.recordConflict(m.Command, err)
 			return reply{}, err
 		}
 		x = s.senderOf(m.Command, req)
@@ -90,7 +91,9 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	case methodStatus:
 		return s.handleVersionedStatus(ctx, x, m)
 	case methodConfig:
-		return s.handleConfig(ctx, x, m.Command)
+		rep, err := s.handleConfig(ctx, x, m.Command)
+		x.recordConflict(m.Command, err)
+		return rep, err
 	}
 	rep, err := s.handleVersionedApp(ctx, x, m.Command)
 	if err != nil {

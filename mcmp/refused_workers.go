@@ -63,6 +63,14 @@ func (rs *refusals) forgetWorker(source, worker string) {
 	delete(rs.last, refusalKey{source, toPrintable(worker)})
 }
 
+// hasConflict reports whether a worker's CONFIG has recently been refused, and none has been accepted since.
+func (rs *refusals) hasConflict(source string, worker fsm.JVMRoute) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	r := rs.last[refusalKey{source, toPrintable(string(worker))}]
+	return r.ofConfig && !r.exceedsGrant && time.Since(r.At) < refusalTTL
+}
+
 // Registered tells the server that the cluster has applied a worker's CONFIG, which any replica may have
 // received. This ends an earlier refusal of that worker's CONFIG. The refusal of another message remains,
 // because this replica can reject a message that follows CONFIG before it has applied the CONFIG.

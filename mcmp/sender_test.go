@@ -411,3 +411,54 @@ func TestHangUpLastsUntilTheHolderUsesANewerConnectionOrRegisters(t *testing.T) 
 		}
 	}
 }
+
+func TestRefusedDuplicateCannotChangeTheHoldersContexts(t *testing.T) {
+	const holder, other, app = "127.0.0.2", "127.0.0.3", "JVMRoute=w1&Alias=localhost&Context=/shop"
+	duplicate := configAt("w1", holder) + "&Port=8099"
+	for _, test := range []struct {
+		name, source string
+		sendsInfo    bool
+		newSource    string // of a new connection for the STOP-APP
+		isRefused    bool
+	}{
+		{name: "on its connection", source: holder, isRefused: true},
+		{name: "after INFO", source: holder, sendsInfo: true, isRefused: true},
+		{name: "on a new connection from another host", source: other, newSource: other, isRefused: true},
+		{name: "the holder reconnects on the same host", source: holder, newSource: holder},
+		{name: "the holder uses a second address", source: other, newSource: "127.0.0.4"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := newTestServer(t, nil)
+			first := r.dialFrom(t, holder)
+			first.roundTrip("CONFIG", "/", configAt("w1", holder))
+			first.roundTrip("ENABLE-APP", "/", app)
+
+			second := r.dialFrom(t, test.source)
+			if test.sendsInfo {
+				second.roundTrip("INFO", "/", "")
+			}
+			if reply := second.roundTrip("CONFIG", "/", duplicate); !strings.Contains(reply.String(), "already exists") {
+				t.Fatalf("CONFIG: %v", reply)
+			}
+			if test.newSource != "" {
+				second = r.dialFrom(t, test.newSource)
+			}
+			for _, method := range []string{"STOP-APP", "REMOVE-APP"} {
+				reply := second.roundTrip(method, "/", app)
+				if strings.Contains(reply.String(), "already exists") != test.isRefused {
+					t.Errorf("%s: %v", method, reply)
+				}
+			}
+			shop := r.State().Node("w1").Context("localhost", "/shop")
+			if mayRun(shop) != test.isRefused {
+				t.Errorf("the holder has %+v", shop)
+			}
+
+			first.roundTrip("REMOVE-APP", "/*", "JVMRoute=w1")
+			second.roundTrip("CONFIG", "/", duplicate)
+			if reply := second.roundTrip("ENABLE-APP", "/", app); reply.status != 200 {
+				t.Errorf("after the holder has left: %v", reply)
+			}
+		})
+	}
+}
