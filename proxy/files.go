@@ -35,8 +35,8 @@ func checkFiles(x *exchange) (r *local.Response) {
 		}
 	}()
 	x.result.fromFiles = true
-	if l.Indirect {
-		if r := authorizeFile(x, x.matched.PublicPath(l.Path)); r != nil {
+	if path := l.GuardedPath(); path != "" {
+		if r := authorizeFile(x, x.matched.PublicPath(path)); r != nil {
 			return r
 		}
 	}
@@ -60,7 +60,7 @@ func checkFiles(x *exchange) (r *local.Response) {
 	return r
 }
 
-// authorizeFile applies the access rules for the own path of an index file or a fallback.
+// authorizeFile applies the access rules for the own path of an index file, a fallback or a sibling's file.
 func authorizeFile(x *exchange, path route.Path) *local.Response {
 	var d route.Decision
 	if d.DeniesPath(&x.facts, path) {
@@ -89,7 +89,8 @@ func explainFiles(x *exchange, in *Inspection) *local.Response {
 		defer l.File.Close()
 	}
 	detail, outcome := l.Describe(x.matched.Files().Root)
-	if d := new(route.Decision); l.Indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.Path)) {
+	var d route.Decision
+	if path := l.GuardedPath(); path != "" && d.DeniesPath(&x.facts, x.matched.PublicPath(path)) {
 		in.Files = &FileInspection{detail, d.Status, d.Cause()}
 	} else {
 		in.Files = &FileInspection{detail, l.Status, outcome + describeAuth(&x.matched)}

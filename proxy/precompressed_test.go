@@ -107,3 +107,23 @@ func TestConditionsAndRangesApplyToTheSibling(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptySiblingIsNotUsed(t *testing.T) {
+	r := startPrecompressed(t, "www/a.js", "www/a.js.br", "www/a.js.gz")
+	if err := os.Truncate(r.path("www/a.js.br"), 0); err != nil {
+		t.Fatal(err)
+	}
+	r.wantSibling("/a.js", "br, gzip", "a.js.gz", "gzip")
+}
+
+func TestAccessRuleOfAFileProtectsItsSiblings(t *testing.T) {
+	r := startPrecompressed(t, "www/secret.js", "www/secret.js.gz", "www/secret.js.br", "www/a.js.gz")
+	rule := r.rule("/", "www", "")
+	rule.Precompressed = true
+	r.setRules(fsm.Rule{Path: "/secret.js", AllowClients: []string{"10.0.0.0/8"}}, rule)
+	for target, want := range map[string]int{"/secret.js": 403, "/secret.js.gz": 403, "/secret.js.br": 403, "/a.js.gz": 200} {
+		if got := r.get(target).StatusCode; got != want {
+			t.Errorf("%s: %d, want %d", target, got, want)
+		}
+	}
+}

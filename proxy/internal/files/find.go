@@ -28,6 +28,7 @@ type Lookup struct {
 	Path     string // the path below the root that was tried last
 	Indirect bool   // the file is an index file or the fallback
 	Err      error  // why there is no file
+	Original string // if the request names a precompressed sibling, the path of its file below the root
 	Outdated string // the name of a precompressed sibling that is not used because it is older than the file
 }
 
@@ -72,9 +73,18 @@ func (s *Store) Find(r Request) (l Lookup) {
 		open(rule.Fallback, true)
 	}
 	if rule.Precompressed && l.Status == 200 {
+		l.Original = originalOf(l.Path)
 		s.preferSibling(&l, rule.Root, compress.AcceptedBy(r.Facts.Headers))
 	}
 	return l
+}
+
+// GuardedPath returns a path below the root whose access rules apply besides those of the request, or "".
+func (l *Lookup) GuardedPath() string {
+	if l.Indirect {
+		return l.Path
+	}
+	return l.Original
 }
 
 // statusOfFileError returns 404 for every name that cannot be served, so that a client cannot

@@ -2,6 +2,7 @@ package files
 
 import (
 	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/proxy/internal/compress"
@@ -21,6 +22,10 @@ func (s *Store) preferSibling(l *Lookup, root string, accepted compress.Accepted
 		if err != nil {
 			continue
 		}
+		if sibling.Info.Size() == 0 { // no compressor produces that, so it has failed
+			sibling.Close()
+			continue
+		}
 		if isOlder(sibling.Info, l.File.Info) {
 			l.Outdated = sibling.Name
 			sibling.Close()
@@ -30,6 +35,16 @@ func (s *Store) preferSibling(l *Lookup, root string, accepted compress.Accepted
 		l.File = sibling
 		return
 	}
+}
+
+// originalOf returns the path of the file whose sibling the given path would be, or "".
+func originalOf(path string) string {
+	for _, suffix := range siblingSuffixes {
+		if original, isSibling := strings.CutSuffix(path, suffix); isSibling && suffix != "" {
+			return original
+		}
+	}
+	return ""
 }
 
 // isOlder reports whether a sibling was modified before its file. Some compressors copy the file's time
