@@ -191,17 +191,19 @@ func (c *Config) Unmet(rules []Rule) []string {
 
 func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 	asks, known := false, map[int]bool{}
+	forwardsTCP := map[int]bool{}
 	for _, x := range c.Traffic.Listeners {
+		_, port, _ := net.SplitHostPort(x.Address)
+		n, _ := strconv.Atoi(port)
 		if x.IsTCP() {
+			forwardsTCP[n] = true
 			continue
 		}
 		asks = asks || (x.TLS != nil && x.TLS.ClientAuth != "none")
-		_, port, _ := net.SplitHostPort(x.Address)
-		n, _ := strconv.Atoi(port)
 		known[x.RulesPort.Or(n)] = true
 	}
-	if len(known) == 0 {
-		return // a replica without HTTP listeners, such as a witness, applies no rules
+	if len(c.Traffic.Listeners) == 0 {
+		return // a witness applies no rules
 	}
 	for i, r := range rules {
 		path := indexPath("shared.rules", i)
@@ -223,7 +225,9 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 			}
 		}
 		for k, port := range r.Ports {
-			if !known[port] && !known[0] {
+			if forwardsTCP[port] && !known[port] {
+				found(indexPath(path+".ports", k), strconv.Itoa(port), "no rule applies to a TCP listener; restrict its clients with the listener's allowed_cidrs")
+			} else if !known[port] && !known[0] {
 				known[port] = true
 				found(indexPath(path+".ports", k), strconv.Itoa(port), "no traffic listener has this port")
 			}

@@ -287,6 +287,9 @@ func TestRulesWithoutListener(t *testing.T) {
 			"--set: shared.rules[0].ports[1]: 8443: no traffic listener has this port",
 		}},
 		{asks, nil},
+		{append(slices.Clip(asks), "traffic.listeners[0].balancer=db"), []string{
+			"--set: shared.rules[0].ports[0]: 8080: no rule applies to a TCP listener; restrict its clients with the listener's allowed_cidrs",
+		}},
 		{[]string{"traffic.listeners="}, nil},
 	} {
 		if c := mustLoad(t, Source{Set: append(x.set, rule...)}); !slices.Equal(c.Warnings, x.want) {

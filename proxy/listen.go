@@ -210,7 +210,7 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.shutdown.draining.Load()}
 	var hasRoom bool
 	if l.tcp != nil {
-		hasRoom = l.hasRoomForTCP(conn, t.Limits.TCPConnections)
+		hasRoom = l.hasRoomForTCP(conn, &t.Limits)
 	} else {
 		hasRoom = l.makeRoomForHTTP(c)
 	}

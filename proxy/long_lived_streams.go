@@ -15,6 +15,7 @@ import (
 
 // Tunnels, gRPC streams and server-sent event streams stay open indefinitely. They therefore do not count towards
 // connection or concurrency limits, and a graceful shutdown closes them instead of waiting for them.
+// It waits only for the tunnels of TCP listeners.
 
 var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
 
@@ -137,6 +138,15 @@ func (p *Proxy) closeDueStreams() {
 func (p *Proxy) abortTunnels() {
 	p.streams.each(func(x *exchange) {
 		if x.trip.tunnel != nil {
+			x.trip.tunnel.Shutdown()
+		}
+	})
+}
+
+// abortTCPTunnels aborts the tunnels of TCP listeners.
+func (p *Proxy) abortTCPTunnels() {
+	p.streams.each(func(x *exchange) {
+		if x.trip.tunnel != nil && x.trip.tunnel.TCP {
 			x.trip.tunnel.Shutdown()
 		}
 	})

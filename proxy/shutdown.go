@@ -45,9 +45,9 @@ const idleGrace = 5 * time.Second
 //     have closed (see serveUntilHandover).
 //   - It empties the accept queues and closes the listeners.
 //   - It sends GOAWAY to HTTP/2 clients, and closes tunnels and event streams, which would never
-//     complete, so that their clients reconnect. It closes TCP connections once they are idle.
+//     complete, so that their clients reconnect.
 //   - It closes idle connections after a grace period of 5 s.
-//   - It waits for the requests in flight.
+//   - It waits for the requests in flight and the TCP connections.
 //
 // If ctx is done before the last request completes, Drain aborts the remaining requests and returns
 // an error.
@@ -58,7 +58,8 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	p.shutdown.stopping.Store(true)
 	p.shutdown.draining.Store(true)
 	idleGrace := p.shutdown.idleGrace
-	if p.serveUntilHandover(ctx) {
+	hasKeptAccepting := p.serveUntilHandover(ctx)
+	if hasKeptAccepting {
 		idleGrace /= 5 // shorten the grace period, because new clients may be waiting for the next process
 	}
 	p.shutdown.closing.Store(true)
@@ -75,6 +76,9 @@ func (p *Proxy) Drain(ctx context.Context) error {
 		l.sendGoAway()
 	}
 	p.closeStreams(math.MaxInt64)
+	if hasKeptAccepting {
+		p.abortTCPTunnels() // new clients must not wait for connections that need never end
+	}
 	grace, cancel := context.WithTimeout(ctx, idleGrace)
 	pollUntil(grace, func() bool { return p.clients.open.Load() == 0 })
 	cancel()

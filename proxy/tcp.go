@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -155,8 +156,6 @@ func (w *roundTrip) runTCPTunnel() {
 	x := w.x
 	settings, client := x.l.tcp, x.h1.conn
 	x.result.status = http.StatusOK
-	x.attempt.logged().Status = http.StatusOK
-	x.attempt.target.hour.Answered(statusClass(http.StatusOK), "")
 	x.client.tunnelled = true
 	x.spot.Leave()
 
@@ -173,7 +172,6 @@ func (w *roundTrip) runTCPTunnel() {
 		HostTimeout:       w.u.hostTimeout,
 	}, nil)
 	w.beginStream()
-	w.establishStream()
 
 	if _, err := w.c.Write(x.req.buf[:x.req.buffered]); err != nil {
 		x.result.closedBy = "worker"
@@ -181,6 +179,37 @@ func (w *roundTrip) runTCPTunnel() {
 	}
 	x.req.releaseBuf()
 	w.startTunnel()
+}
+
+var errClosedSilently = errors.New("the worker closed the connection at once, without sending anything")
+
+// minConnectionAge is how long an open connection must last to count as served, because a server that fails on every
+// connection still accepts them. The tunnel wakes its request after that time.
+const minConnectionAge = time.Second
+
+// establishConnection counts a connection as served by its worker, unless it has been counted.
+func (w *roundTrip) establishConnection() {
+	x := w.x
+	if x.result.outcome == outcome.Served {
+		return
+	}
+	x.attempt.logged().Status = http.StatusOK
+	x.attempt.target.hour.Answered(statusClass(http.StatusOK), "")
+	w.establishStream()
+}
+
+// endConnection judges a connection whose tunnel is not running, and resets the streams that were cut.
+func (w *roundTrip) endConnection() {
+	x := w.x
+	isReset := x.result.closedBy == "worker" && x.result.sent == 0
+	if x.result.outcome != outcome.Served && (isReset || w.tunnel.WasClosedSilently()) {
+		x.result.status = http.StatusBadGateway
+		x.result.closedBy = "worker"
+		x.result.cause = cmp.Or(x.result.cause, errClosedSilently)
+	} else {
+		w.establishConnection()
+	}
+	w.resetCutStreams()
 }
 
 // resetCutStreams resets the ends of a connection's tunnel that have not received all data and then EOF.

@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -58,15 +58,28 @@ func (l *listener) collectTCPResults(ch chan<- prometheus.Metric) {
 	}
 }
 
-var errTooManyTCPConns = errors.New("the number of connections to a TCP listener exceeds traffic.limits.tcp_connections")
+// A tcpLimitError tells that a TCP listener, or all of them together, have reached a limit.
+type tcpLimitError struct {
+	listener string // "" for all
+	limit    int
+}
 
-// hasRoomForTCP reports whether a TCP listener can serve a new connection, and resets it otherwise. Each of
-// these listeners has a limit of its own, and takes no connection from another one.
-func (l *listener) hasRoomForTCP(conn *wire.Conn, limit int) bool {
+func (e tcpLimitError) Error() string {
+	if e.listener == "" {
+		return fmt.Sprintf("the TCP listeners have the %d connections that the open file limit allows them", e.limit)
+	}
+	return fmt.Sprintf("the TCP listener %s has the %d connections that traffic.limits.tcp_connections and the open file limit allow", e.listener, e.limit)
+}
+
+// hasRoomForTCP reports whether a TCP listener can serve a new connection, and resets it otherwise. It never
+// closes another connection to make room.
+func (l *listener) hasRoomForTCP(conn *wire.Conn, limits *Limits) bool {
 	var cause error
 	switch {
-	case limit > 0 && l.open.Load() > int64(limit):
-		cause = errTooManyTCPConns
+	case limits.TCPConnections > 0 && l.open.Load() > int64(limits.TCPConnections):
+		cause = tcpLimitError{l.label, limits.TCPConnections}
+	case limits.AllTCPConnections > 0 && l.p.clients.tcp.Load() > int64(limits.AllTCPConnections):
+		cause = tcpLimitError{"", limits.AllTCPConnections}
 	case l.files.Scarce(conn):
 		cause = errFilesScarce
 	default:

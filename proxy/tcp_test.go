@@ -19,7 +19,9 @@ import (
 
 	proxyproto "github.com/pires/go-proxyproto"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/appid"
 	"github.com/quorate/quorate/internal/oserr"
+	"github.com/quorate/quorate/internal/outcome"
 	"github.com/quorate/quorate/test/testcert"
 	"github.com/quorate/quorate/test/testenv"
 )
@@ -297,7 +299,7 @@ func TestTCPLimitLeavesHTTPAlone(t *testing.T) {
 		r.wantRefused()
 	}
 	r.get("/").want(t, 200, "page")
-	if refusals, isReported := r.Refusals(); !isReported || refusals.Cause != errTooManyTCPConns {
+	if refusals, isReported := r.Refusals(); !isReported || refusals.Cause != (tcpLimitError{r.tcpAddr, 5}) {
 		t.Errorf("refusals: %+v", refusals)
 	}
 	open[0].wantEcho("still open")
@@ -421,4 +423,76 @@ func TestTCPConnectionWhoseTunnelNeverStartsIsReset(t *testing.T) {
 	if !oserr.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the worker's connection ends with %v, want a reset", err)
 	}
+}
+
+func TestTCPListenersShareALimit(t *testing.T) {
+	second := testenv.Listen(t)
+	r := startTCP(t, func(c *Config, _ *Listener) {
+		c.Limits.AllTCPConnections = 1
+		c.Listeners = append(c.Listeners, Listener{Listener: second, TCP: &TCP{Balancer: "db"}})
+	})
+	r.addWorker("w1", greetAs("w1"))
+	expectBytes(t, dial(t, second.Addr().String()).r, []byte("w1"))
+	r.wantRefused()
+}
+
+// A server that crashes on every connection must not pass a rollout.
+func TestTCPConnectionFailsIfItsWorkerClosesAtOnceAndInSilence(t *testing.T) {
+	for name, c := range map[string]struct {
+		serve    func(*net.TCPConn)
+		hasEnded bool // the client closes its sending side
+		status   string
+	}{
+		"reset":            {serve: func(c *net.TCPConn) { c.Read(make([]byte, 1)); c.SetLinger(0) }, status: "502"},
+		"closed":           {serve: func(c *net.TCPConn) { c.Read(make([]byte, 1)) }, status: "502"},
+		"with a message":   {serve: func(c *net.TCPConn) { c.Read(make([]byte, 1)); io.WriteString(c, "no") }, status: "200"},
+		"after the client": {serve: func(c *net.TCPConn) { io.ReadAll(c) }, hasEnded: true, status: "200"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := startTCP(t, nil)
+			r.addWorker("w1", c.serve)
+			client := dial(t, r.tcpAddr)
+			client.send("x")
+			if c.hasEnded {
+				client.Conn.(*net.TCPConn).CloseWrite()
+			}
+			io.ReadAll(client)
+			client.Close()
+			wantLogged(t, r.access, `"status":`+c.status)
+			failures := r.stats.outcomesOf(appid.ID{Path: fsm.TCPPath("db")}).Sum(outcome.Kind.BlamesWorker)
+			if (failures == 1) != (c.status == "502") {
+				t.Errorf("%d failures", failures)
+			}
+		})
+	}
+}
+
+// A server can close a connection on which it never sends anything, for example after an idle timeout.
+func TestTCPConnectionThatHasLastedIsServed(t *testing.T) {
+	r := startTCP(t, nil)
+	timedOut := make(chan bool)
+	r.addWorker("w1", func(*net.TCPConn) { <-timedOut })
+	c := dial(t, r.tcpAddr)
+	testenv.Eventually(t, "the open connection is counted", func() bool { return r.workers.targetOf("w1").hour.Answers(2) == 1 })
+	close(timedOut)
+	wantEnd(t, c)
+	c.Close()
+	wantLogged(t, r.access, `"status":200`)
+	if n := r.workers.targetOf("w1").hour.Answers(2); n != 1 {
+		t.Errorf("it is counted %d times", n)
+	}
+}
+
+// The clients of the only replica would otherwise wait for the next process until the drain timeout.
+func TestLastReplicaResetsTCPConnectionsWhenItStopsAccepting(t *testing.T) {
+	r := startTCP(t, func(c *Config, _ *Listener) { c.LastReplica = func() bool { return true } })
+	r.addWorker("w1", greetAs("w1"))
+	before, _ := r.connect()
+	awaitDrain := startDrain(t, r.rig)
+	testenv.Eventually(t, "the shutdown has started", r.shutdown.draining.Load)
+	during, _ := r.connect()
+	before.wantEcho("still open")
+	before.Close()
+	awaitDrain()
+	wantEnd(t, during)
 }

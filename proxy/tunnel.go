@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
@@ -85,6 +86,9 @@ func (w *roundTrip) startTunnel() {
 func (w *roundTrip) awaitTunnelEnd() {
 	x := w.x
 	if w.tunnel.Running() {
+		if w.tunnel.TCP && time.Since(x.timing.start) >= minConnectionAge {
+			w.establishConnection()
+		}
 		x.resumeAt = atTunnelEnd
 		return
 	}
@@ -98,7 +102,7 @@ func (w *roundTrip) awaitTunnelEnd() {
 // endTunnel closes the worker's connection. The tunnel must not be running.
 func (w *roundTrip) endTunnel() {
 	if w.tunnel.TCP {
-		w.resetCutStreams()
+		w.endConnection()
 	}
 	w.release(false, 0)
 }

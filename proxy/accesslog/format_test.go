@@ -261,4 +261,7 @@ func TestTextNamesTheListenerOfATCPConnection(t *testing.T) {
 	if got := asText(r, nil); !strings.Contains(got, " 10.0.0.7 TCP 0.0.0.0:1883 200 ") {
 		t.Error(got)
 	}
+	if got := string(appendRequestLine(nil, &r)); got != "TCP 0.0.0.0:1883" {
+		t.Errorf("%%r is %s", got)
+	}
 }

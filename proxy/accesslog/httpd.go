@@ -12,6 +12,9 @@ func appendRequestLine(b []byte, r *Record) []byte {
 		}
 		return appendItem(b, first)
 	}
+	if r.Protocol == ProtocolTCP {
+		return appendEscaped(append(b, ProtocolTCP+" "...), r.Listener)
+	}
 	if r.Method == "" {
 		return append(b, '-')
 	}

@@ -115,6 +115,11 @@ func (d *direction) end(err error) {
 	why, isAttributed := err.(*tunnelError)
 	// Many clients of other protocols than HTTP close TLS connections without close_notify.
 	isEOF := err == io.EOF || (t.TCP && err == io.ErrUnexpectedEOF)
+	if isAttributed {
+		t.firstToEnd.CompareAndSwap(nil, &why.by)
+	} else {
+		t.firstToEnd.CompareAndSwap(nil, &d.sender)
+	}
 	switch {
 	case isAttributed && why == t.failedWrite.Load():
 		// A server that rejects a client often explains that, and closes without reading the rest. The other
@@ -155,15 +160,6 @@ func (d *direction) forwardEOF() {
 	if isFirst && err != nil { // after both EOFs, nothing is left to abort
 		d.t.abort(&tunnelError{d.receiver, err})
 	}
-}
-
-// recordActivity is called before data is forwarded.
-func (d *direction) recordActivity() {
-	t := d.t
-	if isFromClient := d == &t.toWorker; t.TCP && t.clientSpokeLast.Load() != isFromClient {
-		t.clientSpokeLast.Store(isFromClient)
-	}
-	t.recordActivity()
 }
 
 // copy moves data until it pauses, in which case the result is errParking, or until EOF or an error.
@@ -248,7 +244,7 @@ func (d *direction) Consume(b []byte) int {
 	if len(b) == bufferSize || t.GoingAway() || t.isAborted() {
 		return 0
 	}
-	d.recordActivity()
+	d.t.recordActivity()
 	n := d.to.TryWrite(b)
 	if d.frames != nil {
 		d.frames.scan(b[:n], false)
@@ -259,7 +255,7 @@ func (d *direction) Consume(b []byte) int {
 
 // forward writes the first n bytes of the buffer, and releases the buffer.
 func (d *direction) forward(n int) (err error) {
-	d.recordActivity()
+	d.t.recordActivity()
 	full := n == bufferSize
 	if d.frames != nil {
 		n = d.frames.scan(d.buf[:n], d.t.GoingAway())
@@ -306,7 +302,7 @@ func (d *direction) splice() error {
 			return err
 		}
 		n := pipe.Len()
-		d.recordActivity()
+		d.t.recordActivity()
 		err = pipe.Drain()
 		d.moved += int64(n - pipe.Len())
 		pipe.Close()

@@ -22,8 +22,6 @@ const (
 	grace = 4 * time.Second
 	// closeHandshakeTimeout is how long a WebSocket stays open after its client was sent a Close frame.
 	closeHandshakeTimeout = time.Second
-	// tcpGrace is how long a TCP connection can be silent after GoAway.
-	tcpGrace = 5 * time.Second
 )
 
 // A Group holds what the tunnels of a proxy share. It must not be copied after first use.
@@ -46,7 +44,7 @@ type Config struct {
 	Worker    *wire.Conn
 	WebSocket bool
 	TCP       bool          // the client has connected to a TCP listener
-	Request   *parking.Spot // woken when both directions have ended
+	Request   *parking.Spot // woken when both directions have ended, and when a TCP connection has lasted a second or two
 
 	IdleTimeout       time.Duration // 0 disables it
 	HalfClosedTimeout time.Duration // the idle timeout after one direction has ended; 0 disables it
@@ -72,7 +70,6 @@ func (t *Tunnel) Start(requestID string) {
 	t.copying.Store(2)
 	if t.TCP {
 		// Many connections carry one message each way. They are cheapest if they never enter the runtime's poller.
-		t.clientSpokeLast.Store(t.Worker.Written() > 0)
 		t.toWorker.quiet = true
 		t.toClient.quiet = true
 	}
@@ -99,6 +96,13 @@ func (t *Tunnel) Result() (toClient, toWorker int64, closedBy string, cause erro
 // stopped running.
 func (t *Tunnel) Completed() (toClient, toWorker bool) {
 	return t.toClient.isComplete, t.toWorker.isComplete
+}
+
+// WasClosedSilently reports whether the worker has ended the tunnel before the client, without sending anything.
+// The tunnel must have stopped running.
+func (t *Tunnel) WasClosedSilently() bool {
+	first := t.firstToEnd.Load()
+	return first != nil && *first == "worker" && t.toClient.moved == 0 && t.aborted.Load() != errShutdown
 }
 
 // Shutdown aborts the tunnel because the replica is stopping.
@@ -136,18 +140,17 @@ type Tunnel struct {
 	toWorker, toClient direction
 	copying            atomic.Int32 // the number of directions that have not ended
 
-	deadline        atomic.Int64                // when Check aborts a tunnel that is closing; 0 until GoAway is called
-	lastActivity    atomic.Int64                // when data last arrived
-	checks          atomic.Int32                // how many more times Check has to check this tunnel
-	aborted         atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
-	failedWrite     atomic.Pointer[tunnelError] // a peer of a TCP connection accepts no more data
-	closesIfIdle    atomic.Bool                 // GoAway has been called for a TCP connection
-	clientSpokeLast atomic.Bool
-	halfClosed      atomic.Bool // a direction has ended with EOF
+	deadline     atomic.Int64                // when Check aborts a tunnel that is closing; 0 until GoAway is called
+	lastActivity atomic.Int64                // when data last arrived
+	checks       atomic.Int32                // how many more times Check has to check this tunnel
+	aborted      atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
+	failedWrite  atomic.Pointer[tunnelError] // a peer of a TCP connection accepts no more data
+	firstToEnd   atomic.Pointer[string]      // the party that has ended a direction first
+	halfClosed   atomic.Bool                 // a direction has ended with EOF
 
-	mu           sync.Mutex
-	ended        bool // check must no longer use the connections
-	hasKeepAlive bool
+	mu    sync.Mutex
+	ended bool // check must no longer use the connections
+	age   int  // how often a TCP connection has been checked
 }
 
 // A tunnelError is a reason to abort a tunnel, with the party that the access log attributes it to.
@@ -191,7 +194,7 @@ func (t *Tunnel) halfClosedTimeoutRuns() bool { return t.HalfClosedTimeout > 0 &
 // recordActivity is called before data is forwarded. It restarts the idle timeout, and makes sure that
 // the data will be acknowledged.
 func (t *Tunnel) recordActivity() {
-	if t.IdleTimeout > 0 || t.halfClosed.Load() || t.closesIfIdle.Load() {
+	if t.IdleTimeout > 0 || t.halfClosed.Load() {
 		t.lastActivity.Store(int64(time.Since(epoch)))
 	}
 	t.scheduleChecks()
@@ -244,12 +247,12 @@ func (g *Group) Check(clientTimeout time.Duration) {
 func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.TCP && !t.ended && !t.hasKeepAlive {
-		t.startKeepAlive()
+	if t.TCP && !t.ended {
+		t.advanceAge()
 	}
 	switch {
 	case t.ended:
-	case t.isOverdue(), t.closesIfIdle.Load() && t.idleTime() >= tcpGrace && !t.clientSpokeLast.Load():
+	case t.isOverdue():
 		t.abort(errShutdown)
 	case t.Worker.Lost(t.HostTimeout):
 		t.abort(errWorkerLost)
@@ -257,7 +260,7 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 		t.abort(errClientLost)
 	case t.halfClosedTimeoutRuns() && t.idleTime() >= t.HalfClosedTimeout:
 		t.abort(errHalfClosed)
-	case t.GoingAway() || t.closesIfIdle.Load() || t.halfClosedTimeoutRuns():
+	case t.GoingAway() || t.halfClosedTimeoutRuns():
 		return true
 	case t.Worker.Unacknowledged() || (clientTimeout > 0 && t.Client.Unacknowledged()):
 		return true
@@ -267,10 +270,20 @@ func (t *Tunnel) check(clientTimeout time.Duration) (again bool) {
 	return false
 }
 
+// advanceAge acts at the first two checks of a TCP connection, which Start has scheduled.
+func (t *Tunnel) advanceAge() {
+	t.age++
+	switch t.age {
+	case 1:
+		t.startKeepAlive()
+	case 2:
+		t.Request.Wake()
+	}
+}
+
 // startKeepAlive makes the kernel notice when a peer of a TCP connection has vanished. Connections that end before
 // their first check save these system calls.
 func (t *Tunnel) startKeepAlive() {
-	t.hasKeepAlive = true
 	_ = t.Worker.Socket().SetKeepAliveConfig(wire.WorkerKeepAlive) // the connection also works without probes
 	if client, ok := t.Client.(*wire.Conn); ok {
 		_ = client.Socket().SetKeepAlive(true)
@@ -279,15 +292,9 @@ func (t *Tunnel) startKeepAlive() {
 
 // GoAway starts closing the tunnel. Any goroutine can call it.
 //
-// A TCP connection may carry a transfer that cannot be resumed. It therefore stays open while data flows, and
-// while the client may be waiting for a response.
+// It does not affect a TCP connection, which can be silent in the middle of a transaction.
 func (t *Tunnel) GoAway() {
 	if t.TCP {
-		if !t.closesIfIdle.Load() {
-			t.lastActivity.Store(int64(time.Since(epoch)))
-			t.closesIfIdle.Store(true)
-			t.scheduleChecks()
-		}
 		return
 	}
 	if !t.deadline.CompareAndSwap(0, int64(time.Since(epoch)+grace)) {

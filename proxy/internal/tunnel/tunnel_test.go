@@ -146,36 +146,11 @@ func TestTunnelIsCheckedWhileATimeoutCanExpire(t *testing.T) {
 	}
 }
 
-func TestTCPConnectionThatGoesAwayIsClosedOnlyWhenIdle(t *testing.T) {
-	for name, c := range map[string]struct {
-		goesAway, clientSpokeLast bool
-		silence                   time.Duration
-		want                      bool
-	}{
-		"idle":                   {goesAway: true, silence: tcpGrace, want: true},
-		"recently used":          {goesAway: true},
-		"waiting for a response": {goesAway: true, clientSpokeLast: true, silence: time.Hour},
-		"not going away":         {silence: time.Hour},
-	} {
-		worker := newWorkerConn(t)
-		tunnel := new(Group).New(Config{Client: new(fakeEnd), Worker: worker, TCP: true}, nil)
-		tunnel.toWorker.t = tunnel
-		tunnel.toClient.t = tunnel
-		tunnel.toWorker.recordActivity()
-		if !c.clientSpokeLast {
-			tunnel.toClient.recordActivity()
-		}
-		if c.goesAway {
-			tunnel.GoAway()
-		}
-		tunnel.lastActivity.Add(-int64(c.silence))
-		if c.goesAway {
-			tunnel.GoAway() // a repetition does not extend the time
-		}
-		isCheckedAgain := tunnel.check(0)
-		if tunnel.isAborted() != c.want || (c.goesAway && isCheckedAgain == c.want) {
-			t.Errorf("%s: aborted: %t, checked again: %t", name, tunnel.isAborted(), isCheckedAgain)
-		}
+func TestTCPConnectionDoesNotGoAway(t *testing.T) {
+	tunnel := new(Group).New(Config{TCP: true}, nil)
+	tunnel.GoAway()
+	if tunnel.GoingAway() {
+		t.Error("the connection would be closed within seconds")
 	}
 }
 

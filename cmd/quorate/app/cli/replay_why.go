@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+
 	"github.com/quorate/quorate/cmd/quorate/app/history"
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/config"
@@ -32,6 +34,9 @@ differ from the actual one.`,
 				return err
 			}
 			settings := localconfig.RequestSettings(conf)
+			if q.Scheme == fsm.TypeTCP && r.file == "" {
+				return usageError{errors.New("the history has no listeners: add --config FILE, or ask for the application, as in /tcp:BALANCER")}
+			}
 			if err := history.CheckListener(&q, settings); err != nil {
 				return usageError{err}
 			}

@@ -255,9 +255,19 @@ func printReplicas(w io.Writer, s *admin.Status) {
 			state = "differs"
 		}
 		t.Add(zones.insert(r.ShownZone(), name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state,
-			textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.ShownTrafficAddresses(), " ")))...)
+			textfmt.Dash(r.Version), describeTrafficAddresses(r))...)
 	}
 	t.Print(w)
 	fmt.Fprintln(w, "* replica queried")
 	printReplicaStopAdvice(w, s)
+}
+
+// describeTrafficAddresses lists a replica's first traffic addresses, and counts the others.
+func describeTrafficAddresses(r admin.Replica) string {
+	const maxListed = 6
+	list := r.ShownTrafficAddresses()
+	if len(list) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(list[:maxListed], " "), len(list)-maxListed)
+	}
+	return textfmt.Dash(strings.Join(list, " "))
 }

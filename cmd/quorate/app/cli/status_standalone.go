@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -26,7 +25,7 @@ func isStartupEvent(op string) bool { return op == fsm.EventForm || op == fsm.Op
 // printStandalone replaces the table of replicas.
 func printStandalone(w io.Writer, s *admin.Status) {
 	r := s.Replicas[0]
-	fmt.Fprintf(w, "Replica %s, version %s, traffic on %s.\n", r.Name, textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.ShownTrafficAddresses(), " ")))
+	fmt.Fprintf(w, "Replica %s, version %s, traffic on %s.\n", r.Name, textfmt.Dash(r.Version), describeTrafficAddresses(r))
 	printReplicaStopAdvice(w, s)
 	if s.Workers.Total == 0 {
 		printRegistrationAdvice(w, s.Replica.Addresses)

@@ -59,7 +59,7 @@ func suggestTCPListeners(settings *proxy.Config) string {
 	if ports == nil {
 		return "ask one that has, or ask for the application, as in /tcp:BALANCER"
 	}
-	return "use one of " + textfmt.Some(ports, 10)
+	return "use one of " + textfmt.Some(slices.Compact(ports), 10)
 }
 
 // addressOf returns the address of a listener. Without a socket, only its port is known.

@@ -1,6 +1,7 @@
 package hostenv
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -54,28 +55,30 @@ func Connections(configured int, log *slog.Logger) int {
 	return possible
 }
 
-// TCPConnections returns the effective connection limit of each of several TCP listeners: traffic.limits.tcp_connections,
-// or less if the open file limit is too low. Together they leave HTTP an eighth of the connections that it
-// allows, and at least minHTTPConnections or half of them.
-func TCPConnections(configured, listeners int, log *slog.Logger) int {
+// TCPConnections returns the effective connection limits of each TCP listener and of all of them. The former is
+// traffic.limits.tcp_connections, or less if the open file limit is too low.
+func TCPConnections(configured, listeners int, log *slog.Logger) (each, all int) {
 	files, err := OpenFiles()
 	if err != nil || listeners == 0 {
-		return configured
+		return configured, 0
 	}
-	possible := max(1, tcpShareOf(ConnectionsFor(files))/listeners)
-	switch {
-	case configured == 0:
-		return possible
-	case configured <= possible:
-		return configured
+	each, all = tcpShareOf(ConnectionsFor(files), listeners)
+	if configured > each {
+		log.Warn("open files", "limit", files, "tcp_connections", configured, "lowered_to", each,
+			"advice", "raise LimitNOFILE, or lower traffic.limits.tcp_connections")
 	}
-	log.Warn("open files", "limit", files, "tcp_connections", configured, "lowered_to", possible,
-		"advice", "raise LimitNOFILE, or lower traffic.limits.tcp_connections")
-	return possible
+	return min(cmp.Or(configured, each), each), all
 }
 
-const minHTTPConnections = 1000
+// A flood on one TCP listener leaves these numbers of connections to HTTP and to each other TCP listener, unless that
+// would be more than half of what there is.
+const (
+	minHTTPConnections = 1000
+	minTCPConnections  = 100
+)
 
-func tcpShareOf(connections int) int {
-	return connections - max(connections/8, min(minHTTPConnections, connections/2))
+// tcpShareOf returns how many of the possible connections each TCP listener can have, and all of them together.
+func tcpShareOf(possible, listeners int) (each, all int) {
+	all = possible - max(possible/8, min(minHTTPConnections, possible/2))
+	return all - min(minTCPConnections*(listeners-1), all/2), all
 }

@@ -23,20 +23,29 @@ func TestConnectionsForFiles(t *testing.T) {
 	}
 }
 
-func TestTCPListenersLeaveFilesToHTTP(t *testing.T) {
-	for connections, want := range map[int]int{384: 192, 4000: 3000, 32000: 28000} {
-		if got := tcpShareOf(connections); got != want {
-			t.Errorf("TCP gets %d of %d connections, want %d", got, connections, want)
+func TestTCPListenerLeavesFilesToHTTPAndOtherListeners(t *testing.T) {
+	for _, c := range []struct{ possible, listeners, each, all int }{
+		{1, 2, 1, 1},
+		{384, 1, 192, 192},
+		{384, 5, 96, 192},
+		{4000, 3, 2800, 3000},
+		{32000, 10, 27100, 28000},
+	} {
+		if each, all := tcpShareOf(c.possible, c.listeners); each != c.each || all != c.all {
+			t.Errorf("%+v: got %d and %d", c, each, all)
 		}
 	}
+}
+
+func TestTCPLimitIsLoweredWithAWarning(t *testing.T) {
 	files, err := OpenFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
-	share := tcpShareOf(ConnectionsFor(files)) / 3
+	share, _ := tcpShareOf(ConnectionsFor(files), 3)
 	for configured, want := range map[int]int{0: share, 1: 1, share: share, share + 1: share} {
 		var logs strings.Builder
-		got := TCPConnections(configured, 3, slog.New(slog.NewTextHandler(&logs, nil)))
+		got, _ := TCPConnections(configured, 3, slog.New(slog.NewTextHandler(&logs, nil)))
 		if isWarned := logs.Len() > 0; got != want || isWarned != (configured > share) {
 			t.Errorf("a limit of %d becomes %d, want %d; logged %q", configured, got, want, &logs)
 		}

@@ -47,8 +47,8 @@ func ProxyTCP(l config.TrafficListener) *proxy.TCP {
 	}
 }
 
-// tcpConnections returns the effective limit of each TCP listener.
-func tcpConnections(t config.Traffic, log *slog.Logger) int {
+// tcpConnections returns the effective limits of each TCP listener and of all of them.
+func tcpConnections(t config.Traffic, log *slog.Logger) (each, all int) {
 	listeners := 0
 	for _, l := range t.Listeners {
 		if l.IsTCP() {
@@ -60,6 +60,7 @@ func tcpConnections(t config.Traffic, log *slog.Logger) int {
 
 // ProxyTuning returns the proxy settings that a reload can change.
 func ProxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
+	eachTCP, allTCP := tcpConnections(t, log)
 	return proxy.Tuning{
 		TrustedProxies:         t.TrustedProxies,
 		TrustClientCertHeaders: t.TrustClientCertHeaders,
@@ -68,7 +69,8 @@ func ProxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		MaxSlowUploads:         t.MaxSlowUploads,
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
-			TCPConnections:        tcpConnections(t, log),
+			TCPConnections:        eachTCP,
+			AllTCPConnections:     allTCP,
 			ConnectionsPerClient:  t.Limits.ConnectionsPerClient,
 			HeaderBytes:           sharedsettings.ClampInt32(t.Limits.HeaderBytes),
 			Headers:               t.Limits.Headers,
