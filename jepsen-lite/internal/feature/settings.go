@@ -160,11 +160,11 @@ func addRules(s *Settings) {
 
 // addResponses adds a fixed response whose status changes, and captures for the clients' requests.
 func addResponses(s *Settings) {
-	status := []int{202, 410}[s.rng.IntN(2)]
-	s.rule(`path_regex: "^/fixed/([a-z]+)$", action: respond, status: %d, body: "hello $1"`, status)
-	s.probe(Probe{Path: "/fixed/world", Status: status})
+	status := []int{202, 451}[s.rng.IntN(2)]
+	s.rule(`path_regex: "^/shop/fixed/([a-z]+)$", action: respond, status: %d, body: "hello $1"`, status)
+	s.probe(Probe{Path: "/shop/fixed/world", Status: status})
 	s.rule(`path_regex: "^/shop/(.*)", request_headers: {set: {X-Page: $1, X-Original-URI: $request_uri}}`)
-	s.rule(`path_prefix: /fixed, log: %s`, s.oneOf("false", "true"))
+	s.rule(`path_prefix: /shop/fixed, log: %s`, s.oneOf("false", "true"))
 }
 
 // addApplicationSettings overrides the balancer's settings for single applications. Only Solo, whose
