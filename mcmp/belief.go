@@ -28,6 +28,13 @@ type believedContext struct {
 	aliases []string
 	path    fsm.Path
 	status  fsm.Status
+
+	isWithdrawn bool // the worker has disabled it, and has not enabled it since
+}
+
+// staysWithdrawn returns the value of isWithdrawn after the given operation.
+func (x believedContext) staysWithdrawn(op fsm.Op) bool {
+	return op == fsm.OpDisable || (op == fsm.OpStop && x.isWithdrawn)
 }
 
 // believe returns the belief of a worker that knows the registration n.
@@ -45,7 +52,7 @@ func contextsOf(n *fsm.Node) (list []believedContext) {
 			continue // they have all moved to another virtual host
 		}
 		for _, c := range v.Contexts {
-			list = append(list, believedContext{v.Aliases, c.Path, c.Status})
+			list = append(list, believedContext{aliases: v.Aliases, path: c.Path, status: c.Status})
 		}
 	}
 	return list
@@ -60,16 +67,36 @@ func (b belief) after(c fsm.Command, n *fsm.Node) belief {
 	if c.Whole {
 		return b.afterWildcard(c.Op)
 	}
-	isNamed := func(x believedContext) bool {
-		return slices.Contains(c.Contexts, x.path) && slices.ContainsFunc(c.Aliases, x.hasAlias)
+	isNamed := func(x believedContext) bool { return x.isNamedBy(c) }
+	var before believedContext
+	if i := slices.IndexFunc(b.contexts, isNamed); i >= 0 {
+		before = b.contexts[i]
 	}
 	b.contexts = slices.DeleteFunc(slices.Clone(b.contexts), isNamed)
 	for _, x := range contextsOf(n) {
 		if isNamed(x) {
+			x.isWithdrawn = before.staysWithdrawn(c.Op)
 			b.contexts = append(b.contexts, x)
 		}
 	}
 	return b
+}
+
+func (x believedContext) isNamedBy(c fsm.Command) bool {
+	return slices.Contains(c.Contexts, x.path) && slices.ContainsFunc(c.Aliases, x.hasAlias)
+}
+
+// repeatsWithdrawal reports whether c disables a context that the worker has already disabled and stopped, and
+// that is stopped on n. WildFly does so when it suspends itself and then undeploys. It refuses all requests
+// by then, so the context's sessions must not return to it.
+func (b belief) repeatsWithdrawal(c fsm.Command, n *fsm.Node) bool {
+	_, named := contextNamedBy(c, n)
+	if c.Op != fsm.OpDisable || named == nil || named.Status != fsm.Stopped || mayRun(named) {
+		return false
+	}
+	return slices.ContainsFunc(b.contexts, func(x believedContext) bool {
+		return x.isNamedBy(c) && x.isWithdrawn && x.status == fsm.Stopped
+	})
 }
 
 func (x believedContext) hasAlias(name string) bool {
@@ -85,6 +112,7 @@ func (b belief) afterWildcard(op fsm.Op) belief {
 	b.contexts = slices.Clone(b.contexts)
 	for i := range b.contexts {
 		b.contexts[i].status = status
+		b.contexts[i].isWithdrawn = b.contexts[i].staysWithdrawn(op)
 	}
 	return b
 }

@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,45 @@ func TestBeliefDisagreesWithAnyOtherRegistration(t *testing.T) {
 	} {
 		if b.agreesWith(stateAfter(t, messages...).Node("w1")) {
 			t.Errorf("it agrees with %q", messages)
+		}
+	}
+}
+
+func TestRepeatedWithdrawalKeepsAContextStopped(t *testing.T) {
+	const app = "JVMRoute=w1&Alias=localhost&Context=/shop"
+	for _, test := range []struct {
+		name, messages string // a * marks a message for the whole worker, and + one of a script
+		want           fsm.Status
+	}{
+		{"WildFly shuts down", "DISABLE STOP DISABLE", fsm.Stopped},
+		{"with requests in flight", "DISABLE STOP STOP DISABLE", fsm.Stopped},
+		{"after :stop", "*DISABLE *STOP DISABLE", fsm.Stopped},
+		{"WildFly resumes", "DISABLE STOP DISABLE ENABLE", fsm.Enabled},
+		{"the next withdrawal", "DISABLE STOP ENABLE DISABLE", fsm.Disabled},
+		{"a start without automatic enabling", "STOP DISABLE", fsm.Disabled},
+		{":disable after :stop", "*DISABLE *STOP *DISABLE", fsm.Disabled},
+		{"a script disables", "DISABLE STOP +DISABLE", fsm.Disabled},
+		{"a script has enabled", "DISABLE STOP +ENABLE DISABLE", fsm.Disabled},
+	} {
+		r := newTestServer(t, nil)
+		worker := r.dial(t)
+		worker.roundTrip("CONFIG", "/", configAt("w1", "127.0.0.1"))
+		worker.roundTrip("ENABLE-APP", "/", app)
+		for message := range strings.FieldsSeq(test.messages) {
+			method := strings.TrimLeft(message, "*+") + "-APP"
+			switch message[0] {
+			case '*':
+				worker.roundTrip(method, "/*", "JVMRoute=w1")
+			case '+':
+				deliver(r.server, nil, "10.9.9.9", method, "/", app)
+			default:
+				if reply := worker.roundTrip(method, "/", app); reply.status != 200 {
+					t.Errorf("%s: %s: %v", test.name, method, reply)
+				}
+			}
+		}
+		if got := r.State().Node("w1").Context("localhost", "/shop").Status; got != test.want {
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ package interop
 import (
 	"errors"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -209,4 +210,20 @@ func TestCheckWildFlyStopsStayInEffect(t *testing.T) {
 	appserver.WaitUsable(k.c, "wf", "/shop")
 	w.Undeploy()
 	k.checkUndeployed("wf")
+}
+
+func TestCheckWildFlyStaysStoppedDuringItsShutdown(t *testing.T) {
+	t.Parallel() // safe in parallel: measures no timings
+	k := newVersionsScenario(t)
+	home := appserver.UnpackWildFly(t)
+	appserver.BuildWar(t, home, "shop", t.TempDir(), appserver.ShopSource)
+	w := appserver.StartWildFly(t, home, "wf", "ajp", k.mcmp, nil, "-DstatusInterval=2")
+	appserver.WaitUsable(k.c, "wf", "/shop")
+	traffic, _ := k.c.Addresses()
+	appserver.CheckStickySession(t, traffic, "/shop/session", 3)
+	appserver.Must(t, w.Stop())
+	_, events, _ := k.c.RunCLI(0, "events", "--op", "DISABLE", "--context", "/shop")
+	if strings.Count(events, "DISABLE") != 1 {
+		t.Errorf("/shop should be disabled once, before it is stopped:\n%s", events)
+	}
 }

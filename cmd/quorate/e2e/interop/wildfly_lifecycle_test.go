@@ -10,11 +10,8 @@ import (
 // clients with and without sessions send 100 requests per second. A Tomcat is available to serve
 // all of them.
 //
-// When WildFly stops its services, it first suspends itself and sends STOP-APP. It then undeploys
-// and sends DISABLE-APP, which routes its sessions to it again until the next STOP-APP. WildFly
-// refuses those requests. A load balancer cannot avoid this, so these refusals are counted
-// separately. They affect the sessions that have not failed over between the two messages. That time
-// depends on the order of the undeployments, and is shorter if fewer replicas respond.
+// When WildFly stops its services, it first suspends itself and sends STOP-APP. It refuses the
+// requests that are still on their way to it, so these refusals are counted separately.
 type wildflyScenario struct {
 	appserver.Scenario
 	home string
