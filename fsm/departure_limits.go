@@ -17,8 +17,9 @@ const (
 )
 
 const (
-	hourMillis      = 60 * 60_000
-	departureMillis = 24 * hourMillis // the minimum retention
+	hourMillis = 60 * 60_000
+	// DepartureMillis is the minimum retention.
+	DepartureMillis = 24 * hourMillis
 )
 
 // departureRecords holds the departures of all workers, with the indexes that their limits need.
@@ -118,7 +119,7 @@ func (s *State) expireDepartures(previous int64) {
 	if s.departures.bytes == 0 || previous/hourMillis == s.Time()/hourMillis {
 		return
 	}
-	retention := int64(departureMillis)
+	retention := int64(DepartureMillis)
 	for i := range s.Settings().Applications {
 		retention = max(retention, s.Settings().Applications[i].SessionTimeout)
 	}

@@ -157,6 +157,7 @@ func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Memb
 
 // AddExpired completes AddDraining for the drain of an application. A worker of the application that has expired
 // since a member fell silent is evidence of a partition, like one that is still registered and silent too.
+// If the records do not reach back to the start of the silence, nothing rules such a worker out.
 func AddExpired(d *admin.Drain, members []raftnode.Member, state *fsm.State, now time.Time, running time.Duration) {
 	if d.Route != "" {
 		return
@@ -166,10 +167,25 @@ func AddExpired(d *admin.Drain, members []raftnode.Member, state *fsm.State, now
 	for _, m := range members {
 		isInDoubt := slices.Contains(picture.Unasked(), m.Name) && !slices.Contains(d.Partitioned, m.Name)
 		silence := max(silenceOf(m, picture, running), picture.LongestSilence(m.ID))
-		if isInDoubt && hasExpiredSince(state, id, now.Add(-silence)) {
+		isOnRecord := silence.Milliseconds() < fsm.DepartureMillis && wasSeenRunning(m, members)
+		if isInDoubt && (!isOnRecord || hasExpiredSince(state, id, now.Add(-silence))) {
 			d.Partitioned, d.Idle = append(d.Partitioned, m.Name), 0
 		}
 	}
+}
+
+// firstCallTime is the time after its start within which a replica has called all members.
+const firstCallTime = time.Minute
+
+// wasSeenRunning reports whether a reachable member has been in contact with m since its own start, and so
+// knows when the silence of m began.
+func wasSeenRunning(m raftnode.Member, members []raftnode.Member) bool {
+	return m.LastContact >= 0 || slices.ContainsFunc(members, func(peer raftnode.Member) bool {
+		uptime := peer.Report.Clock - peer.Report.StartedAt.UnixMilli()
+		return peer.Reachable && !peer.Self && slices.ContainsFunc(peer.Report.Links, func(l connectivity.Link) bool {
+			return l.To == m.ID && l.Age+firstCallTime.Milliseconds() < uptime
+		})
+	})
 }
 
 // hasExpiredSince reports whether a worker of an application has expired since the given time, and not returned.

@@ -229,10 +229,46 @@ func TestExpiryBeforeARestartIsEvidenceOfAPartition(t *testing.T) {
 		in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Age: time.Minute.Milliseconds()}}
 		older := in.Members[0]
 		older.ID, older.Name, older.Self = "lb9", "lb9", false
+		older.Report.StartedAt = in.Now.Add(-2 * time.Hour)
+		older.Report.Clock = in.Now.UnixMilli()
 		older.Report.Links = []connectivity.Link{{To: "lb2", Age: time.Hour.Milliseconds()}}
 		state, _ := fsm.Preview(in.State, fsm.Command{Op: op, Route: "w1", Whole: true})
 		d := admin.Drain{Context: "/shop"}
 		AddExpired(&d, append(in.Members, older), state, time.UnixMilli(state.Time()).Add(30*time.Minute), time.Minute)
 		wantEqual(t, op.String(), strings.Join(d.Partitioned, " "), want)
+	}
+}
+
+func TestApplicationDrainWaitsIfNoRecordCoversTheSilence(t *testing.T) {
+	const never = -1
+	for name, c := range map[string]struct {
+		route       string
+		lastContact time.Duration
+		peerUptime  time.Duration // its link has been down for an hour
+		hasCrashed  bool
+		want        string
+	}{
+		"silent for an hour":          {lastContact: time.Hour, peerUptime: time.Hour},
+		"silent for two days":         {lastContact: 48 * time.Hour, peerUptime: time.Hour, want: "lb2"},
+		"all have restarted":          {lastContact: never, peerUptime: time.Hour + time.Second, want: "lb2"},
+		"a peer saw the silence come": {lastContact: never, peerUptime: 2 * time.Hour},
+		"the replica has crashed":     {lastContact: never, peerUptime: time.Hour, hasCrashed: true},
+		"a worker's drain":            {route: "w1", lastContact: never, peerUptime: time.Hour},
+	} {
+		in := inputOf(shop.state(t))
+		in.Members = in.Members[:2]
+		in.Members[1].Reachable = false
+		in.Members[1].LastContact = c.lastContact
+		peer := in.Members[0]
+		peer.ID = "lb9"
+		peer.Name = "lb9"
+		peer.Self = false
+		peer.Report.StartedAt = in.Now.Add(-c.peerUptime)
+		peer.Report.Clock = in.Now.UnixMilli()
+		peer.Report.Links = []connectivity.Link{{To: "lb2", Age: time.Hour.Milliseconds(), Refused: c.hasCrashed}}
+		in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Age: max(c.lastContact, time.Minute).Milliseconds()}}
+		d := admin.Drain{Route: c.route, Context: "/shop"}
+		AddExpired(&d, append(in.Members, peer), in.State, in.Now, max(c.lastContact, time.Minute))
+		wantEqual(t, name, strings.Join(d.Partitioned, " "), c.want)
 	}
 }
