@@ -63,6 +63,14 @@ type Step struct {
 	LongestWait time.Duration `json:"longest_wait,omitempty"`
 	// Others has the other applications of the workers that a roll restarts. Their Context can include a host name.
 	Others []Step `json:"others,omitempty"`
+	// Losses has the recent losses of the new version, also those of earlier steps, oldest first.
+	Losses []Loss `json:"losses,omitempty"`
+}
+
+// A Loss records that a worker of the new version has stopped working.
+type Loss struct {
+	Worker string    `json:"worker"`
+	At     time.Time `json:"at"`
 }
 
 // MinHang is the time without a response after which a slow request counts as hung.

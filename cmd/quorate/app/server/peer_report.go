@@ -47,7 +47,7 @@ func (s *Server) peerReport() raftnode.Report {
 		LocalFailures: s.localFailures(),
 		Unhealthy:     unhealthyContexts(s.proxy),
 		Applications:  s.applicationErrors(),
-		Rollouts:      s.proxy.Table().RolloutOutcomes(),
+		Rollouts:      s.rollouts.WithLosses(s.proxy.Table().RolloutOutcomes()),
 		TokensUsed:    s.admin.TokenUses(),
 		Moved:         s.lastTransfer.Load(),
 	}

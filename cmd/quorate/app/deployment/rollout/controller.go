@@ -108,6 +108,20 @@ func (c *Controller) Verdict(r *fsm.Roll) *Verdict {
 	return nil
 }
 
+// WithLosses returns a copy of this replica's outcomes with the losses that it knows, for its report.
+func (c *Controller) WithLosses(outcomes []errorrate.Step) []errorrate.Step {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	outcomes = slices.Clone(outcomes)
+	for i := range outcomes {
+		x := &outcomes[i]
+		if t := c.trials[trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}]; t != nil {
+			x.Losses = slices.Clone(t.losses.losses)
+		}
+	}
+	return outcomes
+}
+
 // evaluate updates the judgement of each deployment, and returns the transitions of rollouts that are due.
 func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 	state := c.State()
@@ -124,6 +138,7 @@ func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 		t := earlier[id]
 		if t == nil {
 			t = new(trial)
+			t.losses.began = now
 		}
 		c.trials[id] = t
 		t.collect(id, step, o.Outcomes, now)

@@ -63,7 +63,12 @@ func (j *judge) collect(id trialID, step int, outcomes map[string][]errorrate.St
 	others := map[string]map[string]*errorrate.Step{}
 	for replica, list := range outcomes {
 		for i := range list {
-			if x := &list[i]; (trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}) == id && x.Number == step {
+			x := &list[i]
+			if (trialID{fsm.Path(x.Context), x.Rollout, x.IsRoll}) != id {
+				continue
+			}
+			j.losses.inherit(x.Losses)
+			if x.Number == step {
 				own[replica] = x
 			}
 		}

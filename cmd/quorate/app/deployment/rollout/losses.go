@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/errorrate"
 	"github.com/quorate/quorate/internal/textfmt"
 )
 
@@ -40,13 +41,21 @@ type member struct {
 // A lossLog records the workers of the new version that stopped working.
 type lossLog struct {
 	working     map[fsm.JVMRoute]fsm.Version
-	losses      []loss
+	losses      []errorrate.Loss
 	lastOldLoss time.Time
+	began       time.Time // when this replica began to judge the deployment
 }
 
-type loss struct {
-	worker fsm.JVMRoute
-	at     time.Time
+// inherit takes the losses from before l.began from the log of another replica, if that has
+// more of them. A replica that has restarted thus does not let a crashing version pass.
+func (l *lossLog) inherit(other []errorrate.Loss) {
+	// The margin keeps a loss that both replicas have seen from counting twice.
+	isInherited := func(x errorrate.Loss) bool { return x.At.Before(l.began.Add(-sameLoss)) }
+	own := slices.DeleteFunc(slices.Clone(l.losses), isInherited)
+	earlier := slices.DeleteFunc(slices.Clone(other), func(x errorrate.Loss) bool { return !isInherited(x) })
+	if len(earlier)+len(own) > len(l.losses) {
+		l.losses = append(earlier, own...)
+	}
 }
 
 // observe compares the workers with the last call. One that is no longer listed counts as down.
@@ -69,22 +78,22 @@ func (l *lossLog) observe(members []member, now time.Time) {
 			lost = route
 		}
 	}
-	if lost != "" && (len(l.losses) == 0 || now.Sub(l.last().at) > sameLoss) {
-		l.losses = append(l.losses, loss{lost, now})
+	if lost != "" && (len(l.losses) == 0 || now.Sub(l.last().At) > sameLoss) {
+		l.losses = append(l.losses, errorrate.Loss{Worker: string(lost), At: now})
 	}
-	l.losses = slices.DeleteFunc(l.losses, func(x loss) bool {
-		return now.Sub(x.at) >= lossMemory || x.at.Sub(l.lastOldLoss).Abs() <= sameLoss
+	l.losses = slices.DeleteFunc(l.losses, func(x errorrate.Loss) bool {
+		return now.Sub(x.At) >= lossMemory || x.At.Sub(l.lastOldLoss).Abs() <= sameLoss
 	})
 }
 
-func (l *lossLog) last() loss { return l.losses[len(l.losses)-1] }
+func (l *lossLog) last() errorrate.Loss { return l.losses[len(l.losses)-1] }
 
 func (l *lossLog) describe(now time.Time) string {
-	ago := textfmt.Duration(now.Sub(l.last().at).Truncate(time.Second))
+	ago := textfmt.Duration(now.Sub(l.last().At).Truncate(time.Second))
 	if len(l.losses) == 1 {
-		return fmt.Sprintf("the new version lost %s %s ago", l.last().worker, ago)
+		return fmt.Sprintf("the new version lost %s %s ago", l.last().Worker, ago)
 	}
-	return fmt.Sprintf("the new version has lost a worker %d times in %s, last %s %s ago", len(l.losses), textfmt.Duration(lossMemory), l.last().worker, ago)
+	return fmt.Sprintf("the new version has lost a worker %d times in %s, last %s %s ago", len(l.losses), textfmt.Duration(lossMemory), l.last().Worker, ago)
 }
 
 func (l *lossLog) harm(now time.Time) string {
@@ -95,7 +104,7 @@ func (l *lossLog) harm(now time.Time) string {
 }
 
 func (l *lossLog) doubt(now time.Time) string {
-	if len(l.losses) == 0 || (len(l.losses) == 1 && now.Sub(l.last().at) >= lossDoubt) {
+	if len(l.losses) == 0 || (len(l.losses) == 1 && now.Sub(l.last().At) >= lossDoubt) {
 		return ""
 	}
 	return l.describe(now) + ", which may happen again"

@@ -1,10 +1,12 @@
 package rollout
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/errorrate"
 )
 
 func TestLossOfSeveralWorkersNamesTheFirstAndIsForgotten(t *testing.T) {
@@ -41,5 +43,49 @@ func TestRollLosesOnlyAnUpdatedWorkerThatWasInService(t *testing.T) {
 		if got := current.progress.Doubt; got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestRestartedReplicaLearnsEarlierLossesFromAPeer(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.run(time.Minute)
+	crash := func() {
+		s.failed = []fsm.JVMRoute{"green"}
+		s.run(time.Second)
+		s.failed = nil
+		s.run(30 * time.Second)
+	}
+	crash()
+	crash()
+	peer := s.WithLosses([]errorrate.Step{{Context: "/shop", Rollout: s.rollout().ID}})
+	observe := s.Observe
+	s.Observe = func() Observation {
+		o := observe()
+		o.Outcomes["lb2"] = peer
+		o.Outcomes["lb3"] = peer
+		return o
+	}
+	s.run(time.Second)
+	for _, when := range []string{"before", "after"} {
+		if got := s.Progress(s.rollout()).Doubt; !strings.Contains(got, "lost a worker 2 times") {
+			t.Fatalf("%s the restart: %q", when, got)
+		}
+		s.trials = nil
+		s.run(5 * time.Second)
+	}
+	crash()
+	if r := s.rollout(); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "3 times") {
+		t.Errorf("%s: %s", r, r.Reason)
+	}
+}
+
+func TestOnlyLossesBeforeTheFirstObservationAreInherited(t *testing.T) {
+	now := time.Unix(1000, 0)
+	log := lossLog{began: now}
+	log.observe([]member{{"a", fsm.NewVersion, working}}, now)
+	log.observe(nil, now.Add(time.Second))
+	log.inherit([]errorrate.Loss{{Worker: "a", At: now.Add(-time.Second)}, {Worker: "b", At: now.Add(time.Minute)}})
+	if len(log.losses) != 1 {
+		t.Errorf("got %v, want only its own loss", log.losses)
 	}
 }
