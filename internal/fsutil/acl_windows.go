@@ -68,6 +68,37 @@ func createPrivateDir(dir string) error {
 	return windows.CreateDirectory(path, security)
 }
 
+// CheckOwner returns an error unless the administrators, SYSTEM, the service or the current user own a
+// directory. An owner can always change the ACL, and any user can create a directory in %ProgramData%.
+func CheckOwner(dir string) error {
+	descriptor, err := windows.GetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT, windows.OWNER_SECURITY_INFORMATION)
+	if err != nil {
+		return &fs.PathError{Op: "read the owner of", Path: dir, Err: err}
+	}
+	owner, _, err := descriptor.Owner()
+	if err != nil {
+		return &fs.PathError{Op: "read the owner of", Path: dir, Err: err}
+	}
+	user, err := windows.GetCurrentProcessToken().GetTokenUser()
+	if err != nil {
+		return err
+	}
+	if !isTrustedOwner(owner, user.User.Sid) {
+		return fmt.Errorf(`%s belongs to the account %s, which could change the service's configuration; `+
+			`delete the directory and repeat the installation, or if you trust its contents, run icacls "%[1]s" /setowner *S-1-5-32-544 /t`, dir, owner)
+	}
+	return nil
+}
+
+// isTrustedOwner reports whether an owner, which can be nil, already has the privileges of the current user.
+func isTrustedOwner(owner, user *windows.SID) bool {
+	if owner == nil {
+		return false
+	}
+	isPrivileged := owner.IsWellKnown(windows.WinBuiltinAdministratorsSid) || owner.IsWellKnown(windows.WinLocalSystemSid)
+	return isPrivileged || owner.Equals(user) || owner.String() == serviceSID()
+}
+
 // publicGroups are the groups that contain accounts which an administrator has not chosen.
 var publicGroups = []windows.WELL_KNOWN_SID_TYPE{
 	windows.WinWorldSid, windows.WinAuthenticatedUserSid, windows.WinBuiltinUsersSid, windows.WinBuiltinGuestsSid,

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc"
+	"golang.org/x/sys/windows/svc/eventlog"
 
 	"github.com/quorate/quorate/internal/fsutil"
 )
@@ -24,8 +25,10 @@ func RunMain(main func(context.Context) int) int {
 		return main(context.Background())
 	}
 	currentService = newService(func(ctx context.Context) int {
-		if enterServiceDir() != nil {
-			return 1 // there is no log to write the error to
+		err := enterServiceDir()
+		if err != nil {
+			reportEvent(err)
+			return 1
 		}
 		return main(ctx)
 	})
@@ -33,6 +36,16 @@ func RunMain(main func(context.Context) int) int {
 		return 1
 	}
 	return currentService.exitCode
+}
+
+// reportEvent writes an error to the Application event log, for a service that has no service.log.
+func reportEvent(cause error) {
+	log, err := eventlog.Open(fsutil.ServiceName)
+	if err != nil {
+		return
+	}
+	defer log.Close()
+	_ = log.Error(1, cause.Error())
 }
 
 // parentProgram returns the file name of the parent process, or "". svc.IsWindowsService also requires
@@ -57,6 +70,10 @@ func parentProgram() string {
 // has no standard output or standard error, so they and any crash report go to service.log there.
 func enterServiceDir() error {
 	if err := fsutil.MkdirPrivate(fsutil.ServiceDir()); err != nil {
+		return err
+	}
+	// This precedes the log, because another owner could redirect that file with a link.
+	if err := fsutil.CheckOwner(fsutil.ServiceDir()); err != nil {
 		return err
 	}
 	if err := os.Chdir(fsutil.ServiceDir()); err != nil {
