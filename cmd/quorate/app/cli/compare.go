@@ -48,8 +48,8 @@ is 1 if there are differences, and 2 if the comparison could not be completed.
 With mod_cluster, it also requests every registered context under every host.
 It reads the contexts from the old proxy's MCMP port.
 
-Warning: the requests reach your applications. Remove log lines for GET requests
-that change data.`,
+Warning: your applications' data can change, because the requests reach them.
+Remove log lines for GET requests that change data.`,
 		Example: `  quorate compare --old http://lb --new http://lb:8080 --httpd /etc/httpd
   quorate compare --old http://a --new http://b --log log.gz --host shop.example
   quorate compare --old http://a --new http://b --log - --config quorate.yaml`,

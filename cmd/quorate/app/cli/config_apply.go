@@ -34,8 +34,8 @@ A directory has the operator's shared.yaml, and for each balancer with a site, a
 file teams/BALANCER.yaml with its applications and rules. They are merged.
 Any other YAML file in the directory is refused, unless it is hidden.
 
-Warning: changes affect all replicas immediately. If FILE sets shared.workers,
-static workers that it does not list are removed.`,
+Warning: static workers are removed if FILE sets shared.workers and does not
+list them. Changes affect all replicas immediately.`,
 		Example: `  quorate config apply quorate.yaml --dry-run
   quorate config apply shared.yaml --prune --if-index 812 --reason "a1b2c3d"
   quorate config apply /srv/git/load-balancer --prune`,

@@ -49,8 +49,8 @@ session_timeout in shared.applications, or 30m for one that has shown sessions.
 Without sessions, it is 1m, and for TCP 2s. --idle is stored with the drain:
 repeat the command with another value to change it, also for waiting commands.
 
-Warning: sessions that pause for longer than --idle are lost when you stop the
-worker, unless the application replicates them.`,
+Warning: users who pause for longer than --idle lose their sessions when you
+stop the worker, unless the application replicates them.`,
 		Example: `  quorate drain app-3 --reason "kernel update"
   quorate drain app-3 --idle 1h --timeout 8h --then hold
   quorate drain --zone dc1 --context /shop --keep 1 --no-wait

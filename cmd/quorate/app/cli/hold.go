@@ -332,7 +332,7 @@ func holdCommand(g *globals) *cobra.Command {
 held on all current and future workers and under all of its host names. Clients
 receive 503 with the maintenance page, if set.
 
-Warning: a held worker's sessions fail over and are lost unless the application
+Warning: users lose their sessions on a held worker, unless the application
 replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop --keep 1

@@ -19,8 +19,8 @@ bootstrap. The other waiting replicas then join it. The command fails if the
 replica sees a member of an existing cluster. It is not needed with
 cluster.bootstrap_expect.
 
-Warning: running init on a replica that cannot reach the existing cluster
-creates a second, independent cluster (split brain). Run it only once.`,
+Warning: you get a second, independent cluster (split brain) if you run init on
+a replica that cannot reach the existing cluster. Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

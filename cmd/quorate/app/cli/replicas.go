@@ -116,9 +116,8 @@ exists. The command fails if the cluster would lose quorum. On a terminal, it
 prompts for confirmation if the replica is running. If two replicas may have the
 name, as after the replacement of a host, specify the ID.
 
-Warning: removal cannot be undone and can reduce the failure tolerance. The
-replica's ID is banned, so the host can rejoin only with an empty data
-directory.`,
+Warning: the replica can rejoin only with an empty data directory, because its
+ID is permanently banned. The failure tolerance can also drop.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -160,8 +160,9 @@ func workersRemoveCommand(g *globals) *cobra.Command {
 upstream.health.remove_after. In both cases, an application that has no other
 worker returns 503 until you run "quorate contexts forget".
 
-Warning: the worker's sessions fail over to other workers. A running mod_cluster
-worker registers again; use "quorate hold" to keep it out of service.`,
+Warning: users lose their sessions on the worker, unless the application
+replicates them. A running mod_cluster worker registers again; use
+"quorate hold" to keep it out of service.`,
 		Example: `  quorate workers remove app-9
   quorate workers remove app-9 --reason "host retired"`,
 		Args: cobra.ExactArgs(1),
