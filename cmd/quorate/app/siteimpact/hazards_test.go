@@ -226,14 +226,20 @@ func TestConditionOnTheBalancerIsNotSuggestedBesideARewrite(t *testing.T) {
 	}
 }
 
-func TestUnrelatedVirtualHostChangesNoHazard(t *testing.T) {
+func TestWorkerWhoseVirtualHostsMatchNoSiteIsFound(t *testing.T) {
 	for workers, want := range map[string]int{
-		"shop localhost tools.example":                           0,
-		"shop localhost,a.example tools.example; shop b.example": 2, // each receives the other's requests
+		"shop localhost aa.example":               1,
+		"shop a.example; shop tools.example aa":   1,
+		"shop localhost":                          0,
+		"shop aa.example":                         0,
+		"shop localhost b.example":                0,
+		"shop localhost *.example":                0,
+		"shop localhost,a.example tools.example":  0,
+		"without-sites localhost unknown.example": 0,
 	} {
 		s := withSites(t, withServers(t, statetest.Newest(t), workers), "shop a.example /; shop b.example /", nil)
-		if got := Mismatches(proxy.TableOf(s)); len(got) != want {
-			t.Errorf("%s: got %+v, want %d mismatches", workers, got, want)
+		if got := UnmatchedWorkers(s); len(got) != want {
+			t.Errorf("%s: got %d workers, want %d", workers, len(got), want)
 		}
 	}
 }

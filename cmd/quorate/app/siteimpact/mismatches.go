@@ -76,6 +76,23 @@ func mismatchesAmong(t *route.Table, includes func(*fsm.Node) bool) (list []Mism
 	return list
 }
 
+// UnmatchedWorkers returns the workers that serve no site of their balancer, because they have several virtual
+// hosts, and none has a host of a site as an alias.
+func UnmatchedWorkers(s *fsm.State) (list []*fsm.Node) {
+	for _, n := range s.Nodes() {
+		registered := n.AsRegistered().VHosts
+		if n.Removed != 0 || len(n.VHosts) > 0 || len(registered) < 2 {
+			continue
+		}
+		aliases := indexAliases(registered)
+		isMatched := func(site *fsm.Site) bool { return aliases.exampleAmong(site.Hosts) != "" }
+		if !slices.ContainsFunc(s.SitesOf(n.Config.Balancer), isMatched) {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
 // A siteIndex holds the sites of one balancer. Sites with the same first host count as one, under that name.
 type siteIndex struct {
 	byName  map[string][]*fsm.Site
@@ -110,7 +127,7 @@ func findUnknownHosts(t *route.Table, sites siteIndex, workers []*fsm.Node) (lis
 	isChecked := map[string]bool{}
 	for _, n := range workers {
 		registered := n.AsRegistered().VHosts
-		if len(registered) < 2 || n.ServesSitesAlike() {
+		if len(registered) < 2 {
 			continue
 		}
 		aliases := indexAliases(registered)
@@ -235,7 +252,7 @@ func findMixedWorkers(s *fsm.State, sites siteIndex, workers []*fsm.Node) (list 
 			if len(c) == 0 {
 				continue
 			}
-			if len(registered) == 1 || n.ServesSitesAlike() {
+			if len(registered) == 1 {
 				ownClaims[n] = c
 			}
 			names := slices.Sorted(maps.Keys(c))
