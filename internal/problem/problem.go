@@ -243,7 +243,7 @@ var kinds = []Kind{
 		"Or declare the site or extend the rule, with `quorate config apply`. A cluster with only one site can set `shared.use_alias: false`. If the 404 is intended, add a `reject` rule.", "sites.md#finding-an-unpublished-application"},
 	{AliasesDiffer, Warning, noEffect,
 		"Going by the workers' aliases, the requests for a declared site reach another application: the workers of another site in the same balancer, or the default virtual host of a worker that has several. Or such a worker serves no site, because none of its aliases is a host of one.",
-		"This is normal while a worker registers its virtual hosts. Otherwise, add every host of the site as an alias on a worker with several virtual hosts. If the workers of two sites share a balancer, give each site one of its own.",
+		"This is normal while a worker registers its virtual hosts. Otherwise, add every host of the site as an alias on a worker with several virtual hosts, or `localhost` on one that has only its default host. If the workers of two sites share a balancer, give each site one of its own.",
 		"Or add a rule that redirects the host or sets its `Host` header, with `quorate config apply`.", "sites.md#changes-that-are-refused"},
 	{AccessRuleOpen, Warning, noEffect,
 		"An access rule does not protect its application. An earlier rule always takes precedence, or clients can avoid the rule with another host name or path.",

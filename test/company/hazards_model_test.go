@@ -27,7 +27,7 @@ const adminPath = "/admin"
 // A server is a worker that has the context / on each of its virtual hosts.
 type server struct {
 	balancer string
-	vhosts   [][]string // the aliases; the first is the default virtual host
+	vhosts   [][]string // the aliases; the one with localhost is the first, and the default virtual host
 	isBroken bool       // it responds with 500
 	isDown   bool
 }
@@ -89,7 +89,8 @@ func (e estate) misdeliveries() map[harm]bool {
 			if !s.receives(site) {
 				continue
 			}
-			hasOtherVHost := len(s.vhosts) > 1 && !overlap(s.vhosts[0], site.Hosts)
+			isOnDefault := slices.Contains(s.vhosts[0], "localhost") && overlap(s.vhosts[0], site.Hosts)
+			hasOtherVHost := s.hasAnyAlias(site.Hosts...) && !isOnDefault
 			for _, host := range site.Hosts {
 				hasRule := slices.Contains(e.redirected, host) || slices.Contains(e.renamed, host)
 				if hasOtherVHost && !s.hasAnyAlias(host) && !hasRule {
