@@ -96,7 +96,10 @@ func (h *heldApp) coversHost(t *Table, host string, s *contextFilter, g *pathGro
 	if s.site != nil {
 		return s.site.isHeldBy(h, host, isDeployed)
 	}
-	if len(h.hosts) == 0 || hostname.Matches(h.hosts, host) || h.coversOtherName(t, host) {
+	if len(h.hosts) == 0 || h.coversOtherName(t, host) {
+		return true
+	}
+	if hostname.Matches(h.hosts, host) && !h.yieldsTo(t, host, s, g) {
 		return true
 	}
 	return isDeployed && t.admitsOnlyHeld(s, g, h)

@@ -27,6 +27,26 @@ func (h *heldApp) coversOtherName(t *Table, host string) bool {
 	return h.hasOtherName(name)
 }
 
+// yieldsTo reports whether a host below the wildcard of h has a more specific alias, and reaches only virtual hosts
+// of g that lack the wildcard. g can be nil.
+func (h *heldApp) yieldsTo(t *Table, host string, s *contextFilter, g *pathGroup) bool {
+	if g == nil || t.rules.InTransition || t.useAlias == aliasNever {
+		return false
+	}
+	held := h.hosts[0]
+	name, isListed := t.aliasForHost(host)
+	if !isListed || len(name) <= len(held) {
+		return false
+	}
+	for i := range g.hostGroups {
+		p := &g.hostGroups[i]
+		if s.admits(p) && p.aliases.has(held) {
+			return false
+		}
+	}
+	return true
+}
+
 func (h *heldApp) hasOtherName(name string) bool {
 	_, found := slices.BinarySearch(h.otherNames, name)
 	return found

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// Each test repeats one entry of docs/limitations.md#sites-and-host-names or
+// Each test repeats one present or former entry of docs/limitations.md#sites-and-host-names or
 // docs/internals/rare-limitations.md#workers-without-a-site with a declared site.
 
 func TestNewSiteIsNotMistakenForOneWithoutAName(t *testing.T) {
