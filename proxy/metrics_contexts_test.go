@@ -15,7 +15,7 @@ import (
 
 // countRequest counts a request to /shop. The worker is "" if the replica has answered it.
 func countRequest(p *Proxy, worker string, status int, kind outcome.Kind, took time.Duration) {
-	r := record{application: appid.ID{Path: "/shop"}}
+	r := record{application: appid.ID{Path: "/shop"}, isTunnel: status == 101}
 	r.Worker, r.Status, r.Outcome, r.Duration, r.Response = worker, status, kind, took, took
 	if worker != "" {
 		r.Context = "/shop"

@@ -81,7 +81,7 @@ func (x *exchange) serveTCP(refusal *local.Response) {
 	x.result.balancer = x.l.tcp.Balancer
 	x.p.requests.add(x)
 	if refusal == nil {
-		refusal = x.readFirstBytes()
+		refusal = x.prepareFirstBytes()
 	}
 	if refusal != nil {
 		x.response.writeLocal(refusal)
@@ -90,24 +90,36 @@ func (x *exchange) serveTCP(refusal *local.Response) {
 	x.dispatch.tryWorkers()
 }
 
-// readFirstBytes fills x.req.buf with what the worker receives first: its PROXY header, and the data that has
+// prepareFirstBytes fills x.req.buf with what the worker receives first: its PROXY header, and the data that has
 // already arrived. The result is nil unless the client has failed.
-func (x *exchange) readFirstBytes() *local.Response {
+func (x *exchange) prepareFirstBytes() *local.Response {
 	r := &x.req
-	if r.buffered == 0 { // otherwise the data has arrived with the client's own PROXY header
-		n, err := x.h1.conn.TryRead(r.buf[:bufferSize/2])
-		hasFailed := err != nil && err != os.ErrDeadlineExceeded && err != io.EOF && err != io.ErrUnexpectedEOF
-		if hasFailed {
-			return &local.Response{Cause: err}
-		}
-		r.buffered = n
-	}
-	x.body.total = int64(r.buffered)
+	x.body.total = int64(r.buffered) // these have arrived with the client's own PROXY header
 	if version := x.l.tcp.SendProxyProtocol; version != 0 {
 		header := wire.FormatProxyHeader(version, netip.AddrPortFrom(x.peer.Addr, x.peer.Port), x.peer.Local)
 		r.buffered = len(slices.Insert(r.buf[:r.buffered], 0, header...))
 	}
+	err := x.pollFirstBytes()
+	if err != nil {
+		return &local.Response{Cause: err}
+	}
 	return nil
+}
+
+// pollFirstBytes appends the client's first data to x.req.buf, if that has arrived and has not been read yet.
+// The tunnel finds an EOF again, so that is no error.
+func (x *exchange) pollFirstBytes() error {
+	if x.body.total > 0 {
+		return nil
+	}
+	r := &x.req
+	n, err := x.h1.conn.TryRead(r.buf[r.buffered:])
+	r.buffered += n
+	x.body.total = int64(n)
+	if err == os.ErrDeadlineExceeded || err == io.EOF || err == io.ErrUnexpectedEOF {
+		return nil
+	}
+	return err
 }
 
 // refuseConnection implements writeLocal for a connection, whose protocol quorate does not speak.
@@ -167,13 +179,17 @@ func (w *roundTrip) runTCPTunnel() {
 		Worker:            w.c.Conn,
 		TCP:               true,
 		Request:           &x.spot,
+		Lasted:            w.establishConnection,
 		IdleTimeout:       settings.IdleTimeout,
 		HalfClosedTimeout: x.tuning.upstream.Upgrade.HalfClosedTimeout,
 		HostTimeout:       w.u.hostTimeout,
 	}, nil)
 	w.beginStream()
 
-	if _, err := w.c.Write(x.req.buf[:x.req.buffered]); err != nil {
+	if err := x.pollFirstBytes(); err != nil {
+		x.result.closedBy = "client"
+		x.result.cause = err
+	} else if _, err := w.c.Write(x.req.buf[:x.req.buffered]); err != nil {
 		x.result.closedBy = "worker"
 		x.result.cause = err
 	}
@@ -183,11 +199,9 @@ func (w *roundTrip) runTCPTunnel() {
 
 var errClosedSilently = errors.New("the worker closed the connection at once, without sending anything")
 
-// minConnectionAge is how long an open connection must last to count as served, because a server that fails on every
-// connection still accepts them. The tunnel wakes its request after that time.
-const minConnectionAge = time.Second
-
-// establishConnection counts a connection as served by its worker, unless it has been counted.
+// establishConnection counts a connection as served by its worker, unless it has been counted. For an open connection,
+// that waits a second or two, because a server that fails on every connection still accepts them. It then runs while
+// the request is parked, because resuming thousands at once would cost a goroutine for each.
 func (w *roundTrip) establishConnection() {
 	x := w.x
 	if x.result.outcome == outcome.Served {

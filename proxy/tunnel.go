@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
@@ -86,12 +85,10 @@ func (w *roundTrip) startTunnel() {
 func (w *roundTrip) awaitTunnelEnd() {
 	x := w.x
 	if w.tunnel.Running() {
-		if w.tunnel.TCP && time.Since(x.timing.start) >= minConnectionAge {
-			w.establishConnection()
-		}
 		x.resumeAt = atTunnelEnd
 		return
 	}
+	w.tunnel.Release() // from now on, only this goroutine writes the result
 	sent, received, closedBy, cause := w.tunnel.Result()
 	x.result.sent += sent
 	x.body.total += received

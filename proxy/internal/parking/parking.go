@@ -118,9 +118,13 @@ func (l *Lot) awaitInput(c *wire.Conn, job goroutines.Job) {
 }
 
 func (l *Lot) resume(job goroutines.Job) {
+	l.countResumption()
+	l.pool.Serve(job)
+}
+
+func (l *Lot) countResumption() {
 	l.waiting.Add(-1)
 	l.resumed.Add(1)
-	l.pool.Serve(job)
 }
 
 func (s *Spot) enter(l *Lot, job goroutines.Job, w Wait) {
@@ -158,6 +162,17 @@ func (s *Spot) Wake() {
 			return
 		}
 	}
+}
+
+// WakeHere is like Wake, but runs a parked job on the caller's goroutine, which saves a switch. The caller must
+// have nothing left to do.
+func (s *Spot) WakeHere() {
+	if !s.state.CompareAndSwap(parked, running) {
+		s.Wake()
+		return
+	}
+	s.lot.countResumption()
+	s.job.Run()
 }
 
 // Leave stops watching the sources. A job that has parked must call it before it gives them up.

@@ -166,3 +166,21 @@ func TestParkingAgainDoesNotAllocate(t *testing.T) {
 		t.Errorf("%.0f allocations", n)
 	}
 }
+
+func TestWakeHereRunsAParkedJobBeforeItReturns(t *testing.T) {
+	l := newLot(t, false)
+	var s Spot
+	runs := make(chan bool, 2)
+	job := jobFunc(func() { runs <- true })
+	l.Park(&s, job, Wait{})
+	s.WakeHere()
+	if waiting, resumed := l.Stats(); len(runs) != 1 || waiting != 0 || resumed != 1 {
+		t.Fatalf("%d runs; %d jobs wait, and %d have resumed", len(runs), waiting, resumed)
+	}
+
+	// A job that is running does not miss the event.
+	s.WakeHere()
+	l.Park(&s, job, Wait{})
+	testenv.Eventually(t, "it runs again", func() bool { return len(runs) == 2 })
+	s.Leave()
+}

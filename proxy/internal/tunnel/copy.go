@@ -52,7 +52,7 @@ func (d *direction) Run() {
 	d.spot.LeaveForGood()
 	d.end(err)
 	if t.copying.Add(-1) == 0 {
-		t.Request.Wake()
+		t.Request.WakeHere()
 	}
 }
 
@@ -156,6 +156,9 @@ func (d *direction) forwardEOF() {
 	}
 	d.isComplete = true
 	isFirst := d.t.halfClose()
+	if d.t.TCP && !isFirst && d.t.failedWrite.Load() == nil {
+		return // the connections are about to be closed
+	}
 	err := d.to.CloseWrite()
 	if isFirst && err != nil { // after both EOFs, nothing is left to abort
 		d.t.abort(&tunnelError{d.receiver, err})

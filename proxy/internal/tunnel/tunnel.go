@@ -44,7 +44,8 @@ type Config struct {
 	Worker    *wire.Conn
 	WebSocket bool
 	TCP       bool          // the client has connected to a TCP listener
-	Request   *parking.Spot // woken when both directions have ended, and when a TCP connection has lasted a second or two
+	Request   *parking.Spot // woken when both directions have ended
+	Lasted    func()        // called by Check once a TCP connection has been open for a second or two, unless Release was first
 
 	IdleTimeout       time.Duration // 0 disables it
 	HalfClosedTimeout time.Duration // the idle timeout after one direction has ended; 0 disables it
@@ -277,7 +278,7 @@ func (t *Tunnel) advanceAge() {
 	case 1:
 		t.startKeepAlive()
 	case 2:
-		t.Request.Wake()
+		t.Lasted()
 	}
 }
 
