@@ -230,7 +230,7 @@ func (t applier) addAppEvent(p Path) {
 func (t applier) eventAlias(p Path) string {
 	n := t.Node(t.c.Route)
 	planned, _ := t.plannedVHostsOf(n)
-	servesAll := len(planned) > 0 && (!n.registered.hasSeveral || (!n.registered.selectsByAlias() && VHost{Aliases: t.c.Aliases}.isDefault()))
+	servesAll := len(planned) > 0 && (!n.registered.hasSeveral || (n.registered.usesDefault && VHost{Aliases: t.c.Aliases}.isDefault()))
 	for _, site := range planned {
 		if site.routesTo(p, t.sites) && (servesAll || shareAlias(site.hosts, t.c.Aliases)) {
 			return site.hosts[0]

@@ -223,7 +223,7 @@ func (n *Node) withPseudonyms(names Names) *Node {
 	c.sessionHosts = names.renameHosts(n.sessionHosts)
 	c.former = n.former.withPseudonyms(names)
 	if n.registered != nil {
-		c.registered = &registration{n.AsRegistered().withPseudonyms(names).VHosts, n.registered.hasSeveral, n.registered.mayUseDefault}
+		c.registered = &registration{n.AsRegistered().withPseudonyms(names).VHosts, n.registered.hasSeveral, n.registered.usesDefault}
 	}
 	for i := range c.VHosts {
 		v := &c.VHosts[i]

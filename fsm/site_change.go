@@ -24,7 +24,12 @@ func (s *State) carryRecordsOver(settings *Settings) (refusal string) {
 	c := siteChange{before: s, next: &next, after: New(), workers: newTree[[]*registration]()}
 	c.after.putSettings(*settings)
 	for _, n := range s.Nodes() {
-		r := cmp.Or(n.registered, &registration{vhosts: n.VHosts, hasSeveral: len(n.VHosts) > 1})
+		r := n.registered
+		if r == nil {
+			r = &registration{vhosts: n.VHosts, hasSeveral: len(n.VHosts) > 1}
+			planned, _ := c.after.sites.vhosts.get(n.Config.Balancer)
+			r.usesDefault = s.usesDefaultVHost(r, nil, planned)
+		}
 		if len(r.vhosts) > 0 && !n.Config.IsTCP() {
 			appendAt(&c.workers, n.Config.Balancer, r)
 		}

@@ -18,21 +18,15 @@ type registration struct {
 	// must not receive the requests of the others.
 	hasSeveral bool
 
-	// mayUseDefault is set if the worker has had several virtual hosts, but none of them has been meant for a site.
-	// The default one then serves all sites again once it is the only one. Beside another it does not, because
-	// that could be a site's with a mistyped alias, and the site must not reach the applications of the default
-	// one, such as /manager. It requires schema version 10.
-	mayUseDefault bool
+	// usesDefault is set if the worker has had several virtual hosts, but none of them has been meant for a site.
+	// The default one then continues to serve all sites, as it does in Tomcat and WildFly. Once the worker has
+	// had a virtual host for a site, a site without one may have lost it or may not have it yet, and must not
+	// reach the applications of the default one, such as /manager. It requires schema version 10.
+	usesDefault bool
 }
-
-// needsAliases reports whether aliases select the virtual host even if only one is left.
-func (r *registration) needsAliases() bool { return r.hasSeveral && !r.mayUseDefault }
 
 // selectsByAlias reports whether each site needs a virtual host that has one of its hosts as an alias.
-func (r *registration) selectsByAlias() bool {
-	isOnlyDefault := len(r.vhosts) == 1 && r.vhosts[0].isDefault()
-	return r.needsAliases() || (r.hasSeveral && !isOnlyDefault)
-}
+func (r *registration) selectsByAlias() bool { return r.hasSeveral && !r.usesDefault }
 
 // isDefault reports whether v is the virtual host that Tomcat or WildFly has by default.
 func (v VHost) isDefault() bool {
@@ -60,7 +54,7 @@ func (n *Node) AsRegistered() *Node {
 
 // vhostFor returns the virtual host that serves a site with the given hosts, or nil.
 func (r *registration) vhostFor(hosts []string) *VHost {
-	if len(r.vhosts) == 1 && !r.selectsByAlias() {
+	if len(r.vhosts) == 1 && !r.hasSeveral {
 		return &r.vhosts[0]
 	}
 	var byWildcard *VHost
@@ -74,6 +68,11 @@ func (r *registration) vhostFor(hosts []string) *VHost {
 					byWildcard = &r.vhosts[i]
 				}
 			}
+		}
+	}
+	if byWildcard == nil && r.usesDefault {
+		if at := slices.IndexFunc(r.vhosts, VHost.isDefault); at >= 0 {
+			return &r.vhosts[at]
 		}
 	}
 	return byWildcard
@@ -106,7 +105,7 @@ func (s *State) resolveSites(n, previous *Node) {
 	if hasSites {
 		n.endGuesses()
 		n.registered = newRegistration(n.VHosts, previous.registered)
-		n.registered.mayUseDefault = s.mayUseDefaultVHost(n.registered, previous.registered, planned)
+		n.registered.usesDefault = s.usesDefaultVHost(n.registered, previous.registered, planned)
 		n.VHosts = s.sites.resolve(planned, n.registered)
 		n.continueVHosts(previous)
 	}
@@ -124,15 +123,19 @@ func newRegistration(vhosts []VHost, previous *registration) *registration {
 	return &registration{vhosts: vhosts, hasSeveral: len(vhosts) > 1 || (hadSeveral && len(vhosts) > 0)}
 }
 
-// mayUseDefaultVHost returns the value of r.mayUseDefault for the sites of its balancer. The previous registration
+// usesDefaultVHost returns the value of r.usesDefault for the sites of its balancer. The previous registration
 // can be nil.
-func (s *State) mayUseDefaultVHost(r, previous *registration, planned []*siteVHost) bool {
-	hasNeededAliases := previous != nil && previous.needsAliases()
-	if !s.RoutesExplicitly() || !r.hasSeveral || hasNeededAliases {
+func (s *State) usesDefaultVHost(r, previous *registration, planned []*siteVHost) bool {
+	hasSelectedByAlias := previous != nil && previous.selectsByAlias()
+	if !s.RoutesExplicitly() || !r.hasSeveral || hasSelectedByAlias {
 		return false
 	}
 	return !slices.ContainsFunc(r.vhosts, func(v VHost) bool { return !v.isDefault() && slices.ContainsFunc(planned, v.isMeantFor) })
 }
+
+// ServesSitesAlike reports whether one virtual host of n serves all declared sites of its balancer, whatever
+// its aliases.
+func (n *Node) ServesSitesAlike() bool { return n.registered != nil && !n.registered.selectsByAlias() }
 
 // resolve returns the virtual hosts of a worker for the sites of its balancer, without IDs.
 func (x *siteIndex) resolve(planned []*siteVHost, r *registration) (vhosts []VHost) {
@@ -211,8 +214,7 @@ func (t applier) resolveAllSites(before *siteIndex) {
 		n := *old.AsRegistered()
 		t.resolveSites(&n, old)
 		isSameForm := (n.registered == nil) == (old.registered == nil)
-		selectsAlike := isSameForm && (n.registered == nil || n.registered.needsAliases() == old.registered.needsAliases())
-		if selectsAlike && sameApps(&n, old) {
+		if isSameForm && n.ServesSitesAlike() == old.ServesSitesAlike() && sameApps(&n, old) {
 			continue
 		}
 		if t.RoutesExplicitly() {
@@ -283,7 +285,7 @@ func (s *State) UnroutedContexts(n *Node) []VHost {
 }
 
 func (r *registration) write(w *writer) {
-	if r.mayUseDefault {
+	if r.usesDefault {
 		w.array(3)
 	} else {
 		w.array(2)
@@ -293,7 +295,7 @@ func (r *registration) write(w *writer) {
 		r.vhosts[i].write(w)
 	}
 	w.bool(r.hasSeveral)
-	if r.mayUseDefault {
+	if r.usesDefault {
 		w.bool(true)
 	}
 }
@@ -301,7 +303,7 @@ func (r *registration) write(w *writer) {
 func readRegistration(r *reader) *registration {
 	hasOptional := r.arrayWithOptional(2)
 	vhosts := readList(r, func() (v VHost) { v.read(r); return })
-	return &registration{vhosts: vhosts, hasSeveral: r.bool(), mayUseDefault: hasOptional && r.bool()}
+	return &registration{vhosts: vhosts, hasSeveral: r.bool(), usesDefault: hasOptional && r.bool()}
 }
 
 func (v *VHost) sharesPathWith(other VHost) bool {

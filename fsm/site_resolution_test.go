@@ -72,7 +72,7 @@ func TestSitesSelectTheContextsOfAWorker(t *testing.T) {
 	}
 }
 
-func TestDefaultVHostServesTheSitesOnlyWhileItIsAlone(t *testing.T) {
+func TestDefaultVHostServesTheSitesUnlessAnotherIsMeantForOne(t *testing.T) {
 	up := func(alias string) Command { return teamMessage(OpEnable, alias, Path("/"+alias)) }
 	down := func(alias string) Command { return teamMessage(OpRemove, alias, Path("/"+alias)) }
 	const both = "*.y/localhost x/localhost"
@@ -80,12 +80,11 @@ func TestDefaultVHostServesTheSitesOnlyWhileItIsAlone(t *testing.T) {
 		messages     []Command
 		before, want string // before schema version 10, and from it on
 	}{
-		"a mistyped alias":              {[]Command{up("localhost"), up("xx")}, "", ""},
-		"the second registers first":    {[]Command{up("xx"), up("default-host")}, "", ""},
-		"only the default one":          {[]Command{up("localhost")}, both, both},
+		"a second virtual host":         {[]Command{up("localhost"), up("tools")}, "", both},
+		"the second registers first":    {[]Command{up("tools"), up("default-host")}, "", "*.y/default-host x/default-host"},
 		"the second is undeployed":      {[]Command{up("localhost"), up("tools"), down("tools")}, "", both},
 		"the default one is undeployed": {[]Command{up("localhost"), up("tools"), down("localhost")}, "", ""},
-		"the default one returns":       {[]Command{up("localhost"), up("tools"), down("localhost"), up("localhost")}, "", ""},
+		"the default one returns":       {[]Command{up("localhost"), up("tools"), down("localhost"), up("localhost")}, "", both},
 		"none is the default one":       {[]Command{up("app"), up("tools")}, "", ""},
 		"one site has registered":       {[]Command{up("localhost"), up("tools"), up("x")}, "x/x", "x/x"},
 		"a site is undeployed":          {[]Command{up("localhost"), up("x"), up("tools"), down("x")}, "", ""},
@@ -105,6 +104,15 @@ func TestDefaultVHostServesTheSitesOnlyWhileItIsAlone(t *testing.T) {
 				t.Errorf("%s, schema %d: got %q, want %q", name, schema, got, want)
 			}
 		}
+	}
+}
+
+func TestHoldFollowsTheDefaultVHostIntoItsFirstSite(t *testing.T) {
+	drain := Command{Op: OpDrain, Origin: FromOperator, By: "ops", Route: "w1", Alias: "localhost", Context: "/"}
+	s := mustAccept(t, raisedState(t, explicitSchema), configInBalancer("team"),
+		teamMessage(OpEnable, "localhost", "/"), teamMessage(OpEnable, "tools", "/"), drain, teamSites("x/"))
+	if c := s.Node("w1").Context("x", "/"); c == nil || c.Hold.Mode == HoldNone {
+		t.Errorf("the site's context is %+v", c)
 	}
 }
 

@@ -87,7 +87,7 @@ func TestAnotherSiteIsABypassIfTheDefaultVirtualHostServesBoth(t *testing.T) {
 	w.declareSite(t, "a.example", "/", "shop")
 	w.declareSite(t, "b.example", "/", "shop")
 	w.joinBalancer(t, "w1", "shop", "localhost", "/shop")
-	w.apply(t, appCommand(fsm.OpEnable, "w1", "unrelated.example", "/tools"), appCommand(fsm.OpRemove, "w1", "unrelated.example", "/tools"))
+	w.apply(t, appCommand(fsm.OpEnable, "w1", "unrelated.example", "/tools"))
 	w.change(t, func(s *fsm.Settings) {
 		s.Rules = []fsm.Rule{{Hosts: []string{"a.example"}, PathPrefix: "/shop", Action: "reject"}}
 	})

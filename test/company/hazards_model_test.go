@@ -27,9 +27,11 @@ const adminPath = "/admin"
 // A server is a worker that has the context / on each of its virtual hosts.
 type server struct {
 	balancer string
-	vhosts   [][]string // the aliases; the one with localhost is the first, and the default virtual host
+	vhosts   [][]string // the aliases; the first is the default virtual host
 	isBroken bool       // it responds with 500
 	isDown   bool
+
+	selectsByAlias bool // see noteSiteVHosts
 }
 
 func (e estate) clone() estate {
@@ -66,9 +68,22 @@ func overlap(a, b []string) bool {
 
 func (s server) hasAnyAlias(hosts ...string) bool { return overlap(slices.Concat(s.vhosts...), hosts) }
 
+// noteSiteVHosts marks the workers that have a host of one of their sites on a virtual host other than the default
+// one. Their aliases then select the virtual host until they stop, even if the site loses that host.
+func (e estate) noteSiteVHosts() {
+	for name, s := range e.servers {
+		for _, site := range e.sites {
+			if s.balancer == site.Balancer && overlap(slices.Concat(s.vhosts[1:]...), site.Hosts) {
+				s.selectsByAlias = true
+				e.servers[name] = s
+			}
+		}
+	}
+}
+
 // receives is rules 2 and 5 of sites.md.
 func (s server) receives(site fsm.Site) bool {
-	return s.balancer == site.Balancer && (len(s.vhosts) == 1 || s.hasAnyAlias(site.Hosts...))
+	return s.balancer == site.Balancer && (!s.selectsByAlias || s.hasAnyAlias(site.Hosts...))
 }
 
 // The kinds of harm. They are also situations that every run must include.
@@ -89,8 +104,7 @@ func (e estate) misdeliveries() map[harm]bool {
 			if !s.receives(site) {
 				continue
 			}
-			isOnDefault := slices.Contains(s.vhosts[0], "localhost") && overlap(s.vhosts[0], site.Hosts)
-			hasOtherVHost := s.hasAnyAlias(site.Hosts...) && !isOnDefault
+			hasOtherVHost := s.selectsByAlias && !overlap(s.vhosts[0], site.Hosts)
 			for _, host := range site.Hosts {
 				hasRule := slices.Contains(e.redirected, host) || slices.Contains(e.renamed, host)
 				if hasOtherVHost && !s.hasAnyAlias(host) && !hasRule {
@@ -103,17 +117,6 @@ func (e estate) misdeliveries() map[harm]bool {
 		}
 	}
 	return harms
-}
-
-// hasUnmatchedWorker reports whether the balancer of a site has a worker that serves no site.
-func (e estate) hasUnmatchedWorker() bool {
-	for _, s := range e.servers {
-		isInBalancer := func(site fsm.Site) bool { return site.Balancer == s.balancer }
-		if slices.ContainsFunc(e.sites, isInBalancer) && !slices.ContainsFunc(e.sites, s.receives) {
-			return true
-		}
-	}
-	return false
 }
 
 // hasOwnWorker reports whether a worker of the site's balancer has one of its hosts as an alias.

@@ -48,7 +48,7 @@ type campus struct {
 // TestSitesKeepTheirPromise checks the safeguards of sites.md:
 //
 //   - A change is refused exactly if it sends a request to another site, or past an access rule.
-//   - The status warns exactly while requests reach another site, or a worker serves no site.
+//   - The status warns exactly while requests reach another site.
 //   - If a site fails completely, the status names it, and is not healthy.
 //   - A worker whose requests a site takes is not ready.
 func TestSitesKeepTheirPromise(t *testing.T) {
@@ -143,6 +143,7 @@ func (k *campus) start(s server) string {
 		k.send(name, fsm.Command{Op: fsm.OpEnable, Aliases: aliases, Contexts: []fsm.Path{"/"}})
 	}
 	k.model.servers[name] = s
+	k.model.noteSiteVHosts()
 	return name
 }
 
@@ -275,6 +276,7 @@ func (k *campus) deleteRules() {
 // mayLoseClients, the change can also be refused because it takes an application from its clients.
 func (k *campus) change(next estate, mayLoseClients bool) {
 	k.note("apply %v, restricted %v, redirected %v, Host set for %v", next.sites, next.restricted, next.redirected, next.renamed)
+	next.noteSiteVHosts()
 	harms := k.model.harmsOfChange(next)
 	settings := k.settingsOf(next)
 	refusal := k.requestSettings(settings, false)
@@ -345,7 +347,7 @@ func (k *campus) checkStatus() {
 	status := k.fullStatus(k.visitSites())
 	harms := k.model.misdeliveries()
 	warns := slices.ContainsFunc(status.Problems, func(p admin.Problem) bool { return p.Code == problem.AliasesDiffer })
-	if warns != (len(harms) > 0 || k.model.hasUnmatchedWorker()) {
+	if warns != (len(harms) > 0) {
 		k.fail(fmt.Sprintf("the status warns about aliases: %t", warns), "harms: %v; problems: %+v", harms, status.Problems)
 	}
 	named := map[string]bool{}

@@ -89,9 +89,9 @@ func TestSitesOfOneBalancerMustNotMix(t *testing.T) {
 		"a worker for all hosts":      {workers: "web a.example; web *", before: a, after: both},
 		"separate virtual hosts":      {workers: "web localhost a.example; web localhost b.example", after: both},
 		"separate balancers":          {workers: "web a.example; blog b.example", after: a + "; blog b.example /"},
-		"one site":                    {workers: "web localhost,a.example; web localhost,b.example", after: "web a.example,b.example /"},
+		"one site":                    {workers: teams, after: "web a.example,b.example /"},
 		"an old mix is reordered":     {workers: teams, before: both, after: "web b.example /;" + a},
-		"an old mix is renamed":       {workers: "web localhost,a.example; web localhost,b.example", before: both, after: "web new.example,a.example /; web b.example /"},
+		"an old mix is renamed":       {workers: teams, before: both, after: "web new.example,a.example /; web b.example /"},
 		"an old mix and another site": {workers: teams, before: both, after: "web 0.example /;" + both},
 	})
 }
@@ -100,19 +100,17 @@ func TestHostsMustNotReachTheDefaultVirtualHost(t *testing.T) {
 	const tomcat, a, added = "web localhost a.example", "web a.example /", "web a.example,www.a.example /"
 	const www = "www.a.example"
 	runHazardCases(t, map[string]hazardCase{
-		"an added name":           {workers: tomcat, before: a, after: added, want: "shared.sites[0]: the requests for www.a.example reach the default virtual host of w1"},
-		"the rule in the remedy":  {workers: tomcat, before: a, after: "web www.a.example,a.example /", want: `{hosts: ["www.a.example"], request_headers: {set: {Host: a.example}}}`},
-		"an added wildcard":       {workers: tomcat, before: a, after: "web a.example,*.a.example /", want: "*.a.example reach"},
-		"one worker lacks it":     {workers: tomcat + "," + www + ";" + tomcat, before: a, after: added, want: "of w2"},
-		"a rule for one path":     {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, below("/api", setHost))), want: "default virtual host"},
-		"the rule is deleted":     {workers: tomcat, before: added, after: added, rulesBefore: rules(on(www, setHost)), want: "default virtual host"},
-		"an unregistered default": {workers: "web a.example", before: a, after: added, want: "www.a.example can reach the default virtual host of w1"},
-		"beside an old hazard":    {workers: tomcat, before: added, after: "web a.example,www.a.example,m.a.example /", want: "m.a.example reach"},
+		"an added name":          {workers: tomcat, before: a, after: added, want: "shared.sites[0]: the requests for www.a.example reach the default virtual host of w1"},
+		"the rule in the remedy": {workers: tomcat, before: a, after: "web www.a.example,a.example /", want: `{hosts: ["www.a.example"], request_headers: {set: {Host: a.example}}}`},
+		"an added wildcard":      {workers: tomcat, before: a, after: "web a.example,*.a.example /", want: "*.a.example reach"},
+		"one worker lacks it":    {workers: tomcat + "," + www + ";" + tomcat, before: a, after: added, want: "of w2"},
+		"a rule for one path":    {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, below("/api", setHost))), want: "default virtual host"},
+		"the rule is deleted":    {workers: tomcat, before: added, after: added, rulesBefore: rules(on(www, setHost)), want: "default virtual host"},
+		"beside an old hazard":   {workers: tomcat, before: added, after: "web a.example,www.a.example,m.a.example /", want: "m.a.example reach"},
 
 		"the alias comes first":        {workers: tomcat + ",WWW.a.example", before: a, after: added},
 		"a wildcard alias":             {workers: tomcat + ",*.a.example", before: a, after: added},
-		"only the default one":         {workers: "web localhost,a.example", before: a, after: added},
-		"a renamed default one":        {workers: "web node1", before: a, after: added},
+		"one virtual host":             {workers: "web a.example", before: a, after: added},
 		"the site has localhost":       {workers: "web localhost,a.example b.example", before: a, after: added},
 		"the site has default-host":    {workers: "web default-host,a.example b.example", before: a, after: added},
 		"a redirect":                   {workers: tomcat, before: a, after: added, rulesAfter: rules(on(www, redirect))},
@@ -122,24 +120,6 @@ func TestHostsMustNotReachTheDefaultVirtualHost(t *testing.T) {
 		"a name of a known wildcard":   {workers: tomcat, before: "web a.example,*.a.example /", after: added},
 		"a site without virtual hosts": {workers: tomcat, before: a, after: a + "; web b.example /"},
 	})
-}
-
-func TestAgentAndStaticWorkerHaveNoDefaultVirtualHost(t *testing.T) {
-	for name, cfg := range map[string]fsm.NodeConfig{"agent": {KeepsBalancer: true}, "static": {Fixed: true}} {
-		cfg.Balancer = "web"
-		cfg.Type = "http"
-		cfg.Host = "127.0.0.1"
-		cfg.Port = 8000
-		origin := fsm.FromWorker
-		if cfg.Fixed {
-			origin = fsm.FromOperator
-		}
-		s := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpConfig, Origin: origin, Route: "w1", Config: &cfg})
-		s = statetest.MustApply(t, s, fsm.Command{Op: fsm.OpEnable, Origin: origin, Route: "w1", Aliases: []string{"a.example"}, Contexts: []fsm.Path{"/"}})
-		if got := Mismatches(proxy.TableOf(withSites(t, s, "web a.example,www.a.example /", nil))); len(got) > 0 {
-			t.Errorf("%s: got %+v", name, got)
-		}
-	}
 }
 
 func TestNewHostsMustNotEscapeAccessRules(t *testing.T) {
@@ -246,20 +226,14 @@ func TestConditionOnTheBalancerIsNotSuggestedBesideARewrite(t *testing.T) {
 	}
 }
 
-func TestWorkerWhoseVirtualHostsMatchNoSiteIsFound(t *testing.T) {
+func TestUnrelatedVirtualHostChangesNoHazard(t *testing.T) {
 	for workers, want := range map[string]int{
-		"shop localhost aa.example":               1,
-		"shop a.example; shop tools.example aa":   1,
-		"shop localhost":                          0,
-		"shop aa.example":                         0,
-		"shop localhost b.example":                0,
-		"shop localhost *.example":                0,
-		"shop localhost,a.example tools.example":  0,
-		"without-sites localhost unknown.example": 0,
+		"shop localhost tools.example":                           0,
+		"shop localhost,a.example tools.example; shop b.example": 2, // each receives the other's requests
 	} {
 		s := withSites(t, withServers(t, statetest.Newest(t), workers), "shop a.example /; shop b.example /", nil)
-		if got := UnmatchedWorkers(s); len(got) != want {
-			t.Errorf("%s: got %d workers, want %d", workers, len(got), want)
+		if got := Mismatches(proxy.TableOf(s)); len(got) != want {
+			t.Errorf("%s: got %+v, want %d mismatches", workers, got, want)
 		}
 	}
 }

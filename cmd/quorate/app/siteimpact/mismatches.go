@@ -23,8 +23,6 @@ type Mismatch struct {
 	Alias string
 	// Registered is a host of the site that the worker has as an alias. It is set only if Alias is not.
 	Registered string
-	// IsUncertain is set if the worker has registered one virtual host, which could also be its default one.
-	IsUncertain bool
 }
 
 // A mismatchKey is equal for a mismatch before and after a change. It has neither the position nor the first host
@@ -44,9 +42,6 @@ func (m Mismatch) key() mismatchKey {
 
 // Effect describes where the requests go.
 func (m Mismatch) Effect() string {
-	if m.IsUncertain {
-		return fmt.Sprintf("the requests for %s can reach the default virtual host of %s, which lacks that alias and has registered only the virtual host of %s", m.Host, m.Worker, m.Registered)
-	}
 	if m.Alias == "" {
 		return fmt.Sprintf("the requests for %s reach the default virtual host of %s, which has several virtual hosts and lacks that alias", m.Host, m.Worker)
 	}
@@ -81,23 +76,6 @@ func mismatchesAmong(t *route.Table, includes func(*fsm.Node) bool) (list []Mism
 	return list
 }
 
-// UnmatchedWorkers returns the workers that serve no site of their balancer, because they have several virtual
-// hosts, and none has a host of a site as an alias.
-func UnmatchedWorkers(s *fsm.State) (list []*fsm.Node) {
-	for _, n := range s.Nodes() {
-		registered := n.AsRegistered().VHosts
-		if n.Removed != 0 || len(n.VHosts) > 0 || len(registered) < 2 {
-			continue
-		}
-		aliases := indexAliases(registered)
-		isMatched := func(site *fsm.Site) bool { return aliases.exampleAmong(site.Hosts) != "" }
-		if !slices.ContainsFunc(s.SitesOf(n.Config.Balancer), isMatched) {
-			list = append(list, n)
-		}
-	}
-	return list
-}
-
 // A siteIndex holds the sites of one balancer. Sites with the same first host count as one, under that name.
 type siteIndex struct {
 	byName  map[string][]*fsm.Site
@@ -126,16 +104,13 @@ func (x siteIndex) sitesOf(v *fsm.VHost) []*fsm.Site {
 	return slices.DeleteFunc(slices.Clone(x.byName[v.Aliases[0]]), hasOtherHosts)
 }
 
-// findUnknownHosts returns the hosts for which a worker has none of its virtual hosts. One alias is enough
+// findUnknownHosts returns the hosts for which a worker has none of its several virtual hosts. One alias is enough
 // to assign a virtual host to a site, but the worker itself selects one by the Host header.
-// Tomcat and WildFly do not register a default virtual host whose contexts are all excluded.
 func findUnknownHosts(t *route.Table, sites siteIndex, workers []*fsm.Node) (list []Mismatch) {
 	isChecked := map[string]bool{}
 	for _, n := range workers {
 		registered := n.AsRegistered().VHosts
-		isSole := len(registered) == 1
-		registersAllVHosts := n.Config.Fixed || n.Config.KeepsBalancer // a static worker, or the agent
-		if isSole && registersAllVHosts {
+		if len(registered) < 2 || n.ServesSitesAlike() {
 			continue
 		}
 		aliases := indexAliases(registered)
@@ -143,10 +118,6 @@ func findUnknownHosts(t *route.Table, sites siteIndex, workers []*fsm.Node) (lis
 			v := &n.VHosts[i]
 			if slices.ContainsFunc(v.Aliases, aliases.selectsDefault) {
 				continue // the site's virtual host is the default one
-			}
-			example := aliases.exampleAmong(v.Aliases)
-			if isSole && example == "" {
-				continue // the worker has no virtual host for the site
 			}
 			for _, host := range v.Aliases {
 				if isChecked[host] || aliases.find(host) != nil {
@@ -156,7 +127,7 @@ func findUnknownHosts(t *route.Table, sites siteIndex, workers []*fsm.Node) (lis
 				candidates := sites.sitesOf(v)
 				at := slices.IndexFunc(candidates, func(site *fsm.Site) bool { return t.ForwardsHost(site, host) })
 				if at >= 0 {
-					list = append(list, Mismatch{Site: candidates[at], Host: host, Worker: n.Route, Registered: example, IsUncertain: isSole})
+					list = append(list, Mismatch{Site: candidates[at], Host: host, Worker: n.Route, Registered: aliases.exampleAmong(v.Aliases)})
 				}
 			}
 		}
@@ -264,7 +235,7 @@ func findMixedWorkers(s *fsm.State, sites siteIndex, workers []*fsm.Node) (list 
 			if len(c) == 0 {
 				continue
 			}
-			if len(registered) == 1 {
+			if len(registered) == 1 || n.ServesSitesAlike() {
 				ownClaims[n] = c
 			}
 			names := slices.Sorted(maps.Keys(c))

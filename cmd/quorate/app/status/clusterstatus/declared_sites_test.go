@@ -42,7 +42,7 @@ func TestProblemsOfADeclaredSite(t *testing.T) {
 		want string
 	}{
 		"served":                      {billingWorker.withBillingSite(), ""},
-		"adopted with an alias":       {scenario{}.worker("b1", "billing", "localhost,a.example", "/billing").withBillingSite(), ""},
+		"adopted with an alias":       {scenario{}.worker("b1", "billing", "a.example", "/billing").withBillingSite(), ""},
 		"selected by a rule":          {billingAndImpostor.withBillingSite(forTesters), ""},
 		"an impostor is down":         {billingAndImpostor.withBillingSite().down("x1"), ""},
 		"in maintenance":              {billingWorker.withBillingSite(needsTwo).then(maintenance), ""},

@@ -123,8 +123,7 @@ func newlyRefusedHosts(before, after *route.Table) (losses []loss) {
 	return losses
 }
 
-// mismatchProblems reports the hosts of declared sites whose requests reach another application, and the
-// workers whose aliases match no site.
+// mismatchProblems reports the hosts of declared sites whose requests reach another application.
 func mismatchProblems(a *analysis) (list []admin.Problem) {
 	isListed := map[string]bool{}
 	for _, m := range siteimpact.Mismatches(a.Table) {
@@ -134,12 +133,6 @@ func mismatchProblems(a *analysis) (list []admin.Problem) {
 		isListed[m.Host] = true
 		list = append(list, admin.Problem{Code: problem.AliasesDiffer, Host: m.Host, Alias: m.Host,
 			Summary: "the requests for " + m.Host + " reach another application", Detail: m.Effect()})
-	}
-	unmatched := siteimpact.UnmatchedWorkers(a.State)
-	for _, n := range unmatched[:min(len(unmatched), maxHostProblems)] {
-		summary := string(n.Route) + " serves no site"
-		list = append(list, admin.Problem{Code: problem.AliasesDiffer, Worker: string(n.Route), Summary: summary,
-			Detail: summary + ", because it has several virtual hosts, and none has a host of a site of the balancer " + n.Config.Balancer + " as an alias"})
 	}
 	return list
 }
