@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"io"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/quorate/quorate/proxy/wire"
 	"github.com/quorate/quorate/test/panictest"
-	"github.com/quorate/quorate/test/testenv"
 )
 
 type panickingEnd struct{ End }
@@ -155,17 +153,3 @@ func TestTCPConnectionDoesNotGoAway(t *testing.T) {
 }
 
 func (*fakeEnd) Interrupt() {}
-
-// newWorkerConn returns a connection that nothing reads.
-func newWorkerConn(t *testing.T) *wire.Conn {
-	tcp, err := net.Dial("tcp", testenv.Listen(t).Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { tcp.Close() })
-	c, err := wire.New(tcp.(*net.TCPConn))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
