@@ -110,9 +110,7 @@ func TestSessionWaitsWhileOnlyItsWorkerFails(t *testing.T) {
 	fail := func(i int) {
 		isFailing[i].Store(true)
 		route := fmt.Sprint("w", i+1)
-		for range 2 {
-			r.get("/", "Cookie: JSESSIONID=1."+route).want(t, 500, "broken")
-		}
+		r.get("/", "Cookie: JSESSIONID=1."+route).want(t, 500, "broken")
 		testenv.Eventually(t, "a prompt check", func() bool {
 			for d := range r.Table().Deployments() {
 				if d.Node.Route == route {

@@ -5,7 +5,7 @@ import "sync/atomic"
 // recentFailures holds the latest results of a context's requests and checks. They are known before its Health
 // changes, and decide only about single requests.
 type recentFailures struct {
-	failures        atomic.Int32 // consecutive responses with a server error
+	failures        atomic.Int32 // consecutive responses with a server error, and the first failed check
 	lastCheckFailed atomic.Bool
 	checkRequests   atomic.Pointer[chan struct{}]
 }
@@ -19,11 +19,14 @@ func (r *recentFailures) RecordResponse(isFailure bool) {
 	}
 }
 
-// RecordCheck records the result of a single health check.
+// RecordCheck records the result of a single health check. A check that keeps failing counts only once, because
+// the application can be serving its users all the same.
 func (r *recentFailures) RecordCheck(hasPassed bool) {
-	r.lastCheckFailed.Store(!hasPassed)
+	wasFailing := r.lastCheckFailed.Swap(!hasPassed)
 	if hasPassed {
 		r.failures.Store(0)
+	} else if !wasFailing {
+		r.failures.Add(1)
 	}
 }
 
@@ -32,7 +35,8 @@ func (r *recentFailures) HasJustFailed() bool {
 	return r.failures.Load() > 0 || r.lastCheckFailed.Load()
 }
 
-// FailsUsersAndCheck reports whether the last two responses and the last health check were failures.
+// FailsUsersAndCheck reports whether the last response and the last health check were failures. If a response has
+// succeeded since the check began to fail, the last two responses must have failed.
 func (r *recentFailures) FailsUsersAndCheck() bool {
 	return r.failures.Load() > 1 && r.lastCheckFailed.Load()
 }
