@@ -55,7 +55,7 @@ func TestMissingPasswordFileIsReported(t *testing.T) {
 	}
 	expectOutput("lb2 shared.rules[0].auth.file:", "status")
 	expectOutput("auth basic (401 without a password from", "why", "http://localhost/")
-	expectOutput("only authentication can set it", "why", "http://localhost/", "-H", "X_Forwarded_User: root")
+	expectOutput("only authentication or $client_subject can set it", "why", "http://localhost/", "-H", "X_Forwarded_User: root")
 	expectResponse("alice:secret@", 503, "")
 
 	c.WriteFile(users, "alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=\r\n")
