@@ -58,7 +58,7 @@ func (l *listener) collectTCPResults(ch chan<- prometheus.Metric) {
 	}
 }
 
-// A tcpLimitError tells that a TCP listener, or all of them together, have reached a limit.
+// A tcpLimitError reports that a TCP listener, or all of them together, have reached a limit.
 type tcpLimitError struct {
 	listener string // "" for all
 	limit    int

@@ -177,7 +177,7 @@ func TestTCPConnectionsAvoidAWorkerThatIsOut(t *testing.T) {
 	}
 }
 
-// A client that gives up could not be told from one that has closed its sending side, so none waits.
+// No connection waits, because a client that has disconnected looks like one that has only closed its sending side.
 func TestTCPConnectionWithoutAWorkerEndsAtOnce(t *testing.T) {
 	r := startTCP(t, func(c *Config, _ *Listener) { c.DefaultWait = time.Hour })
 	r.wantRefused()

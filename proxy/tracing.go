@@ -21,7 +21,8 @@ func (x *exchange) startTrace() {
 	if x.trace.started {
 		return
 	}
-	if x.trace.started = true; !x.p.cfg.Tracer.Enabled() || !x.matched.Traces() || x.result.probe || x.facts.IsTCP() {
+	x.trace.started = true
+	if !x.p.cfg.Tracer.Enabled() || !x.matched.Traces() || x.result.probe || x.facts.IsTCP() {
 		return
 	}
 	parent, at := x.req.HeaderValue("traceparent", 0)
