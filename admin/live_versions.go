@@ -165,7 +165,7 @@ func (s *Server) setLiveVersion(c *call, q *LiveVersionRequest) (LiveVersionResu
 		return result, err
 	}
 	for _, stored := range st.LiveVersionsAt(v.Path) {
-		if stored.Alias == v.Alias && stored.Balancer == v.Balancer && stored.Unnamed == v.Unnamed {
+		if stored.Alias == v.Alias && stored.Balancer == v.Balancer && stored.Unnamed == v.Unnamed && stored.ByListedNames == v.ByListedNames {
 			result.LiveVersion = describeLiveVersion(st, stored, st.Nodes())
 		}
 	}
@@ -188,6 +188,7 @@ func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error
 		r.Alias = stored.Alias
 		r.Balancer = stored.Balancer
 		r.Unnamed = stored.Unnamed
+		r.ByListedNames = stored.ByListedNames
 	} else if _, err := rollout.selectApplication(st, r); err != nil {
 		return nil, err
 	}
@@ -195,6 +196,7 @@ func (q *LiveVersionRequest) liveVersion(st *fsm.State) (*fsm.LiveVersion, error
 	v.Alias = r.Alias
 	v.Balancer = r.Balancer
 	v.Unnamed = r.Unnamed
+	v.ByListedNames = r.ByListedNames
 	return v, nil
 }
 

@@ -170,10 +170,6 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 	for _, d := range deployments {
 		hosts = append(hosts, d.MainHost())
 	}
-	if st.RoutesExplicitly() && len(hosts) > 0 && hosts[0] == "" {
-		// A rollout takes the stock alias "example.com" of JBoss AS 7 for a site name, so Unnamed would omit such workers.
-		hosts = append(hosts, appid.MainOf(deployments[0].Aliases...))
-	}
 	tried := map[string]bool{}
 	for _, host := range hosts {
 		if tried[host] {
@@ -181,7 +177,9 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 		}
 		tried[host] = true
 		limited := *r
-		limited.Alias, limited.Unnamed = host, host == ""
+		limited.Alias = host
+		limited.Unnamed = host == ""
+		limited.ByListedNames = limited.Unnamed && st.RoutesExplicitly()
 		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
 		if !slices.ContainsFunc(deployments, isLeftOut) {
 			*r = limited
@@ -191,26 +189,18 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 }
 
 // checkListedSites returns an error if r is for the application without a site name, but would include a site.
-// A stored rollout takes a name such as "shop2" beside "localhost" for that of a machine, and no restriction
-// covers both JBoss AS 7 and other stock servers.
+// Until the upgrade is finalized, a stored rollout takes a name such as "shop2" beside "localhost" for that of a machine.
 func checkListedSites(st *fsm.State, r *fsm.Rollout, selected []appid.Deployment) error {
-	isOfSite := func(d appid.Deployment) bool { return d.Site != "" }
-	isExplicit := st.RoutesExplicitly() && !ignoresHosts(st, r) && !slices.ContainsFunc(selected, isOfSite)
-	if !r.Unnamed && !isExplicit {
+	if !r.Unnamed {
 		return nil
 	}
 	for _, n := range st.Nodes() {
 		for _, d := range appid.SitesOf(st, n, r.Path) {
-			isListed := st.DeclaresHost(d.Site) || (isExplicit && isOfSite(d))
 			isSameSite := func(own appid.Deployment) bool { return own.Site == d.Site }
-			if !isListed || !r.Covers(n.Config.Balancer, d.Aliases) || slices.ContainsFunc(selected, isSameSite) {
-				continue
+			if st.DeclaresHost(d.Site) && r.Covers(n.Config.Balancer, d.Aliases) && !slices.ContainsFunc(selected, isSameSite) {
+				return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; "+
+					"give that site's workers their own balancer, or an alias such as %s.example", n.Route, d.Site, d.Site).In("context")
 			}
-			remedy := "give that site's workers their own balancer"
-			if r.Unnamed {
-				remedy += ", or an alias such as " + d.Site + ".example"
-			}
-			return endpoint.Errorf(endpoint.Refused, "the rollout would include %s, which serves the site %s; %s", n.Route, d.Site, remedy).In("context")
 		}
 	}
 	return nil

@@ -55,8 +55,8 @@ func TestRolloutRequestIdentifiesOneApplication(t *testing.T) {
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("%+v: the invalid field is %q: %v", c, field, err)
 		} else if err == nil {
-			wantEqual(t, c.context, *got, fsm.Rollout{Path: c.wantPath, Alias: c.wantAlias, Unnamed: c.wantAlias == "", Balancer: c.wantBalancer,
-				Domain: "green", Manual: true, Plan: fsm.DefaultRolloutPlan()})
+			wantEqual(t, c.context, *got, fsm.Rollout{Path: c.wantPath, Alias: c.wantAlias, Unnamed: c.wantAlias == "", ByListedNames: c.wantAlias == "",
+				Balancer: c.wantBalancer, Domain: "green", Manual: true, Plan: fsm.DefaultRolloutPlan()})
 		}
 	}
 }
@@ -225,10 +225,10 @@ func TestRolloutWithoutASiteNameMustNotIncludeAListedSite(t *testing.T) {
 	}{
 		"a listed name":              {9, "localhost", "wiki", "localhost shop2", endpoint.Refused},
 		"a machine name":             {9, "localhost", "wiki", "localhost node2", ""},
-		"any name from schema 10 on": {10, "localhost", "wiki", "localhost node2", endpoint.Refused},
-		"its own balancer":           {10, "localhost", "other", "localhost shop2", ""},
-		"a full name":                {10, "localhost", "wiki", "localhost shop2 shop2.example", ""},
-		"the site's rollout":         {10, "shop2", "wiki", "localhost shop2", ""},
+		"left out from schema 10 on": {10, "localhost", "wiki", "localhost shop2", ""},
+		"its own balancer":           {9, "localhost", "other", "localhost shop2", ""},
+		"a full name":                {9, "localhost", "wiki", "localhost shop2 shop2.example", ""},
+		"the site's rollout":         {9, "shop2", "wiki", "localhost shop2", ""},
 	} {
 		f := newClusterAt(t, c.schema)
 		f.editSettings(t, func(s *fsm.Settings) {
@@ -249,7 +249,8 @@ func TestRolloutCoversExactlyTheWorkersOfItsApplication(t *testing.T) {
 		"JBoss AS 7":                  {"auto", "", jboss + " " + jboss, "w0 w1"},
 		"JBoss AS 7 beside a site":    {"auto", "localhost", jboss + " localhost,a.example", "w0"},
 		"all stock servers":           {"auto", "", jboss + " localhost default-host", "w0 w1 w2"},
-		"all stock servers, and site": {"auto", "localhost", jboss + " localhost localhost,a.example", "refused"},
+		"all stock servers, and site": {"auto", "localhost", jboss + " localhost localhost,a.example", "w0 w1"},
+		"a numbered site":             {"auto", "localhost", "localhost localhost,shop2", "w0"},
 		"a site and machine names":    {"auto", "a.example", "localhost,a.example,n1 localhost,a.example,n2 localhost,n3", "w0 w1"},
 		"only machine names":          {"false", "", "localhost,node7 localhost,node8", "w0 w1"},
 	} {

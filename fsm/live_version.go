@@ -16,10 +16,11 @@ const liveVersionsSchema = 10
 // An application has several records if its rollouts have named it by different hosts. Each of them then applies.
 type LiveVersion struct {
 	// The application, as in Rollout.
-	Path     Path
-	Alias    string
-	Balancer string
-	Unnamed  bool
+	Path          Path
+	Alias         string
+	Balancer      string
+	Unnamed       bool
+	ByListedNames bool
 
 	Target     WorkerSet // the workers of the last successful rollout; empty for all workers
 	RolledBack WorkerSet // the exceptions: the targets of the rollouts that have been rolled back since
@@ -82,10 +83,12 @@ func (w WorkerSet) String() string {
 	return strings.Join(names, ", ")
 }
 
-func (v *LiveVersion) scope() scope { return scope{v.Path, v.Alias, v.Balancer, v.Unnamed} }
+func (v *LiveVersion) scope() scope {
+	return scope{v.Path, v.Alias, v.Balancer, v.Unnamed, v.ByListedNames}
+}
 
 func newLiveVersion(app scope) *LiveVersion {
-	return &LiveVersion{Path: app.path, Alias: app.alias, Balancer: app.balancer, Unnamed: app.unnamed}
+	return &LiveVersion{Path: app.path, Alias: app.alias, Balancer: app.balancer, Unnamed: app.unnamed, ByListedNames: app.byListedNames}
 }
 
 // Covers reports whether v applies to a virtual host with the given aliases in the given balancer.
@@ -176,7 +179,10 @@ func (s *State) LiveVersionsAt(p Path) []*LiveVersion {
 // findLiveVersion returns the index of the record with a scope, or its insertion point, and whether it exists.
 func (s *State) findLiveVersion(app scope) (int, bool) {
 	rank := func(a scope) int {
-		if a.unnamed {
+		switch {
+		case a.byListedNames:
+			return 2
+		case a.unnamed:
 			return 1
 		}
 		return 0
@@ -234,6 +240,7 @@ var liveVersionFields = slices.Concat(fieldTable[LiveVersion]{
 	newField("alias", func(v *LiveVersion) *string { return &v.Alias }, hostCodec, "", validator("Alias field has bad value", isRolloutName)),
 	newField("balancer", func(v *LiveVersion) *string { return &v.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
 	newField("unnamed", func(v *LiveVersion) *bool { return &v.Unnamed }, boolCodec, false, nil),
+	newField("by_listed_names", func(v *LiveVersion) *bool { return &v.ByListedNames }, boolCodec, false, nil),
 	newField("outdated", func(v *LiveVersion) *[]JVMRoute { return &v.Outdated }, routesCodec, nil, validator("JVMRoute field has bad value", isRouteSet)),
 	newField("since", func(v *LiveVersion) *int64 { return &v.Since }, millisCodec, 0, nil),
 },

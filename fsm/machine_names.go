@@ -7,7 +7,8 @@ import (
 
 // Many servers list their machine's name beside that of their site, and only the spelling tells the two
 // apart. From schema version 10 on, this guess decides neither which workers serve a name nor whether the
-// name is remembered. It only chooses the names of applications, and the members of a Rollout that is Unnamed.
+// name is remembered. It only chooses the names of applications, and the members of an Unnamed rollout from
+// an earlier version.
 //
 // Apply depends on the results, so they must not change.
 

@@ -127,6 +127,7 @@ func TestEachFeatureWaitsForExactlyItsSchemaVersion(t *testing.T) {
 		{6, Command{Op: OpRememberHosts}},
 		{6, Command{Op: OpForgetHosts}},
 		{10, configWith(func(c *NodeConfig) { c.Type = TypeTCP })},
+		{10, Command{Op: OpRollout, Rollout: &Rollout{Unnamed: true, ByListedNames: true}}},
 		{10, Command{Op: OpDrain, marks: commandMarks{idle: 1}}},
 		{10, Command{Op: OpHold, marks: commandMarks{isByTeam: true}}},
 	} {

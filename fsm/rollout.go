@@ -13,7 +13,11 @@ type Rollout struct {
 	Path     Path
 	Alias    string // only virtual hosts with this alias take part; "" means all
 	Balancer string
-	Unnamed  bool // only virtual hosts without site names, by guessSiteNames, take part; requires schema version 6
+	Unnamed  bool // only virtual hosts without site names take part; requires schema version 6
+
+	// ByListedNames makes every listed name a site name for Unnamed, as it is in routing. Without it, a name that
+	// looks like a machine's is none. It requires schema version 10.
+	ByListedNames bool
 
 	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. The old version is
 	// the LiveVersion without these workers. Before schema version 10, NewWorkers and OldWorkers also record
@@ -263,6 +267,9 @@ var rolloutFields = slices.Concat(fieldTable[Rollout]{
 		sinceSchema(overruleSchema, fieldTable[Rollout]{
 			newField("skip_judgement", func(r *Rollout) *bool { return &r.SkipsJudgement }, boolCodec, false, nil),
 			newField("old_domains", func(r *Rollout) *[]string { return &r.oldDomains }, nameSetCodec(domainCodec.rename), nil, nil),
+			sinceSchema(explicitSchema, fieldTable[Rollout]{
+				newField("by_listed_names", func(r *Rollout) *bool { return &r.ByListedNames }, boolCodec, false, nil),
+			}),
 		}),
 	}),
 })

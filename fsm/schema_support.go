@@ -33,6 +33,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the team of a hold is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.IsTCP() && version < tcpSchema:
 		return "TCP workers are new: " + upgradeAdvice
+	case c.Rollout != nil && c.Rollout.ByListedNames && version < explicitSchema:
+		return "a rollout that leaves out every listed name is new: " + upgradeAdvice
 	case version < 9:
 		return c.unsupportedFieldBefore9(version)
 	case op.isTooNewFor(version):

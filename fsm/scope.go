@@ -7,9 +7,12 @@ type scope struct {
 	path            Path
 	alias, balancer string
 	unnamed         bool
+	byListedNames   bool
 }
 
-func (r *Rollout) scope() scope { return scope{r.Path, r.Alias, r.Balancer, r.Unnamed} }
+func (r *Rollout) scope() scope {
+	return scope{r.Path, r.Alias, r.Balancer, r.Unnamed, r.ByListedNames}
+}
 
 func (r *Roll) scope() scope { return scope{path: r.Path, alias: r.Alias, balancer: r.Balancer} }
 
@@ -23,11 +26,19 @@ func (a scope) mayHaveName(p Path, alias string) bool {
 
 // covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
 func (a scope) covers(balancer string, aliases []string) bool {
-	if a.unnamed && len(guessSiteNames(aliases, "", "", nil)) > 0 {
+	if a.unnamed && a.namesSite(aliases) {
 		return false
 	}
 	isAlias := func(alias string) bool { return alias == "*" || sameAlias(alias, a.alias) }
 	return balancer == a.balancer && (a.alias == "" || slices.ContainsFunc(aliases, isAlias))
+}
+
+// namesSite reports whether the aliases keep a virtual host out of a scope that is unnamed.
+func (a scope) namesSite(aliases []string) bool {
+	if a.byListedNames {
+		return ListsNames(aliases)
+	}
+	return len(guessSiteNames(aliases, "", "", nil)) > 0
 }
 
 func (a scope) coversAllHosts() bool { return a.alias == "" && !a.unnamed }

@@ -101,7 +101,9 @@ func (c *siteChange) moveRollouts() (orphan string) {
 			return "the " + c.before.describeRollout(r) + "; first complete it or roll it back, and run `quorate rollout finish`"
 		}
 		moved := *r
-		moved.Alias, moved.Unnamed = heirs[0].alias, heirs[0].unnamed
+		moved.Alias = heirs[0].alias
+		moved.Unnamed = heirs[0].unnamed
+		moved.ByListedNames = heirs[0].byListedNames
 		c.next.putRollout(&moved)
 	}
 	return ""
@@ -127,7 +129,9 @@ func (c *siteChange) moveLiveVersions() (orphan string) {
 		c.next.dropLiveVersion(v)
 		for _, app := range heirs {
 			heir := *v
-			heir.Alias, heir.Unnamed = app.alias, app.unnamed
+			heir.Alias = app.alias
+			heir.Unnamed = app.unnamed
+			heir.ByListedNames = app.byListedNames
 			moved = append(moved, &heir)
 		}
 	}

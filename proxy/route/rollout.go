@@ -55,7 +55,10 @@ func (e *selection) rolloutAt(path string) *trial {
 
 // coversSet is like Covers, but allocates nothing.
 func (r *rollout) coversSet(b *Balancer, aliases *aliasSet) bool {
-	if r.Unnamed {
+	switch {
+	case r.ByListedNames:
+		return !aliases.listsNames && b.Name == r.Balancer
+	case r.Unnamed:
 		return !aliases.namesSite && b.Name == r.Balancer
 	}
 	return r.Covers(b.Name, aliases.raw)

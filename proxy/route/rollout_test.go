@@ -182,6 +182,25 @@ func TestUnnamedRolloutLeavesASiteInTheSameDomainAlone(t *testing.T) {
 	}
 }
 
+func TestUnnamedRolloutWithholdsANumberedNameOnlyIfItGuesses(t *testing.T) {
+	for _, byListedNames := range []bool{false, true} {
+		w := newFixture()
+		w.start(t, 1, "localhost", 100, "/")
+		w.start(t, 2, "localhost", 100, "/")
+		w.start(t, 3, "localhost,shop2", 100, "/")
+		r := fsm.Rollout{Path: "/", Unnamed: true, ByListedNames: byListedNames, Balancer: "mycluster",
+			NewWorkers: []fsm.JVMRoute{"w2", "w3"}, Plan: fsm.DefaultRolloutPlan()}
+		if res := w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))[0]; res.Code != fsm.OK {
+			t.Fatal(res.Mess)
+		}
+		path, _ := ParsePath("/", PathOptions{})
+		d := Decide(w.table, new(NewFacts("shop2", path, nil)))
+		if isServed := d.Node != nil && d.Node.Route == "w3"; isServed != byListedNames {
+			t.Errorf("by listed names %t: served %t: %s", byListedNames, isServed, d.Why)
+		}
+	}
+}
+
 func TestVersionCookieCannotReachAnUntestedVersion(t *testing.T) {
 	w := startRollout(t, 1)
 	r := w.table.trials.byPath["/shop"][0].rollout

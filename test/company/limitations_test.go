@@ -51,6 +51,23 @@ func TestRolloutWithoutAHostNameLeavesOutANumberedSite(t *testing.T) {
 	c.wantWorkers("shop2", "shop-green")
 }
 
+func TestNumberedNameThatRegistersLaterTakesNoPartInARollout(t *testing.T) {
+	for _, stage := range [][]string{nil, {"rollout promote localhost/ --balancer mycluster", "rollout finish localhost/ --balancer mycluster"}} {
+		c := startWithSites(t)
+		c.startWorker("mycluster-blue", "localhost")
+		c.startWorker("mycluster-green", "localhost")
+		c.wantOutput("rollout start localhost/ --to green --steps 100 --manual --no-wait", "")
+		want := "mycluster-blue"
+		for _, command := range stage {
+			c.wantOutput(command, "")
+			want = "mycluster-green"
+		}
+		c.startWorker("mycluster-red", "localhost", "shop2")
+		c.wantWorkers("shop2", "mycluster-red")
+		c.wantWorkers("localhost", want)
+	}
+}
+
 func TestMaintenanceOfAWildcardSiteLeavesOutAnExactOne(t *testing.T) {
 	c := startWithSites(t, "blog=*.blog.example", "vip=vip.blog.example")
 	c.startWorker("blog-blue", "*.blog.example")
