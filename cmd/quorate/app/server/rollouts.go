@@ -17,6 +17,7 @@ func (s *Server) newRolloutController() *rollout.Controller {
 	return &rollout.Controller{
 		State:   func() *fsm.State { return s.replica.State().State },
 		Observe: s.observeRollouts,
+		DataDir: s.cfg.Replica.DataDir,
 		Log:     s.log,
 		Propose: func(ctx context.Context, c fsm.Command) error {
 			return s.replica.WhileLeader(ctx, func(ctx context.Context) error {

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -25,10 +26,12 @@ type Controller struct {
 	Observe func() Observation
 	// Propose proposes a command if this replica is the leader, and otherwise does nothing.
 	Propose func(context.Context, fsm.Command) error
+	DataDir string // where Run keeps what the next start needs
 	Log     *slog.Logger
 
 	mu     sync.Mutex
 	trials map[trialID]*trial
+	stored map[trialID][]errorrate.Loss // the losses from before the start
 }
 
 // An Observation is what the replicas know apart from the replicated state.
@@ -62,6 +65,7 @@ type trial struct {
 
 // Run evaluates the deployments every second until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
+	file := c.loadLosses()
 	for range syncutil.Every(ctx, time.Second) {
 		for _, command := range c.evaluate(time.Now()) {
 			command.Origin = fsm.FromSystem
@@ -69,8 +73,31 @@ func (c *Controller) Run(ctx context.Context) error {
 				c.Log.Warn("failed to change a rollout", "context", string(command.Rollout.Path), "error", err)
 			}
 		}
+		file.save(c.currentLosses())
 	}
 	return nil
+}
+
+// loadLosses reads the losses that the replica knew before its start, and returns their file.
+func (c *Controller) loadLosses() *lossFile {
+	file := &lossFile{path: filepath.Join(c.DataDir, "deployments.json"), log: c.Log}
+	stored := file.load()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stored = stored
+	return file
+}
+
+// currentLosses lists the deployments that have lost a worker.
+func (c *Controller) currentLosses() (list []storedLosses) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, t := range c.trials {
+		if losses := t.losses.losses; len(losses) > 0 {
+			list = append(list, storedLosses{id.path, id.id, id.isRoll, slices.Clone(losses)})
+		}
+	}
+	return list
 }
 
 // Progress returns the progress of r. Once its analysis has ended, the figures are those of its record.
@@ -138,7 +165,7 @@ func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 		t := earlier[id]
 		if t == nil {
 			t = new(trial)
-			t.losses.began = now
+			t.losses = lossLog{began: now, losses: slices.Clone(c.stored[id])}
 		}
 		c.trials[id] = t
 		t.collect(id, step, o.Outcomes, now)

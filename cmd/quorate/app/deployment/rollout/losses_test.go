@@ -1,6 +1,9 @@
 package rollout
 
 import (
+	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +79,48 @@ func TestRestartedReplicaLearnsEarlierLossesFromAPeer(t *testing.T) {
 	crash()
 	if r := s.rollout(); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "3 times") {
 		t.Errorf("%s: %s", r, r.Reason)
+	}
+}
+
+func TestSoleReplicaRemembersLossesAcrossARestart(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.DataDir = t.TempDir()
+	file := s.loadLosses()
+	s.run(time.Minute)
+	file.save(s.currentLosses())
+	if files, _ := os.ReadDir(s.DataDir); len(files) > 0 {
+		t.Errorf("without a loss, the data directory has %v", files)
+	}
+	for range 3 {
+		if r := s.rollout(); r.State != fsm.RolloutRunning {
+			t.Fatalf("before the third crash: %s: %s", r, r.Reason)
+		}
+		s.failed = []fsm.JVMRoute{"green"}
+		s.run(time.Second)
+		s.failed = nil
+		file.save(s.currentLosses())
+		s.trials = nil
+		file = s.loadLosses()
+		s.run(30 * time.Second)
+	}
+	if r := s.rollout(); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "3 times") {
+		t.Errorf("%s: %s", r, r.Reason)
+	}
+}
+
+func TestDamagedLossFileIsReportedAndReplaced(t *testing.T) {
+	var output strings.Builder
+	file := &lossFile{path: filepath.Join(t.TempDir(), "losses"), log: slog.New(slog.NewTextHandler(&output, nil))}
+	if err := os.WriteFile(file.path, []byte("[{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if losses := file.load(); len(losses) > 0 {
+		t.Errorf("got %v", losses)
+	}
+	file.save(nil)
+	file.load()
+	if count := strings.Count(output.String(), "cannot read"); count != 1 {
+		t.Errorf("got %d warnings, want one: %s", count, &output)
 	}
 }
 

@@ -247,6 +247,7 @@ func TestRunProposesEverySecondAndLogsFailuresUntilItEnds(t *testing.T) {
 			cancel()
 			return ctx.Err()
 		}
+		s.DataDir = t.TempDir()
 		err := s.Controller.Run(ctx)
 		if took := time.Since(began); err != nil || took != 2*time.Second {
 			t.Errorf("got %v after %s", err, took)
