@@ -78,6 +78,27 @@ func TestRequestPassesTheAccessRulesOfTheBalancerThatServesIt(t *testing.T) {
 	}
 }
 
+func TestLoginOfADestinationBringsItsRedirectToHTTPS(t *testing.T) {
+	login := fsm.Rule{When: ofBalancer("api"), Auth: fsm.Auth{Type: "basic", File: "/etc/users"}, RedirectToHTTPS: new(true)}
+	plain := fsm.Rule{PathPrefix: "/plain", RedirectToHTTPS: new(false)}
+	for url, isRedirected := range map[string]bool{
+		"api.example/api/":  true,
+		"api.example/":      true, // no application has the path
+		"api.example/plain": false,
+		"other.example/":    false,
+	} {
+		w := newFixture()
+		w.change(t, func(s *fsm.Settings) {
+			s.Sites = []fsm.Site{{Hosts: []string{"api.example"}, Path: "/", Balancer: "api"}}
+			s.Rules = []fsm.Rule{plain, login}
+		})
+		w.startIn(t, "api", "api", "localhost", "/api")
+		if d := Decide(w.table, w.outsideRequest(t, url, new(Matched))); (d.Status == 308) != isRedirected {
+			t.Errorf("%s: got %s", url, d.describeOutcome())
+		}
+	}
+}
+
 func allowlistOf(balancer string) fsm.Rule {
 	return fsm.Rule{When: ofBalancer(balancer), AllowClients: []string{"10.0.0.0/8"}}
 }

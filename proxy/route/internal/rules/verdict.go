@@ -19,7 +19,7 @@ type Verdict struct {
 
 // Judge returns the verdict of the rules for a client. If it is a redirect, Rule.Redirect completes it.
 func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict {
-	https := m.ruleForKey[keyRedirectToHTTPS]
+	https := m.httpsRule()
 	switch action := m.ruleForKey[keyAction]; {
 	case m.respondsLocally() && action.Action == "reject":
 		return action.rejection()
@@ -47,6 +47,20 @@ func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict
 		return m.badRewrite.verdict(reason.BadRewrite, http.StatusBadRequest)
 	}
 	return Verdict{}
+}
+
+// httpsRule returns the rule that decides about a redirect to HTTPS, or nil. A login that applies as a guard brings its
+// own redirect, so that no client is asked for a password over plain HTTP.
+func (m *Matched) httpsRule() *Rule {
+	if r := m.ruleForKey[keyRedirectToHTTPS]; r != nil {
+		return r
+	}
+	for _, g := range m.guards {
+		if g.keys&(1<<keyAuth) != 0 && g.rule.RedirectToHTTPS != nil && *g.rule.RedirectToHTTPS {
+			return g.rule
+		}
+	}
+	return nil
 }
 
 func (r *Rule) verdict(why reason.Reason, status int) Verdict {
