@@ -287,9 +287,6 @@ func (s *BypassSearch) otherURLs(c *bypassTrial, denied *deniedRequest) iter.Seq
 // otherHosts returns an unlisted name, and names from the workers' aliases, the balancer's sites and the rules.
 func (s *BypassSearch) otherHosts(c *bypassTrial, denied *deniedRequest) []string {
 	hosts := []string{""}
-	if denied.group == nil {
-		return hosts
-	}
 	add := func(names []string) {
 		limit := len(hosts) + maxBypassHosts
 		for _, name := range names {
@@ -304,6 +301,12 @@ func (s *BypassSearch) otherHosts(c *bypassTrial, denied *deniedRequest) []strin
 				return
 			}
 		}
+	}
+	if denied.group == nil {
+		if denied.site != nil {
+			add(denied.site.vhost.names)
+		}
+		return hosts
 	}
 	var aliases, wildcards, ofSites []string
 	for _, g := range denied.workers {

@@ -2,6 +2,7 @@ package route
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -22,6 +23,43 @@ func TestBypassIsAConcreteHostThatNoRuleBlocks(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", aliases, got, want)
+		}
+	}
+}
+
+func TestRuleForOneHostOfASiteMustCoverTheOthers(t *testing.T) {
+	office := []string{"10.0.0.0/8"}
+	for name, c := range map[string]struct {
+		site, restricted string
+		other            []fsm.Rule
+		want             string
+	}{
+		"a second host":     {site: "a.example b.example", restricted: "A.example", want: "b.example"},
+		"beside a wildcard": {site: "a.example *.a.example", restricted: "*.a.example", want: "a.example"},
+		"all hosts":         {site: "a.example b.example", restricted: "a.example b.example"},
+		"one tenant":        {site: "a.example *.a.example", restricted: "vip.a.example"},
+		"an exemption":      {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, AllowClients: []string{"all"}}}},
+		"a redirected host": {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, Action: "redirect", To: "https://a.example/"}}},
+		"a host of no site": {site: "a.example b.example", restricted: "c.example"},
+	} {
+		for _, hasWorker := range []bool{false, true} {
+			w := newFixture()
+			w.change(t, func(s *fsm.Settings) {
+				s.Sites = []fsm.Site{{Hosts: strings.Fields(c.site), Path: "/", Balancer: "shop"}}
+				s.Rules = append([]fsm.Rule{{Hosts: strings.Fields(c.restricted), AllowClients: office}}, c.other...)
+			})
+			if hasWorker {
+				w.startIn(t, "w1", "shop", "localhost", "/shop")
+			}
+			got := ""
+			for _, bypass := range NewBypassSearch(w.table).All() {
+				if !bypass.IsStated {
+					got += bypass.Host
+				}
+			}
+			if got != c.want {
+				t.Errorf("%s, with a worker %t: got %q, want %q", name, hasWorker, got, c.want)
+			}
 		}
 	}
 }

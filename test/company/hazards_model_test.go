@@ -91,6 +91,7 @@ const (
 	reachesDefaultHost = "a host reaches the default virtual host"
 	reachesOtherSite   = "a worker receives the requests of another site"
 	escapesRule        = "a new host escapes an access rule"
+	coversPartOfSite   = "an access rule covers only some hosts of a site"
 )
 
 // A harm is a request that reaches an application that it must not reach.
@@ -140,6 +141,13 @@ func (e estate) isAdminOpen(host string) bool {
 	return !slices.Contains(e.restricted, host) && !slices.Contains(e.redirected, host)
 }
 
+// isOpenBeside reports whether a site has one of the given hosts, and another under which adminPath is open.
+func (e estate) isOpenBeside(hosts []string) bool {
+	return slices.ContainsFunc(e.sites, func(site fsm.Site) bool {
+		return overlap(site.Hosts, hosts) && slices.ContainsFunc(site.Hosts, e.isAdminOpen)
+	})
+}
+
 // harmsOfChange returns the harms that next has, and e has not.
 func (e estate) harmsOfChange(next estate) (list []harm) {
 	known := e.misdeliveries()
@@ -147,6 +155,10 @@ func (e estate) harmsOfChange(next estate) (list []harm) {
 		if !known[h] {
 			list = append(list, h)
 		}
+	}
+	denied := slices.DeleteFunc(slices.Clone(next.restricted), func(host string) bool { return slices.Contains(next.redirected, host) })
+	if next.isOpenBeside(denied) && !e.isOpenBeside(e.restricted) {
+		list = append(list, harm{kind: coversPartOfSite})
 	}
 	for _, site := range next.sites {
 		old := e.siteOf(teamOf(site.Hosts[0]))

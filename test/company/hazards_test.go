@@ -69,7 +69,7 @@ func TestSitesKeepTheirPromise(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%8d %s", counts[name], name)
 	}
-	situations := []string{reachesDefaultHost, reachesOtherSite, escapesRule,
+	situations := []string{reachesDefaultHost, reachesOtherSite, escapesRule, coversPartOfSite,
 		checkedHarmlessChange, checkedOldHarm, checkedLateHarm, checkedStray, checkedFailure, checkedSmallSite}
 	for _, name := range situations {
 		if *sequences >= defaultSequences && uint64(counts[name]) < *sequences/25 {

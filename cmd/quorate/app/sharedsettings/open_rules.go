@@ -124,7 +124,7 @@ func describeBypass(x route.RuleBypass) string {
 	if x.Host != x.DeniedHost {
 		reachable += " through " + cmp.Or(x.Host, "any host name that no rule lists")
 	}
-	if x.IsAssumed && x.Host != x.DeniedHost {
+	if x.IsAssumed && x.Host != x.DeniedHost && x.Host == "" {
 		reachable += ", once a worker without host names has it"
 	} else if x.IsAssumed {
 		reachable += ", once a worker has it"
