@@ -277,6 +277,7 @@ func testDisconnects(t *testing.T, n int) {
 			testenv.Eventually(t, "the queue is empty", func() bool { return r.Stats().InFlight == 1 })
 			after[round] = heap()
 		}
+		busy.SetDeadline(time.Now().Add(patience)) // its response could not come before
 		w.release <- true
 		busy.read("GET").want(t, 200, "w1")
 		r.get("/").want(t, 200, "w1")

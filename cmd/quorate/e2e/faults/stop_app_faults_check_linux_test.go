@@ -19,7 +19,7 @@ import (
 func TestCheckStopReachesTheOthers(t *testing.T) {
 	network := localcluster.NewNetwork()
 	t.Cleanup(network.Close)
-	c := e2ekit.NewCluster(t, localcluster.Config{Network: network})
+	c := e2ekit.NewCluster(t, localcluster.Config{Network: network, Set: []string{"shared.wait_worker=0s"}}) // so that 503 comes at once
 	c.StartAll()
 	port := e2ekit.StartStubWorkers(t, 1)[0]
 	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("w1", port))
