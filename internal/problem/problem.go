@@ -305,7 +305,7 @@ var kinds = []Kind{
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
 	{AuthFailing, Warning, noEffect,
 		"A replica cannot use the password file, CA file or header file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
-		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
+		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. A changed file needs no reload, but a change of that setting does.", "", "authentication.md"},
 	{DNSFailing, Warning, noEffect,
 		"A replica cannot resolve the host name of a worker, a replica or a service. It keeps using the last addresses, but would not notice a new one. Those of a name that no longer exists expire.",
 		"Check the name servers of that host, and the records of the names. Do not restart the replica meanwhile, because it would forget the addresses.", "", "health-checks.md#host-names"},

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/app/localconfig"
 	"github.com/quorate/quorate/cmd/quorate/app/sharedsettings"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/endpoint"
 	"github.com/quorate/quorate/internal/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -63,7 +64,9 @@ runs at admin.address or QUORATE_ADDR, the shared settings are compared with it.
 			if err != nil {
 				would.Doubts = describeOpenRules(conf)
 			}
-			if err != nil && !errors.Is(err, errNoReplica) {
+			if code := endpoint.CodeOf(err); code == endpoint.Refused || code == endpoint.InvalidRequest {
+				g.printWarning("the cluster would refuse this file: " + err.Error())
+			} else if err != nil && !errors.Is(err, errNoReplica) {
 				g.printWarning("not compared with the cluster: " + err.Error() + "; to compare, run `quorate config apply --dry-run` with a token that has the role view or admin")
 			}
 			for _, what := range would.Doubts {

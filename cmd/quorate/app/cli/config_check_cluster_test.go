@@ -32,6 +32,22 @@ func TestConfigCheckReportsAFailedComparison(t *testing.T) {
 	}
 }
 
+func TestConfigCheckReportsARefusalAsSuch(t *testing.T) {
+	t.Parallel()
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			http.Error(w, `{"code": "refused", "error": "refused", "detail": "the settings conflict"}`, http.StatusConflict)
+		}
+	}))
+	defer refusing.Close()
+	check := strings.Replace(applyCommandFor(t, "no_context_status: 410"), "config apply", "config check --set admin.address="+refusing.Listener.Addr().String(), 1)
+	var stdout, stderr strings.Builder
+	run(strings.Fields(check), strings.NewReader(""), &stdout, &stderr)
+	if got := stderr.String(); !strings.Contains(got, "the cluster would refuse this file") || strings.Contains(got, "token") {
+		t.Errorf("got %q", got)
+	}
+}
+
 // A slowReplica responds to a dry run after ten seconds.
 type slowReplica struct{}
 

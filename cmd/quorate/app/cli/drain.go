@@ -359,7 +359,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 			fmt.Fprintf(d.g.stderr, "%s is not drained yet.%s\n", d, clients)
 			nextReport = 4 * time.Since(began)
 		}
-		p.Say("waiting for %s: %s, timeout in %s", d, d.describeProgress(*now, err), textfmt.Duration(left))
+		p.Say("waiting for %s: %s; giving up in %s", d, d.describeProgress(*now, err), textfmt.Duration(left))
 		d.hasWaited = true
 		if syncutil.Sleep(ctx, min(time.Second, left)) != nil {
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.commandForAll("release")))
