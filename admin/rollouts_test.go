@@ -209,3 +209,19 @@ func TestRefusedRolloutActionPointsToTheStatus(t *testing.T) {
 func TestRefusalWithoutARolloutAdvisesTheLiveVersion(t *testing.T) {
 	wantContains(t, rolloutHint(newFakeCluster(t).state()), "quorate rollout set-live")
 }
+
+func TestLiveVersionWithoutAHostNameLeavesOutANumberedSite(t *testing.T) {
+	f := newClusterAt(t, fsm.SchemaVersion)
+	f.addWorker(t, "wiki1", "wiki", "localhost", "/wiki")
+	q := LiveVersionRequest{Context: "/wiki", ToWorkers: []string{"wiki1"}}
+	for _, situation := range []string{"with a worker", "without workers"} {
+		v, err := q.liveVersion(f.state())
+		if err != nil {
+			t.Fatalf("%s: %v", situation, err)
+		}
+		wantEqual(t, situation+", a stock server", v.Covers("wiki", []string{"localhost"}), true)
+		wantEqual(t, situation+", a numbered site", v.Covers("wiki", []string{"localhost", "shop2"}), false)
+		f.mustApply(t, fsm.SetLiveVersion(v))
+		f.mustApply(t, fsm.Command{Op: fsm.OpRemove, Route: "wiki1", Whole: true})
+	}
+}

@@ -178,3 +178,18 @@ func TestMergedSitesKeepTheStricterHold(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordsThatMoveToASiteNoLongerSelectByListedNames(t *testing.T) {
+	start := startIn("prod")
+	start.Rollout.Unnamed = true
+	start.Rollout.ByListedNames = true
+	s := actIn(t, mustAccept(t, stages(t, SchemaVersion), start), "prod", RolloutRollBack)
+	s = withProdSites(t, s, "a.example")
+	want := scope{path: "/shop", alias: "a.example", balancer: "prod"}
+	if got := s.Rollout("/shop").scope(); got != want {
+		t.Errorf("the rollout has %+v, want %+v", got, want)
+	}
+	if got := s.LiveVersions()[0].scope(); got != want {
+		t.Errorf("the live version has %+v, want %+v", got, want)
+	}
+}

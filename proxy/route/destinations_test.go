@@ -99,6 +99,22 @@ func TestLoginOfADestinationBringsItsRedirectToHTTPS(t *testing.T) {
 	}
 }
 
+func TestAllowlistOfADestinationBringsNoRedirectToHTTPS(t *testing.T) {
+	allowlist := allowlistOf("api")
+	allowlist.RedirectToHTTPS = new(true)
+	w := newFixture()
+	w.change(t, func(s *fsm.Settings) {
+		s.Sites = []fsm.Site{{Hosts: []string{"api.example"}, Path: "/", Balancer: "api"}}
+		s.Rules = []fsm.Rule{allowlist}
+	})
+	w.startIn(t, "api", "api", "localhost", "/api")
+	for url, want := range map[string]int{"api.example/api/": 308, "api.example/": 403} {
+		if d := Decide(w.table, w.outsideRequest(t, url, new(Matched))); d.Status != want {
+			t.Errorf("%s: got %s, want %d", url, d.describeOutcome(), want)
+		}
+	}
+}
+
 func allowlistOf(balancer string) fsm.Rule {
 	return fsm.Rule{When: ofBalancer(balancer), AllowClients: []string{"10.0.0.0/8"}}
 }

@@ -64,6 +64,28 @@ func TestRuleForOneHostOfASiteMustCoverTheOthers(t *testing.T) {
 	}
 }
 
+func TestRuleGuardsTheSameResourceBeforeASiteHasWorkers(t *testing.T) {
+	allowlist := fsm.Rule{Hosts: []string{"a.example"}, AllowClients: []string{"10.0.0.0/8"}}
+	redirect := fsm.Rule{Hosts: []string{"b.example"}, Action: "redirect", To: "https://a.example/"}
+	searchIn := func(balancer string, rules ...fsm.Rule) *BypassSearch {
+		w := newFixture()
+		w.change(t, func(s *fsm.Settings) {
+			s.Sites = []fsm.Site{{Hosts: []string{"a.example", "b.example"}, Path: "/", Balancer: balancer}}
+			s.Rules = rules
+		})
+		return NewBypassSearch(w.table)
+	}
+	found := searchIn("shop", allowlist).All()
+	if len(found) != 1 || !found[0].IsAssumed {
+		t.Fatalf("got %+v, want one assumed bypass", found)
+	}
+	for balancer, want := range map[string]bool{"shop": false, "other": true} {
+		if got := searchIn(balancer, allowlist, redirect).GuardsOtherResource(0, found[0]); got != want {
+			t.Errorf("the site had the balancer %s: got %t, want %t", balancer, got, want)
+		}
+	}
+}
+
 func TestBypassIsSoughtOnAPortThatTheRulesList(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "a.example", 100, "/shop")

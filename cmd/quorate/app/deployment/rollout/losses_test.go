@@ -1,11 +1,13 @@
 package rollout
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -106,6 +108,32 @@ func TestSoleReplicaRemembersLossesAcrossARestart(t *testing.T) {
 	if r := s.rollout(); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "3 times") {
 		t.Errorf("%s: %s", r, r.Reason)
 	}
+}
+
+func TestRunKeepsLossesForTheNextRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t, 1)
+		s.DataDir = t.TempDir()
+		s.Propose = func(_ context.Context, c fsm.Command) error {
+			s.apply(c)
+			return nil
+		}
+		runBriefly := func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+			defer cancel()
+			if err := s.Controller.Run(ctx); err != nil {
+				t.Fatal(err)
+			}
+		}
+		runBriefly()
+		s.failed = []fsm.JVMRoute{"green"}
+		runBriefly()
+		s.failed, s.trials = nil, nil
+		runBriefly()
+		if got := s.currentLosses(); len(got) != 1 || len(got[0].Losses) != 1 || got[0].Losses[0].Worker != "green" {
+			t.Errorf("got %+v, want one loss of green", got)
+		}
+	})
 }
 
 func TestDamagedLossFileIsReportedAndReplaced(t *testing.T) {
