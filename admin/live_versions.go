@@ -165,7 +165,7 @@ func (s *Server) setLiveVersion(c *call, q *LiveVersionRequest) (LiveVersionResu
 		return result, err
 	}
 	for _, stored := range st.LiveVersionsAt(v.Path) {
-		if stored.Alias == v.Alias && stored.Balancer == v.Balancer && stored.Unnamed == v.Unnamed && stored.ByListedNames == v.ByListedNames {
+		if stored.Alias == v.Alias && stored.Balancer == v.Balancer && stored.Unnamed == v.Unnamed {
 			result.LiveVersion = describeLiveVersion(st, stored, st.Nodes())
 		}
 	}

@@ -177,12 +177,10 @@ func (s *State) LiveVersionsAt(p Path) []*LiveVersion {
 }
 
 // findLiveVersion returns the index of the record with a scope, or its insertion point, and whether it exists.
+// ByListedNames is not part of the key, so that a later rollout continues the record from an earlier schema version.
 func (s *State) findLiveVersion(app scope) (int, bool) {
 	rank := func(a scope) int {
-		switch {
-		case a.byListedNames:
-			return 2
-		case a.unnamed:
+		if a.unnamed {
 			return 1
 		}
 		return 0
@@ -197,7 +195,9 @@ func (s *State) findLiveVersion(app scope) (int, bool) {
 // copyLiveVersion returns a copy of the record with a scope, or a new one. Its lists must not be modified.
 func (s *State) copyLiveVersion(app scope) *LiveVersion {
 	if at, exists := s.findLiveVersion(app); exists {
-		return new(*s.liveVersions[at])
+		v := *s.liveVersions[at]
+		v.ByListedNames = app.byListedNames
+		return &v
 	}
 	return newLiveVersion(app)
 }

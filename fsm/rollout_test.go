@@ -237,3 +237,33 @@ func TestRolledBackVersionDoesNotBecomeTheOldOne(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestLaterRolloutContinuesTheConvertedRecordOfAnUnnamedApplication(t *testing.T) {
+	start := func(domain string, byListedNames bool) Command {
+		c := startCommand(domain)
+		c.Rollout.Unnamed = true
+		c.Rollout.ByListedNames = byListedNames
+		c.Rollout.ReusesWorkers = true
+		return c
+	}
+	wantOnlyLive := func(what string, s *State, live JVMRoute) {
+		t.Helper()
+		if list := s.LiveVersions(); len(list) != 1 || !list[0].ByListedNames {
+			t.Errorf("%s: the records are %v", what, list)
+		}
+		for _, n := range s.Nodes() {
+			if isLive := n.Context("", "/shop").NotLive == HoldNone; isLive != (n.Route == live) {
+				t.Errorf("%s: %s is live: %t", what, n.Route, isLive)
+			}
+		}
+	}
+	old := mustAccept(t, deployment(t, AutomaticSchema, "blue1", "green1"), start("green", false))
+	old = act(t, old, RolloutPromote, RolloutPromote, RolloutFinish)
+	started := mustAccept(t, mustAccept(t, old, Command{Op: OpSchema, Version: SchemaVersion}), start("blue", true))
+	wantOnlyLive("rolled back", act(t, started, RolloutPromote, RolloutRollBack, RolloutFinish), "green1")
+
+	newer := act(t, started, RolloutPromote, RolloutPromote, RolloutFinish)
+	fresh := deployment(t, SchemaVersion, "blue1", "green1")
+	fresh, _ = mustApply(t, fresh, Entry{Schema: fresh.Schema(), Time: newer.Time() + 1000, Commands: []Command{{Op: OpTick}}})
+	wantOnlyLive("both backups restored", restoreFrom(t, restoreFrom(t, fresh, old), newer), "blue1")
+}
