@@ -78,23 +78,39 @@ func TestRequestPassesTheAccessRulesOfTheBalancerThatServesIt(t *testing.T) {
 	}
 }
 
-func TestLoginOfADestinationBringsItsRedirectToHTTPS(t *testing.T) {
-	login := fsm.Rule{When: ofBalancer("api"), Auth: fsm.Auth{Type: "basic", File: "/etc/users"}, RedirectToHTTPS: new(true)}
-	plain := fsm.Rule{PathPrefix: "/plain", RedirectToHTTPS: new(false)}
-	for url, isRedirected := range map[string]bool{
-		"api.example/api/":  true,
-		"api.example/":      true, // no application has the path
-		"api.example/plain": false,
-		"other.example/":    false,
+func TestLoginOfAGuardBringsItsRedirectToHTTPS(t *testing.T) {
+	password := fsm.Auth{Type: "basic", File: "/etc/users"}
+	login := fsm.Rule{When: ofBalancer("api"), Auth: password}
+	redirect := fsm.Rule{When: ofBalancer("api"), RedirectToHTTPS: new(true)}
+	both := fsm.Rule{When: ofBalancer("api"), Auth: password, RedirectToHTTPS: new(true)}
+	plain := fsm.Rule{RedirectToHTTPS: new(false)}
+	rewrite := fsm.Rule{Path: "/go", RewritePath: "/api/admin"}
+	admin := func(auth fsm.Auth) fsm.Rule {
+		return fsm.Rule{PathPrefix: "/api/admin", Auth: auth, RedirectToHTTPS: new(true)}
+	}
+	for name, c := range map[string]struct {
+		schema       uint16
+		rules        []fsm.Rule
+		url          string
+		isRedirected bool
+	}{
+		"a path without an application": {10, []fsm.Rule{both}, "api.example/", true},
+		"two rules":                     {10, []fsm.Rule{redirect, login}, "api.example/", true},
+		"a later exception":             {10, []fsm.Rule{both, plain}, "api.example/", true},
+		"an earlier exception":          {10, []fsm.Rule{plain, both}, "api.example/", false},
+		"another host":                  {10, []fsm.Rule{both}, "other.example/", false},
+		"a rewritten path":              {10, []fsm.Rule{rewrite, admin(password)}, "api.example/go", true},
+		"no login":                      {10, []fsm.Rule{rewrite, admin(fsm.Auth{Type: "none"})}, "api.example/go", false},
+		"before the finalization":       {9, []fsm.Rule{rewrite, admin(password)}, "api.example/go", false},
 	} {
-		w := newFixture()
+		w := newFixtureAt(c.schema)
 		w.change(t, func(s *fsm.Settings) {
 			s.Sites = []fsm.Site{{Hosts: []string{"api.example"}, Path: "/", Balancer: "api"}}
-			s.Rules = []fsm.Rule{plain, login}
+			s.Rules = c.rules
 		})
 		w.startIn(t, "api", "api", "localhost", "/api")
-		if d := Decide(w.table, w.outsideRequest(t, url, new(Matched))); (d.Status == 308) != isRedirected {
-			t.Errorf("%s: got %s", url, d.describeOutcome())
+		if d := Decide(w.table, w.outsideRequest(t, c.url, new(Matched))); (d.Status == 308) != c.isRedirected {
+			t.Errorf("%s: got %s", name, d.describeOutcome())
 		}
 	}
 }

@@ -49,18 +49,15 @@ func (m *Matched) Judge(client netip.Addr, isHTTPS, hasCertificate bool) Verdict
 	return Verdict{}
 }
 
-// httpsRule returns the rule that decides about a redirect to HTTPS, or nil. A login that applies as a guard brings its
-// own redirect, so that no client is asked for a password over plain HTTP.
+// httpsRule returns the rule that decides about a redirect to HTTPS, or nil. A login that applies as a guard brings the
+// redirect of the requests that it is meant for, so that no client is asked for a password over plain HTTP.
 func (m *Matched) httpsRule() *Rule {
-	if r := m.ruleForKey[keyRedirectToHTTPS]; r != nil {
-		return r
-	}
 	for _, g := range m.guards {
-		if g.keys&(1<<keyAuth) != 0 && g.rule.RedirectToHTTPS != nil && *g.rule.RedirectToHTTPS {
-			return g.rule
+		if g.toHTTPS != nil {
+			return g.toHTTPS
 		}
 	}
-	return nil
+	return m.ruleForKey[keyRedirectToHTTPS]
 }
 
 func (r *Rule) verdict(why reason.Reason, status int) Verdict {
