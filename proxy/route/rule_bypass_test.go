@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,13 +35,16 @@ func TestRuleForOneHostOfASiteMustCoverTheOthers(t *testing.T) {
 		other            []fsm.Rule
 		want             string
 	}{
-		"a second host":     {site: "a.example b.example", restricted: "A.example", want: "b.example"},
-		"beside a wildcard": {site: "a.example *.a.example", restricted: "*.a.example", want: "a.example"},
-		"all hosts":         {site: "a.example b.example", restricted: "a.example b.example"},
-		"one tenant":        {site: "a.example *.a.example", restricted: "vip.a.example"},
-		"an exemption":      {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, AllowClients: []string{"all"}}}},
-		"a redirected host": {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, Action: "redirect", To: "https://a.example/"}}},
-		"a host of no site": {site: "a.example b.example", restricted: "c.example"},
+		"a second host":          {site: "a.example b.example", restricted: "A.example", want: "b.example"},
+		"beside a wildcard":      {site: "a.example *.a.example", restricted: "*.a.example", want: "a.example"},
+		"a wildcard in the rule": {site: "a.example www.a.example", restricted: "*.a.example", want: "a.example"},
+		"a pattern in the rule":  {site: "a.example www.a.example", restricted: "www.*", want: "a.example"},
+		"an open wildcard":       {site: "a.example *.a.example", restricted: "a.example", want: "*.a.example"},
+		"all hosts":              {site: "a.example b.example", restricted: "a.example b.example"},
+		"one tenant":             {site: "a.example *.a.example", restricted: "vip.a.example"},
+		"an exemption":           {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, AllowClients: []string{"all"}}}},
+		"a redirected host":      {site: "a.example b.example", restricted: "a.example", other: []fsm.Rule{{Hosts: []string{"b.example"}, Action: "redirect", To: "https://a.example/"}}},
+		"a host of no site":      {site: "a.example b.example", restricted: "c.example"},
 	} {
 		for _, hasWorker := range []bool{false, true} {
 			w := newFixture()
@@ -54,7 +58,7 @@ func TestRuleForOneHostOfASiteMustCoverTheOthers(t *testing.T) {
 			got := ""
 			for _, bypass := range NewBypassSearch(w.table).All() {
 				if !bypass.IsStated {
-					got += bypass.Host
+					got += cmp.Or(bypass.Wildcard, bypass.Host)
 				}
 			}
 			if got != c.want {

@@ -122,9 +122,9 @@ func describeBypass(x route.RuleBypass) string {
 		reachable += " as " + textfmt.Plain(x.DirectPath)
 	}
 	if x.Host != x.DeniedHost {
-		reachable += " through " + cmp.Or(x.Host, "any host name that no rule lists")
+		reachable += " through " + cmp.Or(x.Wildcard, x.Host, "any host name that no rule lists")
 	}
-	if x.IsAssumed && x.Host != x.DeniedHost && x.Host == "" {
+	if x.IsAssumed && x.DeniedHost != "" && x.Host == "" {
 		reachable += ", once a worker without host names has it"
 	} else if x.IsAssumed {
 		reachable += ", once a worker has it"
@@ -151,7 +151,7 @@ var exemptingValues = map[string]string{"action": "route", "allow_clients": "[al
 func exemptionFor(x route.RuleBypass) string {
 	var keys []string
 	if x.Host != x.DeniedHost {
-		keys = append(keys, fmt.Sprintf("hosts: [%q]", cmp.Or(x.Host, "*")))
+		keys = append(keys, fmt.Sprintf("hosts: [%q]", cmp.Or(x.Wildcard, x.Host, "*")))
 	}
 	if x.Prefix != "" {
 		keys = append(keys, fmt.Sprintf("path_prefix: %q", x.Prefix))
