@@ -60,7 +60,7 @@ func runScenario(t *testing.T, s scenario, all *results) {
 	synctest.Test(t, func(t *testing.T) {
 		name := fnv.New64()
 		name.Write([]byte(s.String()))
-		for _, o := range newWorld(s, *seed^name.Sum64()).runReleases(t.Context()) {
+		for _, o := range newWorld(s, *seed^name.Sum64(), t.TempDir()).runReleases(t.Context()) {
 			all.add(s, o)
 			if fault := o.check(s); fault != "" {
 				t.Errorf("release %d: %s\nresult: %v\n%s", o.number, fault, o.err, strings.Join(o.log, "\n"))

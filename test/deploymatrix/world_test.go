@@ -47,11 +47,11 @@ type world struct {
 	visitors   int
 }
 
-func newWorld(s scenario, seed uint64) *world {
+func newWorld(s scenario, seed uint64, dataDir string) *world {
 	log := slog.New(slog.DiscardHandler)
 	w := &world{scenario: s, Rand: rand.New(rand.NewPCG(seed, 66)), table: route.Compile(fsm.New(), route.Options{}),
 		limits: overload.NewApplications(log), workers: map[string]*worker{}, current: new(outcome)}
-	w.controller = rollout.Controller{State: w.state, Observe: w.observe, DataDir: t.TempDir(), Log: log, Propose: func(_ context.Context, c fsm.Command) error {
+	w.controller = rollout.Controller{State: w.state, Observe: w.observe, DataDir: dataDir, Log: log, Propose: func(_ context.Context, c fsm.Command) error {
 		c.Origin = fsm.FromSystem
 		w.mu.Lock()
 		defer w.mu.Unlock()

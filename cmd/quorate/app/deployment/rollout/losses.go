@@ -53,8 +53,9 @@ func (l *lossLog) inherit(other []errorrate.Loss) {
 	isInherited := func(x errorrate.Loss) bool { return x.At.Before(l.began.Add(-sameLoss)) }
 	own := slices.DeleteFunc(slices.Clone(l.losses), isInherited)
 	earlier := slices.DeleteFunc(slices.Clone(other), func(x errorrate.Loss) bool { return !isInherited(x) })
-	if len(earlier)+len(own) > len(l.losses) {
-		l.losses = append(earlier, own...)
+	isSame := func(a, b errorrate.Loss) bool { return a.At.Sub(b.At).Abs() <= sameLoss }
+	if all := slices.CompactFunc(append(earlier, own...), isSame); len(all) > len(l.losses) {
+		l.losses = all
 	}
 }
 

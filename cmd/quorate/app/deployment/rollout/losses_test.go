@@ -152,6 +152,15 @@ func TestDamagedLossFileIsReportedAndReplaced(t *testing.T) {
 	}
 }
 
+func TestStoredLossAndAPeersCopyCountOnce(t *testing.T) {
+	at := time.Unix(1000, 0)
+	log := lossLog{began: at.Add(2500 * time.Millisecond), losses: []errorrate.Loss{{Worker: "a", At: at}}}
+	log.inherit([]errorrate.Loss{{Worker: "a", At: at.Add(-800 * time.Millisecond)}})
+	if len(log.losses) != 1 {
+		t.Errorf("got %v", log.losses)
+	}
+}
+
 func TestOnlyLossesBeforeTheFirstObservationAreInherited(t *testing.T) {
 	now := time.Unix(1000, 0)
 	log := lossLog{began: now}
