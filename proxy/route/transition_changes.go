@@ -82,8 +82,8 @@ func (t *Table) PendingChange(f *Request) (change Change, isPending bool) {
 	switch Decide(t, &unrouted).Why {
 	case NoContext, NoWorker, Unavailable, Forced, OnHold:
 		return Change{Host: f.host, Path: firstSegment(f.Path.Match),
-			Effect: "these requests would have been routed differently, and their application is now out of service",
-			Remedy: "Run the command again when it is back."}, true
+			Effect: "these requests would have been routed differently, and no worker serves them now",
+			Remedy: "If their application is out of service, run the command again when it is back. If it has lost these URLs on purpose, add --force."}, true
 	}
 	return Change{}, false
 }
