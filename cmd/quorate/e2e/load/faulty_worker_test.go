@@ -33,7 +33,9 @@ var helloHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request)
 func testFaultyWorker(t *testing.T, p workerProtocol, kind workerFault, slow, window time.Duration, r latencyComparison) {
 	var pair [2]*e2ekit.Cluster
 	for i := range pair {
-		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: p.settings("upstream.response_timeout=" + (2 * slow).String())})
+		// By default, new sessions would avoid the slow worker, so that it could delay nobody.
+		settings := p.settings("upstream.response_timeout="+(2*slow).String(), "shared.applications[0].balancing=round_robin")
+		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: settings})
 		pair[i].StartAll()
 		for _, name := range []string{"w1", "w2", "w3"} {
 			startOrigin(pair[i], name, helloHandler, "/shop")
