@@ -22,8 +22,9 @@ func TestSoakConsolePicture(t *testing.T) {
 	if screenshotDir == "" {
 		t.Skip("PICTURES is not set")
 	}
-	// Lengthen the Raft timeouts, so that a busy host does not cause a leader election.
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=5"}})
+	// Lengthen the Raft timeouts, so that a busy host does not cause a leader election. If requests
+	// waited for the lost worker, all 20 clients would, and the charts would have a gap.
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=5", "shared.wait_worker=0s"}})
 	c.StartAll()
 	c.StartWorker("app-1", "/shop", "/api", "/search")
 	c.StartWorker("app-2", "/shop", "/api", "/search")
