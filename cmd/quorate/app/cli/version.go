@@ -18,8 +18,9 @@ var (
 	revision = ""
 )
 
-// development is the version of the work in progress. .ci/version reads it from this line.
-const development = "0.9.0-dev"
+// sourceVersion is the version of a build without a tag. It ends with -dev, except in a release's commit.
+// .ci/version reads it from this line.
+const sourceVersion = "0.9.0"
 
 // versionFromBuildInfo returns the module version, and the commit if the binary was built in a Git
 // checkout. `go install …@v1.2.3` records v1.2.3, and a checkout without tags a version that starts with v0.0.0.
@@ -32,7 +33,7 @@ func versionFromBuildInfo(info *debug.BuildInfo) (version, revision string) {
 	if v := info.Main.Version; v != "" && v != "(devel)" && !strings.HasPrefix(v, "v0.0.0-") {
 		return v, revision
 	}
-	return strings.Join(textfmt.NonEmpty(development, revision), "+"), revision
+	return strings.Join(textfmt.NonEmpty(sourceVersion, revision), "+"), revision
 }
 
 func versionCommand(g *globals) *cobra.Command {

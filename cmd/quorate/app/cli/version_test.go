@@ -14,9 +14,9 @@ func TestVersionIsReadFromBuildInfo(t *testing.T) {
 		revision  string
 	}{
 		{how: "go install …@v1.2.3", main: "v1.2.3", version: "v1.2.3"},
-		{how: "go build in a clone", main: "v0.0.0-20261218173400-0c5daa0f8a4a", settings: commit, version: "0.9.0-dev+0c5daa0f", revision: "0c5daa0f"},
-		{how: "go build -buildvcs=false", main: "(devel)", version: "0.9.0-dev"},
-		{how: "a test binary", main: "", version: "0.9.0-dev"},
+		{how: "go build in a clone", main: "v0.0.0-20261218173400-0c5daa0f8a4a", settings: commit, version: sourceVersion + "+0c5daa0f", revision: "0c5daa0f"},
+		{how: "go build -buildvcs=false", main: "(devel)", version: sourceVersion},
+		{how: "a test binary", main: "", version: sourceVersion},
 	} {
 		version, revision := versionFromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: c.main}, Settings: c.settings})
 		if version != c.version || revision != c.revision {
