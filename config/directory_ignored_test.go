@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestIgnoredYAMLFilesAreRefused(t *testing.T) {
@@ -81,8 +83,8 @@ func TestSearchForIgnoredFilesFollowsSymbolicLinks(t *testing.T) {
 				writeTestFile(t, file, text, 0o600)
 			}
 			for path, target := range c.links {
-				if err := os.Symlink(filepath.FromSlash(target), path); err != nil {
-					t.Fatal(err)
+				if err := testenv.Symlink(filepath.FromSlash(target), path); err != nil {
+					t.Skip("cannot create symbolic links:", err)
 				}
 			}
 			_, err := LoadDirectory("settings")

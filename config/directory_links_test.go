@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // TestSearchForIgnoredFilesFollowsSymbolicLinks has the links that are accepted, such as those of Kubernetes.
@@ -29,8 +31,8 @@ func TestLinkToAForeignFileIsRefusedWithoutQuotingIt(t *testing.T) {
 			if filepath.Base(c.link) != operatorFile {
 				writeTestFile(t, "settings/shared.yaml", "shared: {sites: [{hosts: [shop.example], balancer: shop}]}", 0o600)
 			}
-			if err := os.Symlink(filepath.FromSlash(c.target), c.link); err != nil {
-				t.Fatal(err)
+			if err := testenv.Symlink(filepath.FromSlash(c.target), c.link); err != nil {
+				t.Skip("cannot create symbolic links:", err)
 			}
 			_, err := LoadDirectory("settings")
 			if got := fmt.Sprint(err); !strings.Contains(got, "copy the file there") || strings.Contains(got, "hush") {

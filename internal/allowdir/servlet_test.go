@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/quorate/quorate/test/testenv"
 )
 
 func TestSourcesOfAnUnpackedApplicationAreNotServed(t *testing.T) {
@@ -36,8 +38,8 @@ func TestSourcesOfAnUnpackedApplicationAreNotServed(t *testing.T) {
 		}
 	}
 	for link, target := range map[string]string{"conf": "WEB-INF", "login.txt": "login.jsp", "style.css": "site.css"} {
-		if err := os.Symlink(target, filepath.Join(root, link)); err != nil {
-			t.Fatal(err)
+		if err := testenv.Symlink(target, filepath.Join(root, link)); err != nil {
+			t.Skip("cannot create symbolic links:", err)
 		}
 	}
 	isServed["conf/web.xml"] = false

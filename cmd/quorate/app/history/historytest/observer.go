@@ -113,6 +113,7 @@ func Incident(t testing.TB) string {
 		o.See("21:07:31", 6, admin.Event{Op: observation.Available, Context: "/blog"})
 		o.Count("21:08:00", traffic("/blog", 20))
 		o.Stop("21:10:00", 6)
+		o.store.Close() // Windows keeps listing a deleted file while it is open
 	}
 	return dir
 }
