@@ -290,6 +290,7 @@ func TestWaitingSessionPrefersItsOwnWorker(t *testing.T) {
 }
 
 func TestUploadOfAClientThatHasLeftIsNeverForwarded(t *testing.T) {
+	testenv.SkipUnlessLinux(t, "waiting with an unread body")
 	t.Parallel()
 	r, w := startPatient(t), startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
