@@ -72,6 +72,7 @@ func runRelay(address unix.SockaddrInet4, workers []unix.SockaddrInet4) (err err
 		return err
 	}
 	err = errors.Join(
+		unix.SetsockoptInt(r.listener, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), // a free port can have connections in TIME_WAIT
 		unix.SetsockoptInt(r.listener, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1),
 		unix.SetsockoptInt(r.listener, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1),
 		unix.SetsockoptInt(r.listener, unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, 1),
