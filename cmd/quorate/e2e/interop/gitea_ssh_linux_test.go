@@ -13,10 +13,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/test/e2ekit"
+	"github.com/quorate/quorate/test/testenv"
 )
 
 // With the recipe, a user adds a key over HTTPS, and clones and pushes over SSH through each replica.
 func TestCheckGiteaRecipeClonesOverSSH(t *testing.T) {
+	testenv.SkipIfShort(t) // the short forms need only Debian, which has no Gitea
 	k := &productScenario{productCluster: startProductCluster(t, "", giteaRecipe)}
 	gitea := k.newGitea()
 	gitea.start()
