@@ -51,7 +51,7 @@ func newNginxSite(t *testing.T) *nginxSite {
 	s := &nginxSite{
 		t:        t,
 		dir:      t.TempDir(),
-		cert:     testcert.New("shop.example", "app.internal"),
+		cert:     testcert.New("shop.example", "app.internal", "intranet.example", "www.intranet.example"),
 		servers:  map[string]*httptest.Server{},
 		uploads:  make(chan struct{}, 16),
 		received: proxyFacts{},

@@ -22,6 +22,8 @@ const bothListeners = `traffic: {listeners: [":80", {address: ":443", tls: {cert
 
 const shopURL = "https://shop.example"
 
+const sitePasswordRecipe = "A password for one site"
+
 func refused(status string) proxyFacts { return proxyFacts{"status": status, "worker": ""} }
 
 // recipeProbes has the probes for each YAML block of some pages, by page and heading. They run in order.
@@ -62,6 +64,7 @@ var recipeProbes = map[string]map[string][]recipeProbe{
 			{requesting("GET https://shop.example/admin/health/..;/users"), refused("400")},
 			{requesting("GET https://app.internal/admin/"), refused("401")},
 		},
+		sitePasswordRecipe: nil, // TestCheckPasswordProtectsOneSite
 		"Forward authentication": {
 			{requesting("GET /%63art?a=1", "Cookie: login=alice", "X-Original-URL: /public"), proxyFacts{"worker": "app-1", "service URL": "http://shop.example/cart?a=1"}},
 			{requesting("GET /cart"), refused("401")},
@@ -146,16 +149,41 @@ func TestCheckRecipesAreSafeAsPrinted(t *testing.T) {
 				continue
 			}
 			runWithAndWithoutSite(t, heading, func(t *testing.T, site *nginxSite) {
-				quorate := site.startQuorate(bothListeners, recipes[heading])
-				for i, probe := range probes {
-					got := probe.do(quorate)
-					for name, value := range probe.want {
-						if got[name] != value {
-							t.Errorf("probe %d: %s is %.200q, want %q", i+1, name, got[name], value)
-						}
-					}
-				}
+				checkProbes(t, site.startQuorate(bothListeners, recipes[heading]), probes)
 			})
+		}
+	}
+}
+
+// The site's names need the password. Another site needs none, and a worker without a balancer is not published.
+func TestCheckPasswordProtectsOneSite(t *testing.T) {
+	const surroundings = `
+traffic: {allowed_directories: [/etc/quorate/auth]}
+shared:
+  workers:
+    - {name: app-1, url: "http://10.0.0.11:8080", balancer: intranet}
+    - {name: app-2, url: "http://10.0.0.12:8080", balancer: shop, hosts: [shop.example]}
+    - {name: app-3, url: "http://10.0.0.13:8080", hosts: [app.internal]}`
+	recipe := readRecipes(t, "authentication.md")[sitePasswordRecipe]
+	alice := basicLogin("alice:secret")
+	checkProbes(t, newNginxSite(t).startQuorate(bothListeners, surroundings, recipe), []recipeProbe{
+		{requesting("GET https://intranet.example/", alice), proxyFacts{"worker": "app-1", "worker X-Forwarded-User": "alice"}},
+		{requesting("GET https://intranet.example/"), refused("401")},
+		{requesting("GET https://www.intranet.example/"), refused("401")},
+		{requesting("GET http://intranet.example/"), refused("308")},
+		{requesting("GET " + shopURL + "/"), proxyFacts{"status": "200", "worker": "app-2"}},
+		{requesting("GET https://app.internal/"), refused("404")},
+	})
+}
+
+func checkProbes(t *testing.T, quorate *comparedProxy, probes []recipeProbe) {
+	t.Helper()
+	for i, probe := range probes {
+		got := probe.do(quorate)
+		for name, value := range probe.want {
+			if got[name] != value {
+				t.Errorf("probe %d: %s is %.200q, want %q", i+1, name, got[name], value)
+			}
 		}
 	}
 }
