@@ -3,6 +3,7 @@ package loadgen
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -156,13 +157,17 @@ func (c *Client) roundTrip(request *http.Request, r *Record) (*http.Response, er
 	} else {
 		conn.close()
 	}
+	if c.cfg.Failover && r.Reused && errors.Is(err, errNoNewStreams) {
+		r.Stage = NotSent
+		return c.roundTrip(request, r)
+	}
 	return response, err
 }
 
 func (c *Client) connect(ctx context.Context, target string) (*conn, error) {
 	idle := c.pool.take(target)
 	if idle != nil {
-		if !c.cfg.Failover || !idle.isClosedByServer() {
+		if !c.cfg.Failover || c.cfg.HTTP2 || !idle.isClosedByServer() {
 			return idle, nil
 		}
 		idle.close()

@@ -6,10 +6,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"os"
+	"sync/atomic"
 	"time"
 )
 
@@ -75,11 +78,8 @@ func (c *conn) close() {
 	c.stream.Close()
 }
 
-// isClosedByServer reports whether the server has closed an idle connection.
+// isClosedByServer reports whether the server has closed an idle HTTP/1.1 connection.
 func (c *conn) isClosedByServer() bool {
-	if c.http2 != nil {
-		return c.http2.Err() != nil
-	}
 	c.stream.SetReadDeadline(time.Now().Add(time.Millisecond))
 	defer c.stream.SetReadDeadline(time.Time{})
 	_, err := c.reader.Peek(1)
@@ -109,7 +109,7 @@ func (c *conn) exchange(request *http.Request, r *Record) (*http.Response, error
 
 func (c *conn) roundTrip(request *http.Request, r *Record) (*http.Response, error) {
 	if c.http2 != nil {
-		return c.http2.RoundTrip(request)
+		return c.roundTripHTTP2(request)
 	}
 	if err := request.Write(c.stream); err != nil {
 		return nil, err
@@ -119,4 +119,19 @@ func (c *conn) roundTrip(request *http.Request, r *Record) (*http.Response, erro
 	}
 	r.Stage = Truncated
 	return http.ReadResponse(c.reader, request)
+}
+
+// errNoNewStreams means that a request was not written, because its HTTP/2 connection had received
+// GOAWAY or was closed. A check before the request would miss a GOAWAY that arrives in between.
+var errNoNewStreams = errors.New("the connection takes no more requests")
+
+func (c *conn) roundTripHTTP2(request *http.Request) (*http.Response, error) {
+	var isWritten atomic.Bool
+	trace := &httptrace.ClientTrace{WroteHeaders: func() { isWritten.Store(true) }}
+	ctx := httptrace.WithClientTrace(request.Context(), trace)
+	response, err := c.http2.RoundTrip(request.WithContext(ctx))
+	if err != nil && !isWritten.Load() {
+		return nil, fmt.Errorf("%w: %w", errNoNewStreams, err)
+	}
+	return response, err
 }

@@ -44,7 +44,7 @@ type Config struct {
 
 	// Failover makes clients behave like a front-end load balancer. They switch to the next target
 	// after a response with Connection: close, or if their target no longer listens. They also notice
-	// before a request that an idle connection has been closed.
+	// before a request that an idle connection has been closed, or has received GOAWAY.
 	Failover bool
 	// MayFail has the effect of Load.ExpectFailures from the start.
 	MayFail bool

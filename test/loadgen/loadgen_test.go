@@ -73,7 +73,7 @@ func forEachTransport(t *testing.T, test func(*testing.T, Config)) {
 }
 
 func TestDroppedConnectionFailsWithoutRetry(t *testing.T) {
-	forEachTransport(t, func(t *testing.T, cfg Config) {
+	test := func(t *testing.T, cfg Config) {
 		s := addServer(t, &cfg, func(s *server, _ http.ResponseWriter, n int64) {
 			if n == 3 {
 				s.CloseClientConnections()
@@ -83,7 +83,9 @@ func TestDroppedConnectionFailsWithoutRetry(t *testing.T) {
 		if len(got) != 5 || s.requests.Load() != 5 || got[2].Stage != Unanswered || got[2].Reused == cfg.Fresh {
 			t.Errorf("the server got %d requests: %s", s.requests.Load(), got)
 		}
-	})
+	}
+	forEachTransport(t, test)
+	t.Run("h2c with failover", func(t *testing.T) { test(t, Config{HTTP2: true, Failover: true}) })
 }
 
 func TestSwitchDropsOneConnectionUnlessFailuresAreExpected(t *testing.T) {
@@ -141,6 +143,40 @@ func TestFailoverRecordsEachAttempt(t *testing.T) {
 	}
 	second.Close()
 	sendFive(t, cfg, Request{}, 5)
+}
+
+// A server can send GOAWAY long before it closes the connection, which takes no request meanwhile.
+func TestFailoverLeavesConnectionAfterGOAWAY(t *testing.T) {
+	cfg := Config{HTTP2: true, Failover: true}
+	s := addServer(t, &cfg, func(_ *server, w http.ResponseWriter, n int64) {
+		if n == 2 {
+			w.Header().Set("Connection", "close") // net/http sends GOAWAY instead
+			http.NewResponseController(w).Flush()
+			<-t.Context().Done()
+		}
+	})
+	client := NewClient(cfg)
+	defer client.Close()
+	target := client.Target()
+	client.SendTo(target, Request{})
+
+	// An unfinished response keeps the connection open.
+	idle := client.pool.take(target)
+	request, _ := http.NewRequest(http.MethodGet, s.URL, nil)
+	response, err := idle.http2.RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	for idle.http2.Available() > 0 {
+		time.Sleep(time.Millisecond)
+	}
+	client.pool.put(idle)
+
+	r := client.SendTo(target, Request{Method: http.MethodPost, Body: "order"})
+	if !r.IsServed() || r.Reused || s.requests.Load() != 3 {
+		t.Errorf("the server got %d requests, reused=%t: %s", s.requests.Load(), r.Reused, r)
+	}
 }
 
 func TestKillsExcuseOnlyWhatTheyCause(t *testing.T) {
