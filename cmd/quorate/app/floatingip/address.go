@@ -113,7 +113,7 @@ const maxRecordDelay = 10 * time.Second
 // viewOf updates the timers of ip, and returns the input for a decision.
 func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Time) view {
 	ip.eligible = cluster.Ready && !a.stopping.Load() && ip.scanned && ip.problem == nil
-	ip.claim.ID, ip.claim.Quorum = a.id, now.Sub(a.lastLeader) < quorumGrace
+	ip.claim.ID, ip.claim.Quorum = a.id, a.hasQuorum(cluster, peers, now)
 	if ip.holds && ip.record.Holder == a.cfg.Name {
 		ip.tenure = uint16(ip.record.Generation)
 		ip.claim.Epoch = ip.tenure
@@ -181,6 +181,13 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	v.outreached = outreachedFor >= max(minReachGrace, 2*cluster.HealthInterval)
 	a.checkConflict(ip, peers, peerHolds, now)
 	return v
+}
+
+// hasQuorum reports whether this replica has a leader, or may just be waiting for an election. One
+// that is in contact with no peer is cut off instead.
+func (a *Agent) hasQuorum(cluster *Cluster, peers []peer, now time.Time) bool {
+	hasContact := slices.ContainsFunc(peers, func(p peer) bool { return p.inContact(now) })
+	return cluster.HasLeader || (hasContact && now.Sub(a.lastLeader) < quorumGrace)
 }
 
 // checkConflict determines whether a host outside the cluster uses the address. Two replicas that

@@ -78,6 +78,13 @@ func TestFailover(t *testing.T) {
 			t.Errorf("lb1 reports a conflict with %s", conflict)
 		}
 	})
+	// Raft takes up to 3 s to notice that the leader is gone. The manual promises 5 s in all.
+	for delay := time.Duration(0); delay <= 3*time.Second; delay += 100 * time.Millisecond {
+		simulate(t, "holder notices a partition after "+delay.String(), func(t *testing.T, s *simulation, lb1, lb2, _ *host) {
+			s.do(func() { lb1.cutOff, lb1.assumesLeaderUntil = true, time.Now().Add(delay) })
+			s.expect(4800*time.Millisecond, lb2)
+		})
+	}
 	simulate(t, "no quorum", func(t *testing.T, s *simulation, lb1, lb2, lb3 *host) {
 		s.do(func() { lb2.cutOff, lb3.cutOff = true, true })
 		s.expect(time.Minute, lb1)

@@ -58,6 +58,7 @@ type host struct {
 	inbox                               []packet
 	blocked                             []netip.Addr
 	busyUntil                           time.Time // when its one client connection closes
+	assumesLeaderUntil                  time.Time // when it notices that it has lost its leader
 	removals                            int
 	aborted                             int // how often that connection was reset
 }
@@ -177,6 +178,7 @@ func (h *host) cluster() (c Cluster) {
 		if c.HasLeader = h.hasLeader(); c.HasLeader {
 			h.records = slices.Clone(h.s.records)
 		}
+		c.HasLeader = c.HasLeader || time.Now().Before(h.assumesLeaderUntil)
 		c.Records, c.Ready = h.records, !h.notReady
 		c.ReachingMore, c.HealthInterval = h.reachingMore, h.healthInterval
 		for _, o := range h.s.hosts {
