@@ -9,7 +9,7 @@
 
 # This stage takes the version from git or from --build-arg VERSION, then removes .git. The build stage
 # therefore stays cached until the sources or the version change.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS source
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS source
 ARG VERSION
 WORKDIR /src
 COPY . .
@@ -17,7 +17,7 @@ RUN echo "-X main.version=${VERSION:-$(.ci/version)}" >/version && \
     echo "-X main.revision=$(git rev-parse --short HEAD)" >>/version && rm -rf .git
 
 # For another architecture, this stage cross-compiles instead of running under emulation.
-FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.27 AS build
 ARG GOPROXY
 ARG PGO=cmd/quorate/cpu.pgo
 ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false"

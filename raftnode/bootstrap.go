@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/planted"
@@ -125,7 +125,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	case !stable:
 		return have, "the replicas have just been discovered"
 	}
-	p := &Promise{ClusterID: uuid.NewString(), Replicas: set}
+	p := &Promise{ClusterID: uuid.New().String(), Replicas: set}
 	if err := f.storePromise(p); err != nil {
 		return have, err.Error()
 	}
@@ -194,7 +194,7 @@ func (f *bootstrapper) describeWait(p *Promise) string {
 // bootstrapAlone forms a single-node cluster. It creates a new promise if promise is nil.
 func (f *bootstrapper) bootstrapAlone(promise *Promise) error {
 	if promise == nil {
-		promise = &Promise{ClusterID: uuid.NewString(), Replicas: []string{f.r.id}}
+		promise = &Promise{ClusterID: uuid.New().String(), Replicas: []string{f.r.id}}
 		if err := f.storePromise(promise); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,8 +13,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/quorate/quorate/internal/fsutil"
 	"github.com/quorate/quorate/internal/oserr"
@@ -99,9 +99,10 @@ func (h *dataDir) readIdentity(now time.Time) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		h.isNew = true
-		h.current = identity{ID: uuid.NewString(), Created: now.UTC()}
+		h.current = identity{ID: uuid.New().String(), Created: now.UTC()}
 		if planted.SameID.On() {
-			h.current.ID = uuid.NewSHA1(uuid.Nil, []byte(h.dir)).String()
+			hash := sha256.Sum256([]byte(h.dir))
+			h.current.ID = uuid.UUID(hash[:16]).String()
 		}
 		return nil
 	case err != nil:

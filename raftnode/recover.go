@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
@@ -84,7 +84,7 @@ func (r *Replica) checkAllUnreachable(ctx context.Context, ids []string) error {
 // directory. The Replica must be open and must not have been run, and it must be reopened before
 // Run.
 func (r *Replica) Recover() (clusterID string, err error) {
-	id := uuid.NewString()
+	id := uuid.New().String()
 	state := r.State().State
 	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromOperator, Replica: r.cfg.Name, ClusterID: id}
 	now := Applied{At: time.Now()}

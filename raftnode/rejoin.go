@@ -11,8 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/fsutil"
@@ -76,7 +75,7 @@ func (r *Replica) rejoinWithNewID(damage error) error {
 // renewID gives the replica a new identity, which belongs to no cluster. The log must be empty.
 func (r *Replica) renewID() error {
 	err := r.dataDir.updateIdentity(func(is *identity) error {
-		*is = identity{ID: uuid.NewString(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
+		*is = identity{ID: uuid.New().String(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
 		return nil
 	})
 	r.id = r.dataDir.identity().ID
@@ -86,7 +85,7 @@ func (r *Replica) renewID() error {
 // findRemoteLeader returns the name of another replica that is the leader of this cluster.
 func (r *Replica) findRemoteLeader() (string, error) {
 	is := r.dataDir.identity()
-	id := uuid.NewString() // a temporary ID, because the old one must not appear to be alive
+	id := uuid.New().String() // a temporary ID, because the old one must not appear to be alive
 	creds := r.cfg.Credentials
 	if creds == nil {
 		var err error

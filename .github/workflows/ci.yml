@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make compile
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
@@ -30,6 +30,6 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run

@@ -58,6 +58,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: sudo --preserve-env env "PATH=$PATH" make check STEPS=${{ matrix.suite }}

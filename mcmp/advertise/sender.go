@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/quorate/quorate/internal/hostport"
 	"github.com/quorate/quorate/internal/syncutil"
 	"golang.org/x/net/ipv4"
@@ -86,7 +86,7 @@ func New(c Config) (*Sender, error) {
 		s.wildcardPort = uint16(portNumber)
 	}
 	s.SetKey(c.Key, c.Keyed)
-	id := uuid.NewString()
+	id := uuid.New().String()
 	s.packet = Packet{Server: id, Address: net.JoinHostPort(host, port), URL: "/" + id, Protocol: c.Protocol, Host: c.Host}
 	names := c.Interfaces
 	if len(names) == 0 {
@@ -174,7 +174,7 @@ func (s *Sender) send(way *outInterface, p Packet) error {
 		}
 		if p.Address = netip.AddrPortFrom(ip, s.wildcardPort).String(); p.Address != way.address {
 			if way.address != "" { // workers ignore the address of a server that they already know
-				s.packet.Server = uuid.NewString()
+				s.packet.Server = uuid.New().String()
 				p.Server = s.packet.Server
 			}
 			way.address = p.Address
