@@ -20,7 +20,7 @@ jobs:
           go-version: "1.27"
           check-latest: true
       - run: make compile
-      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
   full:
     name: .ci/run
@@ -32,4 +32,8 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run

@@ -24,6 +24,10 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
 
   files:

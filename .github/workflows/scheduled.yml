@@ -60,4 +60,14 @@ jobs:
         with:
           go-version: "1.27"
           check-latest: true
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
       - run: sudo --preserve-env env "PATH=$PATH" make check STEPS=${{ matrix.suite }}

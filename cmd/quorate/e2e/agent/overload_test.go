@@ -5,8 +5,6 @@ package agent
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -27,19 +25,6 @@ const (
 
 	sessionUsers, otherUsers = 12, 4
 )
-
-// withVirtualThreads returns the server on a JDK that has them.
-func withVirtualThreads(t *testing.T, s server) server {
-	cache, _ := os.UserCacheDir()
-	installed, _ := filepath.Glob("/usr/lib/jvm/*-2[1-9]-*/bin/java")
-	downloaded, _ := filepath.Glob(cache + "/quorate/jdk21/bin/java")
-	found := append(installed, downloaded...)
-	if found == nil {
-		t.Fatal("JDK 21 or later is not installed; run .ci/install check")
-	}
-	s.command = slices.Concat([]string{found[0], "-Dspring.threads.virtual.enabled=true"}, s.command[1:])
-	return s
-}
 
 // A tally summarizes one kind of request.
 type tally struct {
@@ -138,7 +123,8 @@ func (l *trial) check(t *testing.T, name string, peak int) {
 
 func TestCheckLatencyUnderOverload(t *testing.T) {
 	testenv.SkipIfShort(t)
-	s := withVirtualThreads(t, springBoot(t, "tomcat"))
+	s := springBoot(t, "tomcat")
+	s.command = slices.Concat([]string{"java", "-Dspring.threads.virtual.enabled=true"}, s.command[1:])
 	c := startCluster(t, 3, fmt.Sprint(withCookie, " shared.applications[0].outlier_detection=true shared.applications[0].concurrency.per_worker=", perWorker))
 	var workers []*worker
 	servers := ""

@@ -63,7 +63,7 @@ func newGRPCPeers(t *testing.T) *grpcPeers {
 	cache, _ := os.UserCacheDir()
 	p := &grpcPeers{t: t, commands: map[string][]string{
 		"grpc-java": {"java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-cp", classes, "Peer"},
-		"grpcio":    {filepath.Join(cache, "quorate/grpcio-1.85.1/bin/python"), "-Xutf8", "testdata/grpc/peer.py"},
+		"grpcio":    {filepath.Join(cache, "quorate/grpcio-1.86.1/bin/python"), "-Xutf8", "testdata/grpc/peer.py"},
 		"grpcurl":   {filepath.Join(cache, "quorate/grpcurl-1.9.4/grpcurl")},
 	}}
 	for name, command := range p.commands {

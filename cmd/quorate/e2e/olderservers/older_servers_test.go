@@ -131,7 +131,14 @@ func buildOlderShop(t *testing.T) string {
 	war, source := t.TempDir(), filepath.Join(t.TempDir(), "Shop.java")
 	text := regexp.MustCompile(`.*WebServlet.*`).ReplaceAllString(appserver.ReadText(t, appserver.ShopSource), "")
 	appserver.Must(t, os.WriteFile(source, []byte(strings.ReplaceAll(text, "jakarta.", "javax.")), 0o644))
-	appserver.CompileJava(t, olderPath(t, "apache-tomcat-6.0.53", "lib")+"/*", filepath.Join(war, "WEB-INF", "classes"), "--release=7", source)
+	classes := filepath.Join(war, "WEB-INF", "classes")
+	appserver.Must(t, os.MkdirAll(classes, 0o755))
+	// The current JDK cannot compile for Java 7.
+	javac := exec.Command(olderPath(t, "jdk8", "bin", "javac"), "-source", "7", "-target", "7", "-encoding", "UTF-8",
+		"-cp", olderPath(t, "apache-tomcat-6.0.53", "lib")+"/*", "-d", classes, source)
+	if out, err := javac.CombinedOutput(); err != nil {
+		t.Fatalf("javac: %v\n%s", err, out)
+	}
 	appserver.Must(t, os.WriteFile(filepath.Join(war, "WEB-INF", "web.xml"), []byte(appserver.ReadText(t, "testdata/older/web.xml")), 0o644))
 	return war
 }

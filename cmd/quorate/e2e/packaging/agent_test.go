@@ -28,7 +28,7 @@ func TestCheckAgentInContainer(t *testing.T) {
 		return
 	}
 	startDocker(t)
-	const images = `tar -C "$0" -c . | docker import - eclipse-temurin:21-jre &&
+	const images = `tar -C "$0" -c . | docker import - eclipse-temurin:25-jre &&
 		tar -C "${1%/*}" -c --transform 's|.*|usr/bin/quorate|' "${1##*/}" | docker import - quorate`
 	if out, err := exec.Command("sh", "-c", images, root, e2ekit.Binary).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -3,12 +3,13 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.1.3</version>
+    <version>4.2.0</version>
   </parent>
   <groupId>test</groupId>
   <artifactId>shop</artifactId>
   <version>1</version>
   <properties>
+    <java.version>25</java.version>
     <server>tomcat</server>
   </properties>
   <dependencies>

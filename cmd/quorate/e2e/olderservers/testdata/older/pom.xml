@@ -11,7 +11,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
         <executions>
           <execution>
             <id>servers</id><phase>package</phase><goals><goal>unpack</goal></goals>
