@@ -51,10 +51,10 @@ func TestApplicationsReachTheLog(t *testing.T) {
 
 func TestInvalidApplications(t *testing.T) {
 	for items, want := range map[string]string{
-		"{min_workers: 1}":              "shared.applications[0].context",
-		"{context: shop}":               "must be a path that starts with /",
-		"{context: /a, hosts: []}":      "must not be empty",
-		"{context: /a}, {context: /a/}": "is already configured by shared.applications[0]",
+		"{min_workers: 1}":                                          "shared.applications[0].context",
+		"{context: shop}":                                           "must be a path that starts with /",
+		"{context: /a, hosts: []}":                                  "must not be empty",
+		"{context: /a}, {context: /a/}":                             "is already configured by shared.applications[0]",
 		"{context: /a, hosts: [x, y]}, {context: /a, hosts: [Y]}":   "is already configured by shared.applications[0]",
 		"{context: /a, balancing: random}":                          "must be auto, round_robin or least_requests",
 		"{context: /a, health_check: {port: 9000}}":                 "health_check.path",
