@@ -97,7 +97,7 @@ func setFlagsFromEnv(flags *pflag.FlagSet, prefix string) (err error) {
 		name := prefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		if value := strings.TrimSpace(os.Getenv(name)); value != "" && !f.Changed && err == nil {
 			if err = flags.Set(f.Name, value); err != nil {
-				err = fmt.Errorf("%s: %w", name, rewordFlagError(err))
+				err = fmt.Errorf("%s: %w", name, err)
 			}
 		}
 	})

@@ -128,9 +128,24 @@ func formatFlagSections(c *cobra.Command) string {
 	var text strings.Builder
 	for _, section := range flagSections(c) {
 		if section.flags.HasAvailableFlags() {
-			usages := strings.TrimRight(section.flags.FlagUsagesWrapped(80), " \n")
+			usages := strings.TrimRight(formatFlags(section.flags, 80), " \n")
 			text.WriteString("\n\n" + section.title + ":\n" + usages)
 		}
 	}
 	return text.String()
+}
+
+// formatFlags lists flags with their descriptions. pflag would add "[=true|false]" to each Boolean
+// flag, so it gets copies that do not reveal their IsBoolFlag method.
+func formatFlags(flags *pflag.FlagSet, width int) string {
+	plain := pflag.NewFlagSet("", pflag.ContinueOnError)
+	plain.SortFlags = flags.SortFlags
+	flags.VisitAll(func(f *pflag.Flag) {
+		shown := *f
+		if f.Value.Type() == "bool" {
+			shown.Value = struct{ pflag.Value }{f.Value}
+		}
+		plain.AddFlag(&shown)
+	})
+	return plain.FlagUsagesWrapped(width)
 }

@@ -94,8 +94,8 @@ func TestTopLevelHelpNamesTheTechnology(t *testing.T) {
 // The error describes the valid values instead of quoting a strconv error.
 func TestInvalidFlagValuesAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
-		"workers add a --load x":      "for \"--load\" flag: must be a number\n",
-		"why /a --port 70000":         "for \"--port\" flag: out of range\n",
+		"workers add a --load x":      "for \"--load\" flag: must be an integer\n",
+		"why /a --port 70000":         "--port: 70000: must be 1 to 65535\n",
 		"config apply f --dry-run=si": "for \"--dry-run\" flag: must be true or false\n",
 	} {
 		var out, errs strings.Builder

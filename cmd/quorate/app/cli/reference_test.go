@@ -80,7 +80,7 @@ func flagTable(flags *pflag.FlagSet, listed map[string]bool) string {
 	if !rest.HasAvailableFlags() {
 		return ""
 	}
-	return "\n```text\n" + rest.FlagUsagesWrapped(110) + "```\n"
+	return "\n```text\n" + formatFlags(rest, 110) + "```\n"
 }
 
 // toMarkdown converts a description: it marks warnings, and formats quoted commands and flags as code.

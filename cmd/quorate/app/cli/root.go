@@ -62,7 +62,7 @@ the replicas share the registrations through Raft.`,
 		if similar := suggestFlags(c, err); len(similar) > 0 {
 			return usageError{fmt.Errorf("%w; did you mean %s?", err, strings.Join(similar, " or "))}
 		}
-		return usageError{rewordFlagError(err)}
+		return usageError{err}
 	})
 	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "disable colored output")
 	root.AddCommand(
@@ -197,26 +197,4 @@ func wrapArgs(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		wrapArgs(sub)
 	}
-}
-
-// rewordFlagError replaces the strconv error for an invalid flag value with a description of the
-// valid values.
-func rewordFlagError(err error) error {
-	invalid, isValue := errors.AsType[*pflag.InvalidValueError](err)
-	number, isNumber := errors.AsType[*strconv.NumError](err)
-	if !isValue || !isNumber {
-		return err
-	}
-	flag, rule := invalid.GetFlag(), "must be a number"
-	switch {
-	case errors.Is(number, strconv.ErrRange):
-		rule = "out of range"
-	case flag.Value.Type() == "bool":
-		rule = "must be true or false"
-	}
-	name := "--" + flag.Name
-	if flag.Shorthand != "" {
-		name = "-" + flag.Shorthand + ", " + name
-	}
-	return fmt.Errorf("invalid argument %q for %q flag: %s", invalid.GetValue(), name, rule)
 }

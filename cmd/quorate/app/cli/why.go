@@ -74,7 +74,7 @@ type requestFlags struct {
 	at             string
 	method, scheme string
 	client         string
-	port           uint16
+	port           int
 	certificate    bool
 }
 
@@ -87,7 +87,7 @@ func (f *requestFlags) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&f.method, "method", "GET", "request `METHOD`")
 	c.Flags().StringVar(&f.client, "client", "127.0.0.1", "client IP `ADDRESS`")
 	c.Flags().StringVar(&f.scheme, "scheme", "", "http, https or tcp (default: from the URL, otherwise https)")
-	c.Flags().Uint16Var(&f.port, "port", 0, "listener `PORT` (default: from the URL)")
+	c.Flags().IntVar(&f.port, "port", 0, "listener `PORT` (default: from the URL)")
 	c.Flags().BoolVar(&f.certificate, "certificate", false, "assume a valid client certificate")
 }
 
@@ -95,10 +95,13 @@ func (f *requestFlags) addFlags(c *cobra.Command) {
 // describe.
 func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyRequest, error) {
 	q := admin.WhyRequest{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
-		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
+		Method: f.method, Scheme: f.scheme, Port: f.port, Certificate: f.certificate}
 	var err error
 	if q.Client, err = netip.ParseAddr(f.client); err != nil {
 		return q, usageError{fmt.Errorf("--client %q: must be an IP address", f.client)}
+	}
+	if q.Port < 0 || q.Port > 65535 {
+		return q, usageError{fmt.Errorf("--port: %d: must be 1 to 65535", q.Port)}
 	}
 	for _, line := range q.Headers {
 		if err := admin.CheckHeader(line); err != nil {
