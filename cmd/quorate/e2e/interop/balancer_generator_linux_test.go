@@ -111,7 +111,7 @@ func (g *generator) directRoute(path string, group int) string {
 func (g *generator) hostRoutes(group int, balancers string) []string {
 	lines := slices.Concat(g.sometimes(3, g.timeout()), g.sometimes(3, g.directRoute("/export", group)), g.sometimes(3, g.directRoute("/direct", group)))
 	if strings.Contains(balancers, "https://") {
-		lines = append(lines, "SSLProxyEngine On", "SSLProxyCheckPeerName Off", "SSLProxyCACertificateFile /srv/tls/first.pem", "SSLProxyVerify "+g.oneOf("none", "none", "require"))
+		lines = append(lines, "SSLProxyEngine On", "SSLProxyCheckPeerName Off", "SSLProxyCACertificateFile /run/lab/tls/first.pem", "SSLProxyVerify "+g.oneOf("none", "none", "require"))
 	}
 	if strings.Contains(balancers, "balancer://api") || g.IntN(6) == 0 {
 		lines = append(lines, "ProxyPass /api/ balancer://api/api/")

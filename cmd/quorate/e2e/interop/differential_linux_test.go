@@ -99,7 +99,7 @@ func (l *lab) runOnBenches(first, count uint64, run func(b *bench, n uint64)) {
 	var benches sync.WaitGroup
 	numbers := make(chan uint64)
 	for i := range benchCount {
-		b := &bench{lab: l, dir: fmt.Sprintf("/srv/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
+		b := &bench{lab: l, dir: fmt.Sprintf("/run/lab/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
 		benches.Go(func() {
 			for n := range numbers {
 				run(b, n)
@@ -121,13 +121,14 @@ var maxMinimized = cmp.Or(func() (n int) { n, _ = strconv.Atoi(os.Getenv("QUORAT
 var benchCount = cmp.Or(func() (n int) { n, _ = strconv.Atoi(os.Getenv("QUORATE_BENCHES")); return n }(), 16)
 
 // isIsolated reports whether the test has its own network and mounts, in which every IPv4 address is local
-// and /srv is empty. If not, it runs the test again in such namespaces.
+// and /run is empty. If not, it runs the test again in such namespaces. The lab's files are in /run,
+// because a mount on a directory such as /srv could hide the repository.
 func isIsolated(t *testing.T) bool {
 	const marker = "QUORATE_ISOLATED"
 	if os.Getenv(marker) != "" {
 		return true
 	}
-	cmd := exec.Command("unshare", "--net", "--mount", "sh", "-c", `ip link set lo up && ip route add local 0.0.0.0/0 dev lo && mount -t tmpfs -o mode=755 tmpfs /srv && exec "$@"`,
+	cmd := exec.Command("unshare", "--net", "--mount", "sh", "-c", `ip link set lo up && ip route add local 0.0.0.0/0 dev lo && mount -t tmpfs -o mode=755 tmpfs /run && exec "$@"`,
 		"sh", os.Args[0])
 	cmd.Args = append(cmd.Args, testenv.RerunFlags(t)...)
 	cmd.Env = append(os.Environ(), marker+"=1", "QUORATE_BINARY="+e2ekit.Binary)
@@ -161,9 +162,9 @@ func newLab(t *testing.T) *lab {
 		}
 	}
 	for name, text := range files {
-		l.must(errors.Join(os.MkdirAll(filepath.Dir("/srv/"+name), 0o755), os.WriteFile("/srv/"+name, []byte(text), 0o644)))
+		l.must(errors.Join(os.MkdirAll(filepath.Dir("/run/lab/"+name), 0o755), os.WriteFile("/run/lab/"+name, []byte(text), 0o644)))
 	}
-	_, _, err := testcert.New("www.example").Write("/srv/tls", "server")
+	_, _, err := testcert.New("www.example").Write("/run/lab/tls", "server")
 	l.must(err)
 	return l
 }
@@ -231,8 +232,8 @@ func (b *bench) write(c configuration, address string) (file string, lines []*di
 		text += "Listen " + address + ":" + port + "\n"
 	}
 	for _, needed := range [][2]string{
-		{"SSLEngine", "SSLCertificateFile /srv/tls/server.pem\nSSLCertificateKeyFile /srv/tls/server-key.pem\n"},
-		{"Jk", "JkWorkersFile /srv/workers.properties\n"},
+		{"SSLEngine", "SSLCertificateFile /run/lab/tls/server.pem\nSSLCertificateKeyFile /run/lab/tls/server-key.pem\n"},
+		{"Jk", "JkWorkersFile /run/lab/workers.properties\n"},
 		{"balancer://pool", "<Proxy balancer://pool>\nBalancerMember http://127.0.0.1:8011\nBalancerMember http://127.0.0.1:8012\n</Proxy>\n"},
 	} {
 		if strings.Contains(text, needed[0]) {
@@ -251,7 +252,7 @@ func (b *bench) startHTTPD(c configuration) (configuration, *localcluster.Proces
 	for {
 		file, lines := b.write(c, b.old)
 		text := c.String()
-		before := fmt.Sprintf("DefaultRuntimeDir %[1]s\nPidFile %[1]s/pid\nErrorLog %[1]s/error_log\nTypesConfig /srv/mime.types\nUser www-data\nGroup www-data\n", b.dir)
+		before := fmt.Sprintf("DefaultRuntimeDir %[1]s\nPidFile %[1]s/pid\nErrorLog %[1]s/error_log\nTypesConfig /run/lab/mime.types\nUser www-data\nGroup www-data\n", b.dir)
 		for _, m := range append(slices.Clone(httpdModules), "cgi", "jk") {
 			if (m != "ssl" || strings.Contains(text, "SSL")) && (m != "jk" || strings.Contains(text, "Jk")) {
 				before += fmt.Sprintf("LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", m)
@@ -267,7 +268,7 @@ func (b *bench) startHTTPD(c configuration) (configuration, *localcluster.Proces
 		before += emptyDocumentRoot(b.t, b.dir)
 		log := b.dir + "/httpd.log"
 		b.must(errors.Join(os.WriteFile(b.dir+"/before.conf", []byte(before), 0o644), os.RemoveAll(log), os.RemoveAll(b.dir+"/pid")))
-		p, err := localcluster.Start(exec.Command("/usr/sbin/apache2", "-D", "FOREGROUND", "-d", "/srv/run", "-C", "Include "+b.dir+"/before.conf", "-f", file), log)
+		p, err := localcluster.Start(exec.Command("/usr/sbin/apache2", "-D", "FOREGROUND", "-d", "/run/lab/run", "-C", "Include "+b.dir+"/before.conf", "-f", file), log)
 		b.must(err)
 		if b.await(p, func() error { _, err := os.Stat(b.dir + "/pid"); return err }) == nil {
 			return c, p

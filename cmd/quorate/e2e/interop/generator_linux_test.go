@@ -159,8 +159,8 @@ func (gr *grammar) generate(seed uint64) (c configuration) {
 	}
 	// Most hosts serve something on all paths, so that the other directives have an effect.
 	served := func() configuration {
-		lines := strings.Split(g.expand(g.oneOf("ProxyPass / @backend/", "DocumentRoot /srv/www", "DocumentRoot /srv/www ; ProxyPass @path @backend@=",
-			"DocumentRoot /srv/www ; JkMount /*.jsp app", "ProxyPass @path @backend@=",
+		lines := strings.Split(g.expand(g.oneOf("ProxyPass / @backend/", "DocumentRoot /run/lab/www", "DocumentRoot /run/lab/www ; ProxyPass @path @backend@=",
+			"DocumentRoot /run/lab/www ; JkMount /*.jsp app", "ProxyPass @path @backend@=",
 			"<Proxy balancer://own> ; BalancerMember "+g.oneOf("http://127.0.0.1:8081", "http://127.0.0.1:8082", "ajp://127.0.0.1:8009")+" ; </Proxy> ; ProxyPass / balancer://own/")), " ; ")
 		return parseLines(&lines)
 	}
@@ -183,7 +183,7 @@ func (gr *grammar) generate(seed uint64) (c configuration) {
 		if port == "443" {
 			lines = append(lines, "SSLEngine on")
 			if g.IntN(3) == 0 {
-				lines = append(lines, "SSLVerifyClient "+g.oneOf("require", "require", "optional"), "SSLCACertificateFile /srv/tls/"+g.oneOf("first.pem", "second.pem"))
+				lines = append(lines, "SSLVerifyClient "+g.oneOf("require", "require", "optional"), "SSLCACertificateFile /run/lab/tls/"+g.oneOf("first.pem", "second.pem"))
 			}
 		}
 		host := &directive{"<VirtualHost *:" + port + ">", slices.Concat(parseLines(&lines), g.body("V", 2+g.IntN(5), 0), served())}

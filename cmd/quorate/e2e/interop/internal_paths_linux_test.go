@@ -24,17 +24,17 @@ func TestCheckPagesOfWorkersAreNotPublished(t *testing.T) {
 		"DirectoryIndex NAME",
 		"DirectoryIndex PAGE",
 		"FallbackResource PAGE",
-		"<Directory /srv/www> ; RewriteEngine On ; RewriteCond %{REQUEST_FILENAME} !-f ; RewriteRule . PAGE [L] ; </Directory>",
+		"<Directory /run/lab/www> ; RewriteEngine On ; RewriteCond %{REQUEST_FILENAME} !-f ; RewriteRule . PAGE [L] ; </Directory>",
 		"RewriteEngine On ; RewriteRule ^/start$ PAGE [PT]",
 		"RewriteEngine On ; RewriteRule ^/start$ PAGE [L]",
-		"Alias /start /srv/wwwPAGE",
+		"Alias /start /run/lab/wwwPAGE",
 	}
 	var cases []fixedCase
 	for page, routes := range forwards {
 		for _, route := range routes {
 			for _, use := range uses {
 				c := fixedCase{paths: "/missing.png /start /app/ " + page, forbiddenPage: "the file www" + page}
-				c.text = "DocumentRoot /srv/www ; " + route + " ; " + strings.NewReplacer("PAGE", page, "NAME", path.Base(page)).Replace(use)
+				c.text = "DocumentRoot /run/lab/www ; " + route + " ; " + strings.NewReplacer("PAGE", page, "NAME", path.Base(page)).Replace(use)
 				namesFile := strings.HasPrefix(use, "Alias") || strings.HasSuffix(use, "[L]")
 				if namesFile && path.Ext(page) == ".html" {
 					c.forbiddenPage = "" // httpd itself serves this page from the file
@@ -47,7 +47,7 @@ func TestCheckPagesOfWorkersAreNotPublished(t *testing.T) {
 }
 
 func TestCheckStaticPagesNeedNoManualStep(t *testing.T) {
-	const files = "DocumentRoot /srv/www ; "
+	const files = "DocumentRoot /run/lab/www ; "
 	var cases []fixedCase
 	for _, text := range []string{
 		"ErrorDocument 503 /index.html ; ProxyPass / http://127.0.0.1:8081/",
