@@ -191,16 +191,12 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.StringVar(&b.against, "against", "", "second quorate `binary` to measure as a baseline")
 	profile := f.String("profile", "", "run only quorate, and write a CPU profile per scenario and the merged cpu.pgo to this `directory`")
 	f.StringVar(&b.baseline, "cost", "", "count quorate's instructions per request with valgrind, and compare them with those of this `commit` (default scenarios: "+costScenarios+")")
-	record := f.Bool("record", false, "no longer supported: -cost measures its baseline in the same run")
 	f.IntVar(&b.functions, "functions", 10, "rows in each list of packages or functions that -cost prints")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	if f.NArg() > 0 {
 		return fmt.Errorf("unexpected arguments %q: only flags are accepted", f.Args())
-	}
-	if *record || strings.HasSuffix(b.baseline, ".json") {
-		return errors.New("baselines are no longer stored: -cost COMMIT builds a commit, such as the last release, and measures it in the same run")
 	}
 	if b.keep && b.json == "" {
 		return errors.New("-keep requires -json")
