@@ -8,11 +8,14 @@ import (
 
 // keepsSessions reports whether the sessions of c stay on it. The worker must be in service. Package
 // failure has the rule, which applies to each of the two checks that the worker fails.
+//
+// A worker can recover meanwhile, and an ended failure has no grace period. A recovery clears the mark
+// before it ends the failure, so the mark is read again afterwards.
 func (e *selection) keepsSessions(c *candidate) bool {
-	if c.node.Suspect() && !e.isInGrace(c, (*candidate).workerFailure) {
+	if c.node.Suspect() && !e.isInGrace(c, (*candidate).workerFailure) && c.node.Suspect() {
 		return false
 	}
-	return !e.failsCheck(c) || e.isInGrace(c, (*candidate).contextFailure)
+	return !e.failsCheck(c) || e.isInGrace(c, (*candidate).contextFailure) || !c.failsCheck()
 }
 
 func (c *candidate) workerFailure() failure.Record  { return c.node.Failure.Latest() }
