@@ -238,7 +238,7 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 		x.Node.StartRamp(x.Context)
 	}
 	x.Context.SetHealth(h)
-	if x.check.failure == "" {
+	if x.check.isClear() {
 		x.Context.Failure.End(now)
 	}
 	x.Context.SetChecked(x.check.probed)

@@ -58,6 +58,41 @@ func TestSharedFailureMovesNoSession(t *testing.T) {
 	}
 }
 
+// On w2, the failure is too short for the check to mark the application as failing.
+func TestUnconfirmedFailureCountsAsShared(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.failing.Store("w1", true)
+		r.awaitFailedProbes(check.Fall)
+		r.failing.Store("w2", true)
+		r.wantSessionsToStay(6 * time.Second)
+		r.want("w1 /shop failing")
+		r.failing.Delete("w2")
+		r.wantSessionsToStay(10 * time.Second)
+		if time.Sleep(11 * time.Second); r.keepsSessions("w1") {
+			t.Error("w1 keeps its sessions after w2 has passed for the grace period and two intervals")
+		}
+	})
+}
+
+func TestOccasionalFailuresOfAnotherWorkerDoNotProlongTheGracePeriodForever(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.failing.Store("w1", true)
+		r.awaitFailedProbes(check.Fall)
+		for round := range 10 {
+			r.failing.Store("w2", true)
+			time.Sleep(6 * time.Second)
+			if round >= 2 && r.keepsSessions("w1") {
+				t.Errorf("w1 has its sessions in round %d", round)
+			}
+			r.failing.Delete("w2")
+			time.Sleep(6 * time.Second)
+		}
+		r.want("w1 /shop failing")
+	})
+}
+
 func TestWorkerThatFailsAloneLosesItsSessionsAfterTheGracePeriod(t *testing.T) {
 	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
 		r.register("other-site", "other.example")
