@@ -251,12 +251,12 @@ func (x *exchange) acquireBuffers() {
 	}
 }
 
-// enlargeUpstreamBuf moves the contents of upstreamBuf to a buffer of bigBuffer bytes, unless it has that size.
+// enlargeUpstreamBuf moves the contents of upstreamBuf to a buffer of bigPiece bytes, unless it has that size.
 func (x *exchange) enlargeUpstreamBuf() {
-	if b := x.buffers; len(x.upstreamBuf) < bigBuffer {
+	if b := x.buffers; len(x.upstreamBuf) < bigPiece {
 		b.big = bigBuffers.Get().(*[bigBuffer]byte)
 		copy(b.big[:], x.upstreamBuf[:x.upstreamBufLen])
-		x.upstreamBuf = b.big[:]
+		x.upstreamBuf = b.big[:bigPiece]
 	}
 }
 

@@ -169,8 +169,8 @@ func (c fileClient) CopyData(r io.Reader, n int64) error {
 	}
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
-	for ; n > 0; n -= bigBuffer {
-		part := buf[:min(n, bigBuffer)]
+	for ; n > 0; n -= bigPiece {
+		part := buf[:min(n, bigPiece)]
 		if _, err := io.ReadFull(r, part); err != nil {
 			return errFileTruncated
 		}

@@ -54,7 +54,7 @@ func (t *http1Transport) discardBody() bool {
 // readAhead adds what else has arrived after a read that has filled a small buffer, so that one write to the
 // client can carry both. After an error, the next read fails too.
 func (t *http1Transport) readAhead() {
-	if x := t.x; x.upstreamBufLen == len(x.upstreamBuf) && x.upstreamBufLen < bigBuffer {
+	if x := t.x; x.upstreamBufLen == len(x.upstreamBuf) && x.upstreamBufLen < bigPiece {
 		x.enlargeUpstreamBuf()
 		n, _ := t.c.TryRead(x.upstreamBuf[x.upstreamBufLen:])
 		x.upstreamBufLen += n
@@ -90,7 +90,7 @@ func (t *http1Transport) relayFixedLength() bool {
 				continue
 			}
 		}
-		n, err := t.read(buf[:min(t.left, bigBuffer)], true)
+		n, err := t.read(buf[:min(t.left, bigPiece)], true)
 		if err != nil {
 			return x.response.abort(closerOf(err), err)
 		}

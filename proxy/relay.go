@@ -12,6 +12,11 @@ import (
 // bigBuffer is the buffer size for copying a long response body.
 const bigBuffer = 64 << 10
 
+// bigPiece is how much of a long body is sent to the client at once. With its HTTP and TLS framing, it fits into
+// one packet of TCP segmentation offload, which is just under 64 KiB. A second packet for the last few bytes would
+// cost the kernel much more than those bytes.
+const bigPiece = 60 << 10
+
 var bigBuffers = sync.Pool{New: func() any { return new([bigBuffer]byte) }}
 
 // relayResponse sends the response in x.resp to the client, flushing after each read from the

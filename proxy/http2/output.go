@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// maxQueuedOutput is the number of queued bytes at which streams must wait before they queue more.
-const maxQueuedOutput = 64 << 10
+// maxQueuedOutput is the number of queued bytes at which streams must wait before they queue more. A full queue
+// fits into four TLS records, and these into one packet of TCP segmentation offload, which is just under 64 KiB.
+const maxQueuedOutput = 63 << 10
 
 // output holds frames that are waiting to be written. It is pooled, so an idle connection has none.
 type output struct{ b []byte }

@@ -29,3 +29,27 @@ func TestStreamTakesOverAGatheredWrite(t *testing.T) {
 		}
 	}
 }
+
+// longestWrite records the length of the longest write.
+type longestWrite int
+
+func (w *longestWrite) Write(b []byte) (int, error) {
+	*w = max(*w, longestWrite(len(b)))
+	return len(b), nil
+}
+
+func TestLongResponseIsWrittenInPiecesThatFitIntoOnePacket(t *testing.T) {
+	const (
+		packet     = 45 * 1448 // the full Ethernet segments that fit into 64 KiB
+		tlsFraming = 4 * 29    // four records of TLS 1.2
+	)
+	var longest longestWrite
+	c := newConn(Config{Writer: &longest})
+	c.window, c.initialWindow = maxWindow, maxWindow
+	if err := c.newStream(1).Send(nil, make([]byte, 1<<20), true, time.Second); err != nil {
+		t.Fatal(err)
+	}
+	if longest < packet*9/10 || longest+tlsFraming > packet {
+		t.Errorf("the longest write has %d bytes, and a packet holds %d", longest, packet)
+	}
+}
