@@ -75,6 +75,25 @@ func TestUnconfirmedFailureCountsAsShared(t *testing.T) {
 	})
 }
 
+// The grace periods of other workers run from the end of the failure, which only a probe can show.
+func TestUnconfirmedFailureLastsUntilAProbePasses(t *testing.T) {
+	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		tracker := &route.Decide(r.Table(), request("localhost", "/shop", "JSESSIONID=a.w2")).Context.Failure
+		r.failing.Store("w2", true)
+		r.awaitFailedProbes(1)
+		if got := tracker.Latest(); !got.Is(failure.Alive) || !got.Confirmed.IsZero() {
+			t.Errorf("after a failed probe: %+v", got)
+		}
+		r.failing.Delete("w2")
+		recovered := time.Now()
+		time.Sleep(6 * time.Second)
+		if got := tracker.Latest(); !got.Ended.After(recovered) {
+			t.Errorf("after a probe has passed: %+v", got)
+		}
+	})
+}
+
 func TestOccasionalFailuresOfAnotherWorkerDoNotProlongTheGracePeriodForever(t *testing.T) {
 	run(t, 2, fsm.Application{HealthCheck: check}, func(r *rig) {
 		time.Sleep(time.Minute)
