@@ -84,6 +84,7 @@ func TestExponentialDefineIsBounded(t *testing.T) {
 	}
 }
 
+// The test measures CPU time, which other processes barely affect.
 func TestConversionScalesLinearly(t *testing.T) {
 	testenv.SkipIfShort(t)
 	tree := func(hosts int) migratetest.FakeFiles {
@@ -94,11 +95,11 @@ func TestConversionScalesLinearly(t *testing.T) {
 		return m
 	}
 	took := func(hosts int) time.Duration {
-		m, begun := tree(hosts), time.Now()
+		m, begun := tree(hosts), testenv.CPUTime()
 		if r := m.Convert(t, migrate.Options{}, "httpd.conf"); !strings.Contains(string(r.Document), fmt.Sprintf("s%d.example", hosts-1)) {
 			t.Fatal("the last host is missing")
 		}
-		return time.Since(begun)
+		return testenv.CPUTime() - begun
 	}
 	took(10)
 	small, large := took(200), took(4000)
