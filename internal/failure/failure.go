@@ -62,14 +62,18 @@ func (r Record) YieldsTo(other Record) bool {
 	return true
 }
 
-// isSharedWith reports whether the two failures may have one cause. A brief silence of the other worker
-// that began after the grace period does not count, because it must not bring back sessions that have left.
+// isSharedWith reports whether the two failures may have one cause. An unconfirmed failure of the other
+// worker that began after the grace period does not count, because it must not bring back sessions that have left.
 func (r Record) isSharedWith(other Record) bool {
 	if r.Kind == NoConnection && other.Kind != NoConnection {
 		return false // the network has worked for the other worker
 	}
+	graceEnds := r.Confirmed.Add(r.Grace)
+	if r.Kind == NeverPassed {
+		graceEnds = r.Confirmed // a worker that is starting has no grace period
+	}
 	overlaps := other.lasts() || other.Ended.After(r.Began)
-	return overlaps && (!other.Confirmed.IsZero() || other.Began.Before(r.Confirmed.Add(r.Grace)))
+	return overlaps && (!other.Confirmed.IsZero() || other.Began.Before(graceEnds))
 }
 
 // A Tracker holds the Record of one check. Latest takes no lock, and the caller must serialize the

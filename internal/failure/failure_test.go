@@ -60,6 +60,8 @@ func TestWhenSessionsLeave(t *testing.T) {
 		"the other has had a relapse":    {after(fails(Alive, 0, 75)), after(fails(Alive, 3), passes(60), silentSince(65), passes(70)), stay},
 		"the other fails later":          {after(fails(Alive, 0, 60)), after(fails(Alive, 30), passes(59)), stay},
 		"the other pauses later":         {after(fails(Alive, 0, 60)), after(silentSince(10), passes(59)), leave},
+		"the other pauses after a start": {after(fails(NeverPassed, 1, 6)), after(silentSince(2)), leave},
+		"replica started in a pause":     {after(fails(NeverPassed, 1, 6)), after(silentSince(0)), stay},
 		"a late check within the grace":  {after(fails(Alive, 0), silentSince(5)), healthy, stay},
 		"a pause within the grace":       {after(fails(Alive, 0, 5), pausedUntil(30), fails(Alive, 39)), healthy, stay},
 		"a pause after the grace":        {after(fails(Alive, 0, 10), pausedUntil(30)), healthy, leave},

@@ -187,6 +187,21 @@ func TestStartingApplicationHasNoGracePeriod(t *testing.T) {
 	})
 }
 
+func TestUnconfirmedFailureBringsNoSessionBackToAStartingApplication(t *testing.T) {
+	run(t, 1, fsm.Application{HealthCheck: check}, func(r *rig) {
+		time.Sleep(time.Minute)
+		r.failing.Store("new", true)
+		r.register("new", "localhost")
+		time.Sleep(2 * time.Second)
+		r.failing.Store("w1", true)
+		time.Sleep(6 * time.Second)
+		r.want("new /shop failing")
+		if r.keepsSessions("new") {
+			t.Error("sessions have returned to a worker that has never passed")
+		}
+	})
+}
+
 func TestLeastRequestsDoesNotRewardFastFailure(t *testing.T) {
 	for _, broken := range [][]string{{"w1"}, {"w1", "w2", "w3"}} {
 		run(t, 4, fsm.Application{LeastRequests: true}, func(r *rig) {
