@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
@@ -16,6 +17,9 @@ import (
 
 // A WildFly whose listener has refused connections is served again after it has set a session ID with
 // its route. It sends no second STATUS during the test.
+//
+// Its MCMP connections come from an address that it has not registered. Otherwise they would show that it
+// has kept running, and that proof could come first.
 func TestCheckWildFlyProvesItsIdentity(t *testing.T) {
 	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	cases := []struct{ name, listener, protocol string }{
@@ -27,7 +31,8 @@ func TestCheckWildFlyProvesItsIdentity(t *testing.T) {
 	}
 
 	// One WildFly registers with the replica of every case.
-	edits := [][2]string{appserver.AddAJPListener}
+	edits := [][2]string{appserver.AddAJPListener,
+		appserver.InsertAfter(`<interfaces>`, `<interface name="other"><loopback-address value="127.0.0.2"/></interface>`)}
 	var replicas []*e2ekit.Cluster
 	proxies := ""
 	for _, tc := range cases {
@@ -43,7 +48,8 @@ func TestCheckWildFlyProvesItsIdentity(t *testing.T) {
 		proxy, binding := appserver.OutboundBindings(tc.name+"-mcmp", mcmp)
 		proxies += fmt.Sprintf(`<proxy name=%q advertise="false" listener=%q proxies=%q status-interval="3600"><simple-load-provider factor="100"/></proxy>`,
 			tc.name, tc.listener, proxy)
-		edits = append(edits, binding)
+		edits = append(edits, binding,
+			[2]string{fmt.Sprintf(`<outbound-socket-binding name=%q`, proxy), fmt.Sprintf(`<outbound-socket-binding name=%q source-interface="other"`, proxy)})
 	}
 	home := appserver.UnpackWildFly(t)
 	appserver.ConfigureStandalone(t, home, "standalone.xml", appserver.FreePort(t),
@@ -60,6 +66,9 @@ func TestCheckWildFlyProvesItsIdentity(t *testing.T) {
 	}
 	for _, c := range replicas {
 		appserver.WaitUsable(c, "wf", "/shop")
+		if lines := c.LogLines(0, "worker registered"); !strings.Contains(fmt.Sprint(lines), "127.0.0.2") {
+			t.Fatalf("WildFly has not used the other address: %v", lines)
+		}
 	}
 
 	enableListeners(false)
