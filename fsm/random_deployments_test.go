@@ -72,7 +72,14 @@ func (g *deploymentGenerator) add(origin fsm.Origin, commands ...fsm.Command) {
 	}
 }
 
+// addSchema10Sequence is set by random_schema10_test.go.
+var addSchema10Sequence func(*deploymentGenerator)
+
 func (g *deploymentGenerator) addSequence() {
+	if g.maxSchema >= 10 && g.oneIn(8) {
+		addSchema10Sequence(g)
+		return
+	}
 	if g.maxSchema >= 10 && g.oneIn(20) {
 		g.replaceVHost()
 		return

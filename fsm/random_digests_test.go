@@ -37,6 +37,7 @@ var recordings = []recording{
 	{"0.6.0", 7, 27, map[uint16]uint64{7: 80}},
 	{"0.7.0", 8, 27, map[uint16]uint64{8: 80}},
 	{"0.8.0", 9, 27, map[uint16]uint64{9: 80}},
+	{"0.9.0", 10, 28, map[uint16]uint64{9: 20, 10: 80}},
 }
 
 // hasDeployments reports whether the commands come from a deploymentGenerator.
@@ -61,7 +62,8 @@ func (r recording) restores(t *testing.T) restoreSource {
 //
 // To find the command behind a difference, copy random_*_test.go into a checkout of the release, run its
 // subtest with -transcripts in both checkouts, and compare the files. The checkout of 0.5.0 also
-// reproduces the transcripts of 0.4.0, with which these files do not compile.
+// reproduces the transcripts of 0.4.0, with which these files do not compile. Checkouts before 0.9.0 omit
+// random_schema10_test.go.
 func TestRandomCommandsMatchRelease(t *testing.T) {
 	testenv.SkipIfShort(t)
 	for _, r := range recordings {

@@ -77,7 +77,7 @@ func logToRecord() []Entry {
 	for _, commands := range slices.Concat(featureCommands(), schema4Commands()) {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
-	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands, schema8Commands, schema9Commands} {
+	for _, features := range []func(start int64) [][]Command{schema5Commands, schema6Commands, schema7Commands, schema8Commands, schema9Commands, schema10Commands} {
 		for _, commands := range features(now + 1) {
 			add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 		}
@@ -318,6 +318,38 @@ func schema9Commands(start int64) [][]Command {
 	}
 }
 
+// schema10Commands is like schema5Commands, for the features of schema version 10.
+func schema10Commands(start int64) [][]Command {
+	settings := schema9Commands(start)[0][0]
+	s := settings.Settings
+	s.Applications = append(s.Applications, Application{Context: "/plain", IgnoresLag: true, WaitWorker: new(5)})
+	s.Rules = append(s.Rules,
+		Rule{PathPrefix: "/ping", Action: "respond", Status: 200, Body: "pong", Log: new(false)},
+		Rule{PathPrefix: "/static", Action: "files", Root: "/srv", Precompressed: true, ResponseHeaders: HeaderChanges{Remove: []string{"X-B3-*"}}})
+	up := func(route JVMRoute, config NodeConfig, p Path, aliases ...string) []Command {
+		config.Host, config.Port = string(route), 8080
+		return []Command{
+			{Op: OpConfig, Origin: FromWorker, Route: route, Config: &config},
+			{Op: OpEnable, Origin: FromWorker, Route: route, Aliases: aliases, Contexts: []Path{p}},
+			{Op: OpStatus, Origin: FromWorker, Route: route, Load: 80},
+		}
+	}
+	blue, green := NodeConfig{Balancer: "forum", Domain: "blue", Type: "http"}, NodeConfig{Balancer: "forum", Domain: "green", Type: "http"}
+	live := SetLiveVersion(&LiveVersion{Path: "/forum", Alias: "forum.example", Balancer: "forum", Target: WorkerSet{Domains: []string{"green"}}})
+	rollout := Rollout{Path: "/board", Unnamed: true, ByListedNames: true, Balancer: "forum", Domain: "green", Plan: DefaultRolloutPlan(), ID: start}
+	drain := Command{Op: OpDrain, Origin: FromOperator, By: "ops", Route: "forum1"}
+	drain.SetIdle(60_000)
+	hold := Command{Op: OpHold, Origin: FromOperator, By: "team", Alias: "forum.example", Context: "/forum", Aliases: []string{"www.forum.example"}}
+	hold.marks.isByTeam = true
+	return [][]Command{
+		{settings},
+		up("db1", NodeConfig{Balancer: "db", Type: TypeTCP}, TCPPath("db"), TCPAlias),
+		up("forum1", blue, "/forum", "forum.example", "www.forum.example"), up("forum2", green, "/forum", "forum.example"),
+		{live}, {drain}, {hold},
+		append(up("board1", blue, "/board", "localhost"), rollout.Command(RolloutStart, Figures{})),
+	}
+}
+
 // This binary computes the same states from a log as the binary that recorded it. Replicas
 // therefore agree during a rolling upgrade, while the state has the schema version of the oldest
 // binary.
@@ -373,6 +405,13 @@ func TestRecordedSnapshots(t *testing.T) {
 			hasDeployToken := slices.ContainsFunc(s.Tokens(), func(token *Token) bool { return token.Balancer == "docs" })
 			hasChallenge := s.Settings().ACME.UsesDNS() && s.ACMERecord("*.docs.example").TXTValue == "digest"
 			return hasDeployToken && hasChallenge && s.Settings().Applications[0].CookieDomain == "shop.example"
+		},
+		10: func(s *State) bool {
+			hasTeamHold := slices.ContainsFunc(s.AppHolds(), func(h AppHold) bool { return h.Hold.IsByTeam() && len(h.OtherNames()) == 1 })
+			hasResponse := slices.ContainsFunc(s.Settings().Rules, func(r Rule) bool { return r.Body == "pong" })
+			board := s.Rollout("/board")
+			hasDeployments := len(s.LiveVersionsAt("/forum")) == 1 && board != nil && board.ByListedNames
+			return hasTeamHold && hasResponse && hasDeployments && s.Node("db1").Config.IsTCP() && s.Intent("forum1").Hold.Idle == 60_000
 		},
 	} {
 		recorded, err := os.ReadFile(fmt.Sprintf("testdata/schema%d.snapshot", version))
