@@ -30,7 +30,7 @@ PROGRAM = bin/quorate$(if $(RACE),-race)
 WITH_PROGRAM = env QUORATE_BINARY="$${QUORATE_BINARY:-$(CURDIR)/$(PROGRAM)}"
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-LAST_RELEASE = 967acdf1
+LAST_RELEASE = eed4144d
 DIST       ?= dist
 TARGETS    ?= $(if $(SHORT),windows/amd64 darwin/arm64,$(ALL_PLATFORMS))
 ALL_PLATFORMS = linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \

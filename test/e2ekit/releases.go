@@ -7,15 +7,16 @@ import (
 	"github.com/quorate/quorate/test/buildcache"
 )
 
-// The commits of the releases with log schemas 3 to 9.
+// The commits of the releases with log schemas 3 to 10.
 const (
-	Schema3Release = "f7d874a"
-	Schema4Release = "aae61c32"
-	Schema5Release = "5d20e660"
-	Schema6Release = "8dcfc431"
-	Schema7Release = "4aabe41d"
-	Schema8Release = "335a40dc"
-	Schema9Release = "967acdf1"
+	Schema3Release  = "f7d874a"
+	Schema4Release  = "aae61c32"
+	Schema5Release  = "5d20e660"
+	Schema6Release  = "8dcfc431"
+	Schema7Release  = "4aabe41d"
+	Schema8Release  = "335a40dc"
+	Schema9Release  = "967acdf1"
+	Schema10Release = "eed4144d"
 )
 
 // A Release is a released version, which tests build from the Git history.
@@ -28,6 +29,7 @@ var Releases = []Release{
 	{"0.6.0", Schema7Release},
 	{"0.7.0", Schema8Release},
 	{"0.8.0", Schema9Release},
+	{"0.9.0", Schema10Release},
 }
 
 // BuildCommit builds quorate from the Git history, once on each host, and returns the path of the

@@ -16,7 +16,7 @@ func runOffline(command string) commandResult {
 }
 
 func TestReleasedCommandsAndFlagsStillParse(t *testing.T) {
-	released, err := os.ReadFile("testdata/commands-0.8.0.txt")
+	released, err := os.ReadFile("testdata/commands-0.9.0.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

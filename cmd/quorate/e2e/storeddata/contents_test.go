@@ -166,6 +166,30 @@ var contents = []content{
 		isIn: func(s *fsm.State) bool { return s.Application("/wiki", nil, "").CookieDomain == "wiki.example" },
 	},
 	{
+		name: "a live version", since: 10,
+		create: func(*recorder) {}, // the rollout of /shop has named it
+		isIn:   func(s *fsm.State) bool { return len(s.LiveVersionsAt("/shop")) == 1 },
+	},
+	{
+		name: "a TCP worker", since: 10,
+		create: func(r *recorder) {
+			r.run("workers add db-1 --balancer db --url tcp://" + r.startServer().Listener.Addr().String())
+		},
+		isIn: func(s *fsm.State) bool { return nodeOf(s, "db-1").Config.IsTCP() },
+	},
+	{
+		name: "the idle time of a drain", since: 10,
+		create: func(r *recorder) { r.run("drain blue-1 --context /shop --idle 7m --no-wait") },
+		isIn:   func(s *fsm.State) bool { return contextOf(s, "blue-1", "/shop").Hold.Idle == 7*60_000 },
+	},
+	{
+		name: "plain round-robin", since: 10,
+		create: func(r *recorder) {
+			r.apply("applications: [{context: /wiki, slow_start: 30s, affinity_cookie: ROUTE, affinity_cookie_domain: wiki.example, balancing: round_robin}]")
+		},
+		isIn: func(s *fsm.State) bool { return s.Application("/wiki", nil, "").IgnoresLag },
+	},
+	{
 		name: "a drained context", since: 1, followsSnapshot: true,
 		create: func(r *recorder) { r.run("drain wiki-2 --context /wiki --no-wait") },
 		isIn:   func(s *fsm.State) bool { return contextOf(s, "wiki-2", "/wiki").Hold.Mode == fsm.HoldDrain },

@@ -35,6 +35,7 @@ var releases = []release{
 	{"0.6.0", "4aabe41d", 7},
 	{"0.7.0", "335a40dc", 8},
 	{"0.8.0", "967acdf1", 9},
+	{"0.9.0", "eed4144d", 10},
 }
 
 func (r release) hasObservations() bool { return r.schema >= 6 }

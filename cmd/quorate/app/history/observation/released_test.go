@@ -11,9 +11,9 @@ import (
 
 // The store of release 0.5.0 wrote these files, with every operation and field. One replica ran for more
 // than an hour, so one of its files is compressed, and the other was killed. The files of each
-// later release have the operations and fields that it added. Never regenerate them.
+// later release have the operations and fields that it added, or a new format. Never regenerate them.
 func TestFilesOfReleaseOpenWhole(t *testing.T) {
-	for _, release := range []string{"release-0.5.0", "release-0.6.0", "release-0.7.0"} {
+	for _, release := range []string{"release-0.5.0", "release-0.6.0", "release-0.7.0", "release-0.9.0"} {
 		t.Run(release, func(t *testing.T) { checkFilesOfRelease(t, release) })
 	}
 }
