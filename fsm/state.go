@@ -8,7 +8,7 @@ import (
 // SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
 // A state's own version, State.Schema, stays lower until all replicas support this one. Any change
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
-const SchemaVersion uint16 = 10
+const SchemaVersion uint16 = 11
 
 // AutomaticSchema is the schema version of the previous release. A cluster with older data raises it to
 // this version when it starts, so only Apply, the codecs and the readers of backups and archives

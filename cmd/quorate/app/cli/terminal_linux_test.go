@@ -70,7 +70,7 @@ func TestCommandsPromptAndAdviseOnATerminal(t *testing.T) {
 }
 
 func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
-	const pending, done = `{"from": 9, "to": 10}`, `{"from": 10, "to": 10}`
+	const pending, done = `{"from": 10, "to": 11}`, `{"from": 11, "to": 11}`
 	for _, c := range []struct {
 		flags, typed string
 		response     any
@@ -80,8 +80,8 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 		{"", "n\n", pending, ""},
 		{"--yes", "n\n", pending, "Finalized ...\n"},
 		{"--dry-run", "n\n", ifSent("dry_run", pending), "Dry run...\n"},
-		{"", "n\n", done, "Nothing to finalize: the cluster uses log schema 10.\n"},
-		{"", "n\n", `{"from": 7, "to": 7}`, "Nothing to finalize: the cluster uses log schema 7. For log schema 10, first upgrade all replicas to this version.\n"},
+		{"", "n\n", done, "Nothing to finalize: the cluster uses log schema 11.\n"},
+		{"", "n\n", `{"from": 7, "to": 7}`, "Nothing to finalize: the cluster uses log schema 7. For log schema 11, first upgrade all replicas to this version.\n"},
 	} {
 		t.Setenv("QUORATE_ADDR", stubs{on(admin.FinalizeUpgrade, c.response)}.start(t))
 		keyboard, terminal := openTerminal(t)
@@ -96,7 +96,7 @@ func TestFinalizeConfirmsOnlyOnATerminal(t *testing.T) {
 func TestPipedOutputSkipsNoConfirmation(t *testing.T) {
 	running := admin.Status{Replicas: []admin.Replica{{Name: "lb2", Reachable: true}}}
 	t.Setenv("QUORATE_ADDR", stubs{
-		on(admin.FinalizeUpgrade, `{"from": 9, "to": 10}`), on(admin.GetStatus, running), on(admin.RemoveReplica, "{}"),
+		on(admin.FinalizeUpgrade, `{"from": 10, "to": 11}`), on(admin.GetStatus, running), on(admin.RemoveReplica, "{}"),
 	}.start(t))
 	for _, command := range []string{"upgrade finalize", "replicas remove lb2 -o json"} {
 		for flags, want := range map[string]int{"": 1, " --yes": 0} {

@@ -20,7 +20,7 @@ var (
 
 // sourceVersion is the version of a build without a tag. It ends with -dev, except in a release's commit.
 // .ci/version reads it from this line.
-const sourceVersion = "0.9.0"
+const sourceVersion = "0.10.0-dev"
 
 // versionFromBuildInfo returns the module version, and the commit if the binary was built in a Git
 // checkout. `go install …@v1.2.3` records v1.2.3, and a checkout without tags a version that starts with v0.0.0.
