@@ -508,9 +508,14 @@ type WaitingRequests struct {
 }
 
 // LaggingContexts returns the paths of the applications that lag on the worker.
-func (w *Worker) LaggingContexts() (paths []string) {
+func (w *Worker) LaggingContexts() []string { return w.contextsWith(eligibility.Lagging) }
+
+// AvoidedContexts returns the paths of the applications that have just failed new sessions on the worker.
+func (w *Worker) AvoidedContexts() []string { return w.contextsWith(eligibility.Avoided) }
+
+func (w *Worker) contextsWith(obstacle eligibility.Obstacles) (paths []string) {
 	for i := range w.Contexts {
-		if c := &w.Contexts[i]; c.Obstacles.Has(eligibility.Lagging) {
+		if c := &w.Contexts[i]; c.Obstacles.Has(obstacle) {
 			paths = append(paths, c.Path)
 		}
 	}

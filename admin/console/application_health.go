@@ -151,6 +151,8 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 		n.class, n.cause = "bad", "denying all requests"
 	case o.Has(eligibility.Withheld):
 		n.cause = "withheld by a rollout"
+	case o.Has(eligibility.Avoided):
+		n.class, n.cause = "bad", "failing new sessions"
 	case o.Has(eligibility.Lagging):
 		n.cause = "lagging"
 	case ramping:

@@ -38,6 +38,9 @@ func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
 	return workerApp{c, c.Obstacles.IsAvailable(), w.SlowStart[c.Path]}
 }
 
+// IsAvoided reports whether the application has just failed new sessions on this worker.
+func (a workerApp) IsAvoided() bool { return a.Obstacles.Has(eligibility.Avoided) }
+
 // Lags reports whether new sessions avoid the application on this worker.
 func (a workerApp) Lags() bool { return a.Obstacles.Has(eligibility.Lagging) }
 
@@ -116,10 +119,11 @@ func (q *request) workerRows(list *admin.Workers) []*workerRow {
 // setGrade rates the worker's health from 0 (bad) to 2 (good).
 func (r *workerRow) setGrade() {
 	isServing := r.Takes && r.Status == "up" && r.Refused == nil
+	keepsItsShare := r.LaggingContexts() == nil && r.AvoidedContexts() == nil
 	switch {
 	case slices.Contains([]string{"down", "unreachable", statusRefused}, r.Status):
 		r.grade = 0
-	case isServing && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil && r.LaggingContexts() == nil:
+	case isServing && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil && keepsItsShare:
 		r.grade = 2
 	default:
 		r.grade = 1

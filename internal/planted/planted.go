@@ -25,6 +25,7 @@ const (
 	TwoClusters         Bug = "two-clusters"
 	BlamedWorker        Bug = "blamed-worker"
 	PostAgain           Bug = "post-again"
+	GetAgain            Bug = "get-again"
 	PlaceholderCommit   Bug = "placeholder-commit"
 	TwoHolders          Bug = "two-holders"
 	NilBalancer         Bug = "nil-balancer"
@@ -54,6 +55,7 @@ var Texts = []struct {
 	{TwoClusters, "a replica bootstraps a cluster without waiting for its peers"},
 	{BlamedWorker, "a worker is marked unreachable when a client aborts a request"},
 	{PostAgain, "a POST that may have reached a worker is retried on another"},
+	{GetAgain, "a GET without a session that a worker has answered with a server error is sent to another"},
 	{PlaceholderCommit, "after a snapshot install, a follower commits a placeholder and skips the real entry"},
 	{TwoHolders, "the holder of a floating IP address does not yield to another holder"},
 	{NilBalancer, "a removed worker loses its balancer while a request still needs it, and the request panics"},

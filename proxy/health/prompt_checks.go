@@ -41,8 +41,25 @@ func (w *Worker) hurry(interval time.Duration) *probeRun {
 	return run
 }
 
-// HasRespondedSince reports whether a request or a check has had a result since the given time.
-func (w *Worker) HasRespondedSince(at time.Time) bool {
+// SuspiciousWait is how long a worker can answer nothing, while a request waits, before it is checked.
+const SuspiciousWait = time.Second
+
+// NoteWait is called while a request has been waiting for its response since the given time. If the worker has
+// answered nothing for SuspiciousWait, it is checked, and new sessions avoid it until it answers anything. Without
+// checks, nothing could tell a silent worker from one that has a single long request.
+func (w *Worker) NoteWait(since, now time.Time) {
+	if now.Sub(since) < SuspiciousWait || w.hasRespondedSince(since) || !w.needsPeriodicProbe() {
+		return
+	}
+	w.node.NoteSilence(now)
+	if w.hasRespondedSince(since) { // it has just now, and may have missed the note
+		w.node.NoteAnswer()
+	}
+	w.hurry(SuspiciousWait)
+}
+
+// hasRespondedSince reports whether a request or a check has had a result since the given time.
+func (w *Worker) hasRespondedSince(at time.Time) bool {
 	return w.checker.epoch.Add(time.Duration(w.responded.Load())).After(at)
 }
 

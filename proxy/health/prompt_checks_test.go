@@ -56,8 +56,8 @@ func TestHurryChecksOncePerInterval(t *testing.T) {
 		w.Hurry(time.Hour)
 		w.checker.Wait()
 	}
-	if checks.Load() != 1 || !w.HasRespondedSince(before) || w.HasRespondedSince(time.Now()) {
-		t.Errorf("%d checks, has responded: %t", checks.Load(), w.HasRespondedSince(before))
+	if checks.Load() != 1 || !w.hasRespondedSince(before) || w.hasRespondedSince(time.Now()) {
+		t.Errorf("%d checks, has responded: %t", checks.Load(), w.hasRespondedSince(before))
 	}
 }
 

@@ -118,5 +118,6 @@ func (w *Worker) isSilence(err error) bool {
 func (w *Worker) recordResponse() (wasSilent bool) {
 	// CheckResponse needs the value to change, even if the clock has not advanced, as is common on Windows.
 	w.responded.Store(max(int64(time.Since(w.checker.epoch)), w.responded.Load()+1))
+	w.node.NoteAnswer()
 	return w.node.SilentSince.Load() != nil && w.node.SilentSince.Swap(nil) != nil
 }

@@ -52,7 +52,9 @@ func (x *Explanation) whyPassedOver(p *hostGroup, c *candidate) string {
 		return ""
 	}
 	o := c.context.obstacles() | eligibility.Withheld.If(x.table.isWithheld(p.deployment(c)))
-	return o.WhyNot(func(o eligibility.Obstacles) bool { return o.CanReplace() && !o.Has(eligibility.Lagging) })
+	return o.WhyNot(func(o eligibility.Obstacles) bool {
+		return o.CanReplace() && !o.Has(eligibility.Avoided|eligibility.Lagging)
+	})
 }
 
 // describe returns the status of c. A condition that blocks the whole worker takes precedence over

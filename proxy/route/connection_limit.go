@@ -53,6 +53,3 @@ func (d *Decision) HasSession() bool { return d.hasSession }
 // Pass advances the round-robin cursor for a request that waits for d.Node instead of calling Begin, so that
 // waiting requests are spread over the workers.
 func (d *Decision) Pass() { d.cursorUpdate.commit(d.table) }
-
-// KeepTurn makes Begin leave the round-robin cursor where it is.
-func (d *Decision) KeepTurn() { d.cursorUpdate = cursorUpdate{} }

@@ -54,7 +54,13 @@ func workersInStates(t *testing.T, app fsm.Application, states string) *fixture 
 			case "unreachable":
 				n.Doubt("refused", false)
 			case "erring":
-				c.SetFailsOften(true)
+				for range historyLength/5 + 1 {
+					c.addNewSession(Result{Kind: outcome.WorkerError, HasContent: true})
+				}
+			case "empty":
+				for range historyLength/3 + 1 {
+					c.addNewSession(Result{Kind: outcome.ClientError})
+				}
 			case "full":
 				n.inFlight.Add(1)
 			default:

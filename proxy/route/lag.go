@@ -13,13 +13,22 @@ import (
 //     collection. Its next response ends that.
 //   - It lags: many of its responses are late. Its share is halved again and again while that continues,
 //     and returns with prompt responses. An overloaded worker thus keeps about what it can handle.
+//     probation.go gives it a chance to recover.
 //
-// Nothing rewards speed, so the load factors decide among the workers that keep up.
+// Nothing rewards speed, so the load factors decide among the workers that keep up. A broken worker is often the
+// fastest, so peers set the limits only if they are not much faster than this worker used to be. Otherwise its own
+// past does. A worker without a past is compared with the majority. If that leaves no limits, round-robin decides.
 
 const (
 	// A response is late after twice the peers' 90th percentile, and at least minLateness after it.
 	minLateness = int64(50 * time.Millisecond)
 	minStall    = int64(20 * time.Millisecond)
+
+	// A worker that responds within minWorkTime may be doing no work. Smaller differences than timingNoise mean nothing.
+	minWorkTime = int64(10 * time.Millisecond)
+	timingNoise = int64(5 * time.Millisecond)
+	// unknownTime makes every peer suspiciously fast.
+	unknownTime = int64(24 * time.Hour)
 
 	// Beyond freeStrikes, each strikesPerHalving halve the worker's share, down to a 64th.
 	freeStrikes       = 8
@@ -41,6 +50,8 @@ const (
 func (r *responseTimes) halvings() int {
 	return int(max(r.strikes.Load()-freeStrikes, 0) / strikesPerHalving)
 }
+
+func (r *responseTimes) hasLostMostTurns() bool { return r.halvings() > 1 }
 
 func (r *responseTimes) isStalled(now int64) bool {
 	since := r.waitingSince.Load()
@@ -66,6 +77,9 @@ func (r *responseTimes) takeLimitsUpdate(now int64) bool {
 
 // passesTurn reports whether the worker gives up a turn, for which draw is an evenly distributed number.
 func (r *responseTimes) passesTurn(now int64, draw uint64) bool {
+	if r.probation.hasTurns() {
+		return false
+	}
 	unused := now - r.lastSent.Load()
 	if r.isStalled(now) && unused < stallProbeInterval {
 		return true
@@ -77,7 +91,10 @@ func (r *responseTimes) passesTurn(now int64, draw uint64) bool {
 // is too brief to report.
 func (c *Context) lags() bool {
 	r := &c.times
-	if r.halvings() <= 1 || contextStatus(c.status.Load()) != enabled || !isBalancedByLag(c.Application()) {
+	if !r.hasLostMostTurns() || r.probation.hasTurns() {
+		return false
+	}
+	if contextStatus(c.status.Load()) != enabled || !isBalancedByLag(c.Application()) {
 		return false
 	}
 	return time.Now().UnixNano()-r.lastSent.Load() < maxLagAge
@@ -91,30 +108,15 @@ func (t *Table) Lags(n *Node) bool {
 	return ok && slices.ContainsFunc(w.entries, func(x entry) bool { return x.context.lags() })
 }
 
-// avoidsLag reports whether response times can take a new session away from the selected worker. While a
-// deployment is judged they cannot, because that would hide a slow version from its judge.
-func (d *Decision) avoidsLag(e *selection, selected *candidate) bool {
-	if !isBalancedByLag(selected.context.Application()) || e.table.InTransition() {
-		return false
-	}
-	if e.table.trials.byPath == nil {
-		return true
-	}
-	if e.rollout != nil && e.rollout.IsAnalyzed() {
-		return false
-	}
-	return e.rollOf(d.Path, selected.node) == nil && e.table.trials.rollOfWorker(selected.node) == nil
-}
-
 // skipLagging replaces a selected worker that is stalled or lags with a peer that keeps up. The worker uses
 // up its turn either way. A suspected outlier keeps it, because its experiment needs the requests.
 func (d *Decision) skipLagging(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
-	if f.Now == 0 || len(f.tried) > 0 || !d.avoidsLag(e, selected) {
+	if f.Now == 0 || len(f.tried) > 0 || !isBalancedByLag(selected.context.Application()) || d.isJudged(e, selected) {
 		return selected
 	}
 	d.isTimed = d.newSession && !d.Exempt
 	times := &selected.context.times
-	draw := mix(uint64(e.cursorUpdate.next), selected.node.routeHash)
+	draw := e.drawFor(selected)
 	if times.takeLimitsUpdate(f.Now) {
 		e.updateLimits(selected, draw)
 	}
@@ -131,44 +133,86 @@ func (d *Decision) skipLagging(e *selection, selected *candidate, f *Request, tr
 	return peer
 }
 
-// substitutesFor appends the workers that could take turns of c, from a sample of its peers. A canary or a
-// cold worker must not exceed its share, and a worker that fails fast must gain nothing.
+// substitutesFor appends the workers that could take turns of c, from a sample of its peers.
 func (e *selection) substitutesFor(list []*candidate, c *candidate, draw uint64) []*candidate {
-	pass := e.passOf(c)
-	if pass == passCount {
-		return list // the worker became unavailable during the selection
+	rampTime := e.table.roundRobin.rampTime()
+	return slices.DeleteFunc(e.samplePeers(list, c, draw), func(peer *candidate) bool {
+		return !peer.maySubstituteFor(c, rampTime)
+	})
+}
+
+// isSuspiciouslyFast reports whether a peer's mean is less than half of what this worker is expected to take.
+func (r *responseTimes) isSuspiciouslyFast(mean int64) bool {
+	return 2*mean+timingNoise < r.expected.Load()
+}
+
+// mayYieldTo reports whether the times of a peer allow it to take this worker's turns.
+func (r *responseTimes) mayYieldTo(peer *responseTimes) bool {
+	mean := peer.mean.Load()
+	if !r.isSuspiciouslyFast(mean) {
+		return true
 	}
-	now := e.table.roundRobin.rampTime()
-	limit := c.shareLimit(now)
-	compared := 0
-	for peer := range e.peers(pass, mix(draw, 1)) {
-		mayFail := peer.mayFailFast() || peer.context.times.failsMoreThan(&c.context.times)
-		if peer.node != c.node && peer.shareLimit(now) >= limit && !mayFail {
-			list = append(list, peer)
-		}
-		compared++
-		if compared == maxCompared {
-			break
-		}
+	hasPast := r.usual.Load() > 0
+	return hasPast && mean >= minWorkTime
+}
+
+// updateExpected decides how long a sound worker takes, given the sorted means of at least one of its peers.
+func (r *responseTimes) updateExpected(means []int64, peers int) {
+	// More than half of all workers are this fast, even if this worker is the slowest.
+	majority := unknownTime
+	if i := (peers + 1) / 2; i < len(means) {
+		majority = means[i]
 	}
-	return list
+	// The past begins once the worker is known not to be slower than most. It then rises only together with the
+	// median peer, so that a gradual decline does not become the norm.
+	yardstick := means[len(means)/2]
+	if r.usual.Load() == 0 && len(means) == peers {
+		yardstick = majority
+	}
+	mean := r.mean.Load()
+	isSettled := r.samples.Load() >= minSamples && r.strikes.Load() == 0
+	if isSettled && mean <= max(r.usual.Load(), yardstick+yardstick/4) {
+		r.usual.Store(mean)
+		r.usualP90.Store(r.p90.Load())
+	}
+
+	switch usual := r.usual.Load(); {
+	case usual > 0:
+		r.expected.Store(usual)
+	case majority >= minWorkTime:
+		r.expected.Store(majority)
+	default:
+		r.expected.Store(unknownTime) // the majority may have been broken from its start
+	}
 }
 
 // updateLimits derives the limits of c from the times of its median substitute. Of two in the middle, the
 // slower one counts, so that no more than half of the workers lag.
 func (e *selection) updateLimits(c *candidate, draw uint64) {
+	times := &c.context.times
+	peers := e.substitutesFor(make([]*candidate, 0, maxCompared), c, draw)
+	peerCount := len(peers)
+	peers = slices.DeleteFunc(peers, func(peer *candidate) bool { return peer.context.times.samples.Load() < minSamples })
 	means := make([]int64, 0, maxCompared)
+	for _, peer := range peers {
+		means = append(means, peer.context.times.mean.Load())
+	}
+	if len(means) > 0 {
+		slices.Sort(means)
+		times.updateExpected(means, peerCount)
+	}
+
+	means = means[:0]
 	p90s := make([]int64, 0, maxCompared)
 	var weight uint64
-	for _, peer := range e.substitutesFor(make([]*candidate, 0, maxCompared), c, draw) {
-		if r := &peer.context.times; r.samples.Load() >= minSamples {
+	for _, peer := range peers {
+		if r := &peer.context.times; times.mayYieldTo(r) {
 			means = append(means, r.mean.Load())
 			p90s = append(p90s, r.p90.Load())
 			weight += peer.node.rank.step()
 		}
 	}
-	times := &c.context.times
-	if len(means) == 0 || !canTakeOver(weight, c) {
+	if len(means) == 0 || !canTakeOver(weight, c.node.rank.step()) {
 		times.lateAfter.Store(0)
 		times.stalledAfter.Store(0)
 		times.strikes.Store(0)
@@ -178,8 +222,6 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 	slices.Sort(p90s)
 	mean := means[len(means)/2]
 	p90 := p90s[len(p90s)/2]
-	lateAfter := p90 + max(p90, minLateness)
-	times.lateAfter.Store(lateAfter)
 	// A few long requests raise the mean but not the percentile, and each would look like a stall. That costs a
 	// worker with few turns the most.
 	stalledAfter := max(p90, mean+mean/2, minStall)
@@ -187,6 +229,12 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 	if mean <= p90 && !hasFewTurns {
 		stalledAfter = max(3*p90/4, mean+mean/8, minStall)
 	}
+	if times.isSuspiciouslyFast(mean) {
+		p90 = times.usualP90.Load()
+		stalledAfter = 0 // such peers would never stall in return
+	}
+	lateAfter := p90 + max(p90, minLateness)
+	times.lateAfter.Store(lateAfter)
 	times.stalledAfter.Store(stalledAfter)
 	if times.p90.Load() <= lateAfter {
 		times.strikes.Store(0) // the peers have become slow too
@@ -195,23 +243,16 @@ func (e *selection) updateLimits(c *candidate, draw uint64) {
 
 // drawSubstitute selects by weight among the substitutes for c that keep up. It returns nil if they cannot
 // take over.
-func (e *selection) drawSubstitute(c *candidate, now int64, draw uint64) (drawn *candidate) {
-	var total uint64
+func (e *selection) drawSubstitute(c *candidate, now int64, draw uint64) *candidate {
+	prompt := lottery{draw: draw}
 	for _, peer := range e.substitutesFor(make([]*candidate, 0, maxCompared), c, draw) {
-		if r := &peer.context.times; r.halvings() > 0 || r.isStalled(now) {
-			continue
-		}
-		weight := peer.node.rank.step()
-		total += weight
-		if weight > 0 && mix(draw, peer.node.routeHash)%total < weight {
-			drawn = peer
+		r := &peer.context.times
+		if r.halvings() == 0 && !r.isStalled(now) && c.context.times.mayYieldTo(r) {
+			prompt.enter(peer)
 		}
 	}
-	if !canTakeOver(total, c) {
+	if !canTakeOver(prompt.weight, c.node.rank.step()) {
 		return nil
 	}
-	return drawn
+	return prompt.winner
 }
-
-// canTakeOver reports whether workers with a total weight can take the turns of c without being flooded.
-func canTakeOver(weight uint64, c *candidate) bool { return 2*weight >= c.node.rank.step() }

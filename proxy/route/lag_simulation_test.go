@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/outcome"
 )
 
 // A simulation sends seeded requests for /shop through a table to modeled workers, in virtual time.
@@ -130,6 +132,7 @@ func (s *simulation) send(done func()) {
 	s.after(took, func() {
 		d.HeadersArrived(status, took)
 		s.after(s.body(), func() {
+			d.RecordResult(nil, Result{Kind: outcome.OfStatus(status), IsPage: true, HasContent: status == http.StatusOK})
 			d.End()
 			done()
 		})

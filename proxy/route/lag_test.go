@@ -176,6 +176,104 @@ func TestWorkerThatStartsToFailFastGainsNothing(t *testing.T) {
 	})
 }
 
+// The other workers are as fast as ever, so none of them lags. A page that says "sorry" with the status 200
+// leaves only the times as evidence.
+func TestBrokenWorkersThatRespondAtOnceKeepTheirShare(t *testing.T) {
+	for _, status := range []int{http.StatusFound, http.StatusNoContent, http.StatusOK} {
+		for _, soundFor := range []time.Duration{0, 10 * time.Second} {
+			for _, factor := range []time.Duration{1, 6} {
+				for workers := 2; workers <= 4; workers++ {
+					for broken := 1; broken < workers; broken++ {
+						name := fmt.Sprintf("%d of %d with %d after %s, pages %d times as long", broken, workers, status, soundFor, factor)
+						t.Run(name, func(t *testing.T) {
+							simulate(t, fourEqual[:workers], func(t *testing.T, s *simulation) {
+								s.respond = func(n int, work time.Duration) (int, time.Duration) {
+									if n <= broken && s.clock >= soundFor {
+										return status, 2 * time.Millisecond
+									}
+									return http.StatusOK, factor * work
+								}
+								s.run(40, soundFor)
+								s.wantBrokenWorkersToGainNothing(t, broken, workers)
+							})
+						})
+					}
+				}
+			}
+		}
+	}
+}
+
+func (s *simulation) wantBrokenWorkersToGainNothing(t *testing.T, broken, workers int) {
+	t.Helper()
+	for range 2 {
+		s.run(40, 20*time.Second)
+		for n := 1; n <= broken; n++ {
+			s.wantShare(t, n, 0, 115/float64(workers))
+		}
+	}
+	if got := s.laggingWorkers(); got != nil {
+		t.Errorf("%v lag", got)
+	}
+}
+
+// The broken workers take as long as a sound worker might, so only their redirects show what they are.
+func TestMajorityThatOnlyRedirectsIsNoYardstick(t *testing.T) {
+	simulate(t, fourEqual[:3], func(t *testing.T, s *simulation) {
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n <= 2 {
+				return http.StatusFound, work
+			}
+			return http.StatusOK, 10 * work
+		}
+		s.wantBrokenWorkersToGainNothing(t, 2, 3)
+	})
+}
+
+func TestOneOfTwoWorkersLagsOnlyIfItHasBecomeSlower(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.slowDown(10, 1)
+		s.run(80, time.Minute)
+		s.wantShare(t, 1, 49.9, 50.1)
+		roundRobin := s.p99()
+
+		s.slowDown(1)
+		s.run(80, 20*time.Second)
+		s.slowDown(10, 1)
+		s.run(80, 4*time.Second)
+		s.run(80, 40*time.Second)
+		t.Logf("p99 is %s, and %s with round-robin", s.p99(), roundRobin)
+		if s.p99() > roundRobin/4 {
+			t.Error("want at most a quarter")
+		}
+	})
+}
+
+func TestGradualDeclineDoesNotBecomeTheNorm(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n == 1 {
+				work += time.Duration(float64(work) * s.clock.Minutes())
+			}
+			return http.StatusOK, work
+		}
+		s.run(40, 9*time.Minute)
+		s.run(40, time.Minute)
+		s.wantShare(t, 1, 0.1, 5)
+	})
+}
+
+// The pages have become longer for all workers, so the earlier times say nothing about a worker that then breaks.
+func TestPastRisesTogetherWithThePeers(t *testing.T) {
+	simulate(t, []int{100, 100}, func(t *testing.T, s *simulation) {
+		s.run(40, 10*time.Second)
+		s.slowDown(10, 1, 2)
+		s.run(40, 30*time.Second)
+		s.slowDown(10, 2)
+		s.wantBrokenWorkersToGainNothing(t, 1, 2)
+	})
+}
+
 func TestSlowWorkerIsAvoidedAlthoughSomeURLsAreFast(t *testing.T) {
 	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
 		s.work = s.mixIn(s.work, 0.3, time.Millisecond)
@@ -267,11 +365,18 @@ func TestLimitsOfAPromptWorkerLastForSeveralTurns(t *testing.T) {
 
 func TestTurnsOfASlowWorkerSkipCanariesAndFailingWorkers(t *testing.T) {
 	simulate(t, fourEqual, func(t *testing.T, s *simulation) {
+		s.run(80, 10*time.Second)
 		s.apply(t, fsm.SetWeight("w2", 10))
-		for d := range s.table.Deployments() {
-			d.Context.SetFailsOften(d.Node.Route == "w3")
-		}
 		s.slowDown(10, 1)
+		others, requests := s.respond, 0
+		s.respond = func(n int, work time.Duration) (int, time.Duration) {
+			if n != 3 {
+				return others(n, work)
+			}
+			requests++
+			return []int{http.StatusOK, http.StatusOK, http.StatusInternalServerError}[requests%3], work
+		}
+		s.run(80, 10*time.Second)
 		s.run(80, time.Minute)
 		s.wantShare(t, 1, 0.1, 3)
 		s.wantShare(t, 2, 3.1, 3.3)
@@ -316,7 +421,7 @@ func TestQuietApplicationProbesItsSlowWorker(t *testing.T) {
 func TestSlowWorkerAmongManyIsAvoided(t *testing.T) {
 	simulate(t, slices.Repeat([]int{100}, 100), func(t *testing.T, s *simulation) {
 		s.slowDown(10, 50)
-		s.run(1000, 5*time.Second)
+		s.run(1000, 10*time.Second) // including its probation
 		s.run(1000, 5*time.Second)
 		s.wantShare(t, 50, 0, 0.1)
 	})
@@ -366,6 +471,8 @@ func TestLagComparesOnlyWithinTheZone(t *testing.T) {
 		s.run(80, time.Minute)
 		s.wantShare(c.t, 1, 45, 55)
 		s.wantShare(c.t, 2, 45, 55)
+		s.slowDown(1)
+		s.run(80, time.Minute)
 		s.slowDown(10, 1)
 		s.run(80, time.Minute)
 		s.wantShare(c.t, 2, 95, 100)

@@ -107,7 +107,7 @@ func TestRefinedSelectionDoesNotAllocate(t *testing.T) {
 func TestWorkerThatMayFailFastAttractsNoRequests(t *testing.T) {
 	app := checkedApplication
 	app.LeastRequests = true
-	for states, want := range map[string]int{"up up": 20, "up erring": 10, "up outlier": 10, "failing failing": 20} {
+	for states, want := range map[string]int{"up up": 20, "up erring": 10, "up empty": 10, "empty empty": 20, "up outlier": 10, "failing failing": 20} {
 		w := workersInStates(t, app, states)
 		w.table.Node("w1").inFlight.Add(100)
 		if got := beginRequests(w.table, 20)["w2"]; got != want {

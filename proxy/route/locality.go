@@ -153,7 +153,7 @@ func (t *Table) WeighZones(key uint64, a zones.Application) (zones.Supply, bool)
 			if h := c.context.Health(); h != nil && h.State == HealthEjected {
 				weight *= ejectedWeight
 			} else if allFail, seen := supply.Failing[zone]; allFail || !seen {
-				supply.Failing[zone] = c.context.failsOften.Load()
+				supply.Failing[zone] = c.context.failsOften()
 			}
 			supply.Weights[zone] += weight
 			if roll := e.rollOf(a.Path, c.node); roll != nil && roll.versionOf(c.node) == fsm.NewVersion {

@@ -19,7 +19,12 @@ type responseTimes struct {
 	strikes atomic.Int32 // rises with late responses, and falls with prompt ones
 	mean    atomic.Int64 // without the responses that count as strikes
 	p90     atomic.Int64
-	errors  atomic.Int32 // the recent share of requests with a status from 400 or no response, out of allErrors
+
+	// The mean and the percentile of the worker's own past, or 0 if it has none; see updateExpected.
+	usual    atomic.Int64
+	usualP90 atomic.Int64
+
+	probation probation
 
 	lastSent       atomic.Int64
 	lastPromptSent atomic.Int64 // when the request with the latest prompt response was sent
@@ -30,14 +35,12 @@ type responseTimes struct {
 	staleTurns    atomic.Int32 // how often the limits were due since then
 	lateAfter     atomic.Int64
 	stalledAfter  atomic.Int64
+	expected      atomic.Int64 // the mean of a sound worker; see isSuspiciouslyFast
 }
 
 const (
 	minSamples = 16 // before a worker's times set limits for others
 	meanWindow = 64 // the approximate number of responses in the mean
-
-	allErrors   = 1 << 16
-	errorWindow = 32 // the approximate number of responses in the share of errors
 
 	// The strikes rise if more than a third of the responses are late. On an equal worker, fewer than a
 	// tenth are. A prompt response removes one strike, or one for each halving of the worker's share,
@@ -63,6 +66,7 @@ func (d *Decision) HeadersArrived(status int, took time.Duration) {
 
 func (r *responseTimes) noteRequest(sent int64) {
 	r.lastSent.Store(sent)
+	r.probation.noteRequest()
 	if r.waitingSince.Load() == 0 {
 		r.waitingSince.Store(sent)
 	}
@@ -75,6 +79,9 @@ func (r *responseTimes) noteResponse(sent, took int64, status int) {
 		r.waitingSince.CompareAndSwap(since, sent+took)
 	}
 	r.add(sent, took, status)
+	if r.hasLostMostTurns() && status < http.StatusInternalServerError {
+		r.probation.begin(sent + took)
+	}
 }
 
 // noteNoResponse records a request that has failed, or whose client has left.
@@ -87,8 +94,11 @@ func (r *responseTimes) noteNoResponse(sent int64) {
 
 // add records one wait. An error is timed only if it is late, so that failing fast never looks good.
 func (r *responseTimes) add(sent, took int64, status int) {
+	if r.halvings() > 0 || r.probation.awaitsResponses() {
+		isFast := took <= r.stalledAfter.Load() && status < http.StatusInternalServerError
+		r.probation.noteResponse(isFast, r.strikes.Load() > 0)
+	}
 	isError := status >= http.StatusBadRequest
-	r.updateErrors(isError)
 	limit := r.lateAfter.Load()
 	isLate := limit > 0 && took > limit
 	if !isLate && status < http.StatusInternalServerError {
@@ -118,20 +128,6 @@ func (r *responseTimes) removeStrike() {
 	if strikes := r.strikes.Load(); strikes > 0 {
 		r.strikes.Store(max(strikes-int32(max(r.halvings(), 1)), 0))
 	}
-}
-
-func (r *responseTimes) updateErrors(isError bool) {
-	share := r.errors.Load()
-	if isError {
-		r.errors.Store(share + (allErrors-share)/errorWindow)
-	} else if share >= errorWindow {
-		r.errors.Store(share - share/errorWindow)
-	}
-}
-
-// failsMoreThan reports whether the share of errors exceeds that of another worker by a third of the requests.
-func (r *responseTimes) failsMoreThan(other *responseTimes) bool {
-	return r.errors.Load() > other.errors.Load()+allErrors/3
 }
 
 func (r *responseTimes) updateMean(took int64) {

@@ -134,7 +134,6 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 	x.Deployment, x.seen = d, now
 	x.tracker.Decay(now)
 	x.tracker.Add(now, others, newSessions)
-	x.Context.SetFailsOften(x.tracker.FailsOften())
 	m.configureCheck(ctx, x, check)
 }
 
@@ -143,7 +142,7 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 func (m *Monitor) remove(x *member) {
 	x.check.stop()
 	x.Context.SetChecked(false)
-	x.Context.SetFailsOften(false)
+	x.Context.ForgetOutcomes()
 	x.Context.AllFailing.Store(false)
 	if x.check.failure == "" {
 		x.Context.SetHealth(nil)

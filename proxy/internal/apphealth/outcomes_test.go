@@ -19,7 +19,7 @@ func (r *rig) serve(onW1 outcome.Kind, cookies ...string) {
 	defer d.End()
 	d.Responded(200)
 	if d.Node.Route == "w1" {
-		d.RecordOutcomeOf(f, onW1)
+		d.RecordResult(f, route.Result{Kind: onW1})
 	} else {
 		d.RecordOutcome(outcome.Served)
 	}

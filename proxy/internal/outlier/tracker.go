@@ -54,11 +54,6 @@ func (t *Tracker) NeedsEvaluation() bool {
 	return max(t.all.Failures, t.fresh.Failures) >= errorrate.MinFailures || t.Outlier()
 }
 
-// FailsOften reports whether so many new sessions fail that the worker is an outlier if its peers succeed.
-func (t *Tracker) FailsOften() bool {
-	return t.fresh.Failures >= errorrate.MinFailures && t.fresh.Rate() >= minOutlierRate
-}
-
 // Outlier reports whether the worker fails while its peers succeed, or is ejected for having done so.
 func (t *Tracker) Outlier() bool { return t.all.outlier || t.fresh.outlier || t.Ejected() }
 

@@ -262,6 +262,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		if len(w.SlowStart) > 0 {
 			t.Note(slowStartNote(w.SlowStart))
 		}
+		if paths := w.AvoidedContexts(); len(paths) > 0 {
+			t.Note("has just failed, so new sessions avoid it for " + textfmt.Some(paths, 3))
+		}
 		if paths := w.LaggingContexts(); len(paths) > 0 {
 			t.Note("lags, and gets fewer new sessions for " + textfmt.Some(paths, 3))
 		}

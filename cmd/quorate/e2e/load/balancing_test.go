@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -118,13 +119,16 @@ func TestLaggingWorkerIsAvoidedAndShown(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")
+	var delay atomic.Int64
 	slow := e2ekit.NewWorker(t, localcluster.WorkerConfig{
 		Name: "w2", Contexts: []string{"/shop"}, Balancers: []string{c.Replicas[0].MCMP},
-		Arrived: func(*http.Request) func() { time.Sleep(300 * time.Millisecond); return func() {} },
+		Arrived: func(*http.Request) func() { time.Sleep(time.Duration(delay.Load())); return func() {} },
 	})
 	slow.Register()
 	c.AwaitWorkersUp("w1", "w2")
 	load := loadgen.Start(t, loadgen.Config{Targets: []string{c.Replicas[0].Traffic}, Rate: 100, Visit: loadgen.Get("/shop/plain")})
+	load.WaitUntil("w2 to have a past", func(list loadgen.Records) bool { return len(list) > 200 })
+	delay.Store(int64(300 * time.Millisecond))
 	load.WaitUntil("w2 to lose its share", func(list loadgen.Records) bool {
 		return len(list) > 200 && list[len(list)-200:].ShareOf("w2") < 0.03
 	})

@@ -58,7 +58,7 @@ func (w View) obstaclesOn(state *fsm.State, s *workerStatus, unhealthy map[vhost
 	isWitness := w.isSelfIgnored()
 	return func(v *fsm.VHost, c *fsm.Context) across {
 		a, here := whole, local(v, c)
-		a.addToAll(here & (eligibility.Replicated | eligibility.Unchecked | eligibility.Lagging)) // the reports omit these
+		a.addToAll(here & (eligibility.Replicated | eligibility.Unchecked | eligibility.Avoided | eligibility.Lagging)) // the reports omit these
 		if !isWitness && !here.Has(eligibility.Unreachable) {
 			a.some |= here // the replica's own report lags behind its checks
 		}

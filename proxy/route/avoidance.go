@@ -1,0 +1,94 @@
+package route
+
+import "time"
+
+// New sessions avoid a worker that has just failed or fallen silent, before a health check or outlier detection
+// can know of it. The requests that have reached the worker stay there, because they may have had their effect.
+//
+// A worker has just failed if the last two pages of new sessions have. Its turns go only to workers that have
+// failed none of their last twenty, so a page that fails everywhere moves next to nobody. Existing sessions do
+// not count, because they choose their worker.
+
+const (
+	failuresInARow = 2
+	cleanPages     = 20
+	// avoidedFor is the time from a failure or a silence until a new session tries the worker again.
+	avoidedFor = int64(5 * time.Second)
+)
+
+// NoteSilence records that the worker has answered nothing for a while, although a request is waiting.
+func (n *Node) NoteSilence(now time.Time) { n.silenceNoted.Store(now.UnixNano()) }
+
+// NoteAnswer ends the effect of NoteSilence.
+func (n *Node) NoteAnswer() {
+	if n.silenceNoted.Load() != 0 {
+		n.silenceNoted.Store(0)
+	}
+}
+
+func (n *Node) hasFallenSilent(now int64) bool {
+	noted := n.silenceNoted.Load()
+	return noted != 0 && now-noted < avoidedFor
+}
+
+func (c *Context) failsNewSessions(now int64) bool {
+	return c.failedPages.among(failuresInARow) == failuresInARow && now-c.lastFailedPage.Load() < avoidedFor
+}
+
+func (c *candidate) needsAvoiding(now int64) bool {
+	return c.context.failsNewSessions(now) || c.node.hasFallenSilent(now)
+}
+
+// isAvoided reports whether new sessions have just passed over the application because of its failures. A
+// silence is too brief to report: it ends, or the worker becomes slow.
+func (c *Context) isAvoided() bool {
+	now := time.Now().UnixNano()
+	return c.failsNewSessions(now) && now-c.lastAvoided.Load() < avoidedFor
+}
+
+// skipFailing replaces a selected worker that has just failed or fallen silent. The worker uses up its turn either
+// way. It keeps the request if a deployment judges it or outlier detection suspects it, because both must see
+// its failures.
+func (d *Decision) skipFailing(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
+	if f.Now == 0 || !selected.needsAvoiding(f.Now) || d.isJudged(e, selected) {
+		return selected
+	}
+	hasFailed := selected.context.failsNewSessions(f.Now)
+	if hasFailed && selected.isSuspectedOutlier() {
+		return selected
+	}
+	peer := e.drawSoundPeer(selected, hasFailed, f.Now)
+	switch {
+	case peer == nil:
+		return selected
+	case tr != nil && hasFailed:
+		tr.add("choose", "skipping %s, which has just failed two new sessions in a row", selected.node.Route)
+	case tr != nil:
+		tr.add("choose", "skipping %s, which has stopped responding", selected.node.Route)
+	case hasFailed:
+		selected.context.lastAvoided.Store(f.Now)
+		selected.context.RequestCheck() // as the failure of this request would have done
+	}
+	return peer
+}
+
+// drawSoundPeer selects by weight among the substitutes for c that need no avoiding themselves. It returns nil if
+// they are too few for the turns of all workers that do.
+func (e *selection) drawSoundPeer(c *candidate, mustBeClean bool, now int64) *candidate {
+	sound := lottery{draw: e.drawFor(c)}
+	avoided := c.node.rank.step()
+	rampTime := e.table.roundRobin.rampTime()
+	for _, peer := range e.samplePeers(make([]*candidate, 0, maxCompared), c, sound.draw) {
+		switch {
+		case peer.needsAvoiding(now):
+			avoided += peer.node.rank.step()
+		case mustBeClean && peer.context.failedPages.among(cleanPages) > 0:
+		case peer.maySubstituteFor(c, rampTime):
+			sound.enter(peer)
+		}
+	}
+	if !canTakeOver(sound.weight, avoided) {
+		return nil
+	}
+	return sound.winner
+}
