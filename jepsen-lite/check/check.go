@@ -71,7 +71,7 @@ var Checks = []Check{
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},
 	{"bad-versions", "a command that deploys a bad version never exits with 0, and updates no further worker", checkBadVersions},
-	{"posts", "a POST is delivered at most once", checkAtMostOnce},
+	{"effects", "a request is delivered at most once, except for a GET whose connection can have broken", checkAtMostOnce},
 	{"reach", "no replica reports a running worker as unreachable", checkReachability},
 	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},
 	{"leaderless", "no request fails because there is no leader", checkLeaderless},

@@ -238,15 +238,31 @@ func TestReplicasMustAgreeOnFailover(t *testing.T) {
 	expectOnEmptyRun(t, checkFailover, LeftOut)
 }
 
-func TestPostMustArriveAtMostOnce(t *testing.T) {
+func TestRequestMustArriveAtMostOnce(t *testing.T) {
 	post := func(s *runBuilder) { s.addRequest("user1", "POST /shop/echo", "lb1", "", "w1") }
 	get := func(s *runBuilder) { s.addRequest("user1", "GET /shop/", "lb1", "", "w1") }
 	again := func(r *Run) { r.Operations = append(r.Operations, r.Operations[len(r.Operations)-2]) }
+	againDuring := func(fault history.Operation) func(*Run) {
+		return func(r *Run) {
+			request := r.Operations[len(r.Operations)-1]
+			again(r)
+			fault.Began, fault.Ended = request.Began.Add(-time.Minute), request.Ended
+			r.Operations = append(r.Operations, fault)
+		}
+	}
 	for _, x := range []checkerCase{
 		{name: "once", build: post},
 		{"twice", "user1 POST /shop/echo through lb1 at 12:00:10.000 user1-9 reached workers 2 times: [w1 w1]", post, again},
 		{"answered by nobody", "user1-9 succeeded without reaching a worker", post, func(r *Run) { r.Operations[len(r.Operations)-2].ID = "another" }},
-		{name: "a GET may come twice", build: func(s *runBuilder) { post(s); get(s) }, corrupt: again},
+		{"a GET twice", "user1-9 reached workers 2 times", get, again},
+		{name: "a GET whose worker has crashed", build: get, corrupt: againDuring(history.Operation{Kind: history.Down, Who: "w1"})},
+		{name: "a GET whose replica has crashed", build: get, corrupt: againDuring(history.Operation{Kind: history.Down, Who: "lb1"})},
+		{name: "a GET whose worker is cut off", build: get, corrupt: againDuring(history.Operation{Kind: history.Cut, Who: "lb1", Via: "w1"})},
+		{name: "a GET whose client is cut off", build: get, corrupt: againDuring(history.Operation{Kind: history.Cut, Who: "lb1", Via: history.Users})},
+		{"a GET whose worker is frozen", "2 times", get, againDuring(history.Operation{Kind: history.Down, Who: "w1", What: history.Frozen})},
+		{"a GET beside another worker's crash", "2 times", get, againDuring(history.Operation{Kind: history.Down, Who: "w2"})},
+		{"a GET whose worker fails", "2 times", get, againDuring(history.Operation{Kind: history.Sick, Who: "w1"})},
+		{"a POST whose worker has crashed", "2 times", post, againDuring(history.Operation{Kind: history.Down, Who: "w1"})},
 	} {
 		x.run(t, checkAtMostOnce)
 	}

@@ -36,7 +36,7 @@ const (
 	// target or "all". The outcome is OK if the fault took effect.
 	Fault Kind = "fault"
 	// Down is a period in which the replica or worker o.Who was not running, or the worker was
-	// frozen. o.What is InOrder for a graceful shutdown, and empty otherwise.
+	// frozen. o.What is InOrder for a graceful shutdown, Frozen for a frozen worker, and empty otherwise.
 	Down Kind = "down"
 	// Cut is a period in which traffic between o.Who and o.Via was blocked or delayed in at least
 	// one direction. See Operation.Concerns.
@@ -150,6 +150,10 @@ const (
 // InOrder is the value of Operation.What that marks a Down operation as a graceful shutdown, in
 // which the replica first completes its in-flight requests.
 const InOrder = "in order"
+
+// Frozen is the value of Operation.What that marks a Down operation as the suspension of a worker, whose
+// connections stay open.
+const Frozen = "frozen"
 
 // Detected is the value of Operation.What that marks a Sick operation as a period in which the
 // worker must receive no new sessions.

@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/cmd/quorate/app/localcluster"
 	"github.com/quorate/quorate/internal/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -21,6 +23,8 @@ var healthFaults = []Fault{
 		inject: (*localRunner).sickenWorker, unsupported: requireFeature(feature.HealthChecks)},
 	{Name: "all-checks-fail", Text: "the health check fails on all workers, although the application works",
 		inject: (*localRunner).failAllChecks, unsupported: requireFeature(feature.HealthChecks)},
+	{Name: "failing-pages", Text: "a worker passes its health check, but responds with 500 until new sessions avoid it",
+		inject: (*localRunner).failPages, unsupported: requireOneVersion},
 	{Name: "worker-errors", Text: "a worker passes its health check, but responds with 500 until it is ejected",
 		inject: (*localRunner).ejectWorker, unsupported: requireFeature(feature.OutlierDetection)},
 }
@@ -115,6 +119,46 @@ func (l *localRunner) failAllChecks(ctx context.Context) (string, error) {
 		l.inspect(ctx)
 		return nil
 	})
+}
+
+// failPages makes a worker fail until the new sessions on every replica avoid it. With zones or weights, the
+// worker can lack a substitute, so one burst of sessions is enough.
+func (l *localRunner) failPages(ctx context.Context) (string, error) {
+	w := l.randomShopWorker()
+	return w.Name, l.whileSick(ctx, []*worker{w}, func() error {
+		list, err := l.replicas[0].Workers(ctx)
+		if err != nil {
+			return err
+		}
+		hasWeights := slices.ContainsFunc(list, func(k admin.Worker) bool { return k.Weight != nil })
+		hasSubstitute := w.zone() == "" && !hasWeights
+		w.version.Store(failingVersion)
+		return localcluster.Wait(ctx, "new sessions to avoid "+w.Name, func() error {
+			for _, r := range l.replicas {
+				failed := l.countFailedSessions(r)
+				if hasSubstitute && failed > 1 {
+					return fmt.Errorf("%d new sessions have failed on %s", failed, r.Name)
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// countFailedSessions sends a burst of recorded requests without a session to r.
+func (l *localRunner) countFailedSessions(r *localcluster.Replica) (failed int) {
+	hc := l.newClient(0)
+	defer hc.client.CloseIdleConnections()
+	hc.keepsSessions = false
+	for range 10 * len(l.workers) {
+		page := request{requestKind{method: http.MethodGet, page: "/plain"}, l.sites[0]}
+		o := hc.doRequest(r, page, "burst-"+rand.Text())
+		l.record.Add(o)
+		if o.Outcome != history.OK {
+			failed++
+		}
+	}
+	return failed
 }
 
 // ejectWorker makes a worker fail until every replica of its zone has ejected it. The replicas then

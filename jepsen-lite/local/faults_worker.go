@@ -90,7 +90,7 @@ func (l *localRunner) freezeWorker(ctx context.Context) (string, error) {
 	if err == nil {
 		err = l.awaitRoutable(ctx, w)
 	}
-	l.record.Add(history.Operation{Kind: history.Down, Who: w.Name, Began: began, Ended: time.Now()})
+	l.record.Add(history.Operation{Kind: history.Down, Who: w.Name, What: history.Frozen, Began: began, Ended: time.Now()})
 	return w.Name, err
 }
 
