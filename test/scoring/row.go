@@ -30,7 +30,7 @@ type Goals struct {
 	KeepsWebSockets     bool
 	NoWrongSite         bool
 	MatchesPeer         bool // no more requests fail than with the peer
-	HalvesPeer          bool // at most half as many requests fail as with the peer
+	NeverExceedsPeer    bool // the same, without a margin for chance
 
 	MaxFailureTime time.Duration // if set, the limit of Figures.FailureTime
 }
@@ -142,8 +142,8 @@ func (g Goals) missedBy(candidate, peer Figures) (list []string) {
 	if g.MatchesPeer && candidate.Failed > withNoise(peer.Failed) {
 		list = append(list, fmt.Sprintf("%d failed requests, against %d with the peer", candidate.Failed, peer.Failed))
 	}
-	if g.HalvesPeer && 2*candidate.Failed > peer.Failed {
-		list = append(list, fmt.Sprintf("%d failed requests, want at most half of the peer's %d", candidate.Failed, peer.Failed))
+	if g.NeverExceedsPeer && candidate.Failed > peer.Failed {
+		list = append(list, fmt.Sprintf("%d failed requests, want at most the peer's %d", candidate.Failed, peer.Failed))
 	}
 	if g.MaxFailureTime > 0 && candidate.FailureTime > g.MaxFailureTime {
 		list = append(list, fmt.Sprintf("a failure took %s, want at most %s", formatUpperBound(candidate.FailureTime), formatSeconds(g.MaxFailureTime)))

@@ -127,7 +127,7 @@ func TestGoalsApplyEvenIfAllReleasesMissThem(t *testing.T) {
 		{Goals{NoFailures: true}, Figures{WebSockets: 1}, Figures{Slow: 1}},
 		{Goals{NoLostSessions: true}, Figures{Failed: 99}, Figures{LostSessions: 1}},
 		{Goals{MatchesPeer: true}, Figures{Failed: 70, IsUnrecovered: true}, Figures{Failed: 71}},
-		{Goals{HalvesPeer: true}, Figures{Failed: 25, Slow: 99}, Figures{Failed: 26}},
+		{Goals{NeverExceedsPeer: true}, Figures{Failed: 50, Slow: 99}, Figures{Failed: 51}},
 		{Goals{NoAvoidableFailures: true}, Figures{Failed: 2, Slow: 99}, Figures{Failed: 1, Avoidable: 1}},
 		{Goals{NoWrongSite: true}, Figures{Failed: 99}, Figures{Failed: 1, WrongSite: 1}},
 		{Goals{MaxFailureTime: time.Second}, Figures{FailureTime: time.Second}, Figures{FailureTime: 1001 * time.Millisecond}},

@@ -283,7 +283,7 @@ public final class Worker {
         context.tomcat.removeLifecycleListener(listener);
     }
 
-    /** Answers with what it saw: session, release, slow, drip, fragile, echo, once, socket, addresses, headers. */
+    /** Answers with what it saw: session, release, slow, drip, fragile, echo, once, effect, effects, socket, addresses, headers. */
     private static final class App extends HttpServlet {
         private final String route;
         private final ConcurrentHashMap<String, Integer> arrived = new ConcurrentHashMap<>();
@@ -359,6 +359,14 @@ public final class Worker {
                 String body = new String(request.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
                 String id = request.getHeader("X-Id");
                 response.getWriter().print(id + " " + arrived.merge(id, 1, Integer::sum) + " " + body);
+            } else if (path.equals("/effect")) {
+                arrived.merge(request.getParameter("id"), 1, Integer::sum);
+                if (request.getParameter("ms") == null) {
+                    throw new IllegalStateException("the page has failed after its effect");
+                }
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Long.parseLong(request.getParameter("ms"))));
+            } else if (path.equals("/effects")) {
+                response.getWriter().print(arrived.getOrDefault(request.getParameter("id"), 0));
             } else if (path.startsWith("/socket")) {
                 EchoSocket.accept(request, response);
             } else if (path.equals("/health") && "quorate".equals(request.getHeader("User-Agent"))) {
