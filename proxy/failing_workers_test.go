@@ -64,8 +64,8 @@ func TestNewSessionsAvoidAWorkerThatFailsPagesAndServesScripts(t *testing.T) {
 	r.register("good", startWorker(t, respondWithName("good")))
 	began := time.Now()
 	got := r.countResponses(30, "/page", "/app.js", "/app.js")
-	if allowed := 2 + int(time.Since(began)/(5*time.Second)); got["broken"] < 2 || got["broken"] > allowed {
-		t.Errorf("the responses are %v, want two failures and one more every five seconds", got)
+	if allowed := 2 + int(time.Since(began)/time.Second); got["broken"] < 2 || got["broken"] > allowed {
+		t.Errorf("the responses are %v, want two failures and at most one more every second", got)
 	}
 }
 

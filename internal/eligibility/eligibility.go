@@ -93,7 +93,7 @@ var definitions = []struct {
 	{Slow, "slow", "the worker responds slowly to health checks"},
 	{Standby, "standby", "the worker has a load factor or weight of 0"},
 	{Lagging, "lagging", "the application responds much more slowly than on other workers, and receives fewer new sessions"},
-	{Avoided, "avoided", "the application has just failed two new sessions in a row, and receives none for 5 seconds"},
+	{Avoided, "avoided", "the application has failed its last new sessions, and receives none for a few seconds"},
 }
 
 // WhyNot describes the most important obstacle that makes the answer to a question false, or returns "".

@@ -12,8 +12,11 @@ import "time"
 const (
 	failuresInARow = 2
 	cleanPages     = 20
-	// avoidedFor is the time from a failure or a silence until a new session tries the worker again.
-	avoidedFor = int64(5 * time.Second)
+
+	// A new session tries the worker again after a pause, which doubles with each further failure. Two failures
+	// by chance thus cost a sound worker little, and a broken worker soon has enough to be reported as an outlier.
+	firstPause = int64(time.Second)
+	maxPause   = int64(5 * time.Second)
 )
 
 // NoteSilence records that the worker has answered nothing for a while, although a request is waiting.
@@ -28,22 +31,29 @@ func (n *Node) NoteAnswer() {
 
 func (n *Node) hasFallenSilent(now int64) bool {
 	noted := n.silenceNoted.Load()
-	return noted != 0 && now-noted < avoidedFor
+	return noted != 0 && now-noted < maxPause
 }
 
 func (c *Context) failsNewSessions(now int64) bool {
-	return c.failedPages.among(failuresInARow) == failuresInARow && now-c.lastFailedPage.Load() < avoidedFor
+	failures := c.failedPages.inARow()
+	if failures < failuresInARow {
+		return false
+	}
+	return now-c.lastFailedPage.Load() < min(firstPause<<(failures-failuresInARow), maxPause)
 }
 
 func (c *candidate) needsAvoiding(now int64) bool {
 	return c.context.failsNewSessions(now) || c.node.hasFallenSilent(now)
 }
 
-// isAvoided reports whether new sessions have just passed over the application because of its failures. A
-// silence is too brief to report: it ends, or the worker becomes slow.
-func (c *Context) isAvoided() bool {
-	now := time.Now().UnixNano()
-	return c.failsNewSessions(now) && now-c.lastAvoided.Load() < avoidedFor
+// FailuresWhileAvoided returns how many pages in a row have failed, if new sessions have recently passed over the
+// application because of them. Otherwise it returns 0.
+func (c *Context) FailuresWhileAvoided() int {
+	failures := c.failedPages.inARow()
+	if failures < failuresInARow || time.Now().UnixNano()-c.lastAvoided.Load() >= maxPause {
+		return 0
+	}
+	return failures
 }
 
 // skipFailing replaces a selected worker that has just failed or fallen silent. The worker uses up its turn either

@@ -70,7 +70,7 @@ func (c *crowd) contextOf(worker string) *Context {
 func TestNewSessionsAvoidABrokenWorkerUntilItRecovers(t *testing.T) {
 	withCrowd(t, 3, func(t *testing.T, c *crowd) {
 		c.fails = failsOn("w1")
-		if got := c.visit(120); got["w1"] != 4 || min(got["w2"], got["w3"]) < 50 {
+		if got := c.visit(120); got["w1"] != 5 || min(got["w2"], got["w3"]) < 50 { // after 0, 0, 1, 3 and 7 s
 			t.Errorf("in 12 s, the workers have received %v", got)
 		}
 		c.fails = failsOn()
@@ -128,11 +128,11 @@ func TestFailuresOfASessionMoveNoNewSession(t *testing.T) {
 }
 
 func TestLastSoundWorkerIsNotFlooded(t *testing.T) {
-	for workers, want := range map[int]int{3: 12, 4: 3} {
+	for workers, want := range map[int]int{3: 6, 4: 2} {
 		withCrowd(t, workers, func(t *testing.T, c *crowd) {
 			c.fails = func(worker string) bool { return worker != "w1" }
 			c.visit(2 * workers)
-			if got := c.visit(12); got["w1"] != want {
+			if got := c.visit(2 * workers); got["w1"] != want {
 				t.Errorf("the workers have received %v, want %d for w1", got, want)
 			}
 		})
@@ -187,7 +187,7 @@ func TestNewSessionsAvoidASilentWorkerUntilItAnswers(t *testing.T) {
 		want("after the other's answer", 0)
 		w1.NoteAnswer()
 		want("after its answer", 5)
-		w1.NoteSilence(time.Now().Add(-time.Duration(avoidedFor)))
+		w1.NoteSilence(time.Now().Add(-time.Duration(maxPause)))
 		want("long after the silence was noted", 5)
 	})
 }
@@ -205,13 +205,13 @@ func TestAvoidanceIsExplainedOnlyWhileItMovesSessions(t *testing.T) {
 		c.fails = failsOn("w1")
 		c.visit(6)
 		steps := explain()
-		if !strings.Contains(steps, "skipping w1, which has just failed") || !strings.Contains(steps, "w1 up the application has just failed") {
+		if !strings.Contains(steps, "skipping w1, which has just failed") || !strings.Contains(steps, "w1 up the application has failed its last") {
 			t.Error(steps)
 		}
 
 		c.fails = failsOn("w1", "w2")
-		c.visit(60)
-		if c.contextOf("w1").obstacles().Has(eligibility.Avoided) || strings.Contains(explain(), "just failed") {
+		c.visit(100)
+		if c.contextOf("w1").obstacles().Has(eligibility.Avoided) || strings.Contains(explain(), "failed") {
 			t.Error("all workers fail, but:", explain())
 		}
 

@@ -22,7 +22,7 @@ func (n *Node) Obstacles() eligibility.Obstacles {
 
 // obstacles returns what this replica has observed about the application.
 func (c *Context) obstacles() eligibility.Obstacles {
-	o := eligibility.Unchecked.If(c.AwaitsCheck()) | eligibility.Avoided.If(c.isAvoided()) | eligibility.Lagging.If(c.lags())
+	o := eligibility.Unchecked.If(c.AwaitsCheck()) | eligibility.Avoided.If(c.FailuresWhileAvoided() > 0) | eligibility.Lagging.If(c.lags())
 	if h := c.Health(); h != nil {
 		o |= eligibility.OfHealth(h.State, c.AllFailing.Load())
 	}

@@ -49,6 +49,9 @@ func (h *history) add(isSet bool) {
 // among returns how many of the latest n outcomes are set.
 func (h *history) among(n int) int { return bits.OnesCount32(h.bits.Load() << (historyLength - n)) }
 
+// inARow returns how many of the latest outcomes are set without a gap.
+func (h *history) inARow() int { return bits.TrailingZeros32(^h.bits.Load()) }
+
 // A Result describes how an attempt has ended.
 type Result struct {
 	Kind outcome.Kind
@@ -104,13 +107,13 @@ func (w *outcomeWindow) RecordCheck(hasPassed bool) {
 
 // HasJustFailed reports whether the last request or the last health check has failed.
 func (w *outcomeWindow) HasJustFailed() bool {
-	return w.failedRequests.among(1) == 1 || w.lastCheckFailed.Load()
+	return w.failedRequests.inARow() > 0 || w.lastCheckFailed.Load()
 }
 
 // FailsUsersAndCheck reports whether the last request and the last health check have failed. If a request has
 // succeeded since the check began to fail, the last two requests must have failed.
 func (w *outcomeWindow) FailsUsersAndCheck() bool {
-	return w.failedRequests.among(2) == 2 && w.lastCheckFailed.Load()
+	return w.failedRequests.inARow() > 1 && w.lastCheckFailed.Load()
 }
 
 // failsOften reports whether more than a fifth of the new sessions fail, whatever they do on other workers.

@@ -134,6 +134,7 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 	x.Deployment, x.seen = d, now
 	x.tracker.Decay(now)
 	x.tracker.Add(now, others, newSessions)
+	x.tracker.NoteAvoidance(x.Context.FailuresWhileAvoided())
 	m.configureCheck(ctx, x, check)
 }
 

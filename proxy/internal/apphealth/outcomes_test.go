@@ -93,3 +93,31 @@ func TestExemptRequestsMakeNoOutlier(t *testing.T) {
 		})
 	}
 }
+
+// avoidingTraffic is like traffic for /shop, but its requests have a time, so that they avoid a failing worker.
+func (r *rig) avoidingTraffic(seconds int, broken ...string) map[string]int {
+	count := map[string]int{}
+	for range 200 * seconds {
+		f := request("localhost", "/shop")
+		f.Now = time.Now().UnixNano()
+		count[r.send(f, broken...)]++
+		time.Sleep(5 * time.Millisecond)
+	}
+	return count
+}
+
+func TestAvoidedWorkerIsReportedSoon(t *testing.T) {
+	for ejects, want := range map[bool]string{false: "w1 /shop outlier", true: "w1 /shop ejected"} {
+		run(t, 3, fsm.Application{OutlierDetection: ejects}, func(r *rig) {
+			r.avoidingTraffic(10)
+			if got := r.avoidingTraffic(6, "w1"); got["w1"] != 4 {
+				t.Errorf("the workers have received %v", got)
+			}
+			r.want("")
+			r.avoidingTraffic(6, "w1")
+			r.want(want)
+			r.avoidingTraffic(30)
+			r.want("")
+		})
+	}
+}

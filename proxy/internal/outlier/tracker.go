@@ -46,6 +46,14 @@ func (t *Tracker) Add(now time.Time, sessions, fresh Counts) {
 	t.lastTick += fresh.Requests
 }
 
+// NoteAvoidance records that new sessions avoid the worker after the given number of failures in a row. So few
+// of them reach the worker that its earlier successes would hide these failures for a long time.
+func (t *Tracker) NoteAvoidance(failures int) {
+	if failures >= errorrate.MinFailures {
+		t.fresh.Counts = errorrate.Counts{Requests: float64(failures), Failures: float64(failures)}
+	}
+}
+
 // Idle reports whether the tracker holds no information.
 func (t *Tracker) Idle() bool { return t.all.Requests == 0 && t.experiment == nil }
 
